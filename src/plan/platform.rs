@@ -57,18 +57,32 @@ struct Described {
     groups: Groups,
 }
 
+impl Described {
+    /// Takes the keys that it lacks from the file that it replaces: a copy made for an earlier hapair has none of those that steps have
+    /// come to use since. `supports` is not taken, because leaving a key out is how a limit is lifted.
+    fn complete_from(&mut self, replaced: Self) {
+        for (name, mut group) in replaced.groups.into_iter().filter(|(name, _)| name != "supports") {
+            group.extend(self.groups.remove(&name).unwrap_or_default());
+            self.groups.insert(name, group);
+        }
+    }
+}
+
 impl Platform {
-    /// Loads the platforms from these files: name (`platform/debian-12.yaml`) and YAML.
+    /// Loads the platforms from these files: name (`platform/debian-12.yaml`) and YAML. A file overrides an earlier one with its id.
     ///
     /// # Errors
     /// When a file can't be parsed, its `like` names an unknown platform, or a required value is neither in it nor inherited.
     pub fn load(texts: &[(String, String)]) -> Result<Vec<Platform>> {
         let mut described: BTreeMap<String, Described> = BTreeMap::new();
         for (name, text) in texts {
-            let platform: Described = serde_yaml::from_str(text).with_context(|| format!("steps/{name}"))?;
+            let mut platform: Described = serde_yaml::from_str(text).with_context(|| format!("steps/{name}"))?;
             let stem = name.rsplit('/').next().unwrap_or(name).trim_end_matches(".yaml");
             if stem != platform.id {
                 bail!("steps/{name}: its id is {}, so the file must be named {}.yaml", platform.id, platform.id);
+            }
+            if let Some(replaced) = described.remove(&platform.id) {
+                platform.complete_from(replaced);
             }
             described.insert(platform.id.clone(), platform);
         }
@@ -336,6 +350,17 @@ mod tests {
             ["ubuntu-7.10 does not support `fencing: sbd`; it supports ipmi or ssh"]
         );
         assert_eq!(platforms[0].unsupported(&choices("sbd")), Vec::<String>::new());
+    }
+
+    #[test]
+    fn a_later_file_overrides_values_and_lifts_limits() {
+        let own =
+            "{id: ubuntu-7.10, like: debian-12, title: t, os: x, release: '1', proved: p, packages: {ocfs2: mine}}";
+        let mut texts = texts();
+        texts.push(("platform/ubuntu-7.10.yaml".to_owned(), own.to_owned()));
+        let platform = Platform::load(&texts).expect("they load").remove(3);
+        assert_eq!(platform.packages(&["ocfs2", "cluster"]), ["mine", "heartbeat-2"]);
+        assert!(platform.unsupported(&BTreeMap::from([("fencing".to_owned(), "sbd".to_owned())])).is_empty());
     }
 
     #[test]

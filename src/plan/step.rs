@@ -70,7 +70,7 @@ pub struct Step {
 pub struct Catalog {
     /// In the order of their numbers.
     pub steps: Vec<Step>,
-    /// Texts of the platform files: name and YAML.
+    /// Texts of the platform files: name and YAML. The user's own come after the embedded ones.
     pub platforms: Vec<(String, String)>,
     /// File names and texts of the steps, for the plan's hash.
     pub sources: Vec<(String, String)>,
@@ -82,17 +82,18 @@ impl Catalog {
     /// # Errors
     /// When a file is not a step, `needs` names something other than an earlier step, or `when` uses an unknown key or value.
     pub fn load(dir: Option<&Path>) -> Result<Self> {
-        let mut texts: BTreeMap<String, String> = BTreeMap::new();
+        let mut texts: Vec<(String, String)> = Vec::new();
         for file in EMBEDDED.files().chain(EMBEDDED.dirs().flat_map(Dir::files)) {
             let name = file.path().to_string_lossy().into_owned();
             let text = file.contents_utf8().with_context(|| format!("steps/{name} is not UTF-8"))?;
-            texts.insert(name, text.to_owned());
+            texts.push((name, text.to_owned()));
         }
         if let Some(dir) = dir {
             texts.extend(crate::folder::texts(dir, "yaml")?);
         }
         let (platforms, sources): (Vec<_>, Vec<_>) =
             texts.into_iter().partition(|(name, _)| name.starts_with("platform/"));
+        let sources: Vec<(String, String)> = BTreeMap::from_iter(sources).into_iter().collect();
         let steps = sources
             .iter()
             .map(|(name, text)| {

@@ -10,4 +10,5 @@ mod imports;
 mod operate;
 mod parsers;
 mod period_parsers;
+mod released;
 mod render;

@@ -14,7 +14,7 @@ use hapair::run::setup::{Places, Setup};
 
 use crate::parsers::{self, Tree};
 
-const EXAMPLES: [&str; 4] = ["tutorial", "everything", "kvm", "ubuntu-7.10"];
+pub(crate) const EXAMPLES: [&str; 4] = ["tutorial", "everything", "kvm", "ubuntu-7.10"];
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -28,7 +28,7 @@ fn rendered(example: &str) -> (Setup, tempfile::TempDir) {
     (setup, out)
 }
 
-fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(crate) fn files(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
     let mut open = vec![folder.to_owned()];
     while let Some(next) = open.pop() {

@@ -1,0 +1,129 @@
+//! People copy steps and templates to change them (`--steps-dir`, `--templates-dir`), and keep their copies over an upgrade.
+//!
+//! `tests/fixtures/released.tar.gz` has those of the first release, with its answers and what it rendered from them. It never changes:
+//! `git archive --format=tar.gz -9 fd1e3de steps templates tests/examples tests/rendered 'tests/answers/good/*.yaml'`.
+#![allow(clippy::unwrap_used)]
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use hapair::answers::Layout;
+use hapair::answers::load::{self, Secrets};
+use hapair::node::At;
+use hapair::plan::secrets::Secrets as Keys;
+use hapair::run::setup::{Places, Setup};
+use tempfile::TempDir;
+
+use crate::parsers;
+use crate::render::{EXAMPLES, files};
+
+fn release() -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/released.tar.gz");
+    let (code, said) = parsers::command("tar", &["-xzf", archive, "-C", folder.path().to_str().unwrap()]);
+    assert_eq!(code, 0, "{said}");
+    folder
+}
+
+/// The files of both nodes, with the keys that the release showed.
+fn render(answers: &Path, places: Places) -> anyhow::Result<BTreeMap<PathBuf, Vec<u8>>> {
+    let keys = Keys {
+        drbd_shared_secret: "made-by-hapair-at-install".to_owned(),
+        corosync_authkey_base64: STANDARD.encode("made by hapair at install, ".repeat(10)),
+        heartbeat_key: "made-by-hapair-at-install".to_owned(),
+    };
+    let setup = Setup::load(answers, places, Secrets::Leave)?;
+    let (platform, found) = setup.offline()?;
+    let plan = setup.plan(&platform, &found, &keys)?;
+    let of_node = |at: At| {
+        let node = &setup.answers.nodes[at].name;
+        plan.files(at).into_iter().map(move |file| (format!("{node}{}", file.path).into(), file.content))
+    };
+    Ok(At::BOTH.into_iter().flat_map(of_node).collect())
+}
+
+/// The answers that the release could install: its preflight refused `layout: drbd-per-vm`.
+fn answers(release: &Path) -> Vec<PathBuf> {
+    let folder = release.join("tests/answers/good");
+    let all = files(&folder).into_keys().map(|name| folder.join(name));
+    let installed: Vec<PathBuf> = all
+        .chain([release.join("tests/examples/kvm.yaml")])
+        .filter(|path| load::file(path, Secrets::Leave).unwrap().answers.storage.layout == Layout::Ocfs2)
+        .collect();
+    assert_eq!(installed.len(), 16);
+    installed
+}
+
+/// A folder with nothing but this file.
+fn alone(name: &Path, content: &[u8]) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join(name);
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    fs::write(path, content).unwrap();
+    folder
+}
+
+fn own_steps(folder: &Path) -> Places {
+    Places { steps_dir: Some(folder.to_owned()), ..Places::default() }
+}
+
+#[test]
+fn its_steps_and_templates_give_the_same_files() {
+    let release = release();
+    let root = release.path();
+    let places = Places { templates_dir: Some(root.join("templates")), ..own_steps(&root.join("steps")) };
+    let version = concat!("hapair ", env!("CARGO_PKG_VERSION"));
+    for example in EXAMPLES {
+        let now = render(&root.join(format!("tests/examples/{example}.yaml")), places.clone()).unwrap();
+        let then = files(&root.join("tests/rendered").join(example));
+        assert_eq!(now.keys().collect::<Vec<_>>(), then.keys().collect::<Vec<_>>(), "{example}: other files");
+        for (path, bytes) in now {
+            let then = String::from_utf8_lossy(&then[&path]).replace("hapair 0.1.0", version);
+            assert_eq!(String::from_utf8_lossy(&bytes), then, "{example}: {}", path.display());
+        }
+    }
+}
+
+#[test]
+fn its_steps_and_its_templates_each_work_with_the_built_in_rest() {
+    let release = release();
+    let steps = own_steps(&release.path().join("steps"));
+    let templates = Places { templates_dir: Some(release.path().join("templates")), ..Places::default() };
+    for answers in answers(release.path()) {
+        for places in [&steps, &templates] {
+            let rendered = render(&answers, places.clone());
+            assert!(rendered.is_ok(), "{}, {places:?}: {rendered:?}", answers.display());
+        }
+    }
+}
+
+/// Without the keys that were added since, Debian 13 would get no fence handler that works.
+#[test]
+fn a_copy_of_one_of_its_platforms_gets_the_keys_that_it_lacks() {
+    let release = release();
+    for name in ["tutorial", "debian-13", "kvm-per-vm", "ubuntu-7.10"] {
+        let answers = release.path().join(format!("tests/answers/good/{name}.yaml"));
+        let built_in = render(&answers, Places::default()).unwrap();
+        for (file, content) in files(&release.path().join("steps/platform")) {
+            let own = alone(&Path::new("platform").join(&file), &content);
+            let rendered = render(&answers, own_steps(own.path())).unwrap();
+            assert!(rendered == built_in, "{name}: other files with {}", file.display());
+        }
+    }
+}
+
+#[test]
+fn a_platform_that_was_written_for_it_needs_no_new_keys() {
+    let release = release();
+    let debian = fs::read_to_string(release.path().join("steps/platform/debian-12.yaml")).unwrap();
+    let own = alone(Path::new("platform/own.yaml"), debian.replace("id: debian-12", "id: own").as_bytes());
+    for answers in answers(release.path()) {
+        let setup = Setup::load(&answers, own_steps(own.path()), Secrets::Leave).unwrap();
+        let platform = setup.platforms.iter().find(|platform| platform.id == "own").unwrap();
+        let plan = setup.plan(platform, &setup.offline().unwrap().1, &Keys::placeholders());
+        assert!(plan.is_ok(), "{}: {plan:?}", answers.display());
+    }
+}
