@@ -15,7 +15,6 @@ use anyhow::{Context, Result};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 
-use crate::answers::Vm;
 use crate::node::At;
 use crate::plan::action::{
     Action,
@@ -98,7 +97,10 @@ impl Plan {
             choices: source.choices(None),
             variables: [Variables::new(&first)?, Variables::new(&second)?],
         };
-        let vms = source.answers.vms.iter().map(|vm| pair.of_vm(source, vm, templates)).collect::<Result<Vec<_>>>()?;
+        let vms = source.answers.vms.iter().zip(source.vms());
+        let vms = vms
+            .map(|(vm, values)| pair.of_vm(values, source.choices(Some(vm)), templates))
+            .collect::<Result<Vec<_>>>()?;
         let volumes: Vec<Given> = vms.iter().flat_map(Given::volumes).collect();
         let all = All { pair, vms, volumes };
         let steps = catalog
@@ -196,8 +198,7 @@ struct Given {
 
 impl Given {
     /// The same for one VM. What all VMs have in common is built only once: there may be hundreds of them.
-    fn of_vm(&self, source: &Source<'_>, vm: &Vm, templates: &Templates) -> Result<Self> {
-        let mut values = source.vm(vm);
+    fn of_vm(&self, mut values: Value, choices: Choices, templates: &Templates) -> Result<Self> {
         if let Some(template) = values.get("definition").and_then(Value::as_str) {
             // The cluster identifies the file that the VM is started from by its checksum.
             let text = templates.fill(template, &self.variables[0].with("vm", &values))?;
@@ -205,7 +206,7 @@ impl Given {
             values["checksum"] = Value::String(checksum);
         }
         let variables = self.variables.each_ref().map(|variables| variables.with("vm", &values));
-        Ok(Self { vm: Some(values), choices: source.choices(Some(vm)), variables })
+        Ok(Self { vm: Some(values), choices, variables })
     }
 
     /// The same for each volume of this VM.

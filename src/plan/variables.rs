@@ -58,8 +58,6 @@ impl Source<'_> {
     pub fn at(&self, at: At) -> Value {
         let answers = self.answers;
         let nodes = At::BOTH.map(|at| self.node(at));
-        let numbers = self.numbers();
-        let vms: Vec<Value> = answers.vms.iter().map(|vm| self.vm_of(vm, &numbers)).collect();
         json!({
             "version": env!("CARGO_PKG_VERSION"),
             "cluster": answers.cluster,
@@ -90,7 +88,7 @@ impl Source<'_> {
             "pace": answers.hypervisor.pace(),
             "fencing_delay": answers.hypervisor.fencing_delay(),
             "cib": cib(&answers.cib),
-            "vms": vms,
+            "vms": self.vms(),
             "platform": self.platform,
             "secrets": self.secrets,
         })
@@ -104,12 +102,13 @@ impl Source<'_> {
         variables
     }
 
-    /// The value of `vm` in an action that is repeated for each VM.
-    pub fn vm(&self, vm: &Vm) -> Value {
-        self.vm_of(vm, &self.numbers())
+    /// The values of `vm` in an action that is repeated for each VM, in the order of the answers.
+    pub fn vms(&self) -> Vec<Value> {
+        let numbers = self.numbers();
+        self.answers.vms.iter().map(|vm| self.vm(vm, &numbers)).collect()
     }
 
-    fn vm_of(&self, vm: &Vm, numbers: &BTreeMap<&str, u32>) -> Value {
+    fn vm(&self, vm: &Vm, numbers: &BTreeMap<&str, u32>) -> Value {
         let mut variables = vm_variables(self.answers, vm);
         if let Some(number) = numbers.get(vm.name.as_str()) {
             mirrored(&mut variables, *number, self.answers);

@@ -67,7 +67,7 @@ impl Counter {
         let mut all = setup.answers.clone();
         all.vms.push(vm());
         let source = Source { answers: &all, platform, secrets: &secrets, found };
-        let mirrors = all.vms.iter().map(|vm| mirror(&source.vm(vm))).collect::<Option<_>>();
+        let mirrors = source.vms().iter().map(mirror).collect::<Option<_>>();
         // The plan has the counter only, as a process, whatever hypervisor runs the VMs.
         let mut answers = Answers { vms: vec![vm()], ..setup.answers.clone() };
         answers.hypervisor.kind = HypervisorKind::StandIn;
