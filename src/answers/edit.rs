@@ -245,8 +245,8 @@ pub(super) fn in_single_quotes(value: &str) -> String {
 
 /// The text with another one in place of a range.
 fn splice(chars: &[char], range: Range<usize>, text: &str) -> String {
-    let (before, behind) = (&chars[..range.start], &chars[range.end..]);
-    before.iter().copied().chain(text.chars()).chain(behind.iter().copied()).collect()
+    let (before, after) = (&chars[..range.start], &chars[range.end..]);
+    before.iter().copied().chain(text.chars()).chain(after.iter().copied()).collect()
 }
 
 /// Inserts lines after the line that contains `at`.
@@ -274,9 +274,9 @@ fn into_flow(chars: &[char], node: &Node, text: &str) -> String {
     match inside {
         None => splice(chars, at..at, text),
         Some(found) => {
-            let behind = node.at.start + 2 + found;
-            let comma = if chars[behind - 1] == ',' { "" } else { "," };
-            splice(chars, behind..behind, &format!("{comma} {text}"))
+            let after = node.at.start + 2 + found;
+            let comma = if chars[after - 1] == ',' { "" } else { "," };
+            splice(chars, after..after, &format!("{comma} {text}"))
         }
     }
 }

@@ -184,15 +184,15 @@ fn spaced(source: &str) -> Cow<'_, str> {
         text.push_str(&line[..done]);
         while let Some(found) = line[done..].find('\t') {
             let (before, gap) = line.split_at(done + found);
-            let behind = gap.trim_start_matches(['\t', ' ']);
-            let gap = &gap[..gap.len() - behind.len()];
+            let after = gap.trim_start_matches(['\t', ' ']);
+            let gap = &gap[..gap.len() - after.len()];
             let quoted = ['"', '\''].iter().any(|quote| before.matches(*quote).count() % 2 == 1);
             let apart = before.trim_end().ends_with([':', '-', ',', '{', '[', '"', '\''])
-                || behind.is_empty()
-                || behind.starts_with(['#', ',', '}', ']', '\r', '\n']);
+                || after.is_empty()
+                || after.starts_with(['#', ',', '}', ']', '\r', '\n']);
             text.push_str(&before[done..]);
             text.push_str(&if apart && !quoted { " ".repeat(gap.len()) } else { gap.to_owned() });
-            done = line.len() - behind.len();
+            done = line.len() - after.len();
         }
         text.push_str(&line[done..]);
     }
@@ -427,11 +427,11 @@ impl Reader<'_> {
         let mut rest = typed.as_str();
         let mut anchor = None;
         while let Some(c) = rest.chars().next().filter(|c| matches!(c, '&' | '!')) {
-            let (word, behind) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
+            let (word, after) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
             if c == '&' {
                 anchor = Some(word[1..].to_owned());
             }
-            rest = behind.trim_start();
+            rest = after.trim_start();
         }
         let value = match scalar {
             Scalar::Null => return (Value::Null, None),
@@ -465,10 +465,10 @@ impl Reader<'_> {
                 Style { anchored: !self.chars.windows(alias.len()).any(|part| part == alias), ..Style::default() }
             }
             _ => {
-                let behind = typed.get(value.chars().count()..).unwrap_or_default();
-                let gap = behind.iter().take_while(|c| matches!(c, ' ' | '\t')).count();
-                let next = behind[gap..].first();
-                let last = || behind[gap + 1..].iter().find(|c| !c.is_whitespace());
+                let after = typed.get(value.chars().count()..).unwrap_or_default();
+                let gap = after.iter().take_while(|c| matches!(c, ' ' | '\t')).count();
+                let next = after[gap..].first();
+                let last = || after[gap + 1..].iter().find(|c| !c.is_whitespace());
                 Style {
                     comment: gap > 0 && next == Some(&'#'),
                     comma: next == Some(&',') && last().is_some_and(|c| matches!(c, '}' | ']')),

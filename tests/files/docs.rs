@@ -44,7 +44,7 @@ commands are those of two answers files, [tests/examples/tutorial.yaml](../tests
 IPMI) and [tests/examples/ubuntu-7.10.yaml](../tests/examples/ubuntu-7.10.yaml) (fencing by SSH, as on the page).
 
 The orders are those that hapair gives on a fresh pair, as `hapair plan --offline --format sh` prints them for your machines, with
-the functions that they call: `on both` runs something on both nodes, `on 1` on the first; `unless` where something is not so yet;
+the functions that they call: `on both` runs something on both nodes, `on 1` on the first; `unless` skips what is already done;
 `wait_for` waits and `decide` asks you. `\"$(program NAME)\"` is one of the programs at the end of that script's first part, which look
 once more before they write; [this one](../tests/period/tutorial.sh) is for Ubuntu 7.10. hapair itself looks before each order, does
 only what is missing, and looks again. No key is on this page: the script and the install make them. Which mistake of the original is

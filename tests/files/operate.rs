@@ -41,16 +41,16 @@ fn after_each() -> Vec<(String, String)> {
 }
 
 #[test]
-fn the_cluster_is_as_the_manual_says_behind_each_of_its_commands() {
-    let after = after_each();
-    let behind = |words: &str| {
-        let found = after.iter().find(|(commands, _)| commands.contains(words));
+fn the_cluster_is_as_the_manual_says_after_each_of_its_commands() {
+    let states = after_each();
+    let after = |words: &str| {
+        let found = states.iter().find(|(commands, _)| commands.contains(words));
         found.unwrap_or_else(|| panic!("docs/operate.md has no block with {words}")).1.clone()
     };
-    assert!(!behind("--clear").contains("cli-"), "a move leaves nothing behind");
+    assert!(!after("--clear").contains("cli-"), "a move leaves nothing behind");
     let standby = |cib: &str| cib.contains("name=\"standby\" value=\"on\"");
-    assert!(standby(&behind("--node node2 --update on")) && !standby(&behind("--node node2 --delete")));
+    assert!(standby(&after("--node node2 --update on")) && !standby(&after("--node node2 --delete")));
     let stopped = |cib: &str| cib.contains("name=\"stop-all-resources\" value=\"true\"");
-    assert!(stopped(&behind("stop-all-resources --update")) && !stopped(&behind("stop-all-resources --delete")));
-    assert!(behind("alerts").contains("value=\"root@example.org\""));
+    assert!(stopped(&after("stop-all-resources --update")) && !stopped(&after("stop-all-resources --delete")));
+    assert!(after("alerts").contains("value=\"root@example.org\""));
 }

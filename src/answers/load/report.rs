@@ -134,11 +134,11 @@ pub(super) struct Hidden {
 pub(super) fn hide(source: &str, ranges: &[Hidden]) -> String {
     let mut chars: Vec<char> = source.chars().collect();
     for Hidden { at, rest } in ranges {
-        let behind = chars.get(at.end..).unwrap_or_default();
-        let line = behind.iter().take_while(|c| !matches!(c, '\n' | '\r')).count();
+        let after = chars.get(at.end..).unwrap_or_default();
+        let line = after.iter().take_while(|c| !matches!(c, '\n' | '\r')).count();
         // The parser's range of the last value extends into the next line.
         let ended = chars.get(at.start..at.end).unwrap_or_default().iter().any(|c| matches!(c, '\n' | '\r'));
-        let only_closed = behind[..line].iter().all(|c| " \t,}]".contains(*c));
+        let only_closed = after[..line].iter().all(|c| " \t,}]".contains(*c));
         let end = if *rest && !ended && !only_closed { at.end + line } else { at.end };
         let range = chars.get_mut(at.start..end).unwrap_or_default();
         // The parser's ranges extend to the next token.

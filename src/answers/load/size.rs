@@ -24,12 +24,12 @@ fn parts(text: &str) -> Option<(u64, u64, u64)> {
     if !["", "B", "IB", "I"].contains(&unit.collect::<String>().as_str()) {
         return None;
     }
-    let (whole, behind) = number.split_once('.').unwrap_or((number, "0"));
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
     // Three digits after the point may be meant as thousands.
-    if whole.is_empty() || !(1..=2).contains(&behind.len()) {
+    if whole.is_empty() || !(1..=2).contains(&fraction.len()) {
         return None;
     }
-    let hundredths = behind.parse::<u64>().ok()? * if behind.len() == 1 { 10 } else { 1 };
+    let hundredths = fraction.parse::<u64>().ok()? * if fraction.len() == 1 { 10 } else { 1 };
     Some((whole.parse().ok()?, hundredths, 1 << shift))
 }
 

@@ -346,8 +346,8 @@ impl Scan<'_> {
     /// Whether `|` or `>` really begins a block scalar: the next line that is not empty is part of it.
     fn text_follows(&self, sign: &str) -> bool {
         let indent = self.chars[self.start..].iter().take_while(|c| **c == ' ').count();
-        let behind: String = self.chars[self.end..].iter().collect();
-        let next = behind.lines().find(|line| !line.trim().is_empty()).unwrap_or_default();
+        let after: String = self.chars[self.end..].iter().collect();
+        let next = after.lines().find(|line| !line.trim().is_empty()).unwrap_or_default();
         sign[1..].chars().all(|c| "+-".contains(c) || c.is_ascii_digit())
             && next.len() - next.trim_start_matches(' ').len() > indent
     }
@@ -357,8 +357,8 @@ impl Scan<'_> {
         let name: String = text[1..].chars().take_while(|c| !c.is_whitespace()).collect();
         let other: Vec<char> = if text.starts_with('*') { "&" } else { "*" }.chars().chain(name.chars()).collect();
         let found = |at: usize| {
-            let behind = self.chars.get(at + other.len());
-            self.chars[at..].starts_with(&other) && behind.is_none_or(|c| c.is_whitespace() || ",}]".contains(*c))
+            let after = self.chars.get(at + other.len());
+            self.chars[at..].starts_with(&other) && after.is_none_or(|c| c.is_whitespace() || ",}]".contains(*c))
         };
         !name.is_empty() && (0..self.chars.len()).any(found)
     }
@@ -381,12 +381,12 @@ impl Scan<'_> {
             }
             at += 1;
         }
-        let behind = close.map(|close| self.text(close + 1, self.end));
-        let behind = behind.as_deref().map(str::trim_start);
+        let after = close.map(|close| self.text(close + 1, self.end));
+        let after = after.as_deref().map(str::trim_start);
         let ends = |rest: &str| {
             rest.is_empty() || rest.starts_with('#') || (self.depth > 0 && rest.starts_with([',', '}', ']']))
         };
-        let trails = behind.is_some_and(|rest| !ends(rest));
+        let trails = after.is_some_and(|rest| !ends(rest));
         let backslash = self.chars[from..self.end].contains(&'\\') && quote == '"';
         let open = close.is_none() && backslash;
         if !(escape || trails || open) {

@@ -34,8 +34,8 @@ pub(crate) fn masked(text: &str) -> Cow<'_, str> {
     let lower = text.to_ascii_lowercase();
     let told = TELLING.iter().filter_map(|word| lower.find(word)).min();
     let secret = told.and_then(|word| {
-        let behind = word + text[word..].find([':', '=', ' ', '\t'])?;
-        let value = behind + text[behind..].find(|c: char| !":= \t".contains(c))?;
+        let after = word + text[word..].find([':', '=', ' ', '\t'])?;
+        let value = after + text[after..].find(|c: char| !":= \t".contains(c))?;
         Some(value)
     });
     match secret {

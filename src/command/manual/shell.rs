@@ -144,9 +144,9 @@ impl Shell {
         let mut text = String::new();
         for (name, program) in &self.programs {
             let rest = program.strip_prefix(PROBE).filter(|_| name != DEVICE);
-            let behind = if rest.is_some() { format!(" {DEVICE}") } else { String::new() };
+            let after = if rest.is_some() { format!(" {DEVICE}") } else { String::new() };
             let program = rest.unwrap_or(program).trim_matches('\n');
-            let _ = write!(text, "keep {name}{behind} <<'END-OF-PROGRAM'\n{program}\nEND-OF-PROGRAM\n\n");
+            let _ = write!(text, "keep {name}{after} <<'END-OF-PROGRAM'\n{program}\nEND-OF-PROGRAM\n\n");
         }
         text
     }

@@ -205,9 +205,9 @@ fn of_disk(disk: Node<'_, '_>, needs: &mut Vec<Need>) {
     // A removable drive may be empty, and QEMU itself refuses a disk without a source.
     let Some(source) = child(disk, "source") else { return };
     // The backing files of a disk are part of it.
-    let behind = disk.descendants().filter(|node| node.has_tag_name("source") && *node != source);
-    let behind = behind.filter(|node| node.parent().is_some_and(|parent| parent.has_tag_name("backingStore")));
-    for source in std::iter::once(source).chain(behind) {
+    let backing = disk.descendants().filter(|node| node.has_tag_name("source") && *node != source);
+    let backing = backing.filter(|node| node.parent().is_some_and(|parent| parent.has_tag_name("backingStore")));
+    for source in std::iter::once(source).chain(backing) {
         let path = ["file", "dev", "dir"].iter().find_map(|key| source.attribute(*key)).filter(|path| !path.is_empty());
         if let Some(path) = path {
             needs.push(if removable { Need::File("CD", path.to_owned()) } else { Need::Data("disk", path.to_owned()) });

@@ -34,9 +34,9 @@ fn value(text: &str, lower: &str, name: usize) -> Option<(usize, usize)> {
         Some(rest) => name + "secret,".len() + rest.split(['\n', '"', '\'']).next()?.find("data=")?,
         None => name,
     };
-    let behind = name + text[name..].find(|c| !is_name(c))?;
+    let after = name + text[name..].find(|c| !is_name(c))?;
     let spaces = |at: usize| at + text[at..].len() - text[at..].trim_start().len();
-    let sign = spaces(behind);
+    let sign = spaces(after);
     let rest = &text[sign..];
     // `<password>VALUE</password>`.
     if rest.starts_with('>') {

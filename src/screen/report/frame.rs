@@ -139,8 +139,8 @@ fn lanes(model: &Model, width: usize, style: Style) -> Vec<String> {
             }
             _ => None,
         };
-        if let Some((progress, behind)) = standing {
-            let so_far = so_far(&progress, behind, width.saturating_sub(blank.len()));
+        if let Some((progress, age)) = standing {
+            let so_far = so_far(&progress, age, width.saturating_sub(blank.len()));
             if let Some(over) = so_far.over {
                 text = format!("{text}: {over}");
             }
@@ -178,9 +178,9 @@ struct SoFar {
 }
 
 /// Percentage, remaining time and rate, as far as there is room beside the bar: in this order, since people first want to know
-/// when it will be done. `behind`: seconds since the last report, by which the remaining time has shrunk.
-fn so_far(progress: &Progress, behind: u64, room: usize) -> SoFar {
-    let left = progress.eta_seconds.map(|eta| words::left(eta.saturating_sub(behind)));
+/// when it will be done. `age`: seconds since the last report, by which the remaining time has shrunk.
+fn so_far(progress: &Progress, age: u64, room: usize) -> SoFar {
+    let left = progress.eta_seconds.map(|eta| words::left(eta.saturating_sub(age)));
     let detail = Some(words::tidy(progress.detail.trim())).filter(|detail| !detail.is_empty());
     let Some(percent) = words::percent(progress) else {
         return SoFar { bar: 0, text: left.unwrap_or_default(), over: detail };

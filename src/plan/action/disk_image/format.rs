@@ -41,15 +41,15 @@ fn complaint(file: &File, path: &str) -> Option<(String, String)> {
             format!("{path} ({size}) is compressed with {name}; a raw disk image is needed"),
             format!("{} > {}   # {then}", line(&[words, &[path]].concat()), quote::word(&raw)),
         ),
-        Archive(name, before, behind) => {
+        Archive(name, before, after) => {
             let folder = format!("{path}.d");
-            let into: &[&str] = if before[0] == "vma" || !behind.is_empty() { &[&folder] } else { &[] };
+            let into: &[&str] = if before[0] == "vma" || !after.is_empty() { &[&folder] } else { &[] };
             let make = if before[0] == "tar" { format!("{} && ", line(&["mkdir", &folder])) } else { String::new() };
             (
                 format!("{path} ({size}) is an archive ({name}); a raw disk image is needed"),
                 format!(
                     "{make}{}   # then name the disk image that is in it; if it is not a raw one, hapair says how to convert it",
-                    line(&[before, &[path], behind, into].concat())
+                    line(&[before, &[path], after, into].concat())
                 ),
             )
         }
