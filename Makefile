@@ -39,7 +39,7 @@ REHEARSE = $(CARGO) run --quiet -- rehearse --engine uml
 SHARED = $(REHEARSE) --layout ocfs2
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
-	silence mixed-up-bmcs by-hand on-node per-vm agent levels sbd ssh away-12 away-13 away-with-bmc
+	silence mixed-up-bmcs by-hand on-node per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade
 
 .PHONY: rehearse rehearse-xen rehearse-kvm matrix matrix-xen figures bench guards drill test tests test-often check docs deny fresh \
 	deb try-deb try-install release \
@@ -103,6 +103,9 @@ part-away-12 part-away-13: part-away-%:
 part-away-with-bmc:
 	$(REHEARSE) --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform debian-12
 	$(REHEARSE) --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform debian-13
+part-upgrade:
+	$(CARGO) build
+	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair vms
 
 figures:
 	tests/tools test
@@ -171,7 +174,7 @@ deny:
 	$(CARGO) deny check bans licenses sources
 
 BUILT = $(or $(CARGO_TARGET_DIR),target)
-# A commit behind a release has a version behind it too, so that apt takes the newer of two packages.
+# A commit after a release has a higher version, so that apt takes the newer of two packages.
 VERSION = $(shell sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)$(shell \
 	git describe --exact-match --match 'v*' >/dev/null 2>&1 || TZ=UTC git log -1 --date=format-local:%Y%m%d%H%M --format=+%cd.%h 2>/dev/null)
 
