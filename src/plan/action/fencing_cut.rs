@@ -109,7 +109,8 @@ impl Act for FencingCut {
     }
 
     fn settle(&self) -> Option<Settle> {
-        let what = format!("{} to come back as before after the cluster switched it off", self.0.victim);
+        // Without a name, because either node may lose.
+        let what = "the node that the cluster switched off to come back as before".to_owned();
         FencingShot(self.0.clone()).settle().map(|settle| Settle { what, ..settle })
     }
 }

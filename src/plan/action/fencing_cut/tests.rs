@@ -73,6 +73,7 @@ fn where_the_other_node_was_quicker_it_is_left_to_an_order() {
     nodes.mounts[0] = String::new();
     let State::Drift(change) = judged(&nodes) else { panic!("{:?}", judged(&nodes)) };
     assert!(change.summary.contains("switched node1 off"), "{}", change.summary);
+    assert!(!cut().settle().unwrap().what.contains("node2"), "the progress line names the node that stayed up");
     nodes.mounts = Nodes::new().mounts;
     assert_eq!(judged(&nodes), State::Satisfied);
     assert!(matches!(nodes.shot(), State::Drift(_)), "{:?}", nodes.shot());
