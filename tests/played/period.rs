@@ -120,7 +120,6 @@ fn two_fresh_machines_of_2007_become_a_pair() {
         let facts = facts::judge(&node.read_all(&facts::reads()).unwrap()).unwrap();
         assert_eq!((facts.release.as_str(), facts.kernel.release.as_str()), ("Ubuntu 7.10", "2.6.22-14-xen"));
         assert_eq!((facts.hostname.as_str(), facts.kernel.drbd.as_deref()), (node.name.as_str(), Some("8.0.3")));
-        assert!(facts.kernel.drbd_loaded);
     }
 
     let before = rig.transcript();

@@ -327,10 +327,8 @@ mod tests {
         assert_eq!(at(-7000, 1), [("clock", true)]);
         assert_eq!(at(1500, 600), []);
         sample.asked[0].clock = None;
-        sample.facts[0] = Facts {
-            clock: crate::pair::facts::clock::Clock { utc_millis: 1, synchronized: Some(false) },
-            ..sample.facts[0].clone()
-        };
+        sample.facts[0] =
+            Facts { clock: crate::pair::facts::clock::Clock { synchronized: Some(false) }, ..sample.facts[0].clone() };
         assert_eq!(sample.names(), ["clock-sync"]);
     }
 }

@@ -68,7 +68,6 @@ fn node(number: u8) -> Facts {
             release: "6.1.0-56-amd64".to_owned(),
             machine: "x86_64".to_owned(),
             drbd: Some("8.4.11".to_owned()),
-            drbd_loaded: false,
             ocfs2: Some(true),
             dom0: Some(true),
             secure_boot: false,

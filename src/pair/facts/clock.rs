@@ -5,9 +5,6 @@ use crate::node::{Cmd, Output};
 /// A node's clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Clock {
-    /// Milliseconds since 1970, UTC, at the time of the survey; 0 if unknown. Too imprecise for comparing two nodes, because the
-    /// survey takes time to reach a node. `preflight` measures the difference itself.
-    pub utc_millis: i64,
     /// It is synchronised (NTP); `None` if the node can't tell.
     pub synchronized: Option<bool>,
 }
@@ -21,9 +18,9 @@ exit 1 if syscall($call, $timex) < 0;
 print unpack("x24 q", $timex) < 16_000_000 ? "yes\n" : "no\n";' 2>/dev/null ||
 	exec timedatectl show -p NTPSynchronized --value"#;
 
-/// Two commands.
+/// Not the time: a survey takes too long for comparing two nodes by it. `preflight` measures the difference with [`now`].
 pub(super) fn reads() -> Vec<Cmd> {
-    vec![now(), Cmd::read_sh(SYNCHRONIZED, [""; 0])]
+    vec![Cmd::read_sh(SYNCHRONIZED, [""; 0])]
 }
 
 /// Seconds and nanoseconds since 1970.
@@ -41,12 +38,12 @@ pub fn millis(output: &Output) -> Option<i64> {
 }
 
 pub(super) fn parse(outputs: &[Output]) -> Clock {
-    let synchronized = outputs.get(1).filter(|output| output.ok()).and_then(|output| match output.line().as_str() {
+    let synchronized = outputs.first().filter(|output| output.ok()).and_then(|output| match output.line().as_str() {
         "yes" => Some(true),
         "no" => Some(false),
         _ => None,
     });
-    Clock { utc_millis: outputs.first().and_then(millis).unwrap_or(0), synchronized }
+    Clock { synchronized }
 }
 
 #[cfg(test)]
@@ -56,10 +53,10 @@ mod tests {
 
     #[test]
     fn a_clock_is_read() {
-        let clock = parse(&[says("1795380000.123456789\n"), says("yes\n")]);
-        assert_eq!(clock, Clock { utc_millis: 1_795_380_000_123, synchronized: Some(true) });
-        assert_eq!(parse(&[says("x"), fails(1, "Failed to connect to bus")]), Clock::default());
-        assert_eq!(parse(&[says("1.5"), says("no")]).synchronized, Some(false));
-        assert_eq!(parse(&[says("1.5")]).utc_millis, 0);
+        assert_eq!(parse(&[says("yes\n")]).synchronized, Some(true));
+        assert_eq!(parse(&[says("no")]).synchronized, Some(false));
+        assert_eq!(parse(&[fails(1, "Failed to connect to bus")]).synchronized, None);
+        assert_eq!(millis(&says("1795380000.123456789\n")), Some(1_795_380_000_123));
+        assert_eq!(millis(&says("1.5")), None);
     }
 }

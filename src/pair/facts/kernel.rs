@@ -21,8 +21,6 @@ pub struct Kernel {
     pub machine: String,
     /// Version of the DRBD module: the loaded one, or the one that would be loaded; `None` without a module.
     pub drbd: Option<String>,
-    /// The DRBD module is loaded.
-    pub drbd_loaded: bool,
     /// There is a module for OCFS2; `None` if the node can't tell.
     pub ocfs2: Option<bool>,
     /// It can be Xen's dom0; `None` if its configuration file is missing.
@@ -56,7 +54,6 @@ pub(super) fn parse(outputs: &[Output], drbd: &str) -> Option<(String, Kernel)> 
             release,
             machine,
             drbd: loaded.or(shipped.split_whitespace().next()).map(str::to_owned),
-            drbd_loaded: loaded.is_some(),
             ocfs2: match ocfs2.code {
                 0 => Some(true),
                 127 => None,
@@ -92,7 +89,7 @@ mod tests {
     fn debians_standard_kernel_supports_everything() {
         let (name, kernel) = parse(&outputs(), "").expect("a kernel");
         assert_eq!((name.as_str(), kernel.release.as_str()), ("node1", "6.1.0-56-amd64"));
-        assert_eq!((kernel.drbd.as_deref(), kernel.drbd_loaded), (Some("8.4.11"), false));
+        assert_eq!(kernel.drbd.as_deref(), Some("8.4.11"));
         assert_eq!((kernel.ocfs2, kernel.dom0, kernel.secure_boot), (Some(true), Some(true), false));
     }
 
@@ -111,7 +108,7 @@ mod tests {
     #[test]
     fn the_loaded_module_takes_precedence_over_the_one_on_disk() {
         let (_, kernel) = parse(&outputs(), "version: 9.2.13 (api:2/proto:86-122)\n").expect("a kernel");
-        assert_eq!((kernel.drbd.as_deref(), kernel.drbd_loaded), (Some("9.2.13"), true));
+        assert_eq!(kernel.drbd.as_deref(), Some("9.2.13"));
         let mut outputs = outputs();
         outputs[1..].fill(fails(127, "not found"));
         let (_, kernel) = parse(&outputs, "").expect("a kernel");

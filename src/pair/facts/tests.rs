@@ -31,7 +31,6 @@ const HEAD: &str = "==> /etc/os-release <==\nPRETTY_NAME=\"Debian GNU/Linux 12 (
 /// A node of the lab: Debian 12 under Xen in an emulator, with a pair on it.
 fn dom0() -> Vec<Output> {
     outputs(&[
-        ("date", "1795380000.123456789\n"),
         ("head -v -n 200", HEAD),
         ("uname", "node1 6.1.0-56-amd64 x86_64\n"),
         ("systemd-detect-virt", "qemu\n"),
@@ -58,7 +57,7 @@ fn a_dom0_is_recognized() {
     assert_eq!(facts.identity.unique_dmi(), Some("4c4c4544-0051-3510-8050-b9c04f4a4e32"));
     assert_eq!(facts.identity.product, "QEMU Standard PC (i440FX + PIIX, 1996)");
     assert_eq!(facts.identity.host_keys, ["SHA256:+DiY3wvvV6TuJJhbpZisF/zLDA0zPMSvHdkr4UvCOqU"]);
-    assert!(facts.dom0 && facts.kernel.drbd_loaded && !facts.cpu.virtualizes());
+    assert!(facts.dom0 && !facts.cpu.virtualizes());
     assert_eq!(facts.virtualization, "qemu");
     assert_eq!((facts.memory_mib, facts.machine_memory_mib), (987, 2047));
     assert_eq!(facts.kernel.drbd.as_deref(), Some("8.4.11"));
@@ -94,7 +93,7 @@ fn this_machine_can_be_surveyed() {
     use crate::node::{ReadOnly, Transport as _, local::Local};
     let node = ReadOnly(Local::new());
     let facts = judge(&node.exec_all(&reads()).expect("outputs")).expect("facts");
-    assert!(!facts.kernel.release.is_empty() && facts.memory_mib > 0 && facts.clock.utc_millis > 0);
+    assert!(!facts.kernel.release.is_empty() && facts.memory_mib > 0);
     assert!(!facts.cpu.vendor.is_empty() && facts.cpu.count > 0);
     for disk in &facts.disks {
         assert!(disk.bytes > 0, "{disk:?}");
