@@ -38,17 +38,17 @@ fn current(name: &str, page: &str) {
 
 const INTRODUCTION: &str = "# The steps
 
-All that an install does, in order. It is the tutorial *Heartbeat2 Xen cluster with drbd8 and OCFS2*, told once more: what that described on
-Ubuntu 7.10, with its mistakes repaired, and the same on Debian 12, side by side. Generated from `steps/`, `templates/` and `steps/platform/` by `make docs`; the files and
-commands are those of two answers files, [tests/examples/tutorial.yaml](../tests/examples/tutorial.yaml) (Debian 12, fencing by
-IPMI) and [tests/examples/ubuntu-7.10.yaml](../tests/examples/ubuntu-7.10.yaml) (fencing by SSH, as on the page).
+Everything an install does, in order. This page follows the tutorial *Heartbeat2 Xen cluster with drbd8 and OCFS2*, with its mistakes repaired,
+on Ubuntu 7.10 and on Debian 12 side by side. Generated from `steps/`, `templates/` and `steps/platform/` by `make docs`; the files and
+commands come from two answers files, [tests/examples/tutorial.yaml](../tests/examples/tutorial.yaml) (Debian 12, fencing by
+IPMI) and [tests/examples/ubuntu-7.10.yaml](../tests/examples/ubuntu-7.10.yaml) (fencing by SSH, as in the tutorial).
 
-The orders are those that hapair gives on a fresh pair, as `hapair plan --offline --format sh` prints them for your machines, with
+These are the commands that hapair runs on a fresh pair. `hapair plan --offline --format sh` prints them for your machines, with
 the functions that they call: `on both` runs something on both nodes, `on 1` on the first; `unless` skips what is already done;
-`wait_for` waits and `decide` asks you. `\"$(program NAME)\"` is one of the programs at the end of that script's first part, which look
-once more before they write; [this one](../tests/period/tutorial.sh) is for Ubuntu 7.10. hapair itself looks before each order, does
-only what is missing, and looks again. No key is on this page: the script and the install make them. Which mistake of the original is
-repaired where is in [errata.md](errata.md); what the nodes must have in [platforms.md](platforms.md).
+`wait_for` waits and `decide` asks you. `\"$(program NAME)\"` is one of the programs at the end of that script's first part, which check
+again before they write; here is [the script for Ubuntu 7.10](../tests/period/tutorial.sh). hapair itself checks before each command, does
+only what is missing, and checks the result. This page contains no keys: the script and the install generate them.
+[errata.md](errata.md) lists the tutorial's mistakes and their repairs, [platforms.md](platforms.md) what the nodes need.
 
 The pair: `node1` and `node2`, each with /dev/sda1 as `/`, /dev/sda2 as swap and /dev/sda3 for DRBD.
 ";
