@@ -10,7 +10,8 @@
 # make matrix-xen    the power of each QEMU machine cut in the steps that need Xen, SBD there, the install on a node itself, VMs
 #                    moved live and killed, the pair built by hand with the printed script (hours emulated)
 # make drill         the drill, all its parts, on two throw-away machines; its page is drill.html (an hour and a half)
-# make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N)
+# make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
+#                    before that, the commands that need no node
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install
@@ -129,6 +130,7 @@ drill:
 bench:
 	tests/tools bench
 	$(CARGO) build --release
+	tests/bench/offline $(BUILT)/release/hapair $(ROUNDS)
 	tests/bench/run $(BUILT)/release/hapair $(ROUNDS)
 
 guards:
