@@ -127,9 +127,7 @@ impl Catalog {
             }
             when::check(&step.when).with_context(|| format!("step {}", step.id))?;
             for (index, entry) in step.actions.iter().enumerate() {
-                let place = || format!("step {}: actions[{index}]", step.id);
-                when::check(&entry.when).with_context(place)?;
-                entry.action().with_context(place)?;
+                when::check(&entry.when).with_context(|| format!("step {}: actions[{index}]", step.id))?;
             }
         }
         Ok(())
