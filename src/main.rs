@@ -105,7 +105,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                 Some(answers) => Setup::load(&answers, places, Secrets::Leave)?,
                 None => Setup::new(lab::mapping::tutorial(), places)?,
             };
-            print(&command::explain::page(&setup, &id)?)
+            print(&command::explain::page(setup, &id)?)
         }
         Command::Status { answers, format, watch, health } => {
             let setup = load(&needed(answers.answers, "status")?, places)?;

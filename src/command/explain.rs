@@ -19,7 +19,15 @@ use crate::run::setup::Setup;
 ///
 /// # Errors
 /// When there is no such step, or the answers can't be carried out.
-pub fn page(setup: &Setup, id: &str) -> Result<String> {
+pub fn page(mut setup: Setup, id: &str) -> Result<String> {
+    // Rendering the other steps would be most of the work. All that matters of them is whether an undo also stops the cluster.
+    for other in setup.catalog.steps.iter_mut().filter(|step| step.id != id) {
+        other.actions.retain(|entry| entry.is("ring"));
+    }
+    render(&setup, id)
+}
+
+fn render(setup: &Setup, id: &str) -> Result<String> {
     let step = known(&setup.catalog, id)?;
     let (platform, found) = setup.offline()?;
     let plan = setup.shown_plan(&platform, &found)?;
@@ -143,15 +151,26 @@ mod tests {
     use crate::lab::mapping;
     use crate::run::setup::Places;
 
+    fn setup() -> Setup {
+        Setup::new(mapping::tutorial(), Places::default()).expect("a setup")
+    }
+
+    #[test]
+    fn every_page_is_the_same_as_from_the_whole_plan() {
+        let whole = setup();
+        for step in &whole.catalog.steps {
+            assert_eq!(page(setup(), &step.id).expect("a page"), render(&whole, &step.id).expect("a page"));
+        }
+    }
+
     #[test]
     fn every_page_has_values_and_no_template_code() {
-        let setup = Setup::new(mapping::tutorial(), Places::default()).expect("a setup");
-        for step in &setup.catalog.steps {
-            let page = page(&setup, &step.id).expect("a page");
+        for step in &setup().catalog.steps {
+            let page = page(setup(), &step.id).expect("a page");
             assert!(!page.contains("{{") && !page.contains("{%"), "{page}");
             assert!(page.contains("What it ensures on node1 and node2") && page.contains("\nTakes: "), "{page}");
         }
-        let page = page(&setup, "drbd-resource").expect("a page");
+        let page = page(setup(), "drbd-resource").expect("a page");
         for told in ["/etc/drbd.d/hapair.res", "undo --until drbd-resource", "Needs: "] {
             assert!(page.contains(told), "{told} is missing in\n{page}");
         }

@@ -66,6 +66,11 @@ fn typed(action: Map<String, Value>) -> Result<Action> {
 }
 
 impl Entry {
+    /// Whether it is an action of this kind.
+    pub fn is(&self, kind: &str) -> bool {
+        self.action.contains_key(kind)
+    }
+
     /// The action, after `fill` has replaced its templates with values.
     ///
     /// # Errors
