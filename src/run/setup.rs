@@ -167,8 +167,13 @@ impl Setup {
             answers.hypervisor.rehearse_on(machines);
         }
         let rehearsal = places.lab.is_some();
-        let catalog = Catalog::load(places.steps_dir.as_deref())?;
-        let templates = Templates::load(places.templates_dir.as_deref())?;
+        // At the same time, because parsing them is most of the work of a command that needs no node.
+        let (catalog, templates) = std::thread::scope(|scope| {
+            let templates = scope.spawn(|| Templates::load(places.templates_dir.as_deref()));
+            let catalog = Catalog::load(places.steps_dir.as_deref());
+            (catalog, templates.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+        });
+        let (catalog, templates) = (catalog?, templates?);
         let platforms = Platform::load(&catalog.platforms)?;
         let state = state::folder(places.state_dir.as_deref(), &answers.cluster)?;
         Ok(Self {
