@@ -24,7 +24,7 @@ use serde::Serialize;
 pub use cib::{Cib, Score};
 pub(crate) use fencing::no_secret;
 pub use fencing::{ANOTHER_WAY, Bmc, Fencing, FencingMethod, GOES_WITH_THE_POWER};
-pub use hypervisor::{Hypervisor, HypervisorKind, LabHypervisor};
+pub use hypervisor::{Accelerator, Hypervisor, HypervisorKind, LabHypervisor};
 pub use load::{LoadError, Loaded, Problem, Problems, Secrets, file, text};
 pub use nodes::{NodeAnswers, Reach};
 pub use packages::Packages;

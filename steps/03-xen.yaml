@@ -42,7 +42,7 @@ actions:
       title: load KVM
       run: [sh, -c, 'modprobe kvm_intel || modprobe kvm_amd']
       unless: [grep, -q, '^kvm_\(intel\|amd\) ', /proc/modules]
-    when: { hypervisor: kvm }
+    when: { hypervisor: kvm, accelerator: kvm }
 
   - file:
       path: "{{ platform.paths.grub_xen }}"

@@ -84,6 +84,12 @@ actions:
       run: [systemctl, daemon-reload]
       unless: [sh, -c, 'case $(systemctl show -p NeedDaemonReload pacemaker.service mountdrbd.service hapair-o2net.service) in *yes*) exit 1 ;; esac']
     when: { init: systemd }
+  # At shutdown systemd stops each QEMU as soon as this target is down, so it has to be up for Pacemaker to go first.
+  - command:
+      title: keep guests running at shutdown until they have moved
+      run: [systemctl, start, virt-guest-shutdown.target]
+      unless: [systemctl, is-active, --quiet, virt-guest-shutdown.target]
+    when: { hypervisor: kvm, init: systemd }
   - service:
       name: mountdrbd
       enabled: "true"

@@ -156,6 +156,11 @@ actions:
       mode: "0755"
     when: { layout: drbd-per-vm, hypervisor: stand-in }
   - file:
+      path: "{{ platform.paths.agents }}/counter"
+      template: vm/counter-agent.tera
+      mode: "0755"
+    when: { layout: drbd-per-vm, hypervisor: stand-in }
+  - file:
       path: "{{ vm.dir }}/demo-guest.sh"
       template: guest/demo.sh.tera
       mode: "0755"

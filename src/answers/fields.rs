@@ -177,6 +177,12 @@ pub static FIELDS: &[Field] = &[
     field("hypervisor", Kind::Section, Optional, "What runs the VMs."),
     text("hypervisor.kind", &form::KIND, Default("xen"), "The hypervisor."),
     text(
+        "hypervisor.accelerator",
+        &form::ACCELERATOR,
+        Default("kvm"),
+        "With `kind: kvm`: `kvm` uses hardware virtualization; `tcg` emulates the guests, many times slower, for trying hapair on VMs without nested virtualization.",
+    ),
+    text(
         "hypervisor.dom0_memory",
         &form::DOM0,
         Default("1G"),

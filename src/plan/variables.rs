@@ -74,6 +74,7 @@ impl Source<'_> {
             },
             "hypervisor": {
                 "kind": word(answers.hypervisor.kind),
+                "accelerator": word(answers.hypervisor.accelerator),
                 "dom0_memory_mib": answers.hypervisor.dom0_memory_mib,
                 "guest": if answers.hypervisor.pv_guests() { "pv" } else { "pvh" },
                 "native_tsc": answers.hypervisor.emulated(),
@@ -139,6 +140,7 @@ impl Source<'_> {
             disks: &disks,
             block: self.answers.storage.layout == Layout::DrbdPerVm,
             interfaces: &interfaces,
+            tcg: self.answers.hypervisor.tcg(),
             uefi: store.map(|store| (self.platform.path("uefi_code"), self.platform.path("uefi_variables"), store)),
         };
         // An invalid one is reported before a plan is made.
@@ -178,6 +180,7 @@ impl Source<'_> {
                 ("messaging", self.platform.messaging.clone()),
                 ("init", self.platform.init.clone()),
                 ("hypervisor", word(answers.hypervisor.kind)),
+                ("accelerator", word(answers.hypervisor.accelerator)),
                 ("start", word(answers.storage.start)),
                 ("layout", word(answers.storage.layout)),
                 ("fencing", answers.fencing.method.name().to_owned()),

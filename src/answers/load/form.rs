@@ -74,6 +74,7 @@ forms! {
         size::rate;
     START: "`cluster` or `script`", OneOf(&["cluster", "script"]), |text| START.choice(text);
     KIND: "`xen` or `kvm`", OneOf(&["xen", "kvm"]), |text| KIND.choice(text);
+    ACCELERATOR: "`kvm` or `tcg`", OneOf(&["kvm", "tcg"]), |text| ACCELERATOR.choice(text);
     DOM0: "a size", Pattern(SIZE), size::dom0_memory;
     MIRROR: "`none` or a URL", Pattern("^([Nn][Oo][Nn][Ee]|https?://.+|file:/.+)$"), value::mirror;
     METHOD: "a fencing method", OneOf(&["ipmi", "sbd", "agent", "levels", "ssh", "manual"]), |text| METHOD.choice(text);

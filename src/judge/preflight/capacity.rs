@@ -10,7 +10,10 @@ const HOST_MIB: u64 = 1024;
 /// Checks both nodes, unless they are a rehearsal's that run no VMs.
 pub(super) fn capacity(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     if e.answers.hypervisor.kind != HypervisorKind::StandIn {
-        processors(e, found);
+        // An emulated processor is the same on every machine.
+        if !e.answers.hypervisor.tcg() {
+            processors(e, found);
+        }
         memory(e, found);
         vcpus(e, found);
     }
@@ -47,7 +50,7 @@ fn processors(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         };
         if !able && !e.answers.hypervisor.pv_guests() {
             let what = format!("{} has no hardware virtualization (neither vmx nor svm)", facts.cpu.model);
-            let next = "enable virtualization (VT-x, AMD-V) in the firmware setup; if this is a virtual machine, enable it on its host (nested virtualization)";
+            let next = "enable virtualization (VT-x, AMD-V) in the firmware setup; if this is a virtual machine, enable it on its host (nested virtualization); only for testing, `hypervisor: { kind: kvm, accelerator: tcg }` emulates the guests";
             found.push(Finding::error("cpu-virtualization", Some(e.name(at)), what, next));
         }
     }

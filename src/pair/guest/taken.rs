@@ -38,6 +38,8 @@ pub struct Place<'a> {
     pub block: bool,
     /// Its network cards: bridge and MAC address.
     pub interfaces: &'a [(&'a str, &'a str)],
+    /// QEMU emulates its processor.
+    pub tcg: bool,
     /// Its UEFI: the firmware, a template of its variables, and the device or file that holds them.
     pub uefi: Option<(&'a str, &'a str, &'a str)>,
 }

@@ -42,6 +42,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("fence_handler", &["shipped", "translated"]),
     ("toolstack", &["xl", "xend"]),
     ("hypervisor", &["xen", "kvm", "stand-in"]),
+    ("accelerator", &["kvm", "tcg"]),
     ("start", &["cluster", "script"]),
     ("layout", &["ocfs2", "drbd-per-vm"]),
     ("fencing", &["ipmi", "sbd", "agent", "levels", "ssh"]),

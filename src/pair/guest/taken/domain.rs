@@ -125,10 +125,20 @@ fn system(text: &str, os: Node<'_, '_>, place: &Place<'_>) -> Option<String> {
     Some(format!("<os>\n      <type arch=\"{arch}\" machine=\"{machine}\">hvm</type>{firmware}{rest}\n  </os>"))
 }
 
+/// Makes it a domain that QEMU emulates, without what only KVM offers.
+fn emulated(domain: Node<'_, '_>) -> Vec<Edit> {
+    let cpu = child(domain, "cpu").filter(|cpu| cpu.attribute("mode").is_some_and(|mode| mode.starts_with("host-")));
+    let inside = |name| child(domain, name).into_iter().flat_map(|parent| parent.children());
+    let features = inside("features").filter(|feature| ["hyperv", "kvm"].contains(&feature.tag_name().name()));
+    let timers = inside("clock").filter(|timer| matches!(timer.attribute("name"), Some("hypervclock" | "kvmclock")));
+    let removed = cpu.into_iter().chain(features).chain(timers).map(|element| (element.range(), String::new()));
+    removed.chain(domain.attribute_node("type").map(|kind| (kind.range(), "type=\"qemu\"".to_owned()))).collect()
+}
+
 pub(super) fn adapt(text: &str, place: &Place<'_>) -> Result<String, String> {
     let document = Document::parse(text).map_err(|error| format!("it is not a libvirt domain: {error}"))?;
     let domain = document.root_element();
-    let mut edits: Vec<Edit> = Vec::new();
+    let mut edits: Vec<Edit> = if place.tcg { emulated(domain) } else { Vec::new() };
     for element in domain.children().filter(Node::is_element) {
         let new = match element.tag_name().name() {
             // On a line of its own: the cluster's agent for files on a shared mount searches for it line by line.
@@ -195,6 +205,10 @@ pub(super) fn adapt(text: &str, place: &Place<'_>) -> Result<String, String> {
     let mut new = String::new();
     let mut done = 0;
     for (range, instead) in edits {
+        // Inside an element that is already replaced.
+        if range.start < done {
+            continue;
+        }
         new.push_str(&text[done..range.start]);
         new.push_str(&instead);
         done = range.end;
@@ -245,7 +259,7 @@ mod tests {
 
     fn place<'a>(disks: &'a [&'a str], interfaces: &'a [(&'a str, &'a str)]) -> Place<'a> {
         let uefi = Some(("/usr/share/OVMF/OVMF_CODE_4M.fd", "/usr/share/OVMF/OVMF_VARS_4M.fd", "/dev/drbd16001"));
-        Place { name: "dc", memory_mib: 8192, vcpus: 4, disks, block: true, interfaces, uefi }
+        Place { name: "dc", memory_mib: 8192, vcpus: 4, disks, block: true, interfaces, tcg: false, uefi }
     }
 
     #[test]
@@ -257,6 +271,16 @@ mod tests {
         assert_eq!(found.interfaces, [(None, Some("52:54:00:aa:00:01".to_owned()))]);
         let far = GUEST.replace("<source file='/srv/dc01.qcow2' index='2'/>", "<source protocol='rbd' name='a'/>");
         assert!(describe(&far).is_err_and(|why| why.starts_with("its disk sda is not a local file")));
+    }
+
+    #[test]
+    fn an_emulated_guest_loses_what_needs_kvm() {
+        let kvm =
+            "<cpu mode='host-passthrough'><topology cores='2'/></cpu><features><acpi/><hyperv/></features><clock ";
+        let place = Place { tcg: true, ..place(&["/dev/drbd1"], &[]) };
+        let text = adapt(&GUEST.replace("<clock ", kvm), &place).expect("a domain");
+        assert!(text.starts_with("<domain type=\"qemu\" "), "{text}");
+        assert!(text.contains("<features><acpi/></features>") && !text.contains("<cpu"), "{text}");
     }
 
     #[test]

@@ -100,6 +100,7 @@ mod tests {
     #[test]
     fn the_pair_gives_it_disks_and_network_and_keeps_the_rest() {
         let place = Place {
+            tcg: false,
             name: "post",
             memory_mib: 2048,
             vcpus: 4,
