@@ -6,8 +6,10 @@ pub mod by_hand;
 pub mod cache;
 pub mod checked;
 pub mod command;
+mod control;
 mod disks;
 pub mod drilled;
+mod guest_proof;
 mod guests;
 mod imported;
 pub mod machines;
@@ -21,8 +23,10 @@ mod program;
 pub mod proof;
 mod proofs;
 pub mod qemu;
+pub mod recorder;
 pub mod repository;
 pub mod rootfs;
+mod saved;
 pub mod shared_disk;
 pub mod times;
 pub mod uml;
@@ -42,7 +46,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 
 use crate::answers::load::Secrets;
-use crate::answers::{Answers, FencingMethod, Layout, Reach, load};
+use crate::answers::{Answers, FencingMethod, LabHypervisor, Layout, Reach, load};
 use crate::command::{plan, print, say, step};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
@@ -77,7 +81,11 @@ pub fn run(args: &Options, places: Places) -> Result<u8> {
             step::known(&catalog, id)?;
         }
     }
-    let answers = match &args.answers {
+    if let Some(folder) = &args.save {
+        saved::check_target(folder)?;
+    }
+    let saved_answers = args.load.as_deref().map(saved::answers).transpose()?;
+    let answers = match saved_answers.as_ref().or(args.answers.as_ref()) {
         Some(path) => load::file(path, Secrets::Leave)?.answers,
         // What the wizard recommends.
         None => mapping::with_layout(mapping::tutorial(), Layout::DrbdPerVm),
@@ -90,7 +98,7 @@ pub fn run(args: &Options, places: Places) -> Result<u8> {
         Some(platform) => Answers { platform: platform.clone(), ..answers },
         None => answers,
     };
-    let engine = engine(args);
+    let engine = engine(args)?;
     if engine == Engine::Uml && !uml::inside() {
         return outside(args, &answers, &places);
     }
@@ -106,14 +114,17 @@ pub fn run(args: &Options, places: Places) -> Result<u8> {
     result
 }
 
-fn engine(args: &Options) -> Engine {
-    match args.engine {
+fn engine(args: &Options) -> Result<Engine> {
+    let saved = args.save.is_some() || args.load.is_some();
+    Ok(match args.engine {
+        Engine::Qemu if saved => bail!("only User-Mode Linux machines can be saved: use --engine uml"),
+        Engine::Auto if saved => Engine::Uml,
         Engine::Auto => {
             let program = args.qemu.clone().unwrap_or_else(|| PathBuf::from("/usr/bin/qemu-system-x86_64"));
             if program.exists() && qemu::kvm_works(&program) { Engine::Qemu } else { Engine::Uml }
         }
         engine => engine,
-    }
+    })
 }
 
 /// Does everything that needs the network, then runs this program again in its own namespace.
@@ -172,6 +183,9 @@ fn rehearse(args: &Options, engine: Engine, answers: Answers, places: Places, sc
     let mut setup = Setup::new(answers, places)?;
     setup.rehearsal = true;
     state::make(&setup.state)?;
+    if let Some(folder) = &args.load {
+        saved::restore_state(folder, &setup)?;
+    }
     std::fs::copy(&login.known_hosts, setup.state.join("known_hosts")).context("copying the machines' host keys")?;
 
     let result = on_machines(args, lab.as_mut(), &setup, &cancel, began);
@@ -189,7 +203,7 @@ fn rehearse(args: &Options, engine: Engine, answers: Answers, places: Places, sc
         say(&format!("hapair: {error:#}"));
     }
     if args.keep || args.machines {
-        keep(lab.as_mut(), &setup, &cancel)?;
+        keep(lab.as_mut(), &setup, scratch, &cancel)?;
     }
     lab.gone()?;
     match result {
@@ -217,20 +231,27 @@ fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel
     }
 
     let looked = Instant::now();
-    let before = checked::fresh(setup)?;
+    let before = if args.load.is_some() { None } else { Some(checked::fresh(setup)?) };
     times.add("check of the fresh machines", looked);
 
     let hapair = Program::new(setup, lab.hypervisor())?;
     let install: &[&str] = if args.format == Format::Json { &["install", "--format", "json"] } else { &["install"] };
     let emulated = lab.engine() != "uml";
     let stage = &mut Stage { lab, setup, pair: &pair, hapair: &hapair, cancel };
+    if args.load.is_some() {
+        proof::until(stage, proof::RETURN, "the saved pair to start", |view| proof::missing(setup, view))?;
+    }
     if args.swap_bmcs {
         mixed_up::prove(stage)?;
         stage.reconnect()?;
     }
     // Not on emulated machines: there, scanning takes the processor time that the cluster's monitors need.
-    let lists = if emulated { None } else { Some(ProcessLists::watch(setup, &stage.lab.bmcs())?) };
-    if let FencingMethod::Sbd { devices, .. } = &setup.answers.fencing.method {
+    let lists = if emulated || args.save.is_some() || args.load.is_some() {
+        None
+    } else {
+        Some(ProcessLists::watch(setup, &stage.lab.bmcs())?)
+    };
+    if let (FencingMethod::Sbd { devices, .. }, None) = (&setup.answers.fencing.method, &args.load) {
         shared_disk::prepare(stage, devices)?;
     }
     if args.by_hand {
@@ -256,6 +277,11 @@ fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel
         by_hand::restart_vm(stage)?;
     }
     lists.map_or(Ok(()), ProcessLists::prove)?;
+    if let Some(folder) = &args.save {
+        saved::save(stage.lab, setup, folder)?;
+        print(&format!("The pair is saved; `hapair rehearse --load {}` starts a copy.\n", folder.display()))?;
+        return Ok(exit::DONE);
+    }
     times.steps(setup)?;
     if let Some(only) = &args.drill {
         let began = Instant::now();
@@ -267,7 +293,7 @@ fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel
         // The proofs have to hold for the pair as the drill left it.
         stage.reconnect()?;
     }
-    let absences = absence::wanted(&args.away, &setup.answers.fencing.method, args.away_for);
+    let absences = absence::wanted(&args.away, &setup.answers, args.away_for);
     proofs::all(stage, &absences, args.in_use, &mut times)?;
     if args.undo {
         undone::prove(args, stage)?;
@@ -279,7 +305,7 @@ fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel
     }
     print(&format!("proof: a second install changes nothing ({:.1} s)\n", again.elapsed().as_secs_f64()))?;
     times.add("proof: second install", again);
-    checked::finished(setup, &before)?;
+    before.map_or(Ok(()), |before| checked::finished(setup, &before))?;
     let options = plan::Options { step: None, offline: false, format: plan::Format::Text };
     let planned = plan::text(setup, &options)?;
     if !planned.ends_with(&format!("{}\n", plan::NOTHING_TO_DO)) {
@@ -344,7 +370,7 @@ fn write_private(path: &Path, text: &str) -> Result<()> {
     file.and_then(|mut file| file.write_all(text.as_bytes())).with_context(|| format!("writing {}", path.display()))
 }
 
-fn keep(lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel) -> Result<()> {
+fn keep(lab: &mut dyn Lab, setup: &Setup, scratch: &Path, cancel: &Cancel) -> Result<()> {
     let mut text = String::from("\nThe machines keep running; press Ctrl-C to stop them.\n");
     let enter = uml::entrance().map(|enter| format!("{enter} ")).unwrap_or_default();
     for machine in Machine::BOTH {
@@ -360,7 +386,8 @@ fn keep(lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel) -> Result<()> {
     }
     if !enter.is_empty() {
         let key = lab.login(Machine::First).key;
-        text.push_str(&format!("  the wizard: {enter}env HAPAIR_LAB=stand-in hapair --identity {}\n", key.display()));
+        let kind = if lab.hypervisor() == LabHypervisor::StandIn { "stand-in" } else { "uml" };
+        text.push_str(&format!("  the wizard: {enter}env HAPAIR_LAB={kind} hapair --identity {}\n", key.display()));
     }
     let hapair = Program::new(setup, lab.hypervisor())?;
     text.push_str(&format!("  the pair: {enter}{}\n", hapair.command_line("status")));
@@ -375,9 +402,8 @@ fn keep(lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel) -> Result<()> {
             path.display()
         ));
     }
+    let listener = control::listen(scratch)?;
+    text.push_str(&format!("  the switches: {}\n", scratch.join(control::SOCKET).display()));
     print(&text)?;
-    while !cancel.requested() {
-        std::thread::sleep(Duration::from_millis(300));
-    }
-    Ok(())
+    control::serve(&listener, lab, setup, cancel)
 }

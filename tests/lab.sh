@@ -11,7 +11,7 @@ over() {
 trap over EXIT
 trap 'exit 130' INT TERM
 
-"$program" rehearse --engine uml --preinstalled --layout ocfs2 --machines >"$work/machines" 2>"$work/lab.log" &
+"$program" rehearse --engine uml --lab stand-in --preinstalled --layout ocfs2 --machines >"$work/machines" 2>"$work/lab.log" &
 lab=$!
 until grep -qs '^  the pair: ' "$work/machines"; do
 	kill -0 "$lab" 2>/dev/null || { cat "$work/lab.log" >&2; exit 1; }

@@ -1,7 +1,7 @@
 //! A node is lost and stays away: the other node keeps the VMs running, and later the lost node rejoins the pair.
 //!
 //! A node that comes back at once hides problems that only show while it is away: OCFS2 resets a node whose mirror has
-//! been suspended for 150 s. So the node stays away for longer than that.
+//! been suspended for 150 s. So with OCFS2 the node stays away for longer than that.
 
 use std::time::{Duration, Instant};
 
@@ -12,7 +12,7 @@ use super::options::Loss;
 use super::proof::{self, Stage};
 use super::until_up;
 use super::wait::Wait;
-use crate::answers::{FencingMethod, Layout};
+use crate::answers::{Answers, Layout};
 use crate::command::say;
 use crate::node::{At, Cmd};
 
@@ -32,8 +32,9 @@ pub struct Absence {
 
 /// The absences that were asked for. By default, a loss that the pair can recover from by itself: with fencing by SSH
 /// that is a shutdown, since SSH can't switch off a node that doesn't answer.
-pub fn wanted(losses: &[Loss], method: &FencingMethod, seconds: u64) -> Vec<Absence> {
-    let usual = [if method.uses_ssh() { Loss::Halt } else { Loss::Power }];
+pub fn wanted(losses: &[Loss], answers: &Answers, seconds: Option<u64>) -> Vec<Absence> {
+    let seconds = seconds.unwrap_or(if answers.storage.layout == Layout::Ocfs2 { 200 } else { 0 });
+    let usual = [if answers.fencing.method.uses_ssh() { Loss::Halt } else { Loss::Power }];
     let losses = if losses.is_empty() { &usual } else { losses };
     losses.iter().map(|loss| Absence { loss: *loss, time: Duration::from_secs(seconds) }).collect()
 }
@@ -46,6 +47,10 @@ fn last_write(stage: &Stage<'_>, at: At, vm: Option<&str>) -> Result<String> {
     if let Some(vm) = vm {
         return proof::last_tick(stage.setup, stage.pair, at, vm, LOOK).map(|tick| format!("{tick:?}"));
     }
+    if stage.setup.answers.storage.layout == Layout::DrbdPerVm {
+        // Nothing is mirrored yet, so there is only the node itself.
+        return proof::exec(stage.pair, at, &Cmd::read(["cat", "/proc/uptime"]));
+    }
     write_to_mount(stage, at)
 }
 
@@ -57,6 +62,11 @@ fn write_to_mount(stage: &Stage<'_>, at: At) -> Result<String> {
 }
 
 impl Absence {
+    /// Whether the guest of the lost node has to boot again; `None` if that depends on which node wins.
+    pub fn restarts_guest(&self) -> Option<bool> {
+        (self.loss != Loss::Cable).then_some(self.loss != Loss::Halt)
+    }
+
     /// What happens, for the output.
     pub fn title(&self) -> &'static str {
         match self.loss {
@@ -84,7 +94,7 @@ impl Absence {
         let lost = if host == stage.pair.at(At::First).name { At::First } else { At::Second };
         let boots = proof::boot_ids(stage.pair)?;
         let before = last_write(stage, lost, vm.as_deref())?;
-        say(&format!("{}, for {} s", self.title(), self.time.as_secs()));
+        say(self.title());
         if stage.setup.answers.storage.layout == Layout::Ocfs2 {
             // From now on the other node has to ask this one before it can look at the mount, and gets no answer until OCFS2 has given it up.
             write_to_mount(stage, lost)?;
@@ -101,11 +111,16 @@ impl Absence {
         until_up(stage.lab, stage.pair, stage.cancel)?;
         let setup = stage.setup;
         proof::until(stage, RETURN, "the node to rejoin the pair", |view| proof::missing(setup, view))?;
+        proof::until_in_sync(stage)?;
         let whole = returned.elapsed();
         proof::prove_mirror(stage.setup, stage.pair)?;
         proof::prove_mount(setup, stage.pair)?;
         proof::report(
-            &format!("{} for {} s: the pair serves on, and is whole again afterwards", self.title(), away.as_secs()),
+            &format!(
+                "{} for {} s: the other node carries on, and the pair is healthy again afterwards",
+                self.title(),
+                away.as_secs()
+            ),
             &[
                 format!(
                     "{} was silent for {:.0} s; {name} was not reset: {mirror}",
@@ -125,6 +140,10 @@ impl Absence {
                 stage.lab.set_broken(machine, true);
                 // The connection breaks when the machine goes down, so the result means nothing.
                 let _ = stage.pair.at(lost).exec(&Cmd::write(["systemctl", "poweroff"]));
+                let mut wait = Wait::new(stage.cancel, "the node to switch itself off", RETURN, Duration::from_secs(1));
+                while self.time.is_zero() && stage.lab.is_on(machine) {
+                    wait.again("it is shutting down")?;
+                }
             }
             Loss::Power | Loss::Mains => {
                 stage.lab.set_broken(machine, true);

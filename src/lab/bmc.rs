@@ -85,15 +85,29 @@ impl Bmc {
     /// # Errors
     /// When ipmi_sim is missing or can't be started, or the folder can't be written.
     pub fn start(folder: &Path, address: &str, port: u16, chassis: Arc<dyn Chassis>, dark: Duration) -> Result<Bmc> {
+        let password = random::hex::<8>().context("generate a BMC's password")?;
+        Self::start_with_password(folder, address, port, chassis, dark, &password)
+    }
+
+    /// The same with a given password; ipmi_sim accepts at most 16 characters.
+    ///
+    /// # Errors
+    /// As [`Bmc::start`].
+    pub fn start_with_password(
+        folder: &Path,
+        address: &str,
+        port: u16,
+        chassis: Arc<dyn Chassis>,
+        dark: Duration,
+        password: &str,
+    ) -> Result<Bmc> {
         fs::create_dir_all(folder.join("state")).with_context(|| format!("create {}", folder.display()))?;
         fs::set_permissions(folder, Permissions::from_mode(0o700))
             .with_context(|| format!("protect {}", folder.display()))?;
-        // ipmi_sim accepts at most 16 characters.
-        let password = random::hex::<8>().context("generate a BMC's password")?;
         let open = fs::File::open(folder).with_context(|| format!("open {}", folder.display()))?;
         let listener = UnixListener::bind(socket(&open)).with_context(|| format!("listen in {}", folder.display()))?;
         let files = [
-            ("lan.conf", settings(&lan::behind(address)?, port, &password, &random::hex::<16>()?)),
+            ("lan.conf", settings(&lan::behind(address)?, port, password, &random::hex::<16>()?)),
             ("controller.emu", CONTROLLER.to_owned()),
             ("control.pl", CONTROL.to_owned()),
         ];
@@ -113,7 +127,7 @@ impl Bmc {
             access: answers::Bmc {
                 address: address.to_owned(),
                 user: USER.to_owned(),
-                password: Secret::new(password.as_str()),
+                password: Secret::new(password),
                 privilege: None,
             },
             port,

@@ -69,6 +69,10 @@ pub struct Wish {
     pub leave_free: bool,
     /// Hypervisor that the answers ask for.
     pub hypervisor: HypervisorKind,
+    /// Memory that all guests take together, in MiB.
+    pub guests_mib: u64,
+    /// A saved pair, whose disks and keys the machines get instead of new ones.
+    pub saved: Option<PathBuf>,
     /// Give the machines a shared disk and watchdogs, for SBD.
     pub sbd: bool,
     /// Packages that are in the image already (`--preinstalled`); empty for a fresh machine.
@@ -88,6 +92,21 @@ pub struct Sbd {
     pub disk: String,
     /// A watchdog in each machine.
     pub watchdog: String,
+}
+
+/// The disks of the machines, for scenarios.
+pub trait LabDisks {
+    /// Makes every read and write of a machine's data disk fail, or work again.
+    fn set_failed(&self, machine: Machine, failed: bool) -> Result<()>;
+
+    /// Gives a machine that is off a new data disk.
+    fn replace_data_disk(&self, machine: Machine) -> Result<()>;
+
+    /// Replaces a machine that is off by a fresh one with the same name, addresses and BMC, and a new host key.
+    fn replace_machine(&self, machine: Machine) -> Result<()>;
+
+    /// Copies the disks and keys of both machines, which are off, into a folder: see [`Wish::saved`].
+    fn save(&self, folder: &Path) -> Result<()>;
 }
 
 /// Two running machines.
@@ -134,6 +153,14 @@ pub trait Lab: Send {
     /// When the network can't be changed, or this engine has no separate network for logins.
     fn set_login(&mut self, _machine: Machine, _up: bool) -> Result<()> {
         anyhow::bail!("the engine {} can't cut only the logins: use --engine uml", self.engine())
+    }
+
+    /// Their disks.
+    ///
+    /// # Errors
+    /// When this engine can't change or save them.
+    fn disks(&self) -> Result<&dyn LabDisks> {
+        anyhow::bail!("the engine {} can't change or save its disks: use --engine uml", self.engine())
     }
 
     /// Address and login of each machine's BMC, as the machines see them.

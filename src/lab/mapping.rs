@@ -4,10 +4,11 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use super::machines::Sbd;
+use super::recorder;
 use crate::answers::load::{self, Secrets};
 use crate::answers::{
-    Answers, Bmc, Create, Disk, Fencing, FencingMethod, Firmware, Image, LabHypervisor, Layout, Origin, Secret, Vm,
-    VmSource,
+    Accelerator, Answers, Bmc, Create, Disk, Fencing, FencingMethod, Firmware, HypervisorKind, Image, Interface,
+    LabHypervisor, Layout, Origin, Secret, Vm, VmSource,
 };
 
 /// Cluster addresses of the machines.
@@ -108,11 +109,22 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
     if ground.hypervisor == LabHypervisor::StandIn {
         change("hypervisor".to_owned(), "xen or kvm".to_owned(), "none: a small service stands in for each VM");
     }
+    if ground.hypervisor == LabHypervisor::Uml {
+        if answers.hypervisor.kind == HypervisorKind::Xen {
+            let instead = "kvm: Xen can't run here, so libvirt and QEMU run the guests (--engine qemu has Xen)";
+            change("hypervisor.kind".to_owned(), "xen".to_owned(), instead);
+        }
+        if answers.hypervisor.accelerator != Accelerator::Tcg {
+            change("hypervisor.accelerator".to_owned(), "kvm".to_owned(), "tcg");
+        }
+    }
     answers.hypervisor.rehearse_on(ground.hypervisor);
     answers.hypervisor.dom0_memory_mib = 1024;
     fencing(&mut answers.fencing, ground, &mut change);
+    let mut numbers = (1..=recorder::MOST_GUESTS).filter(|_| ground.hypervisor == LabHypervisor::Uml);
     for vm in &mut answers.vms {
         smaller(vm, &mut change);
+        connect(vm, numbers.next(), &mut change);
     }
     (answers, lines)
 }
@@ -154,7 +166,8 @@ fn fencing(fencing: &mut Fencing, ground: &Ground, change: &mut dyn FnMut(String
     }
     fencing.accept_unsafe_ssh = fencing.method.uses_ssh();
     // A QEMU machine has its own watchdog.
-    fencing.accept_unsafe_softdog = fencing.method.uses_sbd() && ground.hypervisor == LabHypervisor::StandIn;
+    fencing.accept_unsafe_softdog =
+        fencing.method.uses_sbd() && matches!(ground.hypervisor, LabHypervisor::StandIn | LabHypervisor::Uml);
     change("fencing.method".to_owned(), from, fencing.method.name());
 }
 
@@ -192,7 +205,7 @@ fn smaller(vm: &mut Vm, change: &mut dyn FnMut(String, String, &str)) {
             change(place("config"), path.clone(), "a demo guest");
             vm.source = demo();
         }
-        VmSource::Made { memory_mib, vcpus, firmware, uefi_variables, definition, disks, interfaces } => {
+        VmSource::Made { memory_mib, vcpus, firmware, uefi_variables, definition, disks, .. } => {
             // UEFI itself needs more than the guest.
             let most = if *firmware == Firmware::Uefi { 2 * MEMORY_MIB } else { MEMORY_MIB };
             if let Some(definition) = definition.take() {
@@ -217,10 +230,16 @@ fn smaller(vm: &mut Vm, change: &mut dyn FnMut(String, String, &str)) {
                     disk.image = image;
                 }
             }
-            for card in std::mem::take(interfaces) {
-                change(place("bridge"), card.bridge, "none");
-            }
         }
+    }
+}
+
+/// Replaces a VM's network cards by one in the guests' network, or by none if it has no number there.
+fn connect(vm: &mut Vm, number: Option<u8>, change: &mut dyn FnMut(String, String, &str)) {
+    let VmSource::Made { interfaces, .. } = &mut vm.source else { return };
+    let own = number.map(|number| Interface { bridge: recorder::BRIDGE.to_owned(), mac: Some(recorder::mac(number)) });
+    for card in std::mem::replace(interfaces, own.into_iter().collect()) {
+        change(format!("vms.{}.bridge", vm.name), card.bridge, number.map_or("none", |_| recorder::BRIDGE));
     }
 }
 

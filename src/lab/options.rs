@@ -13,7 +13,7 @@ use crate::screen::report::Format;
 pub enum Engine {
     /// `qemu` where KVM works, else `uml`
     Auto,
-    /// User-Mode Linux: real DRBD, OCFS2 and cluster, no hypervisor; takes minutes
+    /// User-Mode Linux: real DRBD, cluster and libvirt, with emulated guests; takes minutes
     Uml,
     /// Full virtual machines with GRUB, and Xen or KVM; takes minutes with KVM, half an hour or more emulated
     Qemu,
@@ -71,12 +71,18 @@ pub struct Options {
     /// Keep the machines running at the end, and print how to log in
     #[arg(long)]
     pub keep: bool,
+    /// Save the installed pair in this new folder, and end without the proofs (User-Mode Linux)
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["keep", "machines"])]
+    pub save: Option<PathBuf>,
+    /// Start from a copy of a saved pair instead of fresh machines
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["answers", "platform", "layout", "by_hand", "on_node", "swap_bmcs", "harm"])]
+    pub load: Option<PathBuf>,
     /// After the install, lose a node for a while in this way; the pair has to keep working [default: power]
     #[arg(long, value_enum, hide = true, value_name = "HOW", num_args = 1.., value_delimiter = ',')]
     pub away: Vec<Loss>,
-    /// How long the node stays away, in seconds
-    #[arg(long, hide = true, value_name = "SECONDS", default_value_t = 200)]
-    pub away_for: u64,
+    /// How long the node stays away at least, in seconds [default: 200 with OCFS2, else until the VM runs again]
+    #[arg(long, hide = true, value_name = "SECONDS")]
+    pub away_for: Option<u64>,
     /// Install nothing: start the machines, leave them running and print how to log in, by hand or with the wizard
     #[arg(long, hide = true)]
     pub machines: bool,

@@ -100,7 +100,7 @@ fn prove_each_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
 /// Both copies of each VM's disk are identical, block by block, although nothing was copied when they were created.
 pub(super) fn prove_equal_copies(stage: &Stage<'_>) -> Result<()> {
     // A disk that was just enlarged is still being copied.
-    settled(stage, "the mirrors to be in sync", "cs:Sync")?;
+    until_in_sync(stage)?;
     for vm in &stage.setup.answers.vms {
         exec(stage.pair, At::First, &Cmd::write(["drbdadm", "verify", &variables::mirror(&vm.name)]))?;
     }
@@ -110,6 +110,18 @@ pub(super) fn prove_equal_copies(stage: &Stage<'_>) -> Result<()> {
         bail!("the two copies of a VM's disk differ: {text}");
     }
     report("`drbdadm verify` finds no difference between the two copies of any VM's disk", &[])
+}
+
+/// Waits until every mirror is connected and has two equal copies.
+pub(super) fn until_in_sync(stage: &Stage<'_>) -> Result<()> {
+    let mut wait = Wait::new(stage.cancel, "the mirrors to be in sync", RESTART, Duration::from_secs(2));
+    loop {
+        let text = exec(stage.pair, At::First, &Cmd::read(["cat", "/proc/drbd"]))?;
+        if drbd::proc(&text).devices.iter().all(drbd::Device::whole) {
+            return Ok(());
+        }
+        wait.again(&device_lines(&text).collect::<Vec<_>>().join("; "))?;
+    }
 }
 
 /// `/proc/drbd` of the first node, once no device is in a state that begins like this.
@@ -333,6 +345,7 @@ pub(super) fn prove_power_cut(stage: &mut Stage<'_>) -> Result<()> {
         bail!("a machine did not reboot: its power was not cut");
     }
     until(stage, RETURN, "the pair to come back by itself", |view| missing(setup, view))?;
+    until_in_sync(stage)?;
     let back = began.elapsed();
     prove_mirror(setup, pair)?;
     prove_mount(setup, pair)?;

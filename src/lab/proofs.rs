@@ -5,6 +5,7 @@ use std::time::Instant;
 use anyhow::Result;
 
 use super::absence::Absence;
+use super::guest_proof::GuestProof;
 use super::proof::{self, Stage};
 use super::times::Times;
 use super::{disks, guests, imported};
@@ -24,9 +25,10 @@ pub(super) fn all(stage: &mut Stage<'_>, absences: &[Absence], in_use: bool, tim
     proof::prove_cluster(stage)?;
     proof::prove_fencing(stage)?;
     times.add("proof: mirror, mount, cluster", began);
+    let mut guest = GuestProof::new(stage)?;
     if let Some(vm) = stage.setup.answers.vms.first() {
         let began = Instant::now();
-        proof::prove_move(stage, &vm.name)?;
+        guest.through(stage, "two moves", Some(false), |stage| proof::prove_move(stage, &vm.name))?;
         times.add("proof: move, there and back", began);
     }
     if in_use {
@@ -40,11 +42,11 @@ pub(super) fn all(stage: &mut Stage<'_>, absences: &[Absence], in_use: bool, tim
     }
     for absence in absences {
         let began = Instant::now();
-        absence.prove(stage)?;
+        guest.through(stage, "the loss of its node", absence.restarts_guest(), |stage| absence.prove(stage))?;
         times.add(&format!("proof: {}", absence.title()), began);
     }
     let began = Instant::now();
-    proof::prove_power_cut(stage)?;
+    guest.through(stage, "the power cut of both nodes", Some(true), proof::prove_power_cut)?;
     times.add("proof: power cut of both", began);
     Ok(())
 }

@@ -1,9 +1,11 @@
-//! The lab with User-Mode Linux: each machine is a Linux kernel that runs as an ordinary process. No hypervisor, no
-//! emulation, no root. Only Xen is missing.
+//! The lab with User-Mode Linux: each machine is a Linux kernel that runs as an ordinary process. It needs neither KVM
+//! nor root. Guests run under libvirt, in QEMU's emulation; Xen is missing.
 
 mod chassis;
+mod disks;
 mod image;
 mod kernel;
+mod keys;
 mod namespace;
 mod network;
 mod outlet;
@@ -13,7 +15,6 @@ mod pulse;
 mod tools;
 pub mod tracer;
 
-use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,17 +26,24 @@ pub use self::namespace::{enter_namespace, entrance, inside};
 pub use self::tools::{TOOLS, TOOLS_WITHOUT_ROOT, missing};
 
 use self::chassis::Chassis;
-use self::image::{Base, Disks, path_of};
+use self::disks::Disks;
+use self::image::{Base, path_of};
+use self::keys::Keys;
 use self::network::{Bridge, Network};
 use self::outlet::Outlet;
 use self::pulse::Pulse;
 use super::bmc::{self, Bmc, Chassis as _};
-use super::machines::{Lab, Link, Login, Machine, Sbd, Wish};
+use super::machines::{Lab, LabDisks, Link, Login, Machine, Sbd, Wish};
 use super::{cache, command};
-use crate::answers::{self, LabHypervisor};
+use crate::answers::{self, HypervisorKind, LabHypervisor};
 
-/// Memory of a machine: the whole cluster stack takes about 270 MiB.
-const MEMORY_MIB: u64 = 768;
+/// Memory of a machine without its guests: the cluster stack takes about 270 MiB, and the rest leaves room for a VM that is
+/// added later. Only what a machine uses is taken from the host.
+const MEMORY_MIB: u64 = 1280;
+
+/// In a saved pair: the disk for SBD, and the version of the kernel whose modules are on the root disks.
+const SHARED_DISK: &str = "shared.img";
+const KERNEL_VERSION: &str = "kernel";
 
 /// How long a machine stays off in a reset. A real server tests itself for a minute before it starts anything. These
 /// machines are back at once, while they are still being fenced, which is harder on the other node
@@ -46,7 +54,11 @@ const DARK: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub struct Uml {
     folder: PathBuf,
-    scratch: PathBuf,
+    wish: Wish,
+    /// The root disk of a fresh machine.
+    image: PathBuf,
+    kernel_version: String,
+    keys: Keys,
     network: Network,
     // Dropped in this order: a BMC must not switch a machine on while it is being stopped.
     bmcs: [Bmc; 2],
@@ -56,7 +68,7 @@ pub struct Uml {
     /// A disk that both machines share, for SBD.
     shared: Option<File>,
     /// Disks, and opened folders that the machines mount; kept open because the machines refer to them by our file descriptors.
-    _files: [(Disks, File); 2],
+    files: [(Disks, File); 2],
     _packages: File,
     /// Only has to exist as long as the machines run.
     _pulse: Pulse,
@@ -84,37 +96,38 @@ pub fn new(wish: &Wish, say: &dyn Fn(&str)) -> Result<Uml> {
         );
     }
     let Base { image, packages, kernel } = image::base(wish, say)?;
+    let kernel_version = kernel.modules.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    if let Some(saved) = &wish.saved
+        && !fs::read_to_string(saved.join(KERNEL_VERSION)).is_ok_and(|version| version == kernel_version)
+    {
+        bail!(
+            "the pair in {} was not saved with the kernel {kernel_version}: remove it and save a new one",
+            saved.display()
+        );
+    }
     fs::create_dir_all(&wish.scratch).with_context(|| format!("create {}", wish.scratch.display()))?;
     let folder = wish.scratch.join("uml");
-    in_memory(&folder, 2 * (MEMORY_MIB + Disks::data_mib(wish)) + 256)?;
+    in_memory(&folder, 2 * (MEMORY_MIB + wish.guests_mib + Disks::data_mib(wish)) + 256)?;
     say("creating the machines' network and disks");
     let tracer = tracer::library(&folder)?;
     let network = Network::new(wish)?;
-    let login = folder.join("login");
-    image::ssh_key(&login, "hapair rehearse")?;
-    let authorized = image::public_key(&login)?;
-    let mut known_hosts = String::new();
-    let mut make = |machine: Machine| -> Result<(Disks, File)> {
-        let name = &wish.names[machine.index()];
-        let host_key = folder.join(format!("host-{}", machine.index() + 1));
-        image::ssh_key(&host_key, &format!("root@{name}"))?;
-        let public = image::public_key(&host_key)?;
-        let mut words = public.split_whitespace();
-        if let (Some(kind), Some(key)) = (words.next(), words.next()) {
-            writeln!(known_hosts, "{} {kind} {key}", network.address(Bridge::Management, machine))?;
-        }
-        let seed = folder.join(format!("seed-{}", machine.index() + 1));
-        image::seed(&seed, wish, machine, &network, &authorized, &host_key)?;
-        Ok((Disks::new(&image, wish, &folder)?, open(&seed)?))
+    let keys = Keys::new(&folder, wish.saved.as_deref())?;
+    keys.write_known_hosts(&network)?;
+    let make = |machine: Machine| -> Result<(Disks, File)> {
+        let seed = seed_folder(&folder, machine);
+        image::seed(&seed, wish, machine, &network, &keys)?;
+        Ok((Disks::new(&image, wish, machine, &folder)?, open(&seed)?))
     };
     let files = [make(Machine::First)?, make(Machine::Second)?];
     let packages = open(&packages)?;
     let shared = if wish.sbd { Some(image::shared(&folder)?) } else { None };
-    fs::write(folder.join("known_hosts"), known_hosts).context("write the machines' host keys")?;
+    if let (Some(saved), Some(shared)) = (&wish.saved, &shared) {
+        disks::copy(saved.join(SHARED_DISK), path_of(shared))?;
+    }
     let machines = Machine::BOTH.map(|machine| {
         let (disks, seed) = &files[machine.index()];
         let console = folder.join(format!("console-{}.log", machine.index() + 1));
-        let mut arguments = kernel_arguments(machine, disks, seed, &packages);
+        let mut arguments = kernel_arguments(wish, machine, disks, seed, &packages);
         if let Some(shared) = &shared {
             // `c`: no lock, since the other machine uses it too.
             arguments.push(format!("ubdcct={}", path_of(shared)));
@@ -124,7 +137,8 @@ pub fn new(wish: &Wish, say: &dyn Fn(&str)) -> Result<Uml> {
     });
     let outlets = machines.each_ref().map(|machine| Arc::new(Outlet::new(Arc::clone(machine))));
     let switch = |name: &str, address: &str, machine: Machine, chassis: Arc<dyn bmc::Chassis>| {
-        Bmc::start(&folder.join(format!("{name}-{}", machine.index() + 1)), address, bmc::PORT, chassis, DARK)
+        let own = folder.join(format!("{name}-{}", machine.index() + 1));
+        Bmc::start_with_password(&own, address, bmc::PORT, chassis, DARK, &keys.bmc_password(address)?)
     };
     let bmc = |machine: Machine| switch("bmc", &network.bmc(machine), machine, machines[machine.index()].clone());
     let strip = |machine: Machine| switch("strip", &network.strip(machine), machine, outlets[machine.index()].clone());
@@ -135,9 +149,12 @@ pub fn new(wish: &Wish, say: &dyn Fn(&str)) -> Result<Uml> {
         strips: [strip(Machine::First)?, strip(Machine::Second)?],
         outlets,
         machines,
-        scratch: wish.scratch.clone(),
+        wish: wish.clone(),
+        image,
+        kernel_version,
+        keys,
         shared,
-        _files: files,
+        files,
         _packages: packages,
         network,
         folder,
@@ -153,14 +170,18 @@ fn in_memory(folder: &Path, mib: u64) -> Result<()> {
     command::run("mount a folder in memory", "mount", &["-t", "tmpfs", "-o", &options, "none", &path]).map(drop)
 }
 
+fn seed_folder(folder: &Path, machine: Machine) -> PathBuf {
+    folder.join(format!("seed-{}", machine.index() + 1))
+}
+
 fn open(path: &Path) -> Result<File> {
     File::open(path).with_context(|| format!("open {}", path.display()))
 }
 
-fn kernel_arguments(machine: Machine, disks: &Disks, seed: &File, packages: &File) -> Vec<String> {
+fn kernel_arguments(wish: &Wish, machine: Machine, disks: &Disks, seed: &File, packages: &File) -> Vec<String> {
     let index = machine.index();
     let mut arguments = vec![
-        format!("mem={MEMORY_MIB}M"),
+        format!("mem={}M", MEMORY_MIB + wish.guests_mib),
         format!("umid=node{}", index + 1),
         // `t`: no discards. They are split into pieces of 32 KiB and done one after the other: mkfs.ocfs2 would need
         // minutes for them, and DRBD would lose its peer meanwhile. `c`: no locks. A machine that resets itself may
@@ -188,18 +209,57 @@ fn kernel_arguments(machine: Machine, disks: &Disks, seed: &File, packages: &Fil
     arguments
 }
 
+impl Uml {
+    /// The disks of a machine that is off.
+    fn idle_disks(&self, machine: Machine) -> Result<&Disks> {
+        if self.machines[machine.index()].is_on() {
+            bail!("{} is running: switch it off first", self.wish.names[machine.index()]);
+        }
+        Ok(&self.files[machine.index()].0)
+    }
+}
+
+impl LabDisks for Uml {
+    fn set_failed(&self, machine: Machine, failed: bool) -> Result<()> {
+        self.files[machine.index()].0.set_failed(failed)
+    }
+
+    fn replace_data_disk(&self, machine: Machine) -> Result<()> {
+        self.idle_disks(machine)?.reset_data(&self.wish)
+    }
+
+    fn replace_machine(&self, machine: Machine) -> Result<()> {
+        self.replace_data_disk(machine)?;
+        self.idle_disks(machine)?.reset_root(&self.image)?;
+        self.keys.renew(machine)?;
+        self.keys.write_known_hosts(&self.network)?;
+        image::seed(&seed_folder(&self.folder, machine), &self.wish, machine, &self.network, &self.keys)
+    }
+
+    fn save(&self, folder: &Path) -> Result<()> {
+        for machine in Machine::BOTH {
+            self.idle_disks(machine)?.save(machine, folder)?;
+        }
+        if let Some(shared) = &self.shared {
+            disks::copy(path_of(shared), folder.join(SHARED_DISK))?;
+        }
+        self.keys.save(folder)?;
+        fs::write(folder.join(KERNEL_VERSION), &self.kernel_version).context("save the kernel's version")
+    }
+}
+
 impl Lab for Uml {
     fn engine(&self) -> &'static str {
         "uml"
     }
 
     fn hypervisor(&self) -> LabHypervisor {
-        LabHypervisor::StandIn
+        if self.wish.hypervisor == HypervisorKind::StandIn { LabHypervisor::StandIn } else { LabHypervisor::Uml }
     }
 
     fn limits(&self) -> Vec<String> {
         vec![
-            "There is no Xen in these machines: User-Mode Linux can't start a hypervisor.".to_owned(),
+            "User-Mode Linux has neither Xen nor KVM's acceleration: QEMU has to emulate the processor of a guest.".to_owned(),
             "Their kernel is the package user-mode-linux of their release, not the kernel that a server of that release runs, and they have no boot loader.".to_owned(),
             "Starting a process takes about twenty times as long as on real hardware; these times say nothing about a real pair.".to_owned(),
             bmc::LIMIT.to_owned(),
@@ -225,6 +285,10 @@ impl Lab for Uml {
 
     fn console(&self, machine: Machine) -> &Path {
         &self.machines[machine.index()].console
+    }
+
+    fn disks(&self) -> Result<&dyn LabDisks> {
+        Ok(self)
     }
 
     fn bmcs(&self) -> [answers::Bmc; 2] {
@@ -269,8 +333,8 @@ impl Lab for Uml {
         Login {
             host: self.network.address(Bridge::Management, machine),
             port: 22,
-            key: self.folder.join("login"),
-            known_hosts: self.folder.join("known_hosts"),
+            key: self.keys.login(),
+            known_hosts: self.keys.known_hosts(),
         }
     }
 
@@ -288,6 +352,6 @@ impl Lab for Uml {
         network::remove()?;
         let path = self.folder.to_string_lossy();
         command::run("unmount the folder in memory", "umount", &["--lazy", &path])?;
-        cache::remove(&self.scratch)
+        cache::remove(&self.wish.scratch)
     }
 }

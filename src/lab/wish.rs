@@ -8,10 +8,13 @@ use anyhow::{Context, Result, bail};
 use super::machines::{Sbd, Wish};
 use super::mapping::{self, Ground};
 use super::options::{Engine, Options};
-use crate::answers::{Answers, Create, LabHypervisor, Layout};
+use crate::answers::{Answers, Create, LabHypervisor, Layout, Vm};
 use crate::plan::Plan;
 use crate::plan::action::Action;
 use crate::run::setup::{Places, Setup};
+
+/// What an emulating QEMU takes beside the memory of its guest.
+const EMULATOR_MIB: u64 = 192;
 
 /// Where images are kept between runs.
 pub(super) fn cache_folder() -> Result<PathBuf> {
@@ -30,7 +33,7 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
     // The packages that the machines must be able to install are taken from the plan, so that there is no second list of them.
     let ground = Ground {
         device: "/dev/sda3".to_owned(),
-        hypervisor: if engine == Engine::Qemu { LabHypervisor::Whole } else { LabHypervisor::StandIn },
+        hypervisor: hypervisor(args, engine, places),
         bmcs: mapping::placeholders(),
         strips: mapping::placeholders(),
         // The device names make no difference to what is installed.
@@ -44,6 +47,11 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
     if args.in_use || args.keep {
         offered.extend(platform.packages(&["images"]).into_iter().map(str::to_owned));
     }
+    // One image serves both layouts and every scenario: building one takes minutes.
+    if engine == Engine::Uml {
+        offered.extend(platform.packages(&["images", "lvm", "hypervisor_kvm"]).into_iter().map(str::to_owned));
+    }
+    let vms = &setup.answers.vms;
     Ok(Wish {
         names: [answers.nodes[0].name.clone(), answers.nodes[1].name.clone()],
         release: release(answers)?.to_owned(),
@@ -52,7 +60,9 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
         data_mib: mapping::data_mib(answers.vms.iter().map(|vm| vm.disks().len().max(1)).sum())
             + spare_mib(args, answers),
         leave_free: answers.storage.create != Create::No,
-        hypervisor: answers.hypervisor.kind,
+        hypervisor: setup.answers.hypervisor.kind,
+        guests_mib: vms.iter().filter_map(Vm::memory_mib).map(|mib| mib + EMULATOR_MIB).sum(),
+        saved: args.load.clone(),
         sbd,
         preinstalled: preinstalled(args, engine, &offered),
         offered,
@@ -61,9 +71,20 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
     })
 }
 
+/// What runs the VMs. The stand-in is for releases that know no emulation (`--lab stand-in`), and for the images of
+/// `--in-use`, which hold test patterns and no system.
+fn hypervisor(args: &Options, engine: Engine, places: &Places) -> LabHypervisor {
+    match engine {
+        Engine::Qemu => LabHypervisor::Whole,
+        _ if args.in_use || places.lab == Some(LabHypervisor::StandIn) => LabHypervisor::StandIn,
+        _ => LabHypervisor::Uml,
+    }
+}
+
 /// Room for the guests that a user adds to a pair that is kept. One mirror for all VMs would be copied whole, so it stays small.
 fn spare_mib(args: &Options, answers: &Answers) -> u64 {
-    if args.keep && answers.storage.layout == Layout::DrbdPerVm { 1024 } else { 0 }
+    let kept = args.keep || args.machines || args.save.is_some() || args.load.is_some();
+    if kept && answers.storage.layout == Layout::DrbdPerVm { 1024 } else { 0 }
 }
 
 /// The packages that are already in the machines' image. User-Mode Linux takes minutes for what apt does, so apt

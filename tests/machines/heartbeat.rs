@@ -39,6 +39,8 @@ fn wish(scratch: &Path) -> Wish {
         leave_free: false,
         hypervisor: hapair::answers::HypervisorKind::Xen,
         sbd: false,
+        guests_mib: 0,
+        saved: None,
         preinstalled: vec!["heartbeat".to_owned()],
         offered: vec!["heartbeat".to_owned()],
         cache: folder(),

@@ -131,6 +131,8 @@ mod tests {
             leave_free: false,
             hypervisor: crate::answers::HypervisorKind::Xen,
             sbd: false,
+            guests_mib: 0,
+            saved: None,
             preinstalled: Vec::new(),
             offered: Vec::new(),
             cache: PathBuf::new(),

@@ -9,22 +9,24 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 use super::kernel::Kernel;
+use super::keys::Keys;
 use super::network::{Bridge, Network};
 use crate::lab::machines::{Machine, Wish};
-use crate::lab::{cache, command, repository, rootfs};
+use crate::lab::{cache, command, recorder, repository, rootfs};
 use crate::random;
 
 /// Size of a machine's root disk; a sparse file, so it takes only what is written.
 const ROOT_SIZE: &str = "4G";
-
-/// Size of each of the two partitions before the one for DRBD, which is the third, as in the tutorial.
-const SMALL_MIB: u64 = 64;
 
 /// Size of the disk that both machines share.
 const SHARED_MIB: u64 = 8;
 
 const SCRIPT: &str = include_str!("image.sh");
 const INIT: &str = include_str!("init.sh");
+const RECORDER: &str = include_str!("recorder.sh");
+
+/// The kernel of the demo guests: QEMU can't boot the machines' own.
+const GUEST_KERNEL: &str = "linux-image-cloud-amd64";
 
 /// What is built once and used by every run.
 #[derive(Debug)]
@@ -48,7 +50,7 @@ pub(super) fn base(wish: &Wish, say: &dyn Fn(&str)) -> Result<Base> {
     let kernel = Kernel::get(&wish.cache, &wish.release, &rootfs, say)?;
     let modules = &kernel.modules;
     let tree = rootfs.file_name().unwrap_or_default().to_string_lossy();
-    let parts = [&tree, modules.to_str().unwrap_or_default(), ROOT_SIZE, SCRIPT, INIT];
+    let parts = [&tree, modules.to_str().unwrap_or_default(), ROOT_SIZE, SCRIPT, INIT, RECORDER];
     let image = cache::entry(&wish.cache, "uml", ".ext4", &parts, say, |path| {
         say("creating the machines' root file system (once)");
         let work =
@@ -56,8 +58,12 @@ pub(super) fn base(wish: &Wish, say: &dyn Fn(&str)) -> Result<Base> {
         let (script, init) = (work.path().join("image.sh"), work.path().join("init.sh"));
         fs::write(&script, SCRIPT).with_context(|| format!("write {}", script.display()))?;
         fs::write(&init, INIT).with_context(|| format!("write {}", init.display()))?;
+        let recorder = work.path().join("recorder.sh");
+        fs::write(&recorder, RECORDER).with_context(|| format!("write {}", recorder.display()))?;
+        let guest_kernel = repository::folder(&wish.cache, &rootfs, &[GUEST_KERNEL], say)?;
         let tree = work.path().join("tree");
-        let arguments = [&script, &rootfs, modules, &init, &tree, path, Path::new(ROOT_SIZE)].map(Path::as_os_str);
+        let arguments = [&script, &rootfs, modules, &init, &tree, path, Path::new(ROOT_SIZE), &guest_kernel, &recorder]
+            .map(Path::as_os_str);
         let doing = "make the machines' root file system";
         if rustix::process::geteuid().is_root() {
             command::run(doing, "sh", &arguments)?;
@@ -68,52 +74,6 @@ pub(super) fn base(wish: &Wish, say: &dyn Fn(&str)) -> Result<Base> {
         Ok(())
     })?;
     Ok(Base { image, packages, kernel })
-}
-
-/// A machine's two disks: files without a name, which the kernel removes when this process ends, however it ends.
-#[derive(Debug)]
-pub(super) struct Disks {
-    root: File,
-    data: File,
-}
-
-impl Disks {
-    /// Size of a data disk in MiB: one more than the partitions need, since the first one starts after the first MiB.
-    pub(super) fn data_mib(wish: &Wish) -> u64 {
-        1 + 2 * SMALL_MIB + wish.data_mib + 1
-    }
-
-    /// Creates the disks: a copy of the image, and an empty data disk with partitions. The data disk is in `memory`:
-    /// each write that the peer has to confirm is a flush, and a busy disk on the host would hold up both machines for
-    /// longer than DRBD waits.
-    pub(super) fn new(image: &Path, wish: &Wish, memory: &Path) -> Result<Disks> {
-        let nameless = |folder: &Path| {
-            tempfile::tempfile_in(folder).with_context(|| format!("create a disk in {}", folder.display()))
-        };
-        let disks = Disks { root: nameless(&wish.scratch)?, data: nameless(memory)? };
-        let arguments = [image.to_string_lossy().into_owned(), path_of(&disks.root)];
-        let sparse = ["--sparse=always".to_owned(), "--reflink=auto".to_owned()];
-        command::run("copy the root file system", "cp", &[&sparse[..], &arguments[..]].concat())?;
-        disks.data.set_len(Self::data_mib(wish) << 20).context("set the size of a data disk")?;
-        let table = partitions(wish);
-        command::run_with_input(
-            "partition a data disk",
-            "sfdisk",
-            &["--quiet".to_owned(), path_of(&disks.data)],
-            table.as_bytes(),
-        )?;
-        Ok(disks)
-    }
-
-    /// Path of the root disk, valid as long as this process runs.
-    pub(super) fn root(&self) -> String {
-        path_of(&self.root)
-    }
-
-    /// Path of the data disk, valid as long as this process runs.
-    pub(super) fn data(&self) -> String {
-        path_of(&self.data)
-    }
 }
 
 /// Creates a disk for both machines, a file without a name like the others. SBD uses a header and one sector per node (sbd(8)).
@@ -130,25 +90,21 @@ pub(super) fn path_of(file: &File) -> String {
     format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd())
 }
 
-/// The data disk's partition table, for sfdisk.
-fn partitions(wish: &Wish) -> String {
-    let small = format!("size={SMALL_MIB}MiB, type=83\n");
-    let third = if wish.leave_free { String::new() } else { format!("size={}MiB, type=83\n", wish.data_mib) };
-    format!("label: dos\n{small}{small}{third}")
-}
-
 /// Writes the files that only this machine has to `<folder>/seed.tar`: its name, addresses and keys. Each machine needs its own `folder`.
-pub(super) fn seed(
-    folder: &Path,
-    wish: &Wish,
-    machine: Machine,
-    network: &Network,
-    authorized: &str,
-    host_key: &Path,
-) -> Result<()> {
+pub(super) fn seed(folder: &Path, wish: &Wish, machine: Machine, network: &Network, keys: &Keys) -> Result<()> {
+    let host_key = &keys.host(machine);
     let name = &wish.names[machine.index()];
     let mut interfaces = "auto lo\niface lo inet loopback\n".to_owned();
     for (number, bridge) in Bridge::ALL.into_iter().enumerate() {
+        if bridge == Bridge::Guests {
+            let name = recorder::BRIDGE;
+            writeln!(
+                interfaces,
+                "\nauto {name}\niface {name} inet manual\n    pre-up ip link add {name} type bridge\n    \
+                 pre-up ip link set vec{number} master {name} up"
+            )?;
+            continue;
+        }
         let address = network.address(bridge, machine);
         writeln!(interfaces, "\nauto vec{number}\niface vec{number} inet static\n    address {address}/24")?;
     }
@@ -166,7 +122,7 @@ pub(super) fn seed(
         ("etc/network/interfaces", interfaces, 0o644),
         ("etc/ssh/ssh_host_ed25519_key", private, 0o600),
         ("etc/ssh/ssh_host_ed25519_key.pub", public, 0o644),
-        ("root/.ssh/authorized_keys", authorized.to_owned(), 0o600),
+        ("root/.ssh/authorized_keys", public_key(&keys.login())?, 0o600),
     ];
     if wish.sbd {
         files.push(("etc/modules-load.d/watchdog.conf", "softdog\n".to_owned(), 0o644));
@@ -178,6 +134,8 @@ pub(super) fn seed(
         if let Some(parent) = path.parent() {
             fs::create_dir_all(parent).with_context(|| format!("create {}", parent.display()))?;
         }
+        // A machine that is replaced has had these files, and one of them is read-only.
+        cache::remove(&path)?;
         fs::write(&path, text).with_context(|| format!("write {}", path.display()))?;
         fs::set_permissions(&path, Permissions::from_mode(*mode))
             .with_context(|| format!("protect {}", path.display()))?;

@@ -1,9 +1,10 @@
 # Makes the root file system of the lab's machines: image.sh ROOTFS-TAR MODULES-FOLDER INIT-SCRIPT TREE IMAGE SIZE
+# GUEST-KERNEL-PACKAGES RECORDER
 # Run by root, or by anybody under fakeroot: nothing here needs a loop device or a mount.
 set -eu
 # depmod and mke2fs live there, and not every user has it in PATH.
 PATH=$PATH:/usr/sbin:/sbin
-rootfs=$1 modules=$2 init=$3 tree=$4 image=$5 size=$6
+rootfs=$1 modules=$2 init=$3 tree=$4 image=$5 size=$6 guest_kernel=$7 recorder=$8
 rm -rf "$tree"
 mkdir -p "$tree"
 tar -C "$tree" --numeric-owner -xf "$rootfs"
@@ -11,6 +12,14 @@ version=$(basename "$modules")
 mkdir -p "$tree/lib/modules"
 cp -r "$modules" "$tree/lib/modules/$version"
 depmod -b "$tree" "$version"
+# The demo guests' kernel is only unpacked: its package would build an initramfs that nothing boots.
+for package in "$guest_kernel"/linux-*-cloud-*.deb; do
+    dpkg-deb --fsys-tarfile "$package" | tar -C "$tree" --keep-directory-symlink -x
+done
+for kernel in "$tree"/boot/vmlinuz-*; do depmod -b "$tree" "${kernel##*/vmlinuz-}"; done
+install -D -m 755 "$recorder" "$tree/usr/local/lib/hapair/demo-guest.local"
+# libvirt starts each emulator that it finds, to learn what it can do.
+rm -f "$tree/usr/bin/qemu-system-i386"
 install -m 755 "$init" "$tree/sbin/hapair-init"
 echo '/dev/ubda / ext4 errors=remount-ro 0 1' > "$tree/etc/fstab"
 # Packages come from a folder of the host that hapair-init mounts: no network, no mirror.

@@ -1,32 +1,35 @@
-//! The network between the machines: three bridges in the lab's own network namespace. Two are the links of the pair;
-//! the third is for hapair's own logins and for the BMCs, so that cutting a link never cuts off hapair.
+//! The network between the machines: four bridges in the lab's own network namespace. Two are the links of the pair;
+//! the third is for hapair's own logins and for the BMCs, so that cutting a link never cuts off hapair; the fourth
+//! leads to the guests.
 
 use std::fmt::Write as _;
 
 use anyhow::{Result, bail};
 
-use crate::lab::command;
 use crate::lab::machines::{Link, Machine, Wish};
+use crate::lab::{command, recorder};
 
 /// Networks that the third bridge may use: reserved for test labs (RFC 2544), so they are hardly ever in use.
 const MANAGEMENT: [&str; 3] = ["198.18.77", "198.18.78", "198.18.79"];
 
-/// One of the three bridges. A machine's interfaces `vec0`, `vec1` and `vec2` are on them in this order.
+/// One of the bridges. A machine's interfaces `vec0` to `vec3` are on them in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Bridge {
     Cluster,
     Second,
     Management,
+    Guests,
 }
 
 impl Bridge {
-    pub(super) const ALL: [Bridge; 3] = [Bridge::Cluster, Bridge::Second, Bridge::Management];
+    pub(super) const ALL: [Bridge; 4] = [Bridge::Cluster, Bridge::Second, Bridge::Management, Bridge::Guests];
 
     fn name(self) -> &'static str {
         match self {
             Bridge::Cluster => "cluster",
             Bridge::Second => "second",
             Bridge::Management => "manage",
+            Bridge::Guests => "guests",
         }
     }
 
@@ -50,7 +53,7 @@ impl From<Link> for Bridge {
     }
 }
 
-/// The three bridges and the cables to them.
+/// The bridges and the cables to them.
 #[derive(Debug)]
 pub(super) struct Network {
     /// First three numbers of the third network's addresses.
@@ -85,6 +88,8 @@ impl Network {
             }
         }
         writeln!(batch, "addr add {}.254/24 dev {}", network.management, Bridge::Management.name())?;
+        let [a, b, c] = recorder::NETWORK;
+        writeln!(batch, "addr add {a}.{b}.{c}.254/24 dev {}", Bridge::Guests.name())?;
         for machine in Machine::BOTH {
             for address in [network.bmc(machine), network.strip(machine)] {
                 writeln!(batch, "addr add {address}/24 dev {}", Bridge::Management.name())?;
@@ -104,10 +109,11 @@ impl Network {
         format!("{}.{}", self.management, machine.index() + 111)
     }
 
-    /// A machine's address on a bridge.
+    /// A machine's address on a bridge; it has none among the guests.
     pub(super) fn address(&self, bridge: Bridge, machine: Machine) -> String {
         match bridge {
             Bridge::Management => format!("{}.{}", self.management, machine.index() + 1),
+            Bridge::Guests => String::new(),
             Bridge::Cluster => self.addresses[0][machine.index()].clone(),
             Bridge::Second => self.addresses[1][machine.index()].clone(),
         }
@@ -168,6 +174,8 @@ mod tests {
             leave_free: false,
             hypervisor: crate::answers::HypervisorKind::Xen,
             sbd: false,
+            guests_mib: 0,
+            saved: None,
             preinstalled: Vec::new(),
             offered: Vec::new(),
             cache: "/nowhere".into(),

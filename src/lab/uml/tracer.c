@@ -1,6 +1,6 @@
 /*
  * Preloaded into User-Mode Linux, which runs each program of its machine as a process of the host and traces it. This library
- * corrects four of its calls to the host.
+ * corrects five of its calls to the host, and lets a disk fail.
  *
  * When the machine ends abruptly, as in a power cut, the host detaches the traced processes. They would keep running as programs of
  * the host, with the machine's open files and its user's rights, until someone ended them. With PTRACE_O_EXITKILL the host ends them
@@ -17,13 +17,22 @@
  * The machine's clock is a timer that fires once and is set again by its interrupt handler. If it fires while the previous interrupt is
  * still being handled, it can get lost, and then the clock stops forever: nothing in the machine that waits for a time continues. So the
  * timer keeps firing until it is set again.
+ *
+ * A network card sends on one packet socket and receives on another, which also hears what the first one sends. A bridge in the machine
+ * would take its own guests for machines outside.
+ *
+ * While a disk's file has the sticky bit, each read and write of it ends with an I/O error.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <errno.h>
+#include <linux/if_packet.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <string.h>
 #include <sys/ptrace.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <time.h>
@@ -79,6 +88,36 @@ int kill(pid_t pid, int signal)
 	if (signal == SIGABRT && pid == getpid())
 		_exit(128 + SIGABRT);
 	return syscall(SYS_kill, pid, signal);
+}
+
+int socket(int domain, int type, int protocol)
+{
+	int fd = syscall(SYS_socket, domain, type, protocol), on = 1;
+
+	if (fd >= 0 && domain == AF_PACKET)
+		syscall(SYS_setsockopt, fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof(on));
+	return fd;
+}
+
+static ssize_t disk_io(long call, int fd, const void *buffer, size_t size, off64_t offset)
+{
+	struct stat file;
+
+	if (!syscall(SYS_fstat, fd, &file) && (file.st_mode & S_ISVTX)) {
+		errno = EIO;
+		return -1;
+	}
+	return syscall(call, fd, buffer, size, offset);
+}
+
+ssize_t pread64(int fd, void *buffer, size_t size, off64_t offset)
+{
+	return disk_io(SYS_pread64, fd, buffer, size, offset);
+}
+
+ssize_t pwrite64(int fd, const void *buffer, size_t size, off64_t offset)
+{
+	return disk_io(SYS_pwrite64, fd, buffer, size, offset);
 }
 
 int timer_settime(timer_t timer, int flags, const struct itimerspec *wanted, struct itimerspec *before)

@@ -82,7 +82,7 @@ struct Lab {
 impl Lab {
     fn start() -> Self {
         let mut process = Command::new(PROGRAM)
-            .args(["rehearse", "--engine", "uml", "--preinstalled", "--machines"])
+            .args(["rehearse", "--engine", "uml", "--lab", "stand-in", "--preinstalled", "--machines"])
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
             .spawn()

@@ -1,0 +1,71 @@
+//! The SSH keys of the machines and of the login to them, and the passwords of their BMCs.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use sha2::{Digest as _, Sha256};
+
+use super::network::{Bridge, Network};
+use super::{disks, image};
+use crate::lab::cache;
+use crate::lab::machines::Machine;
+
+const FILES: [&str; 6] = ["login", "login.pub", "host-1", "host-1.pub", "host-2", "host-2.pub"];
+
+/// The folder with the keys.
+#[derive(Debug)]
+pub(super) struct Keys(PathBuf);
+
+impl Keys {
+    /// Makes new keys, or takes those of a saved pair.
+    pub(super) fn new(folder: &Path, saved: Option<&Path>) -> Result<Self> {
+        let keys = Self(folder.to_owned());
+        if let Some(saved) = saved {
+            Self(saved.to_owned()).save(folder)?;
+        } else {
+            image::ssh_key(&keys.login(), "hapair rehearse")?;
+            Machine::BOTH.into_iter().try_for_each(|machine| keys.renew(machine))?;
+        }
+        Ok(keys)
+    }
+
+    /// Gives a machine a new host key.
+    pub(super) fn renew(&self, machine: Machine) -> Result<()> {
+        cache::remove(&self.host(machine))?;
+        image::ssh_key(&self.host(machine), "hapair rehearse")
+    }
+
+    pub(super) fn save(&self, folder: &Path) -> Result<()> {
+        FILES.iter().try_for_each(|name| disks::copy(self.0.join(name), folder.join(name)))
+    }
+
+    pub(super) fn login(&self) -> PathBuf {
+        self.0.join("login")
+    }
+
+    pub(super) fn host(&self, machine: Machine) -> PathBuf {
+        self.0.join(format!("host-{}", machine.index() + 1))
+    }
+
+    pub(super) fn known_hosts(&self) -> PathBuf {
+        self.0.join("known_hosts")
+    }
+
+    pub(super) fn write_known_hosts(&self, network: &Network) -> Result<()> {
+        let mut text = String::new();
+        for machine in Machine::BOTH {
+            let public = image::public_key(&self.host(machine))?;
+            let key: Vec<&str> = public.split_whitespace().take(2).collect();
+            text.push_str(&format!("{} {}\n", network.address(Bridge::Management, machine), key.join(" ")));
+        }
+        fs::write(self.known_hosts(), text).context("write the machines' host keys")
+    }
+
+    /// Derived from the login's private key, so that a saved pair finds the passwords that its cluster has.
+    pub(super) fn bmc_password(&self, address: &str) -> Result<String> {
+        let key = fs::read(self.login()).context("read the key for the machines")?;
+        let hash = Sha256::new().chain_update(key).chain_update(address).finalize();
+        Ok(hash[..8].iter().map(|byte| format!("{byte:02x}")).collect())
+    }
+}

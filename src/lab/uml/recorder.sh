@@ -1,0 +1,49 @@
+#!/bin/sh
+# Runs in the demo guests of the lab, so that a proof can ask the guest itself. One request per connection to TCP port 7000; each
+# answer begins with the guest's boot id and ends with "ok". src/lab/recorder.rs is the client.
+#
+#     write N      writes record N to a sector of its own, and answers when it is synced
+#     read N       the records below N that are on the disk
+#     shutdown     the boot id of the last boot that ended with a clean shutdown
+#     size         sectors of the disk
+#     busy, idle   starts and ends rewriting memory without a pause
+#     reboot
+disk=/dev/vda
+# The demo guest's own tick is at the start of the disk.
+shutdown_sector=2040
+first_record=2048
+read -r boot_id </proc/sys/kernel/random/boot_id
+
+put() { echo "$2" | dd of=$disk bs=512 seek="$1" conv=sync,fsync status=none; }
+get() { dd if=$disk bs=4096 skip=$(($1 / 8)) count=$((($2 + 7) / 8)) iflag=direct status=none | tr -d '\0'; }
+
+case ${1-} in
+serve)
+    read -r request number
+    echo "$boot_id"
+    case $request in
+    write) put $((first_record + number)) "record $number" ;;
+    read) get $first_record "$number" ;;
+    shutdown) get $shutdown_sector 1 ;;
+    size) cat /sys/block/vda/size ;;
+    busy)
+        : >/busy
+        while [ -e /busy ]; do nice dd if=/dev/urandom of=/dirty bs=1M count=12 conv=notrunc; done </dev/null >/dev/null 2>&1 &
+        ;;
+    idle) rm -f /busy ;;
+    reboot) { sleep 1 && reboot -f; } </dev/null >/dev/null 2>&1 & ;;
+    *) false ;;
+    esac && echo ok
+    ;;
+stop) put $shutdown_sector "$boot_id" ;;
+start)
+    # The lab numbers its guests by the last byte of their MAC address.
+    read -r mac </sys/class/net/eth0/address || exit
+    address=198.18.80.$((0x${mac##*:}))
+    ip address add "$address/24" dev eth0
+    ip link set eth0 up
+    # After a takeover the bridges still look for this guest on the other node.
+    arping -q -U -c 2 -I eth0 "$address" &
+    exec nc -ll -p 7000 -e "$0" serve
+    ;;
+esac
