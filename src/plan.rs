@@ -108,11 +108,18 @@ impl Plan {
             .iter()
             .map(|step| {
                 let choices = &all.pair.choices;
-                let skipped = (!holds(&step.when, choices)).then(|| reason(step, choices));
+                let entries = match source.rejoining() {
+                    Some(_) => catalog.rejoin_actions(step, choices),
+                    None => step.actions.iter().collect(),
+                };
+                let skipped = (!holds(&step.when, choices)).then(|| reason(step, choices)).or_else(|| {
+                    let later = step.actions.first().filter(|_| entries.is_empty())?.on_rejoin.as_ref()?;
+                    Some(format!("done in the step {later}, because a node is being replaced"))
+                });
                 let actions = if skipped.is_some() {
                     Vec::new()
                 } else {
-                    actions(step, templates, &all).with_context(|| format!("step {}", step.id))?
+                    actions(&entries, templates, &all).with_context(|| format!("step {}", step.id))?
                 };
                 Ok(PlannedStep { step: step.clone(), skipped, actions })
             })
@@ -226,9 +233,9 @@ impl Given {
     }
 }
 
-fn actions(step: &Step, templates: &Templates, all: &All) -> Result<Vec<PlannedAction>> {
+fn actions(entries: &[&Entry], templates: &Templates, all: &All) -> Result<Vec<PlannedAction>> {
     let mut planned = Vec::new();
-    for entry in &step.actions {
+    for entry in entries {
         let each = match entry.each {
             Some(Loop::Vms) => &all.vms,
             Some(Loop::Volumes) => &all.volumes,

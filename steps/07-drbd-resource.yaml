@@ -27,6 +27,9 @@ verify: "`cat /proc/drbd` shows `cs:Connected` on both nodes; `sha256sum` of the
 needs: [partition, drbd-module]
 takes: a few seconds
 actions:
+  - no-standby:
+      reason: the cluster keeps DRBD stopped there
+    when: { layout: ocfs2, start: cluster, messaging: corosync }
   - file:
       path: "{{ platform.paths.drbd_global }}"
       template: drbd/global_common.conf.tera

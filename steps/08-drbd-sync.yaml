@@ -38,6 +38,10 @@ actions:
       port: "{{ storage.port }}"
       files: ["{{ platform.paths.drbd_resource }}"]
     when: { layout: ocfs2 }
+  - drbd-unfence:
+      resource: "{{ storage.resource }}"
+      minor: "{{ drbd.minor }}"
+    when: { layout: ocfs2, start: cluster, messaging: corosync }
 
   - drbd-sync:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]

@@ -16,6 +16,8 @@ needs: [drbd-sync]
 when: { layout: ocfs2 }
 takes: a few seconds
 actions:
+  # A replacement node joins first: nothing may write to a file system in use from outside the cluster, where it can't be fenced.
   - drbd-role:
       resource: "{{ storage.resource }}"
       minor: "{{ drbd.minor }}"
+    on_rejoin: cib-bootstrap

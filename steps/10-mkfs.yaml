@@ -29,11 +29,13 @@ actions:
       stack: "{{ platform.ocfs2.stack }}"
       slots: "2"
       resource: "{{ storage.resource }}"
+    on_rejoin: cib-bootstrap
   - node-record:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       resource: "{{ storage.resource }}"
       made: ocfs2
       device: "{{ drbd.device }}"
+    on_rejoin: cib-bootstrap
   # If the link broke meanwhile, there are two disconnected Primaries: that must be noticed before anything is mounted.
   - drbd-connection:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
@@ -42,3 +44,4 @@ actions:
       dialect: "{{ drbd.dialect }}"
       port: "{{ storage.port }}"
       files: ["{{ platform.paths.drbd_resource }}"]
+    on_rejoin: cib-bootstrap

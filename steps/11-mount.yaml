@@ -16,12 +16,20 @@ needs: [mkfs]
 when: { layout: ocfs2 }
 takes: up to half a minute
 actions:
+  - stale-probes:
+      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
+      resources: o2cb
+      agents: "{{ platform.paths.agents }}"
+    when: { start: cluster, messaging: corosync }
+    on_rejoin: cib-bootstrap
   - mount:
       device: "{{ drbd.device }}"
       path: "{{ storage.mount }}"
       fstype: ocfs2
       options: noatime,_netdev
       managed: "fs-{{ storage.resource }}-clone"
+    on_rejoin: cib-bootstrap
   - cross-read:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       path: "{{ storage.mount }}"
+    on_rejoin: cib-bootstrap

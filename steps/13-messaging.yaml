@@ -87,6 +87,11 @@ actions:
       wait: "30"
       scope: pair
     when: { messaging: corosync }
+  # A replacement node is switched off once in the step boot, so no VM may fail back to it yet. The step vms lifts the ban.
+  - join-ban:
+      node: "{{ new_node }}"
+      vms: "{% for vm in vms %}{{ vm.name }} {% endfor %}"
+    when: { rejoin: true }
   - service:
       name: "{{ platform.services.messaging }}"
       enabled: "true"

@@ -139,6 +139,7 @@ actions:
       path: "{{ platform.paths.sbd_default }}"
       template: corosync/sbd.tera
     when: { fencing: sbd, messaging: corosync }
+    on_rejoin: messaging
   - packages:
       names: "{{ platform.packages.fencing_sbd }}"
     when: { fencing: sbd }
@@ -180,10 +181,12 @@ actions:
         - "{{ node.device }}"
       unless: *sbd-ready
     when: { fencing: sbd, messaging: corosync }
+    on_rejoin: messaging
   - service:
       name: "{{ platform.services.sbd }}"
       enabled: "true"
     when: { fencing: sbd, messaging: corosync }
+    on_rejoin: messaging
   # SBD starts with Corosync and never by itself, and both nodes restart Corosync at once: there must be no resource yet that this
   # would stop. SBD's process title shows which disk it watches.
   - command:

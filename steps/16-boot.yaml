@@ -29,19 +29,23 @@ verify: "`crm_mon -1` shows the DRBD clone Promoted and the file system's clone 
 needs: [stonith]
 takes: about five minutes; each node reboots once
 actions:
+  # on_rejoin: Pacemaker probes and starts resources as soon as a replacement node joins, so all that it calls must be there by then.
   - service:
       name: "{{ platform.services.drbd }}"
       enabled: "false"
     when: { init: systemd }
+    on_rejoin: messaging
   - service:
       name: "{{ platform.services.xendomains }}"
       enabled: "false"
     when: { hypervisor: xen }
+    on_rejoin: messaging
   # Otherwise it would suspend the guests at `halt`, behind the cluster's back.
   - service:
       name: libvirt-guests
       enabled: "false"
     when: { hypervisor: kvm, init: systemd }
+    on_rejoin: messaging
 
   # start: cluster
   - file:
@@ -49,20 +53,24 @@ actions:
       template: boot/o2cb.tera
       mode: "0755"
     when: { start: cluster, layout: ocfs2, messaging: corosync }
+    on_rejoin: messaging
   - service:
       name: "{{ platform.services.o2cb }}"
       enabled: "false"
     when: { start: cluster, layout: ocfs2, messaging: corosync }
+    on_rejoin: messaging
 
   # For a machine that is back before its peer learns that the fencing has finished.
   - file:
       path: /etc/systemd/system/hapair-o2net.service
       template: boot/o2net.service.tera
     when: { layout: ocfs2, messaging: corosync }
+    on_rejoin: messaging
   - file:
       path: /etc/systemd/system/pacemaker.service.d/50-hapair.conf
       template: boot/pacemaker.conf.tera
     when: { init: systemd, messaging: corosync }
+    on_rejoin: messaging
 
   # start: script
   - file:
@@ -70,31 +78,37 @@ actions:
       template: boot/mountdrbd.sh.tera
       mode: "0755"
     when: { start: script, layout: ocfs2, init: systemd }
+    on_rejoin: messaging
   - file:
       path: /etc/systemd/system/mountdrbd.service
       template: boot/mountdrbd.service.tera
     when: { start: script, layout: ocfs2, init: systemd }
+    on_rejoin: messaging
   # This makes systemd reload its units, so it comes after all unit files.
   - service:
       name: hapair-o2net
       enabled: "true"
     when: { layout: ocfs2, messaging: corosync }
+    on_rejoin: messaging
   - command:
       title: make systemd reload its units
       run: [systemctl, daemon-reload]
       unless: [sh, -c, 'case $(systemctl show -p NeedDaemonReload pacemaker.service mountdrbd.service hapair-o2net.service) in *yes*) exit 1 ;; esac']
     when: { init: systemd }
+    on_rejoin: messaging
   # At shutdown systemd stops each QEMU as soon as this target is down, so it has to be up for Pacemaker to go first.
   - command:
       title: keep guests running at shutdown until they have moved
       run: [systemctl, start, virt-guest-shutdown.target]
       unless: [systemctl, is-active, --quiet, virt-guest-shutdown.target]
     when: { hypervisor: kvm, init: systemd }
+    on_rejoin: messaging
   - service:
       name: mountdrbd
       enabled: "true"
       active: "true"
     when: { start: script, layout: ocfs2, init: systemd }
+    on_rejoin: messaging
 
   - cib:
       title: clones of DRBD, O2CB and the file system
@@ -114,10 +128,12 @@ actions:
       template: drbd/fence-peer.tera
       mode: "0755"
     when: { fence_handler: translated, start: cluster, layout: ocfs2, messaging: corosync }
+    on_rejoin: messaging
   - file:
       path: "{{ platform.paths.drbd_fencing }}"
       template: drbd/fencing.res.tera
     when: { layout: ocfs2, messaging: corosync }
+    on_rejoin: messaging
   # Loads that file: from here on DRBD asks the cluster before it continues without its peer.
   - drbd-connection:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
@@ -127,26 +143,31 @@ actions:
       port: "{{ storage.port }}"
       files: ["{{ platform.paths.drbd_resource }}", "{{ platform.paths.drbd_fencing }}"]
     when: { layout: ocfs2, messaging: corosync }
+    on_rejoin: messaging
 
   # layout: drbd-per-vm. All mirrors come up at boot; the VMs' own agent decides which node may write.
   - file:
       path: /etc/systemd/system/hapair-drbd.service
       template: boot/drbd.service.tera
     when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
   - service:
       name: hapair-drbd
       enabled: "true"
       active: "true"
     when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
   - file:
       path: "{{ platform.paths.fence_peer }}"
       template: drbd/vm-fence-peer.tera
       mode: "0755"
     when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
   - file:
       path: "{{ platform.paths.drbd_fencing }}"
       template: drbd/vm-fencing.res.tera
     when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
   - drbd-connection:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       resource: "{{ vm.mirror }}"
@@ -156,6 +177,7 @@ actions:
       files: ["/etc/drbd.d/{{ vm.mirror }}.res", "{{ platform.paths.drbd_fencing }}"]
     when: { layout: drbd-per-vm, messaging: corosync }
     for: vms
+    on_rejoin: messaging
 
   # Here and not in the step stonith: from now on a node comes back by itself, so that is proved too, and so is DRBD's own part
   # in fencing. And there is still no VM.

@@ -27,20 +27,24 @@ actions:
   - packages:
       names: "{{ platform.packages.tools }}"
     when: { hypervisor: [xen, kvm], init: systemd }
+    on_rejoin: messaging
 
   - packages:
       names: "{{ platform.packages.images }}"
     when: { messaging: corosync, image: from }
     for: volumes
+    on_rejoin: messaging
 
   - packages:
       names: "{{ platform.packages.uefi_kvm }}"
     when: { messaging: corosync, hypervisor: kvm, firmware: uefi }
     for: vms
+    on_rejoin: messaging
   - packages:
       names: "{{ platform.packages.uefi_xen }}"
     when: { messaging: corosync, hypervisor: xen, firmware: uefi }
     for: vms
+    on_rejoin: messaging
 
   # A rehearsal without a hypervisor.
   - file:
@@ -48,6 +52,7 @@ actions:
       template: stand-in/StandIn.tera
       mode: "0755"
     when: { layout: ocfs2, hypervisor: stand-in }
+    on_rejoin: messaging
   - shared-file:
       path: "{{ vm.dir }}/README"
       content: "A service stands in for {{ vm.name }} in this rehearsal: it writes its ticks here.\n"
@@ -141,13 +146,6 @@ actions:
       template: cib/vm.xml.tera
     when: { layout: ocfs2, messaging: corosync }
     for: vms
-  - wait:
-      for: resources
-      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
-      resources: "{{ vm.name }}"
-      limit: "600"
-    when: { layout: ocfs2, messaging: corosync }
-    for: vms
 
   # layout: drbd-per-vm. A VM's configuration is on both nodes, and its disk is a device.
   - file:
@@ -155,17 +153,20 @@ actions:
       template: vm/stand-in.tera
       mode: "0755"
     when: { layout: drbd-per-vm, hypervisor: stand-in }
+    on_rejoin: messaging
   - file:
       path: "{{ platform.paths.agents }}/counter"
       template: vm/counter-agent.tera
       mode: "0755"
     when: { layout: drbd-per-vm, hypervisor: stand-in }
+    on_rejoin: messaging
   - file:
       path: "{{ vm.dir }}/demo-guest.sh"
       template: guest/demo.sh.tera
       mode: "0755"
     when: { layout: drbd-per-vm, hypervisor: [xen, kvm], image: demo }
     for: vms
+    on_rejoin: messaging
   - command:
       title: "create the demo guest {{ vm.name }}"
       run: [sh, "{{ vm.dir }}/demo-guest.sh"]
@@ -173,6 +174,7 @@ actions:
       timeout: "900"
     when: { layout: drbd-per-vm, hypervisor: [xen, kvm], image: demo }
     for: vms
+    on_rejoin: messaging
   - disk-copy:
       resource: "{{ vm.mirror }}"
       backing: "{{ volume.backing }}"
@@ -228,23 +230,33 @@ actions:
       secret: "{{ vm.secret }}"
     when: { layout: drbd-per-vm }
     for: vms
+    on_rejoin: messaging
   - file:
       path: "{{ platform.paths.agents }}/vm"
       template: vm/agent.tera
       mode: "0755"
     when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
   - cib:
       title: "the VM {{ vm.name }}"
       section: configuration
       template: cib/mirrored-vm.xml.tera
     when: { layout: drbd-per-vm, messaging: corosync }
     for: vms
+
+  - stale-probes:
+      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
+      resources: "{% for vm in vms %}{{ vm.name }} {% endfor %}"
+      agents: "{{ platform.paths.agents }}"
+    when: { messaging: corosync }
+  - join-ban: { node: "" }
+    when: { messaging: corosync }
   - wait:
       for: resources
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       resources: "{{ vm.name }}"
       limit: "600"
-    when: { layout: drbd-per-vm, messaging: corosync }
+    when: { messaging: corosync }
     for: vms
 
   - file:

@@ -346,6 +346,12 @@ pub static FIELDS: &[Field] = &[
         "MAC address of this network card, as `mac` of a VM with one.",
     ),
     text("vms[].prefer", &form::HOST_LABEL, Optional, "Name of the node that it runs on when both nodes are healthy."),
+    text(
+        "vms[].shutdown_timeout",
+        &form::TIMEOUT,
+        Default("200"),
+        "Seconds that the guest gets to shut down before its power is cut.",
+    ),
 ];
 
 /// The field at a path of this table, such as `nodes[].ssh`.

@@ -303,6 +303,7 @@ mod tests {
             start: Start::Cluster,
         };
         let vm = |(name, prefers): &(&str, bool)| Vm {
+            shutdown_timeout: None,
             name: (*name).to_owned(),
             source: VmSource::Config { path: String::new() },
             prefer: prefers.then(|| "node1".to_owned()),

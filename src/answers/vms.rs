@@ -59,6 +59,9 @@ pub struct Vm {
     pub source: VmSource,
     /// Node that it prefers to run on.
     pub prefer: Option<String>,
+    /// Seconds that the guest gets to shut down; `None`: [`Vm::SHUTDOWN_TIMEOUT`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shutdown_timeout: Option<u64>,
 }
 
 /// Where a VM's configuration comes from.
@@ -144,6 +147,9 @@ pub struct Interface {
 }
 
 impl Vm {
+    /// The default of `shutdown_timeout`, in seconds.
+    pub const SHUTDOWN_TIMEOUT: u64 = 200;
+
     /// The user's own configuration, as a path on the first node.
     pub fn config(&self) -> Option<&str> {
         match &self.source {
@@ -215,6 +221,7 @@ impl Vm {
                 }
             }
         }
+        file.optional(&at("shutdown_timeout"), self.shutdown_timeout.map(|seconds| seconds.to_string()).as_deref())?;
         file.optional(&at("prefer"), self.prefer.as_deref())
     }
 }
@@ -248,7 +255,9 @@ impl Origin {
 
 /// The keys that describe a VM, which has no configuration of its own then.
 pub(super) fn describing() -> impl Iterator<Item = &'static str> {
-    fields::children("vms[]").map(|(key, _)| key).filter(|key| !["name", "config", "prefer"].contains(key))
+    fields::children("vms[]")
+        .map(|(key, _)| key)
+        .filter(|key| !["name", "config", "prefer", "shutdown_timeout"].contains(key))
 }
 
 /// More can't be named after a letter.
@@ -316,6 +325,8 @@ impl Reader<'_> {
             self.refuse(got, format!("{} is not the name of a node; use {a} or {b}", value::quote(&got.value)));
         }
         let prefer = prefer.map(|got| got.value);
+        let shutdown_timeout =
+            self.take(section, "shutdown_timeout", value::timeout).filter(|seconds| *seconds != Vm::SHUTDOWN_TIMEOUT);
         if section.has("config") {
             self.exclude(
                 section,
@@ -324,7 +335,7 @@ impl Reader<'_> {
                 ", which already sets it; delete one of the two",
             );
             let path = self.take(section, "config", value::config);
-            return Some(Vm { name: name?, source: VmSource::Config { path: path? }, prefer });
+            return Some(Vm { name: name?, source: VmSource::Config { path: path? }, prefer, shutdown_timeout });
         }
         let memory_mib = self.take(section, "memory", size::vm_memory);
         let vcpus = self.take(section, "vcpus", value::vcpus);
@@ -362,7 +373,7 @@ impl Reader<'_> {
             disks: disks?,
             interfaces: interfaces?,
         };
-        Some(Vm { name: name?, source, prefer })
+        Some(Vm { name: name?, source, prefer, shutdown_timeout })
     }
 
     fn definition(&mut self, got: Got<String>) -> Option<Definition> {

@@ -120,6 +120,9 @@ pub struct Keys {
     /// Preferred node
     #[arg(long, value_name = "NODE")]
     prefer: Option<String>,
+    /// Time that the guest gets to shut down
+    #[arg(long, value_name = "SECONDS")]
+    shutdown_timeout: Option<String>,
 }
 
 impl Keys {
@@ -130,6 +133,7 @@ impl Keys {
             ("bridge", self.bridge),
             ("mac", self.mac),
             ("prefer", self.prefer),
+            ("shutdown_timeout", self.shutdown_timeout),
         ];
         all.into_iter().filter_map(|(key, value)| Some((key, value?)))
     }
@@ -151,7 +155,7 @@ impl Order {
                 let keys: Vec<(&str, String)> = keys.given().collect();
                 if keys.is_empty() {
                     return Err(WrongUsage(format!(
-                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac or --prefer; to enlarge its disk, use hapair vm grow"
+                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --prefer or --shutdown-timeout; to enlarge its disk, use hapair vm grow"
                     )));
                 }
                 Some((name, described::Wish::Change(keys), None))

@@ -44,6 +44,9 @@ pub struct Proof {
     pub old_boot: String,
     /// The victim's boot id afterwards.
     pub new_boot: String,
+    /// The victim's machine id; empty in older records. machine-id(5) asks not to publish it.
+    #[serde(skip)]
+    pub machine: String,
     /// The fencing configuration for which it is valid, as returned by [`Configuration::text`].
     pub configuration: String,
 }
@@ -62,8 +65,20 @@ impl Proof {
             whole_after: number("whole-after"),
             old_boot: text("old-boot")?,
             new_boot: text("new-boot")?,
+            machine: text("machine").unwrap_or_default(),
             configuration: text("configuration")?,
         })
+    }
+
+    /// Whether the node with these records is the machine that was switched off, and not its replacement.
+    pub fn is_for(&self, victim: &Kept) -> bool {
+        if !self.machine.is_empty() {
+            return self.machine == victim.machine;
+        }
+        // Only that machine has its own record of the proof, or of the attempt that led to it.
+        victim.proofs.get(&self.victim) == Some(self)
+            || victim.boot == self.new_boot
+            || victim.attempts.get(&self.victim).is_some_and(|attempt| attempt.get("old-boot") == Some(&self.old_boot))
     }
 
     /// The text of the record.
@@ -79,6 +94,7 @@ impl Proof {
             ("whole-after", &number(self.whole_after)),
             ("old-boot", &self.old_boot),
             ("new-boot", &self.new_boot),
+            ("machine", &self.machine),
             ("configuration", &self.configuration),
         ])
     }
@@ -109,6 +125,8 @@ pub struct Skipped {
 pub struct Kept {
     /// The node's boot id.
     pub boot: String,
+    /// Its machine id.
+    pub machine: String,
     /// Its uptime in seconds.
     pub uptime: u64,
     /// Its clock.
@@ -137,6 +155,7 @@ pub fn parse(output: &Output) -> Kept {
         let Some((name, value)) = line.split_once(' ') else { continue };
         match name {
             "boot" => kept.boot = value.to_owned(),
+            "machine" => kept.machine = value.to_owned(),
             "uptime" => kept.uptime = value.parse().unwrap_or_default(),
             "now" => kept.now = value.to_owned(),
             "install" => kept.install = value.to_owned(),

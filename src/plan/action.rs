@@ -18,6 +18,7 @@ pub mod drbd_connection;
 pub mod drbd_metadata;
 pub mod drbd_role;
 pub mod drbd_sync;
+pub mod drbd_unfence;
 pub mod entry;
 pub mod fencing_case;
 pub mod fencing_cut;
@@ -30,8 +31,10 @@ pub mod filesystem;
 mod given;
 pub mod host_names;
 pub mod image_import;
+pub mod join_ban;
 pub mod kernel_module;
 pub mod mount;
+pub mod no_standby;
 pub mod node_record;
 pub mod packages;
 pub mod partition;
@@ -42,6 +45,7 @@ pub mod shared_file;
 pub mod ssh_key;
 pub mod ssh_login;
 pub mod ssh_trust;
+pub mod stale_probes;
 pub mod thin_pool;
 pub mod thin_volumes;
 pub mod undoing;
@@ -169,6 +173,14 @@ kinds! {
     "image-import" => image_import::ImageImport on Pair;
     /// The user's own configuration of a VM.
     "vm-config" => vm_config::VmConfig on Pair;
+    /// No ban of DRBD's fence handler on a copy that is up to date.
+    "drbd-unfence" => drbd_unfence::DrbdUnfence on Pair;
+    /// The bans that keep VMs off a replacement node.
+    "join-ban" => join_ban::JoinBan on Pair;
+    /// No node in standby.
+    "no-standby" => no_standby::NoStandby on Pair;
+    /// No probe result from before an agent was installed.
+    "stale-probes" => stale_probes::StaleProbes on Pair;
     /// A check of the whole stack.
     "verify" => verify::Verify on Pair;
 }

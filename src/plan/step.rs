@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use include_dir::{Dir, include_dir};
 use serde::{Deserialize, Serialize};
 
-use self::when::When;
+use self::when::{Choices, When, holds};
 use crate::plan::action::entry::Entry;
 
 static EMBEDDED: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/steps");
@@ -114,6 +114,13 @@ impl Catalog {
         self.steps.iter().find(|step| step.id == id)
     }
 
+    /// The actions of a step while a new machine replaces a node; see [`Entry::on_rejoin`].
+    pub fn rejoin_actions<'a>(&'a self, step: &'a Step, choices: &Choices) -> Vec<&'a Entry> {
+        let all = self.steps.iter().filter(|step| holds(&step.when, choices)).flat_map(|step| &step.actions);
+        let moved = all.filter(|entry| entry.on_rejoin.as_ref() == Some(&step.id));
+        moved.chain(step.actions.iter().filter(|entry| entry.on_rejoin.is_none())).collect()
+    }
+
     fn check(&self) -> Result<()> {
         let mut known: BTreeSet<&str> = BTreeSet::new();
         for step in &self.steps {
@@ -128,6 +135,9 @@ impl Catalog {
             when::check(&step.when).with_context(|| format!("step {}", step.id))?;
             for (index, entry) in step.actions.iter().enumerate() {
                 when::check(&entry.when).with_context(|| format!("step {}: actions[{index}]", step.id))?;
+                if let Some(id) = entry.on_rejoin.as_ref().filter(|id| self.step(id).is_none()) {
+                    bail!("step {}: actions[{index}]: on_rejoin: there is no step {id}", step.id);
+                }
             }
         }
         Ok(())

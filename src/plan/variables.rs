@@ -38,6 +38,8 @@ pub struct Found {
     pub ssh_ports: [Option<u16>; 2],
     /// Minor numbers of the DRBD resources configured on either node, by resource name.
     pub drbd_minors: BTreeMap<String, u32>,
+    /// The node that has never been in the cluster, while its peer already has resources.
+    pub new_node: Option<At>,
 }
 
 /// Everything that the variables are built from.
@@ -64,6 +66,7 @@ impl Source<'_> {
             "node": nodes[at],
             "peer": nodes[at.peer()],
             "nodes": nodes,
+            "new_node": self.rejoining().unwrap_or_default(),
             "storage": self.storage(),
             "drbd": {
                 "device": format!("/dev/drbd{}", crate::pair::drbd::MINOR),
@@ -93,6 +96,11 @@ impl Source<'_> {
             "platform": self.platform,
             "secrets": self.secrets,
         })
+    }
+
+    /// The name of the node that a new machine is replacing.
+    pub fn rejoining(&self) -> Option<&str> {
+        self.found.new_node.map(|at| self.answers.nodes[at].name.as_str())
     }
 
     fn node(&self, at: At) -> Value {
@@ -181,6 +189,7 @@ impl Source<'_> {
                 ("init", self.platform.init.clone()),
                 ("hypervisor", word(answers.hypervisor.kind)),
                 ("accelerator", word(answers.hypervisor.accelerator)),
+                ("rejoin", self.rejoining().is_some().to_string()),
                 ("start", word(answers.storage.start)),
                 ("layout", word(answers.storage.layout)),
                 ("fencing", answers.fencing.method.name().to_owned()),
@@ -354,8 +363,12 @@ mod tests {
     fn a_vm_keeps_its_number_when_others_come_and_go() {
         let mut answers = crate::judge::preflight::samples::answers();
         answers.storage.layout = Layout::DrbdPerVm;
-        let vm =
-            |name: &str| Vm { name: name.to_owned(), source: VmSource::Config { path: String::new() }, prefer: None };
+        let vm = |name: &str| Vm {
+            name: name.to_owned(),
+            source: VmSource::Config { path: String::new() },
+            prefer: None,
+            shutdown_timeout: None,
+        };
         answers.vms = ["new", "web", "newer"].map(vm).to_vec();
         let platforms = crate::plan::step::Catalog::load(None).unwrap().platforms;
         let platform = Platform::load(&platforms).unwrap().remove(0);

@@ -348,7 +348,12 @@ impl Setup {
             let node = &self.answers.nodes[at];
             facts[at].other_ssh_port(node.address, &node.ssh)
         };
+        let resources = facts.each_ref().map(|facts| {
+            let ours = facts.presence.messaging().is(&self.answers.cluster, &self.answers.names());
+            facts.presence.cib_primitives.filter(|_| ours)
+        });
         Found {
+            new_node: At::BOTH.into_iter().find(|at| resources[*at].is_none() && resources[at.peer()] > Some(0)),
             ssh_ports: At::BOTH.map(port),
             // Both nodes have the same files, but in the middle of an install only one may have them.
             drbd_minors: facts.iter().rev().flat_map(|facts| facts.presence.drbd_minors.iter().cloned()).collect(),

@@ -88,6 +88,7 @@ forms! {
     VM_NAME: "a VM name", Pattern("^[A-Za-z][A-Za-z0-9._-]{0,62}$"), value::vm_name;
     VM_MEMORY: "a size", Pattern(SIZE), size::vm_memory;
     VCPUS: "a number of CPUs", Integer(1, 512), value::vcpus;
+    TIMEOUT: "a number of seconds", Integer(10, 7200), value::timeout;
     DEFINITION: "the path of a file", Any, value::line;
     FIRMWARE: "`bios` or `uefi`", OneOf(&["bios", "uefi"]), |text| FIRMWARE.choice(text);
     DISK: "a size", Pattern(SIZE), size::disk;

@@ -152,6 +152,11 @@ pub(crate) fn vcpus(text: &str) -> Result<u32, String> {
     decimal(text, 1, 512).map(u32::from).ok_or_else(wrong)
 }
 
+pub(crate) fn timeout(text: &str) -> Result<u64, String> {
+    let wrong = || format!("{} is not a number of seconds; use 10 to 7200", quote(text));
+    decimal(text, 10, 7200).map(u64::from).ok_or_else(wrong)
+}
+
 pub(crate) fn mount(text: &str) -> Result<String, String> {
     const WHOLE: &[&str] =
         &["bin", "boot", "dev", "etc", "lib", "lib32", "lib64", "libx32", "proc", "run", "sbin", "sys", "tmp", "usr"];

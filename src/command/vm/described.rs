@@ -130,9 +130,9 @@ fn apply(
     }
     rewrite(file, text.as_bytes())?;
     say(&format!("updated {}", file.display()));
-    // A change of the preferred node takes effect immediately.
+    // A change of the preferred node or of the timeout takes effect immediately.
     let after = match &options.wish {
-        Wish::Change(keys) if keys.iter().any(|(key, _)| *key != "prefer") => {
+        Wish::Change(keys) if keys.iter().any(|(key, _)| !["prefer", "shutdown_timeout"].contains(key)) => {
             format!(
                 "The change takes effect at the next start: hapair vm stop {0}, then hapair vm start {0}.",
                 options.vm

@@ -27,7 +27,7 @@ pub struct Proved {
 pub enum State {
     /// Proved for the current configuration.
     Proved,
-    /// Proved for another configuration only.
+    /// Proved for another configuration or machine only.
     Void,
     /// It is unknown whether the record is about the current configuration.
     Untold,
@@ -79,12 +79,17 @@ pub(super) fn all(seen: Seen<'_>) -> Vec<Proved> {
     let now = Configuration::new(cib.clone(), &of.fencing.install, seen.names, sbd);
     seen.names
         .into_iter()
-        .map(|name| {
+        .zip(seen.nodes)
+        .map(|(name, node)| {
+            // A node that does not answer is assumed to be the same machine.
+            let replaced = |proof: &Proof| node.as_ref().is_ok_and(|node| !proof.is_for(&node.fencing));
             let proofs = || known().filter_map(|node| node.fencing.proofs.get(name));
             let skips = || known().filter_map(|node| node.fencing.skipped.as_ref());
             let skipped =
                 skips().filter(|skipped| now.is(&skipped.configuration) == Some(true)).map(|it| it.date.clone()).max();
-            let is = |wanted: Option<bool>| proofs().find(|proof| now.is(&proof.configuration) == wanted);
+            let is = |wanted: Option<bool>| {
+                proofs().find(|proof| now.is(&proof.configuration) == wanted && !replaced(proof))
+            };
             let (holds, untold) = (is(Some(true)), is(None));
             let untold_skip = skips().any(|skipped| now.is(&skipped.configuration).is_none());
             let last = holds.or(untold).or_else(|| proofs().max_by(|a, b| a.date.cmp(&b.date))).cloned();
@@ -92,6 +97,9 @@ pub(super) fn all(seen: Seen<'_>) -> Vec<Proved> {
                 (Some(_), ..) => (State::Proved, None),
                 (None, Some(_), _) => (State::Skipped, None),
                 _ if untold.is_some() || untold_skip => (State::Untold, Some(now.untold())),
+                (None, None, Some(last)) if replaced(last) => {
+                    (State::Void, Some("the machine was replaced since the last proof".to_owned()))
+                }
                 (None, None, Some(last)) => (State::Void, Some(now.difference(&last.configuration).to_owned())),
                 (None, None, None) => (State::Never, None),
             };
@@ -102,8 +110,7 @@ pub(super) fn all(seen: Seen<'_>) -> Vec<Proved> {
 
 /// One trouble for each node whose fencing is not proved, with the command that proves it.
 pub(super) fn troubles(proved: &[Proved]) -> Vec<Trouble> {
-    const RISK: &str =
-        "each node is switched off once, without warning; VMs have to be moved away first, and the command says so";
+    const RISK: &str = "each node without a proof is switched off once, without warning; VMs have to be moved away first, and the command says so";
     let open = proved.iter().filter(|one| one.state != State::Proved);
     open.map(|one| {
         if one.state == State::Untold {

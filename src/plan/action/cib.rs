@@ -210,6 +210,13 @@ exit 0"#;
     }
 }
 
+/// The ids of all elements of a CIB with this tag.
+pub(super) fn ids(cib: &str, tag: &str) -> Vec<String> {
+    let Ok(document) = roxmltree::Document::parse(cib) else { return Vec::new() };
+    let elements = document.descendants().filter(|element| element.has_tag_name(tag));
+    elements.filter_map(|element| element.attribute("id")).map(str::to_owned).collect()
+}
+
 /// Why the CIB could not be read from any node.
 fn not_read(seen: &Seen<'_>) -> String {
     let output = seen.get(At::First, 0);

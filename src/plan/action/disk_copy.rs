@@ -53,6 +53,11 @@ impl DiskCopy {
     }
 }
 
+/// Whether a volume already holds its VM's data.
+pub(super) fn is_filled(volume: &lvm::Volume) -> bool {
+    !volume.is_new() && !volume.tags.iter().any(|tag| tag == lvm::EMPTY)
+}
+
 impl Act for DiskCopy {
     fn title(&self) -> String {
         format!("copy {} to the disk {}", self.source, self.backing)
@@ -69,6 +74,10 @@ impl Act for DiskCopy {
         let made = volumes.iter().all(|volume| volume.as_ref().is_some_and(|volume| !volume.is_new()));
         if made && !volumes.iter().flatten().any(|volume| volume.tags.iter().any(|tag| tag == lvm::EMPTY)) {
             return State::Satisfied;
+        }
+        // A replacement disk gets the data from the peer, and the image may be gone.
+        if !made && volumes.iter().flatten().any(is_filled) {
+            return State::Unknown(format!("the disk {} does not exist on both nodes yet", self.backing));
         }
         // Reported before anything is changed.
         match self.source(seen) {

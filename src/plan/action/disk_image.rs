@@ -100,8 +100,10 @@ impl Act for DiskImage {
                 }
             }
         }
-        // A missing source is reported before anything is changed, whether the mount is there yet or not.
+        // A missing source is reported before anything is changed, whether the mount is there yet or not. It is not needed if one
+        // node sees the disk: then the other one is being replaced.
         if !self.source.is_empty()
+            && At::BOTH.into_iter().all(|at| there(at).is_none())
             && let Err(state) = format::raw(seen.get(At::First, 2), &self.source)
         {
             return state;

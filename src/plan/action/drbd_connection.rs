@@ -38,7 +38,11 @@ up=
 while IFS= read -r line; do
 	case $line in *"$2: cs:Unconfigured"*) ;; *"$2: cs:"*) [ "${line%%:*}" -eq "$2" ] && up=yes ;; esac
 done </proc/drbd 2>/dev/null
-[ -n "$up" ] || ! managed "drbd-$1-clone" || exit 0
+if [ -z "$up" ] && managed "drbd-$1-clone"; then
+	# The cluster may have given up on a disk that had no metadata yet.
+	crm_resource --cleanup --resource "drbd-$1-clone" --node "$(uname -n)" >/dev/null 2>&1
+	exit 0
+fi
 out=$(drbdadm adjust "$1" 2>&1 </dev/null)
 code=$?
 [ -z "$out" ] || printf '%s\n' "$out" | sed 's/--shared-secret=[^ ]*/--shared-secret=********/g' >&2

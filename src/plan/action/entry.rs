@@ -27,6 +27,9 @@ pub struct Entry {
     /// Repeats the action.
     #[serde(default, rename = "for")]
     pub each: Option<Loop>,
+    /// While a new machine replaces a node of an existing cluster, the action runs at the start of this step instead of in its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on_rejoin: Option<String>,
     /// Kind and fields.
     #[serde(flatten, deserialize_with = "one_kind")]
     action: Map<String, Value>,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::flag;
 use super::wait::views;
-use super::{Order, Seen, State};
+use super::{Order, Seen, State, join_ban};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView, NOT_CONNECTED, ResourceView};
 use crate::pair::drbd;
@@ -235,7 +235,18 @@ impl Observation<'_> {
     /// The proof that is valid for the current configuration, from whichever node has it.
     fn proof_of(&self, node: &str) -> Option<&Proof> {
         let mut proofs = self.kept.iter().filter_map(|kept| kept.proofs.get(node));
-        proofs.find(|proof| proof.configuration == self.configuration)
+        let at = if node == self.trial.victim { self.victim } else { self.victim.peer() };
+        proofs.find(|proof| proof.configuration == self.configuration && proof.is_for(&self.kept[at]))
+    }
+
+    /// Whether the victim has taken the place of a machine that was proved.
+    pub fn is_replacement(&self) -> bool {
+        self.by().proofs.get(&self.trial.victim).is_some_and(|proof| !proof.is_for(&self.kept[self.victim]))
+    }
+
+    /// Ids of the bans that keep VMs off a replacement node.
+    pub fn join_bans(&self) -> Vec<&str> {
+        self.view().bans.iter().map(|ban| ban.id.as_str()).filter(|id| id.starts_with(join_ban::PREFIX)).collect()
     }
 
     /// Whether a node has recorded this proof.
@@ -254,6 +265,7 @@ impl Observation<'_> {
         [self.by(), &self.kept[self.victim]]
             .into_iter()
             .filter_map(|kept| kept.attempts.get(&self.trial.victim))
+            .filter(|attempt| attempt.get("machine").is_none_or(|id| *id == self.kept[self.victim].machine))
             .find(|attempt| attempt.get("configuration") == Some(&self.configuration))
     }
 
@@ -383,6 +395,7 @@ impl Observation<'_> {
             ("configuration", &self.configuration),
             ("date", &by.now),
             ("old-boot", &victim.boot),
+            ("machine", &victim.machine),
             ("own-boot", &by.boot),
             ("uptime", &by.uptime.to_string()),
             ("fenced-before", &self.fenced),
@@ -414,6 +427,7 @@ impl Observation<'_> {
             whole_after: seconds.and(began).map(|began| by.uptime.saturating_sub(began)),
             old_boot: field("old-boot"),
             new_boot: self.kept[self.victim].boot.clone(),
+            machine: self.kept[self.victim].machine.clone(),
             configuration: self.configuration.clone(),
         }
     }

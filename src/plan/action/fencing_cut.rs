@@ -60,6 +60,8 @@ impl Act for FencingCut {
             }
             // Either node may lose, and no VM is killed for a proof: this is left to an explicit order, for which VMs are moved away.
             Cut::Open if found.runs_vms() => State::Satisfied,
+            // Nor is the node that has survived its peer put at risk.
+            Cut::Open if found.is_replacement() => State::Satisfied,
             Cut::Open => {
                 let obstacles = found.obstacles();
                 if !obstacles.is_empty() {

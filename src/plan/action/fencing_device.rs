@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::{limit, number, words};
 use super::wait::{views, waiting};
-use super::{Act, Seen, Settle, State};
+use super::{Act, Seen, Settle, State, no_standby};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView};
 use crate::pair::fencing::object::{Object, beside, objects};
@@ -90,7 +90,8 @@ impl FencingDevice {
         missing.extend(absent.map(|id| format!("{id} is not in the CIB")));
         for at in At::BOTH {
             let (target, shooter) = (&self.nodes[at], at.peer());
-            if !knows_device(&seen.get(shooter, 1).text()) {
+            let standby = view.node(&self.nodes[shooter]).is_some_and(|node| node.standby);
+            if !standby && !knows_device(&seen.get(shooter, 1).text()) {
                 missing.push(format!("{} knows no device that can shoot {target}", self.nodes[shooter]));
             }
         }
@@ -117,6 +118,11 @@ impl Act for FencingDevice {
             Ok(views) => views,
             Err(state) => return state,
         };
+        if view.nodes.iter().all(|node| node.standby)
+            && let Some(refusal) = no_standby::refusal(&view, "no fencing device can run")
+        {
+            return refusal;
+        }
         let objects = match Self::objects(seen) {
             Ok(objects) => objects,
             Err(state) => return state,

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::fencing_case::{Stage, Trial};
 use super::wait::{MEMBERS, waiting};
-use super::{Act, ByHand, Order, Seen, Settle, State};
+use super::{Act, ByHand, Order, Seen, Settle, State, join_ban};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::keep;
@@ -72,7 +72,7 @@ impl Act for FencingShot {
                     ));
                 }
                 if !vms.is_empty() {
-                    return running(victim, by, &vms);
+                    return running(victim, by, &vms, &found.join_bans());
                 }
                 let obstacles = found.obstacles().join("; ");
                 if !obstacles.is_empty() {
@@ -139,12 +139,13 @@ pub(super) fn unanswered(state: State) -> Error {
 }
 
 /// No VM is killed for a proof.
-fn running(victim: &str, by: &str, vms: &[String]) -> State {
+fn running(victim: &str, by: &str, vms: &[String], join_bans: &[&str]) -> State {
     // Cleared first: a VM that was moved here for the other node's proof is still banned there, and would stop.
     let send = |vm: &String| {
         format!("crm_resource --clear --resource {vm}; crm_resource --ban --resource {vm} --node {victim}")
     };
-    let moves: Vec<String> = vms.iter().map(send).collect();
+    let lift = join_bans.iter().map(|id| join_ban::removal(id).shown());
+    let moves: Vec<String> = lift.chain(vms.iter().map(send)).collect();
     State::preflight(
         format!(
             "the current fencing configuration has not been proved, and {} on {victim}: the proof would kill what runs there",

@@ -159,8 +159,16 @@ impl ImageImport {
         }
         match not_mounted(seen, &self.mount) {
             Some(state) => Err(state),
-            None => Ok(At::BOTH.into_iter().all(|at| seen.get(at, 3).text().starts_with("target regular"))),
+            None => Ok(At::BOTH.into_iter().all(|at| self.is_on(at, seen))),
         }
+    }
+
+    /// Whether a node has the finished disk.
+    fn is_on(&self, at: At, seen: &Seen<'_>) -> bool {
+        if self.resource.is_empty() {
+            return seen.get(at, 3).text().starts_with("target regular");
+        }
+        Lvm::parse(seen.get(at, 2)).volume(&self.backing).is_some_and(super::disk_copy::is_filled)
     }
 
     /// The progress of a copy that runs, or why it failed.
@@ -223,6 +231,12 @@ impl Act for ImageImport {
         let done = self.done(seen);
         if done == Ok(true) {
             return State::Satisfied;
+        }
+        // A replacement node or disk gets the data from the peer, and the image may be gone.
+        if let Err(state) = &done
+            && At::BOTH.into_iter().any(|at| self.is_on(at, seen))
+        {
+            return state.clone();
         }
         if let Some(state) = self.copying(seen) {
             return state;
@@ -331,6 +345,14 @@ mod tests {
         let larger = QCOW2.replace("0000000040000000", "0000000040000001");
         let State::Refused(refusal) = judge(&larger, "", "") else { panic!("not refused") };
         assert_eq!(refusal.next, "write `disk: 1025M` in the answers");
+    }
+
+    #[test]
+    fn a_replacement_node_does_not_need_the_image() {
+        let survivor = [says(""), says(""), says(NEW.replace("hapair-empty", ""))];
+        let new = [says(""), says(""), says("")];
+        let state = import("vm-web").judge(At::First, &Seen { outputs: [&survivor, &new], ..Seen::NOTHING });
+        assert!(matches!(state, State::Unknown(_)), "{state:?}");
     }
 
     #[test]

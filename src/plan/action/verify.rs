@@ -141,6 +141,8 @@ impl Verify {
                     if resource.nodes.is_empty() { "no node".to_owned() } else { resource.nodes.join(" and ") }
                 ))),
                 [] => missing.push(Missing::yet(format!("{vm} is not running"))),
+                // During a live migration both hypervisors list it.
+                _ if resource.pending.is_some() => missing.push(Missing::yet(format!("{vm} is moving"))),
                 several => {
                     let what = format!("{vm} RUNS TWICE, on {}", several.join(" and "));
                     missing.push(Missing { what, for_good: true });

@@ -116,6 +116,10 @@ impl Act for VmConfig {
             if mounted.is_none() && copies.iter().all(|copy| copy.ok() && !copy.stdout.is_empty()) {
                 return State::Satisfied;
             }
+            // A node that is being replaced sees the copy once it has the mount.
+            if let Some(state) = mounted.filter(|_| copies.iter().any(|copy| copy.ok())) {
+                return state;
+            }
             return State::preflight(
                 format!("there is no configuration {} for {} on the first node", self.source, self.name),
                 "put it there, or name another one in the answers",

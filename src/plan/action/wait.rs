@@ -4,6 +4,7 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::given::{limit, number, words};
+use super::no_standby::without_idle_devices;
 use super::{Act, Seen, Settle, State};
 use crate::change::{Change, Progress};
 use crate::node::{At, Cmd};
@@ -54,7 +55,7 @@ pub(crate) fn views(seen: &Seen<'_>, index: usize) -> Result<[ClusterView; 2], S
     let view = |at: At| {
         let output = seen.get(at, index);
         match output.code {
-            0 => ClusterView::parse(&output.text()).map_err(State::drift),
+            0 => ClusterView::parse(&output.text()).map(without_idle_devices).map_err(State::drift),
             127 => Err(State::Unknown("Pacemaker is not installed yet".to_owned())),
             NOT_CONNECTED => Err(pending("the cluster is not running yet".to_owned(), "no answer".to_owned())),
             code => {

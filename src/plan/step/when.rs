@@ -43,6 +43,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("toolstack", &["xl", "xend"]),
     ("hypervisor", &["xen", "kvm", "stand-in"]),
     ("accelerator", &["kvm", "tcg"]),
+    ("rejoin", &["true", "false"]),
     ("start", &["cluster", "script"]),
     ("layout", &["ocfs2", "drbd-per-vm"]),
     ("fencing", &["ipmi", "sbd", "agent", "levels", "ssh"]),

@@ -61,6 +61,7 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm) -> Value {
         "bridge": vm.interfaces().first().map_or("", |card| card.bridge.as_str()),
         "interfaces": cards.map(|(card, mac)| json!({ "bridge": card.bridge, "mac": mac })).collect::<Vec<_>>(),
         "prefer": vm.prefer.clone().unwrap_or_default(),
+        "shutdown_timeout": vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT),
         "other": other.cloned().unwrap_or_default(),
         "dir": dir,
         "config": format!("{dir}/{}.cfg", vm.name),

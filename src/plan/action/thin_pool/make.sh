@@ -10,5 +10,7 @@ fi
 pvcreate -q -ff -y "$device" && vgcreate -q --addtag "$8" "$7" "$device" || exit 1
 # One percent stays free, in case the metadata has to grow.
 lvcreate -q -y --type thin-pool -n pool -l 99%FREE --chunksize 64k --zero y --discards passdown "$7" || exit 1
+# hapair-drbd.service does this at boot, but a node that has booted with a blank disk did not have the module then.
+echo 0 >/sys/module/dm_thin_pool/parameters/no_space_timeout
 sync
 spend && rm -f "$records/drbd-$resource.making"
