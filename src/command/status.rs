@@ -13,7 +13,8 @@ use console::Term;
 use crate::command::{print, print_json};
 use crate::exit;
 use crate::judge::status::Standing;
-use crate::node::Pair;
+use crate::judge::status::trouble::PAIR_OPTIONS;
+use crate::node::{Pair, quote};
 use crate::run::setup::Setup;
 
 pub use checkpoints::Checkpoint;
@@ -83,7 +84,8 @@ pub fn run(setup: &Setup, options: Options) -> Result<u8> {
 }
 
 fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>> {
-    let standing = Standing::look(&setup.answers, pair);
+    let mut standing = Standing::look(&setup.answers, pair);
+    complete_advice(setup, &mut standing, options.json);
     // Drift needs both nodes, and with one of them down there is something more urgent.
     let drift = if options.health_only {
         Drift::NotLooked("--health".to_owned())
@@ -93,6 +95,19 @@ fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>
         Drift::NotLooked("a node can't be reached".to_owned())
     };
     Ok(Shown { setup, standing, drift, checkpoints: checkpoints::all(setup)? })
+}
+
+/// Makes hapair's own commands runnable as they stand. A person is asked for the confirmation; a program has no terminal for that.
+fn complete_advice(setup: &Setup, standing: &mut Standing, for_a_program: bool) {
+    let options = setup.file.as_deref().map(|file| quote::line(&setup.places.options(file)));
+    for mend in standing.troubles.iter_mut().flat_map(|trouble| &mut trouble.mend) {
+        if let Some(options) = &options {
+            mend.command = mend.command.replace(PAIR_OPTIONS, options);
+        }
+        if let Some(name) = mend.confirm.as_ref().filter(|_| for_a_program) {
+            mend.command = format!("{} --confirm {}", mend.command, quote::word(name));
+        }
+    }
 }
 
 fn show(shown: &Shown<'_>, as_json: bool) -> Result<()> {

@@ -3,6 +3,7 @@
 mod checks;
 pub mod corosync;
 mod follows;
+pub mod guest;
 mod handler;
 mod left;
 pub mod loss;
@@ -10,8 +11,10 @@ mod member;
 pub mod memory;
 mod mirror;
 pub mod node;
+mod placement;
 mod pool;
 pub mod proof;
+mod replicas;
 mod sbd;
 mod split_brain;
 pub mod trouble;
@@ -19,9 +22,10 @@ pub mod vm;
 
 use serde::Serialize;
 
-use crate::answers::{ANOTHER_WAY, Answers, GOES_WITH_THE_POWER};
+use crate::answers::{ANOTHER_WAY, Answers, GOES_WITH_THE_POWER, HypervisorKind};
 use crate::node::{At, Lost, Pair};
 use crate::pair::cluster::{ClusterView, OperationView, ResourceView};
+use crate::pair::drbd::mirror::Mirror;
 
 use loss::Loss;
 use node::NodeStatus;
@@ -38,6 +42,8 @@ pub struct Standing {
     pub view: Option<ClusterView>,
     /// The VMs in the answers file.
     pub vms: Vec<VmStatus>,
+    /// The DRBD resources.
+    pub mirrors: Vec<Mirror>,
     /// What can switch a node off.
     pub fencing: Fencing,
     /// What would happen if a node were lost now.
@@ -88,6 +94,7 @@ struct Seen<'a> {
     nodes: &'a [Result<NodeStatus, Lost>; 2],
     view: Option<&'a ClusterView>,
     vms: &'a [VmStatus],
+    mirrors: &'a [Mirror],
 }
 
 impl<'a> Seen<'a> {
@@ -104,6 +111,50 @@ impl<'a> Seen<'a> {
     /// The peer of the node `name`.
     fn peer(&self, name: &str) -> &'a str {
         if self.names[0] == name { self.names[1] } else { self.names[0] }
+    }
+
+    /// The node called `name`.
+    fn at(&self, name: &str) -> Option<At> {
+        At::BOTH.into_iter().find(|at| self.names[*at] == name)
+    }
+
+    /// The node that a VM runs on.
+    fn host(&self, vm: &VmStatus) -> Option<At> {
+        self.at(vm.node.as_deref()?)
+    }
+
+    /// Whether the cluster may place VMs on a node.
+    fn takes_vms(&self, at: At) -> bool {
+        let node = self.view.and_then(|view| view.node(self.names[at]));
+        node.is_some_and(|node| node.is_ready() && !node.standby && !node.maintenance)
+    }
+
+    /// Whether neither hapair nor the cluster reaches a node.
+    fn is_gone(&self, at: At) -> bool {
+        self.node(at).is_none() && self.view.and_then(|view| view.node(self.names[at])).is_none_or(|node| !node.online)
+    }
+
+    /// Whether libvirt runs on a node, but without the KVM that the guests need.
+    fn lacks_kvm(&self, node: &NodeStatus) -> bool {
+        self.answers.hypervisor.kind == HypervisorKind::Kvm
+            && node.hypervisor == "none"
+            && matches!(node.guests, Some(Ok(_)))
+    }
+
+    /// The mirror that holds a VM's disks.
+    fn mirror_of(&self, vm: &str) -> Option<&'a Mirror> {
+        self.mirrors.iter().find(|mirror| mirror.vms.iter().any(|name| name == vm))
+    }
+
+    /// Whether DRBD's fence handler has banned a node's copy.
+    fn banned(&self, mirror: &Mirror, at: At) -> bool {
+        let id = mirror.handler_ban();
+        self.view.is_some_and(|view| view.bans.iter().any(|ban| ban.id == id && ban.node == self.names[at]))
+    }
+
+    /// Whether DRBD or the cluster knows that a node's copy lacks writes.
+    fn known_old(&self, mirror: &Mirror, at: At) -> bool {
+        self.banned(mirror, at) || mirror.on(at).is_some_and(|copy| matches!(copy.disk(), "Outdated" | "Inconsistent"))
     }
 
     /// The VMs that run on the node `name`.
@@ -123,13 +174,19 @@ impl Standing {
     #[must_use]
     pub fn judge(answers: &Answers, nodes: [Result<NodeStatus, Lost>; 2]) -> Self {
         let view = best_view(&nodes).cloned();
-        let vms = vm::all(answers, view.as_ref());
-        let seen = Seen { answers, names: answers.names(), nodes: &nodes, view: view.as_ref(), vms: &vms };
+        let placed = vm::all(answers, view.as_ref(), &nodes);
+        let mirrors = replicas::mirrors(answers, &nodes);
+        let names = answers.names();
+        let seen = Seen { answers, names, nodes: &nodes, view: view.as_ref(), vms: &placed, mirrors: &mirrors };
+        let judged = |vm: &VmStatus| VmStatus { bound: placement::migration_obstacle(seen, vm), ..vm.clone() };
+        let vms = placed.iter().map(judged).collect();
         let proved = proof::all(seen);
         let unproved = proof::troubles(&proved);
         let fencing = fencing(answers, view.as_ref(), proved);
         let losses = At::BOTH.map(|lost| loss::judge(seen, lost));
         let mut troubles = checks::all(seen);
+        troubles.extend(guest::troubles(seen));
+        troubles.extend(placement::troubles(seen));
         troubles.extend(loss::troubles(seen));
         troubles.extend(left::troubles(seen));
         troubles.extend(sbd::troubles(seen));
@@ -143,7 +200,8 @@ impl Standing {
         }
         troubles.extend(unproved);
         follows::mark(seen, &mut troubles);
-        Self { nodes, view, vms, fencing, losses, troubles }
+        name_the_working_node(seen, &mut troubles);
+        Self { nodes, view, vms, mirrors, fencing, losses, troubles }
     }
 
     /// The troubles that are not caused by another one.
@@ -155,6 +213,15 @@ impl Standing {
     #[must_use]
     pub fn unreachable(&self) -> bool {
         self.nodes.iter().all(Result::is_err)
+    }
+}
+
+/// Pacemaker's tools only work where the cluster runs.
+fn name_the_working_node(seen: Seen<'_>, troubles: &mut [Trouble]) {
+    let running: Vec<_> = seen.reached().filter(|(_, node)| node.cluster.is_ok()).collect();
+    let [(name, _)] = running[..] else { return };
+    for mend in troubles.iter_mut().flat_map(|trouble| &mut trouble.mend).filter(|mend| mend.on == "either node") {
+        mend.on = name.to_owned();
     }
 }
 

@@ -4,6 +4,7 @@
 
 mod elements;
 mod operation;
+pub mod scheduler;
 
 use roxmltree::Document;
 

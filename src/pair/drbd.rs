@@ -1,5 +1,6 @@
 //! The state of DRBD: `/proc/drbd` of 8.0 to 8.4, `drbdsetup status` of 9, generation identifiers.
 
+pub mod mirror;
 pub mod word;
 
 use crate::change::Progress;
@@ -311,6 +312,11 @@ impl Generation {
             *slot = u64::from_str_radix(parts.next()?, 16).ok()?;
         }
         Some(Generation(all))
+    }
+
+    /// The current identifier, without the bit that shows the role.
+    pub fn current(&self) -> u64 {
+        self.0[0] & !1
     }
 
     /// The metadata is as `create-md` leaves it: no data was ever written (UUID_JUST_CREATED in drbd.h).

@@ -4,8 +4,10 @@ use serde_json::{Value, json};
 
 use super::Shown;
 use crate::judge::status::node::NodeStatus;
-use crate::node::Lost;
+use crate::node::{At, Lost};
 use crate::pair::cluster::ClusterView;
+use crate::pair::drbd::Device;
+use crate::pair::drbd::mirror::Mirror;
 
 /// One object.
 pub(super) fn render(shown: &Shown<'_>) -> Value {
@@ -19,6 +21,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
         "nodes": nodes,
         "pacemaker": standing.view.as_ref().map(of_view),
         "vms": standing.vms,
+        "mirrors": standing.mirrors.iter().map(|mirror| of_mirror(mirror, answers.names())).collect::<Vec<_>>(),
         "fencing": standing.fencing,
         "losses": standing.losses,
         "drift": shown.drift,
@@ -40,22 +43,52 @@ fn of_node(name: &str, node: &Result<NodeStatus, Lost>) -> Value {
             "mount": node.mount,
             "links": node.links,
             "cluster": match &node.cluster { Ok(_) => "running", Err(why) => why },
-            "drbd": node.drbd.device.as_ref().map(|device| json!({
-                "connection": device.connection,
-                "role": device.role,
-                "peer-role": device.peer_role,
-                "disk": device.disk,
-                "peer-disk": device.peer_disk,
-                "out-of-sync-kib": device.out_of_sync_kib,
-                "resync": device.sync.as_ref().map(|sync| json!({
-                    "percent": sync.percent,
-                    "left-kib": sync.left_kib,
-                    "eta-seconds": sync.eta_seconds,
-                    "kib-per-second": sync.speed_kib,
-                })),
-            })),
+            "drbd": node.drbd.device.as_ref().map(of_device),
         }),
     }
+}
+
+fn of_device(device: &Device) -> Value {
+    json!({
+        "connection": device.connection,
+        "role": device.role,
+        "peer-role": device.peer_role,
+        "disk": device.disk,
+        "peer-disk": device.peer_disk,
+        "out-of-sync-kib": device.out_of_sync_kib,
+        "resync": device.sync.as_ref().map(|sync| json!({
+            "percent": sync.percent,
+            "left-kib": sync.left_kib,
+            "eta-seconds": sync.eta_seconds,
+            "kib-per-second": sync.speed_kib,
+        })),
+    })
+}
+
+/// Each node has the fields of its worst volume, and the list of all of them.
+fn of_mirror(mirror: &Mirror, names: [&str; 2]) -> Value {
+    let fields = |device: Option<&Device>| device.map_or_else(|| json!({}), of_device);
+    let nodes = At::BOTH.map(|at| {
+        let Some(replica) = mirror.on(at) else { return json!({"name": names[at], "reachable": false}) };
+        let volumes = replica.volumes.iter().map(|volume| {
+            let mut value = fields(volume.device.as_ref());
+            value["volume"] = volume.number.into();
+            value
+        });
+        let mut node = fields(replica.worst());
+        node["name"] = names[at].into();
+        node["reachable"] = true.into();
+        node["up"] = replica.is_up().into();
+        node["volumes"] = volumes.collect();
+        node
+    });
+    json!({
+        "resource": mirror.resource,
+        "vms": mirror.vms,
+        "healthy": mirror.healthy(),
+        "split-brain": mirror.split_brain(),
+        "nodes": nodes,
+    })
 }
 
 fn of_view(view: &ClusterView) -> Value {

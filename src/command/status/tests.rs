@@ -37,6 +37,9 @@ fn a_healthy_pair_is_exit_code_0() {
     assert!(text.contains("UpToDate") && !text.contains("Problems:"), "{text}");
     assert_eq!((&json["healthy"], json["troubles"].as_array().unwrap().len()), (&true.into(), 0));
     assert_eq!(json["nodes"][1]["drbd"]["disk"], "UpToDate");
+    assert_eq!((&json["mirrors"][0]["resource"], &json["mirrors"][0]["healthy"]), (&"r0".into(), &true.into()));
+    assert_eq!(json["mirrors"][0]["nodes"][1]["disk"], "UpToDate");
+    assert_eq!(json["losses"][0]["would_start"][0], "vm01");
     // What could not be checked is not a finding.
     let (code, ..) = told(&shown(&setup, [Ok(sound()), Ok(sound())], Drift::NotLooked("no secrets".into())));
     assert_eq!(code, exit::DONE);
@@ -164,4 +167,20 @@ fn with_one_node_off_one_thing_is_wrong_and_no_vm_would_start_there() {
     // The JSON still has all of them, with their causes.
     let because = json["troubles"].as_array().unwrap().iter().map(|trouble| trouble["because"]["name"].as_str());
     assert_eq!(because.collect::<Vec<_>>(), [None, Some("node-unreachable"), Some("node-unreachable")]);
+}
+
+#[test]
+fn hapairs_own_commands_are_shown_complete_and_only_a_program_gets_the_confirmation() {
+    use crate::judge::status::tests::per_vm::{self, Machine};
+    let setup = Setup { file: Some("my pair.yaml".into()), ..setup("/state".as_ref()) };
+    let command = |for_a_program| {
+        let mut standing = per_vm::look(&per_vm::answers(), Machine::split([8, 8]).map(Some), &view());
+        complete_advice(&setup, &mut standing, for_a_program);
+        standing.troubles[0].mend[0].command.clone()
+    };
+    assert_eq!(
+        command(false),
+        "hapair recover split-brain vm01 --keep node1 --answers 'my pair.yaml' --state-dir /state"
+    );
+    assert_eq!(command(true), format!("{} --confirm {}", command(false), setup.answers.cluster));
 }

@@ -5,11 +5,12 @@ use std::fmt::Write as _;
 use super::{Drift, Shown};
 use crate::answers::Layout;
 use crate::judge::status::Standing;
+use crate::judge::status::guest::GuestState;
 use crate::judge::status::loss::Loss;
 use crate::judge::status::node::NodeStatus;
 use crate::judge::status::trouble::Trouble;
 use crate::judge::status::vm::VmStatus;
-use crate::pair::drbd::Sync;
+use crate::pair::drbd::{Device, Sync};
 
 /// The maximum number of differences to show; `hapair plan` shows all.
 const DIFFERENCES: usize = 6;
@@ -117,8 +118,8 @@ fn table(shown: &Shown<'_>) -> String {
             }),
         );
     } else {
-        let whole = |node: &NodeStatus| node.vm_devices.iter().filter(|(_, device)| device.whole()).count();
-        row("mirrors", each(&|node| format!("{} of {} healthy", whole(node), answers.vms.len())));
+        let whole = |node: &NodeStatus| node.replicas.values().filter(|replica| replica.all(Device::whole)).count();
+        row("mirrors", each(&|node| format!("{} of {} healthy", whole(node), shown.standing.mirrors.len())));
         row("pool", each(&|node| node.pool.map_or("?".to_owned(), |room| format!("{} % full", room.data))));
     }
     row("hypervisor", each(&|node| node.hypervisor.clone()));
@@ -154,7 +155,8 @@ fn of_vm(vm: &VmStatus) -> String {
         None => "can move".to_owned(),
         Some(why) => format!("can't move: {why}"),
     };
-    format!("{} on {node}{since}; {moves}", vm.role.to_lowercase())
+    let fault = vm.guest.and_then(GuestState::fault).map(|fault| format!(", but {fault}")).unwrap_or_default();
+    format!("{} on {node}{since}{fault}; {moves}", vm.role.to_lowercase())
 }
 
 fn fencing(shown: &Shown<'_>) -> String {
@@ -197,14 +199,18 @@ fn of_loss(loss: &Loss, other: &Loss) -> String {
         let whom = if vms.is_empty() { String::new() } else { format!(" for {vms}") };
         return format!("if {gone} is lost too: no node is left{whom} until {left} is back");
     }
-    let what = match (vms.as_str(), loss.obstacles.as_slice()) {
-        ("", _) => "no VM is affected".to_owned(),
-        (vms, []) => format!("{vms} would start on {left}"),
-        (vms, _) => format!("{vms} should start on {left}"),
-    };
+    let starting = loss.would_start.join(", ");
+    let stuck: Vec<&str> =
+        loss.taken_over.iter().filter(|vm| !loss.would_start.contains(vm)).map(String::as_str).collect();
     let but = if loss.obstacles.is_empty() { "" } else { ", but" };
+    let what = match (starting.as_str(), stuck.join(", ").as_str()) {
+        ("", "") => format!("no VM is affected{but}"),
+        (starting, "") => format!("{starting} would start on {left}{but}"),
+        ("", stuck) => format!("{left} can't safely take over {stuck}:"),
+        (starting, stuck) => format!("{starting} would start on {left}, but not {stuck}:"),
+    };
     let obstacles: String = loss.obstacles.iter().map(|obstacle| format!("\n    {obstacle}")).collect();
-    format!("if {gone} is lost: {what}{but}{obstacles}")
+    format!("if {gone} is lost: {what}{obstacles}")
 }
 
 fn drift(drift: &Drift) -> String {
@@ -248,9 +254,8 @@ fn of_trouble(number: usize, trouble: &Trouble) -> String {
 
 /// The troubles that go away with their cause: they are listed, but need no repair of their own.
 fn following(standing: &Standing, cause: &Trouble) -> String {
-    let follows = |trouble: &&Trouble| {
-        trouble.because.as_ref().is_some_and(|it| it.name == cause.name && Some(&it.node) == cause.node.as_ref())
-    };
+    let cause = Some(cause.as_cause());
+    let follows = |trouble: &&Trouble| trouble.because == cause;
     let all: Vec<String> = standing
         .troubles
         .iter()

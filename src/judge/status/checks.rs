@@ -9,6 +9,7 @@ use super::{Seen, member, mirror, pool};
 use crate::answers::{Answers, Layout, Start};
 use crate::node::Lost;
 use crate::pair::cluster::ClusterView;
+use crate::pair::drbd::mirror::{HANDLER_BAN, Mirror};
 
 const NEW_KEY: &str = "none for the VMs, which keep running: both nodes get new keys, and for that minute the cluster is in \
                        maintenance mode and takes nothing over";
@@ -19,7 +20,7 @@ pub(super) fn all(seen: Seen<'_>) -> Vec<Trouble> {
     for (name, node) in seen.names.into_iter().zip(seen.nodes) {
         match node {
             Err(why) => found.push(unreachable(name, why)),
-            Ok(node) => check_node(seen.answers, name, node, &mut found),
+            Ok(node) => check_node(seen, name, node, &mut found),
         }
     }
     mirror::all(seen, &mut found);
@@ -31,18 +32,13 @@ pub(super) fn all(seen: Seen<'_>) -> Vec<Trouble> {
             check_resources(view, seen.vms, &mut found);
             check_handler_bans(seen, view, &mut found);
         }
-        None if seen.reached().next().is_some() => found.push(
-            Trouble::new(
-                "cluster-down",
-                None,
-                "the cluster is not running on any node, so nothing is monitored and nothing is taken over",
-            )
-            .mend(
-                "both nodes",
-                "systemctl start corosync pacemaker",
-                "a node that doesn't see its peer fences it: start both at about the same time",
-            ),
-        ),
+        None if seen.reached().next().is_some() => {
+            let what = "the cluster is not running on any node, so nothing is monitored and nothing is taken over";
+            let trouble = Trouble::new("cluster-down", None, what);
+            let mut trouble = seen.reached().fold(trouble, |trouble, (name, _)| member::rejoin(seen, trouble, name));
+            trouble.mend.dedup();
+            found.push(trouble);
+        }
         None => {}
     }
     found
@@ -62,11 +58,12 @@ fn unreachable(name: &str, why: &Lost) -> Trouble {
     match why {
         Lost::Auth(_) => trouble.safe(name, "on its console, add your SSH key to /root/.ssh/authorized_keys"),
         Lost::Sudo(_) => trouble.safe(name, "on its console, allow sudo without a password: visudo"),
-        _ => trouble.safe(name, "check its console or its BMC; if it is off, switch it on"),
+        _ => member::switch_on(trouble, name),
     }
 }
 
-fn check_node(answers: &Answers, name: &str, node: &NodeStatus, found: &mut Vec<Trouble>) {
+fn check_node(seen: Seen<'_>, name: &str, node: &NodeStatus, found: &mut Vec<Trouble>) {
+    let answers = seen.answers;
     for link in node.links.iter().filter(|link| !link.is_up()) {
         let what = format!("{name} can't reach its peer over link {} ({}): {}", link.number, link.address, link.state);
         found.push(Trouble::new("link-down", Some(name), what).look(name, "ip -s link; corosync-cfgtool -s"));
@@ -74,7 +71,12 @@ fn check_node(answers: &Answers, name: &str, node: &NodeStatus, found: &mut Vec<
     for unit in &node.failed_units {
         // Suggest no restart: o2cb.service and hapair-o2net.service may only be restarted on a node that runs nothing.
         let look = format!("systemctl status {unit}; journalctl -b -u {unit}");
-        found.push(Trouble::new("unit-failed", Some(name), failed_unit(unit, name)).look(name, look));
+        let trouble = Trouble::new("unit-failed", Some(name), failed_unit(unit, name)).look(name, look);
+        found.push(if unit == "hapair-drbd.service" {
+            trouble.mend(name, "systemctl start hapair-drbd", "none: mirrors that are up stay up")
+        } else {
+            trouble
+        });
     }
     if !node.printed_keys.is_empty() {
         let what = format!(
@@ -100,7 +102,7 @@ fn check_node(answers: &Answers, name: &str, node: &NodeStatus, found: &mut Vec<
     match &node.mount {
         Some(mount) if mount.read_only => found.push(read_only(answers, name)),
         Some(_) => {}
-        None => found.push(not_mounted(answers, name)),
+        None => found.push(not_mounted(seen, name)),
     }
 }
 
@@ -117,7 +119,8 @@ fn read_only(answers: &Answers, name: &str) -> Trouble {
         )
 }
 
-fn not_mounted(answers: &Answers, name: &str) -> Trouble {
+fn not_mounted(seen: Seen<'_>, name: &str) -> Trouble {
+    let answers = seen.answers;
     let what = format!("{} is not mounted on {name}", answers.storage.mount);
     if answers.storage.start == Start::Cluster {
         return Trouble::new("not-mounted", Some(name), what).mend(
@@ -128,10 +131,8 @@ fn not_mounted(answers: &Answers, name: &str) -> Trouble {
     }
     // templates/boot/mountdrbd.sh.tera
     let what = format!("{what}: after a boot, mountdrbd waits for the other node, and Pacemaker waits for mountdrbd");
-    Trouble::new("not-mounted", Some(name), what)
-        .look(name, "systemctl status mountdrbd")
-        .safe(name, "systemctl start mountdrbd pacemaker")
-        .mend(name, member::GO_ALONE, member::SEEN_AND_LAST)
+    let trouble = Trouble::new("not-mounted", Some(name), what).look(name, "systemctl status mountdrbd");
+    member::go_alone(seen, trouble, name).safe(name, "systemctl start mountdrbd pacemaker")
 }
 
 fn failed_unit(unit: &str, name: &str) -> String {
@@ -172,36 +173,30 @@ fn check_fencing(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
         if targets.insert(&event.target) && event.status == "failed" {
             let target = &event.target;
             let what = format!("fencing of {target} failed ({}, {})", event.action, event.completed);
-            found.push(
-                Trouble::new("fencing-failed", Some(target), what)
-                    .look("either node", format!("stonith_admin --history {target} --verbose"))
-                    .mend(
-                        seen.peer(target),
-                        format!("stonith_admin --reboot {target}"),
-                        "the node is power-cycled, if its BMC answers now",
-                    )
-                    .mend(
-                        "either node",
-                        format!("stonith_admin --cleanup --history {target}"),
-                        "none: it clears the recorded failure; run it when the cause is fixed",
-                    ),
-            );
+            let mut trouble = Trouble::new("fencing-failed", Some(target), what)
+                .look("either node", format!("stonith_admin --history {target} --verbose"));
+            // A node that has come back may be running VMs again.
+            if view.node(target).is_some_and(|node| node.unclean) {
+                let risk = "the node is power-cycled, if its BMC answers now";
+                trouble = trouble.mend(seen.peer(target), format!("stonith_admin --reboot {target}"), risk);
+            }
+            found.push(trouble.mend(
+                "either node",
+                format!("stonith_admin --cleanup --history {target}"),
+                "none: it clears the recorded failure; run it when the cause is fixed",
+            ));
         }
     }
 }
 
 /// Finds constraints that DRBD's fence handler set while a peer's data was outdated, and that outlived the resynchronisation.
 fn check_handler_bans(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
-    let good = |node: &NodeStatus| {
-        let devices = || node.drbd.device.iter().chain(node.vm_devices.iter().map(|(_, device)| device));
-        devices().count() > 0
-            && devices().all(|device| device.connected() && !device.syncing() && device.disk == "UpToDate")
+    let copies_equal = |id: &str| match seen.mirrors.iter().find(|mirror| mirror.handler_ban() == id) {
+        Some(mirror) => mirror.healthy(),
+        None => !seen.mirrors.is_empty() && seen.mirrors.iter().all(Mirror::healthy),
     };
-    if !seen.nodes.iter().all(|node| node.as_ref().is_ok_and(good)) {
-        return;
-    }
     let mut known = HashSet::new();
-    let left = view.bans.iter().filter(|ban| ban.id.starts_with("drbd-fence-by-handler-"));
+    let left = view.bans.iter().filter(|ban| ban.id.starts_with(HANDLER_BAN) && copies_equal(&ban.id));
     for ban in left.filter(|ban| known.insert(&ban.id)) {
         let what = format!(
             "{} is still not allowed to be Primary on {}: DRBD forbade it while that side was outdated, but both are UpToDate again ({})",
@@ -228,7 +223,14 @@ fn check_resources(view: &ClusterView, vms: &[VmStatus], found: &mut Vec<Trouble
         );
     }
     for failure in &view.failures {
-        found.push(Trouble::new("action-failed", Some(&failure.node), failure.words()).mend(
+        let mut what = failure.words();
+        if failure.task.starts_with("migrate_") {
+            what = format!(
+                "{} could not move live, so the cluster shuts it down and starts it again: {what}",
+                failure.resource
+            );
+        }
+        found.push(Trouble::new("action-failed", Some(&failure.node), what).about(&failure.resource).mend(
             "either node",
             failure.cleanup(),
             "none: the cluster forgets the failure and checks the resource again",

@@ -3,12 +3,54 @@
 use super::Seen;
 use super::trouble::{Cause, Trouble};
 use super::vm::ban;
-use crate::answers::{Answers, Start};
+use crate::answers::{Answers, Layout, Start};
 use crate::node::At;
 use crate::pair::cluster::{ClusterView, ResourceView};
 
-/// Marks each trouble that is caused by an inactive node with the trouble that stands for that node.
+/// Marks each trouble that is caused by another one with the root cause.
 pub(super) fn mark(seen: Seen<'_>, troubles: &mut [Trouble]) {
+    mark_inactive_nodes(seen, troubles);
+    for index in 0..troubles.len() {
+        let effect = &troubles[index];
+        let root = |cause: &&Trouble| cause.because.is_none() && *cause != effect && leads_to(seen, cause, effect);
+        let Some(cause) = troubles.iter().find(root).filter(|_| effect.because.is_none()) else { continue };
+        let (cause, effect) = (Some(cause.as_cause()), Some(effect.as_cause()));
+        troubles[index].because = cause.clone();
+        for indirect in troubles.iter_mut().filter(|trouble| trouble.because == effect) {
+            indirect.because = cause.clone();
+        }
+    }
+}
+
+/// Whether `effect` can't be repaired, or needs no repair of its own, as long as `cause` lasts.
+fn leads_to(seen: Seen<'_>, cause: &Trouble, effect: &Trouble) -> bool {
+    let same_resource = cause.resource == effect.resource;
+    let same_node = cause.node == effect.node;
+    let fencing = |id: &String| seen.view.is_some_and(|view| view.fencing_devices().any(|device| device.id == *id));
+    let shared = seen.answers.storage.layout == Layout::Ocfs2 && !effect.resource.as_ref().is_some_and(fencing);
+    match (cause.name, effect.name) {
+        ("no-quorum", "node-unclean" | "resource-down" | "copy-unconfirmed") | ("node-unclean", "resource-down") => {
+            true
+        }
+        ("no-quorum" | "cluster-down", "drbd-down" | "not-mounted") => cluster_runs_storage(seen.answers),
+        ("standalone" | "drbd-down", "disconnected") => same_resource,
+        // Both ends of one broken link.
+        ("disconnected", "disconnected") => same_resource && cause.node.as_deref() == Some(seen.names[0]),
+        ("split-brain" | "copy-unconfirmed" | "not-up-to-date", "resource-down" | "action-failed" | "not-mounted") => {
+            same_resource || shared
+        }
+        ("resync" | "standalone" | "disconnected", "resource-down" | "not-mounted") => same_resource || shared,
+        ("pool-full", "hypervisor-down") => same_node,
+        _ => false,
+    }
+}
+
+/// A boot script's DRBD and mount, and the mirrors of single VMs, stay up without the cluster.
+fn cluster_runs_storage(answers: &Answers) -> bool {
+    answers.storage.layout == Layout::Ocfs2 && answers.storage.start == Start::Cluster
+}
+
+fn mark_inactive_nodes(seen: Seen<'_>, troubles: &mut [Trouble]) {
     let Some(view) = seen.view else { return };
     for at in At::BOTH {
         let away = Away {
@@ -21,7 +63,7 @@ pub(super) fn mark(seen: Seen<'_>, troubles: &mut [Trouble]) {
         let Some(cause) = away.cause(troubles) else { continue };
         for trouble in troubles.iter_mut().filter(|trouble| trouble.because.is_none()) {
             if trouble.name != cause && away.explains(cause, trouble) {
-                trouble.because = Some(Cause { name: cause, node: away.name.to_owned() });
+                trouble.because = Some(Cause { name: cause, node: Some(away.name.to_owned()), resource: None });
             }
         }
     }
@@ -48,8 +90,7 @@ impl Away<'_> {
 
     fn explains(&self, cause: &str, trouble: &Trouble) -> bool {
         let on = |node: &str| trouble.node.as_deref() == Some(node);
-        // With a boot script, DRBD and the mount don't depend on the cluster.
-        let storage = cause == "node-unreachable" || self.answers.storage.start == Start::Cluster;
+        let storage = cause == "node-unreachable" || cluster_runs_storage(self.answers);
         match trouble.name {
             "node-offline" => on(self.name),
             // A node that boots brings its mirrors up first, and connects them later.

@@ -2,9 +2,8 @@
 
 use serde::Serialize;
 
-use super::Seen;
 use super::trouble::Trouble;
-use super::vm::ban;
+use super::{Seen, placement};
 use crate::answers::{FencingMethod, HypervisorKind, Layout};
 use crate::node::At;
 
@@ -13,8 +12,10 @@ use crate::node::At;
 pub struct Loss {
     /// The node that would be lost.
     pub node: String,
-    /// VMs that would be started on the other node.
+    /// The VMs that run there, which the other node would have to take over.
     pub taken_over: Vec<String>,
+    /// Those of them that would start on the other node without anybody's help.
+    pub would_start: Vec<String>,
     /// Why they would not start, or not automatically; empty if nothing prevents it.
     pub obstacles: Vec<String>,
     /// The node is already lost.
@@ -25,24 +26,50 @@ pub struct Loss {
 pub(super) fn judge(seen: Seen<'_>, lost: At) -> Loss {
     let gone = seen.names[lost];
     let offline = || seen.view.is_some_and(|view| view.node(gone).is_none_or(|node| !node.online));
+    let (here, left) = (seen.vms_on(gone), seen.names[lost.peer()]);
+    let mut obstacles = common_obstacles(seen, lost);
+    let possible = obstacles.is_empty();
+    let mut would_start = Vec::new();
+    for vm in &here {
+        let own = placement::failover_obstacles(seen, vm, lost.peer());
+        if possible && own.is_empty() {
+            would_start.push(vm.name.clone());
+        }
+        for obstacle in own {
+            if !obstacles.contains(&obstacle) {
+                obstacles.push(obstacle);
+            }
+        }
+    }
+    let unknown: Vec<&str> = here.iter().filter(|vm| vm.memory_mib.is_none()).map(|vm| vm.name.as_str()).collect();
+    if !unknown.is_empty() {
+        obstacles.push(format!(
+            "it is unknown how much memory {} needs, because the configuration is your own: make sure that {left} has enough free memory",
+            unknown.join(", ")
+        ));
+    }
     Loss {
         node: gone.to_owned(),
-        taken_over: seen.vms_on(gone).iter().map(|vm| vm.name.clone()).collect(),
-        obstacles: obstacles(seen, lost),
+        taken_over: here.iter().map(|vm| vm.name.clone()).collect(),
+        would_start,
+        obstacles,
         lost_already: seen.node(lost).is_none() && offline(),
     }
 }
 
-fn obstacles(seen: Seen<'_>, lost: At) -> Vec<String> {
+/// What stands in the way of all VMs alike.
+fn common_obstacles(seen: Seen<'_>, lost: At) -> Vec<String> {
     let (answers, gone, left) = (seen.answers, seen.names[lost], seen.names[lost.peer()]);
     let Some(survivor) = seen.node(lost.peer()) else { return vec![format!("{left} can't be reached")] };
     let Some(view) = seen.view else { return vec!["the cluster is not running".to_owned()] };
-    let here = seen.vms_on(gone);
     let mut found = Vec::new();
     match view.node(left) {
         Some(node) if node.is_ready() && !node.standby && !node.maintenance => {}
         Some(node) => found.push(format!("{left} is {}", node.word())),
         None => found.push(format!("{left} is not a member of the cluster")),
+    }
+    if !view.quorum {
+        found.push("the cluster has no quorum".to_owned());
     }
     if view.maintenance {
         found.push("the cluster is in maintenance mode".to_owned());
@@ -67,17 +94,7 @@ fn obstacles(seen: Seen<'_>, lost: At) -> Vec<String> {
             found.push(format!("{} is not writable on {left}", answers.storage.mount));
         }
     }
-    found.extend(here.iter().filter_map(|vm| {
-        let ban = ban(view, &vm.name, left)?;
-        Some(format!("{} is not allowed to run on {left} (constraint {})", vm.name, ban.id))
-    }));
-    let unknown: Vec<&str> = here.iter().filter(|vm| vm.memory_mib.is_none()).map(|vm| vm.name.as_str()).collect();
-    if !unknown.is_empty() {
-        found.push(format!(
-            "it is unknown how much memory {} needs, because the configuration is your own: make sure that {left} has enough free memory",
-            unknown.join(", ")
-        ));
-    }
+    found.extend(placement::node_fault(seen, lost.peer()));
     if let Some((needed, free)) = memory_short(seen, lost) {
         found.push(format!("{left} has {free} MiB of free memory, but the VMs of {gone} need {needed} MiB"));
     }

@@ -1,6 +1,7 @@
 //! Nodes that don't take part in the cluster as they should, and how to fix that.
 
 use super::Seen;
+use super::node::NOT_INSTALLED;
 use super::trouble::Trouble;
 use crate::answers::{Answers, FencingMethod, Layout};
 use crate::pair::cluster::ClusterView;
@@ -9,18 +10,39 @@ use crate::pair::cluster::ClusterView;
 const SEEN: &str = "run it only if you have SEEN that the other node is off (its power, not its network): if it is still \
                     running, both nodes write to the same disks and the data is destroyed";
 
-/// Lets a node that has just started act without having seen its peer (cmap_keys(7)).
-pub(super) const GO_ALONE: &str = "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1";
-/// Risk of [`GO_ALONE`].
-pub(super) const SEEN_AND_LAST: &str = "run it only if you have SEEN that the other node is off (its power, not its network), and if \
-                                        it did not keep running after this one went down: otherwise its data is newer, and \
-                                        writing here leads to a split brain";
+/// Risk of `hapair recover alone`.
+const SEEN_AND_LAST: &str = "run it only if you have SEEN that the other node is off (its power, not its network). If it kept \
+                             running after this one went down, its data is newer: the VMs then start without those writes";
+
+/// Adds the advice for a node that can't be reached.
+pub(super) fn switch_on(trouble: Trouble, name: &str) -> Trouble {
+    trouble.safe(&format!("the console or BMC of {name}"), "see what it is doing; if it is off, switch it on")
+}
+
+/// Adds whatever brings a node back into the cluster.
+pub(super) fn rejoin(seen: Seen<'_>, trouble: Trouble, name: &str) -> Trouble {
+    match seen.at(name).and_then(|at| seen.node(at)).map(|node| &node.cluster) {
+        None => switch_on(trouble, name),
+        Some(Err(why)) if why == NOT_INSTALLED => trouble.hapair("install", "none: it sets up what is missing"),
+        Some(_) => trouble.safe(name, "systemctl start corosync pacemaker"),
+    }
+}
+
+/// Adds the command that lets a node go on without its peer, unless that command would refuse.
+pub(super) fn go_alone(seen: Seen<'_>, trouble: Trouble, name: &str) -> Trouble {
+    let Some(at) = seen.at(name).filter(|at| seen.is_gone(at.peer())) else { return trouble };
+    if !seen.mirrors.is_empty() && seen.mirrors.iter().all(|mirror| seen.known_old(mirror, at)) {
+        return trouble;
+    }
+    trouble.hapair(&format!("recover alone {name}"), SEEN_AND_LAST).confirmed_by(seen.peer(name))
+}
 
 /// What is wrong with the nodes, as the cluster sees them.
 pub(super) fn all(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
     for name in seen.names {
         let Some(node) = view.node(name) else {
-            found.push(Trouble::new("node-unknown", Some(name), format!("{name} is not known to the cluster")));
+            let what = format!("{name} is not known to the cluster");
+            found.push(rejoin(seen, Trouble::new("node-unknown", Some(name), what), name));
             continue;
         };
         if node.unclean {
@@ -37,15 +59,13 @@ pub(super) fn all(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Trouble>) 
                 format!("crm_attribute -N {name} -n maintenance -D"),
                 "the cluster takes control again and acts on the state that it finds",
             ));
-        } else if !node.online {
+        }
+        if !node.online && !node.unclean {
             let what = format!("{name} is off, or its cluster daemons are not running");
-            found.push(
-                Trouble::new("node-offline", Some(name), what)
-                    .safe(name, "switch it on; if it is on: systemctl start corosync pacemaker"),
-            );
+            found.push(rejoin(seen, Trouble::new("node-offline", Some(name), what), name));
         }
     }
-    if view.dc.is_some() && !view.quorum {
+    if !view.quorum {
         found.push(no_quorum(seen));
     }
 }
@@ -75,6 +95,12 @@ fn unclean(answers: &Answers, name: &str, peer: &str) -> Trouble {
 /// With `two_node` a single node has quorum, unless it has not seen its peer since it started.
 fn no_quorum(seen: Seen<'_>) -> Trouble {
     const LOOK: &str = "corosync-quorumtool -s; corosync-cfgtool -s";
+    if seen.view.is_some_and(|view| view.dc.is_none()) {
+        // Until then every node counts as unclean, which is no reason to fence one.
+        let what =
+            "the cluster is electing its controller (DC), which takes up to a minute, and may not act until then";
+        return Trouble::new("no-quorum", None, what).look("either node", LOOK);
+    }
     let running: Vec<&str> = seen.reached().filter(|(_, node)| node.cluster.is_ok()).map(|(name, _)| name).collect();
     let [left] = running[..] else {
         let what = "the cluster runs on both nodes, but neither may act: they have not seen each other since they started (wait_for_all)";
@@ -84,9 +110,6 @@ fn no_quorum(seen: Seen<'_>) -> Trouble {
     let what = format!(
         "{left} has no quorum and may not act: it has not seen {gone} since it started and waits for it (wait_for_all), because {gone} may be running"
     );
-    Trouble::new("no-quorum", None, what)
-        .look(left, LOOK)
-        .safe(gone, "switch it on, or start its cluster services: systemctl start corosync pacemaker")
-        .mend(left, GO_ALONE, SEEN_AND_LAST)
-        .mend(left, format!("stonith_admin --confirm {gone}"), SEEN)
+    let trouble = Trouble::new("no-quorum", None, what).look(left, LOOK);
+    go_alone(seen, rejoin(seen, trouble, gone), left)
 }

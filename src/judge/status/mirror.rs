@@ -1,127 +1,174 @@
 //! What is wrong with DRBD's mirrors, and how to fix it.
 
-use super::node::NodeStatus;
 use super::trouble::Trouble;
-use super::{Seen, split_brain};
-use crate::answers::{Answers, Layout};
+use super::{Seen, member, split_brain};
+use crate::answers::Start;
 use crate::node::At;
-use crate::pair::drbd;
-use crate::plan::variables::volumes;
+use crate::pair::drbd::Device;
+use crate::pair::drbd::mirror::{Mirror, Replica, Volume};
+use crate::pair::lvm::GROUP;
 
-/// Checks the DRBD resource in the answers file, and the devices of the VMs.
+const NEW_DISK: &str = "none: it sets up a new, empty disk and copies the peer's data to it";
+
+/// Checks every mirror.
 pub(super) fn all(seen: Seen<'_>, found: &mut Vec<Trouble>) {
-    let answers = seen.answers;
-    for (name, node) in seen.reached() {
-        let place = |resource| Place { resource, name, peer: seen.peer(name), port: None, disk: None };
-        let devices = node.vm_devices.iter();
-        found.extend(devices.filter_map(|(resource, device)| device_trouble(place(resource), device)));
-    }
-    let resource = &answers.storage.resource;
-    let apart = |drbd: &drbd::View| drbd.device.as_ref().is_some_and(|device| !device.connected());
-    if let [Some(first), Some(second)] = At::BOTH.map(|at| seen.node(at).map(|node| &node.drbd))
-        && let (Some(one), Some(other)) = (&first.gi, &second.gi)
-        && apart(first)
-        && apart(second)
-        && one.split_from(other)
-    {
-        let version = first.version.as_ref().or(second.version.as_ref());
-        let dialect = version.map_or("8.4", |version| drbd::dialect(version));
-        found.push(split_brain::trouble(seen, dialect));
-        return;
-    }
-    for at in At::BOTH {
-        let (name, Some(node)) = (seen.names[at], seen.node(at)) else { continue };
-        if answers.storage.layout == Layout::DrbdPerVm && node.drbd.device.is_none() {
-            found.extend(missing(answers, name, node));
-            continue;
-        }
-        let Some(device) = &node.drbd.device else {
-            let what = if node.drbd.version.is_some() { "is not up" } else { "is not up: the module is not loaded" };
-            found.push(
-                Trouble::new("drbd-down", Some(name), format!("the DRBD resource {resource} on {name} {what}"))
-                    .safe(name, format!("modprobe drbd && drbdadm up {resource}")),
-            );
-            continue;
-        };
-        let (port, disk) = (Some(answers.storage.port), Some(answers.nodes[at].device.as_str()));
-        found.extend(device_trouble(Place { resource, name, peer: seen.peer(name), port, disk }, device));
-    }
-}
-
-/// Reports mirrors that are not up, in the layout with one mirror per VM.
-fn missing(answers: &Answers, name: &str, node: &NodeStatus) -> Option<Trouble> {
-    let all: usize = answers.vms.iter().map(|vm| volumes(answers, vm).len()).sum();
-    let up = node.vm_devices.len();
-    (up < all).then(|| {
-        let what = format!("only {up} of the {all} mirrored VM disks are up on {name}");
-        Trouble::new("drbd-down", Some(name), what).safe(name, "systemctl restart hapair-drbd")
-    })
-}
-
-/// A DRBD device on one node.
-#[derive(Clone, Copy)]
-struct Place<'a> {
-    /// Its name for `drbdadm`.
-    resource: &'a str,
-    name: &'a str,
-    peer: &'a str,
-    /// `None` if only the node's own configuration has it.
-    port: Option<u16>,
-    /// The backing device; `None` for the same reason.
-    disk: Option<&'a str>,
-}
-
-fn device_trouble(place: Place<'_>, device: &drbd::Device) -> Option<Trouble> {
-    let Place { resource, name, .. } = place;
-    let here = format!("{resource} on {name}");
-    let (connection, disk) = (device.connection.as_str(), device.disk.as_str());
-    if device.syncing() {
-        let what = format!("{here} is resynchronising ({connection}): until that is done, only one copy is good");
-        return Some(Trouble::new("resync", Some(name), what));
-    }
-    let trouble = match connection {
-        "StandAlone" => {
-            Trouble::new("standalone", Some(name), format!("{here} has stopped talking to its peer ({connection})"))
-                .look(name, "dmesg | grep -i drbd | tail -n 40")
-                .mend(
-                    name,
-                    format!("drbdadm connect {resource}"),
-                    "none: if the two sides have diverged, DRBD refuses and says so",
-                )
-        }
-        _ if !device.connected() => {
-            let what = format!("{here} can't reach its peer ({connection}): writes go to one side only");
-            let links = match place.port {
-                None => "ip -s link; drbdadm dump all | grep address".to_owned(),
-                Some(port) => format!("ip -s link; ss -tn 'sport = :{port} or dport = :{port}'"),
+    for mirror in seen.mirrors {
+        let split = split_brain::trouble(seen, mirror);
+        let is_split = split.is_some();
+        found.extend(split);
+        for at in At::BOTH {
+            let Some(replica) = mirror.on(at) else { continue };
+            let side = Side { seen, mirror, replica, at, name: seen.names[at], resource: &mirror.resource };
+            let troubles = match (replica.is_up(), is_split) {
+                (false, _) => vec![side.down()],
+                (true, true) => vec![side.diskless()],
+                (true, false) => vec![side.connection(), side.diskless(), side.stale()],
             };
-            Trouble::new("disconnected", Some(name), what)
-                .look(name, links)
-                .safe(place.peer, format!("drbdadm up {resource}"))
+            found.extend(troubles.into_iter().flatten().map(|trouble| trouble.about(&mirror.promoter())));
         }
-        _ => match disk {
-            "UpToDate" => return None,
-            "Diskless" | "Failed" => {
-                Trouble::new("diskless", Some(name), format!("{here} has lost its disk ({disk}) and uses the peer's"))
-                    .look(name, format!("dmesg | tail -n 40; {}", health(place)))
-                    .mend(
-                        name,
-                        format!("drbdadm attach {resource}"),
-                        "none if the disk works again; a new disk needs `drbdadm create-md` first, on this node only",
-                    )
-            }
-            _ => Trouble::new("not-up-to-date", Some(name), format!("{here} is {disk}")).mend(
-                name,
-                format!("drbdadm disconnect {resource}; drbdadm connect {resource}"),
-                "none: the good copy is synchronised to this node",
-            ),
-        },
-    };
+        found.extend(resync(seen, mirror).filter(|_| !is_split));
+    }
+}
+
+/// One trouble, however many volumes and nodes report the resync.
+fn resync(seen: Seen<'_>, mirror: &Mirror) -> Option<Trouble> {
+    let syncing = |at| Some((at, mirror.on(at)?.devices().find(|device| device.syncing())?));
+    let (at, device) = At::BOTH.into_iter().find_map(syncing)?;
+    let source = device.connection == "SyncSource" || device.connection.ends_with('S');
+    let target = seen.names[if source { at.peer() } else { at }];
+    let done = device.sync.as_ref().map_or(device.connection.clone(), |sync| format!("{:.0} % done", sync.percent));
+    let what = format!(
+        "{} on {target} is resynchronising ({done}): until that is finished, only {} has a good copy",
+        mirror.resource,
+        seen.peer(target)
+    );
+    let mut trouble = Trouble::new("resync", Some(target), what).about(&mirror.promoter());
+    if device.connection.starts_with("PausedSync") {
+        // Only the node that paused it can resume it.
+        for (name, _) in seen.reached() {
+            trouble = trouble.safe(name, format!("drbdadm resume-sync {}", mirror.resource));
+        }
+    }
     Some(trouble)
 }
 
-/// The command that prints the health of the disks below a backing device, which may be a partition or a volume.
-fn health(place: Place<'_>) -> String {
-    let device = place.disk.map_or_else(|| format!("$(drbdadm sh-ll-dev {})", place.resource), str::to_owned);
-    format!("for disk in $(lsblk -nrso PATH,TYPE {device} | sed -n 's/ disk$//p'); do smartctl -a $disk; done")
+/// A mirror on one node.
+struct Side<'a> {
+    seen: Seen<'a>,
+    mirror: &'a Mirror,
+    replica: &'a Replica,
+    at: At,
+    name: &'a str,
+    resource: &'a str,
+}
+
+impl Side<'_> {
+    fn down(&self) -> Option<Trouble> {
+        let Self { name, resource, mirror, .. } = *self;
+        if !mirror.shared && mirror.vms.is_empty() {
+            return None;
+        }
+        let loaded = self.seen.node(self.at)?.drbd.version.is_some();
+        let why = if loaded { "" } else { ": the module is not loaded" };
+        let what = format!("the DRBD resource {resource} on {name} is not up{why}");
+        let trouble = Trouble::new("drbd-down", Some(name), what);
+        let blank = |volume: &Volume| loaded && volume.device.is_none() && !has_data(volume);
+        Some(if self.replica.volumes.is_empty() || self.replica.volumes.iter().any(blank) {
+            trouble.hapair("install", NEW_DISK)
+        } else if !mirror.shared {
+            trouble.safe(name, format!("modprobe drbd && vgchange -a y {GROUP} && drbdadm adjust {resource}"))
+        } else if self.seen.answers.storage.start == Start::Cluster {
+            trouble.safe("either node", format!("crm_resource --refresh -r drbd-{resource} -N {name}"))
+        } else {
+            trouble.safe(name, format!("modprobe drbd && drbdadm up {resource}"))
+        })
+    }
+
+    fn connection(&self) -> Option<Trouble> {
+        let Self { name, resource, .. } = *self;
+        let connection = &self.replica.devices().find(|device| !device.connected())?.connection;
+        if connection == "StandAlone" {
+            let what = format!("{resource} on {name} has stopped talking to its peer ({connection})");
+            let risk = "none: if the two sides have diverged, DRBD refuses and says so";
+            let trouble = Trouble::new("standalone", Some(name), what).look(name, "dmesg | grep -i drbd | tail -n 40");
+            return Some(trouble.mend(name, format!("drbdadm connect {resource}"), risk));
+        }
+        let what = format!("{resource} on {name} can't reach its peer ({connection}): writes go to one side only");
+        Some(
+            Trouble::new("disconnected", Some(name), what)
+                .look(name, format!("ip -s link; ss -tan; drbdadm dump {resource} | grep address"))
+                .mend(
+                    self.seen.peer(name),
+                    format!("drbdadm adjust {resource}"),
+                    "none; after a fault of the link, DRBD reconnects by itself",
+                ),
+        )
+    }
+
+    fn diskless(&self) -> Option<Trouble> {
+        let Self { name, resource, .. } = *self;
+        let lost: Vec<&Volume> = self.replica.volumes.iter().filter(|volume| volume.diskless()).collect();
+        let disk = lost.first()?.disk();
+        let served = self.replica.all(|device| device.disk == "UpToDate" || device.peer_disk == "UpToDate");
+        let effect = if served { "uses the peer's" } else { "reaches no good copy" };
+        let device = &self.seen.answers.nodes[self.at].device;
+        let smart =
+            format!("for disk in $(lsblk -nrso PATH,TYPE {device} | sed -n 's/ disk$//p'); do smartctl -a $disk; done");
+        let what = format!("{resource} on {name} has lost its disk ({disk}) and {effect}");
+        let trouble = Trouble::new("diskless", Some(name), what).look(name, format!("dmesg | tail -n 40; {smart}"));
+        // Attaching a volume that has its disk is an error.
+        let mut attach = if lost.len() == self.replica.volumes.len() {
+            format!("drbdadm attach {resource}")
+        } else {
+            let each: Vec<_> =
+                lost.iter().map(|volume| format!("drbdadm attach {resource}/{}", volume.number)).collect();
+            each.join(" && ")
+        };
+        if lost.iter().any(|volume| volume.inactive) {
+            // A thin pool that has seen I/O errors stays failed until it is activated anew.
+            attach = format!("vgchange -a n {GROUP}; vgchange -a y {GROUP} && {attach}");
+        }
+        let risk = "none if the same disk works again: what it has missed is copied to it";
+        Some(if lost.iter().all(|volume| has_data(volume)) {
+            trouble.mend(name, attach, risk).hapair("install", NEW_DISK)
+        } else {
+            trouble.hapair("install", NEW_DISK).mend(name, attach, risk)
+        })
+    }
+
+    /// A copy that is attached, but may not be used, while no resync repairs that.
+    fn stale(&self) -> Option<Trouble> {
+        let Self { name, resource, seen, .. } = *self;
+        if self.replica.devices().any(Device::syncing) || self.replica.volumes.iter().any(Volume::diskless) {
+            return None;
+        }
+        let (disk, peer) = (self.replica.disk(), seen.peer(name));
+        if self.replica.all(Device::connected) {
+            let trouble = Trouble::new("not-up-to-date", Some(name), format!("{resource} on {name} is {disk}"));
+            let reconnect = format!("drbdadm disconnect {resource}; drbdadm connect {resource}");
+            let risk = "none: the good copy is synchronised to this node";
+            return (disk != "UpToDate").then(|| trouble.mend(name, reconnect, risk));
+        }
+        if !seen.is_gone(self.at.peer()) {
+            return None;
+        }
+        if seen.known_old(self.mirror, self.at) {
+            let state = if seen.banned(self.mirror, self.at) { "banned as out of date" } else { disk };
+            let what = format!("{resource} on {name} is {state}: nothing starts on it until {peer} is back");
+            return Some(member::switch_on(Trouble::new("not-up-to-date", Some(name), what), peer));
+        }
+        (disk == "Consistent").then(|| {
+            let what = format!(
+                "{resource} on {name} is Consistent: without {peer}, DRBD can't tell whether this copy is the latest, so \
+                 nothing starts on it"
+            );
+            let trouble = member::switch_on(Trouble::new("copy-unconfirmed", Some(name), what), peer);
+            member::go_alone(seen, trouble, name)
+        })
+    }
+}
+
+/// Whether the backing device is the one that DRBD used before.
+fn has_data(volume: &Volume) -> bool {
+    volume.generation.is_some() || volume.inactive
 }

@@ -1,21 +1,28 @@
 //! What one node reports about itself.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use super::corosync::{self, Link};
+use super::guest::{self, Guests};
 use super::handler::{self, Handler};
 use super::memory::{self, Memory};
 use super::pool::{self, Room};
+use super::replicas::{self, Replicas};
 use crate::answers::{Answers, Layout};
 use crate::node::{At, Cmd, Lost, Output, Pair};
+use crate::pair::cluster::scheduler::Forecast;
 use crate::pair::cluster::{ClusterView, NOT_CONNECTED};
-use crate::pair::drbd::{self, VOLUMES};
+use crate::pair::drbd;
 use crate::pair::fencing;
 use crate::plan::secrets;
-use crate::plan::variables::mirror;
 
 /// crm_mon with the last result of each action, which [`crate::pair::cluster::CRM_MON`] leaves out.
 const CRM_MON: [&str; 5] = ["crm_mon", "-1", "--inactive", "--timing-details", "--output-as=xml"];
+
+/// Why the cluster does not answer on a fresh machine.
+pub(super) const NOT_INSTALLED: &str = "Pacemaker is not installed";
 
 /// The units that any pair may depend on. A unit that is not installed does no harm here, since it can't fail.
 /// `drbd.service` is missing because hapair disables it.
@@ -48,7 +55,7 @@ pub struct NodeStatus {
     pub cluster: Result<ClusterView, String>,
     /// The cluster's links from this node.
     pub links: Vec<Link>,
-    /// `xen`, `kvm` or `none`.
+    /// `xen`, `kvm`, `qemu` (emulation) or `none`.
     pub hypervisor: String,
     /// Load averages.
     pub load: String,
@@ -70,6 +77,14 @@ pub struct NodeStatus {
     pub handler: Handler,
     /// Files with a key that an earlier release of hapair printed for everybody to read.
     pub printed_keys: Vec<String>,
+    /// Its copies of the mirrors.
+    pub replicas: Replicas,
+    /// What its scheduler would do if the peer were lost; `None` if it was not asked.
+    pub forecast: Option<Result<Forecast, String>>,
+    /// Its guests; `None` if the hypervisor was not asked.
+    pub guests: Option<Guests>,
+    /// What the VMs' agent and `hapair recover` have noted, by the name of the file.
+    pub notes: BTreeMap<String, String>,
 }
 
 /// A mounted file system.
@@ -84,13 +99,42 @@ pub struct Mount {
 }
 
 impl NodeStatus {
-    /// Queries a node.
+    /// Queries a node in one round trip: [`reads`], and also the scheduler and the hypervisor, which take too long for a drill's polling.
     ///
     /// # Errors
     /// Why it can't be reached.
     pub fn look(answers: &Answers, pair: &Pair, at: At) -> Result<Self, Lost> {
-        let outputs = pair.at(at).read_all(&reads(answers))?;
-        Self::parse(answers, &outputs)
+        let kind = answers.hypervisor.kind;
+        let mut all = reads(answers);
+        let basic = all.len();
+        all.push(Cmd::read_sh(include_str!("notes.sh"), [""; 0]));
+        let has_vms = !answers.vms.is_empty();
+        all.extend(has_vms.then(|| Forecast::read(answers.names()[at.peer()])));
+        all.extend(guest::read(kind));
+        let outputs = pair.at(at).read_all(&all)?;
+        let mut node = Self::parse(answers, outputs.get(..basic).unwrap_or_default())?;
+        let mut rest = outputs.iter().skip(basic);
+        let notes = rest.next().map(Output::text).unwrap_or_default();
+        let notes = notes.lines().filter_map(|line| line.split_once(' '));
+        node.notes = notes.map(|(name, text)| (name.to_owned(), text.to_owned())).collect();
+        if has_vms {
+            node.forecast = rest.next().map(Forecast::parse);
+        }
+        node.guests = rest.next().map(|output| guest::parse(kind, output));
+        if answers.hypervisor.tcg() {
+            node.hypervisor = "qemu".to_owned();
+        }
+        Ok(node)
+    }
+
+    /// Why the hypervisor did not answer.
+    pub fn hypervisor_error(&self) -> Option<&str> {
+        self.guests.as_ref()?.as_ref().err().map(String::as_str)
+    }
+
+    /// The node whose data an unfinished `hapair recover split-brain` of this resource keeps.
+    pub fn recovery_keeps(&self, resource: &str) -> Option<&str> {
+        self.notes.get(&format!("split-brain-{resource}")).map(String::as_str)
     }
 
     /// Parses the outputs of [`reads`].
@@ -118,6 +162,7 @@ impl NodeStatus {
             return Err(Lost::Dropped("it returned an unexpected number of outputs".to_owned()));
         };
         let kept = fencing::parse(kept);
+        let replicas = replicas::parse(answers, drbd);
         Ok(Self {
             fencing_configuration: Some(cib)
                 .filter(|cib| cib.ok())
@@ -127,10 +172,14 @@ impl NodeStatus {
             fencing_objects: fencing::object::objects(&cib.text()).unwrap_or_default(),
             fencing: kept,
             vm_devices: if answers.storage.layout == Layout::DrbdPerVm {
-                vm_devices(&drbd.text(), &minors(&cib.text()))
+                replicas::devices(&replicas)
             } else {
                 Vec::new()
             },
+            replicas,
+            forecast: None,
+            guests: None,
+            notes: BTreeMap::new(),
             pool: of_layout.first().and_then(pool::parse),
             drbd: drbd::view(drbd, &answers.storage.resource, 0),
             mount: mount(&mounts.text(), &answers.storage.mount),
@@ -146,12 +195,12 @@ impl NodeStatus {
     }
 }
 
-/// All queries to a node; they take one round trip.
+/// The quick queries to a node; they take one round trip.
 #[must_use]
 pub fn reads(answers: &Answers) -> Vec<Cmd> {
     let of_layout = (answers.storage.layout == Layout::DrbdPerVm).then(pool::read);
     let all = [
-        drbd::look(&answers.storage.resource, drbd::MINOR),
+        replicas::read(answers),
         Cmd::read(["cat", "/proc/mounts"]),
         Cmd::read(CRM_MON),
         corosync::read(),
@@ -177,35 +226,6 @@ fn failed_units(list: &str) -> Vec<String> {
     list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
 }
 
-/// The other devices in the `/proc/drbd` of DRBD 8.4, each with its name for `drbdadm`: that of the VM's mirror, or `minor-1`.
-fn vm_devices(proc: &str, mirrors: &[(u32, String)]) -> Vec<(String, drbd::Device)> {
-    let others = drbd::proc(proc).devices.into_iter();
-    others
-        .filter_map(|device| {
-            let minor = device.minor.filter(|minor| *minor != drbd::MINOR)?;
-            let known = mirrors.iter().find(|(number, _)| *number == minor % VOLUMES).map(|(_, name)| {
-                let volume = minor / VOLUMES;
-                if volume == 0 { name.clone() } else { format!("{name}/{volume}") }
-            });
-            Some((known.unwrap_or_else(|| format!("minor-{minor}")), device))
-        })
-        .collect()
-}
-
-/// The mirrors of the VMs in the CIB, with their minor numbers.
-fn minors(cib: &str) -> Vec<(u32, String)> {
-    let Ok(document) = roxmltree::Document::parse(cib) else { return Vec::new() };
-    let parameters = document.descendants().filter(|node| node.attribute("name") == Some("minor"));
-    parameters
-        .filter_map(|parameter| {
-            let vm = parameter.ancestors().find(|node| node.has_tag_name("primitive"))?;
-            let own = vm.attribute("provider") == Some("hapair") && vm.attribute("type") == Some("vm");
-            let minor = parameter.attribute("value")?.parse().ok()?;
-            own.then(|| Some((minor, mirror(vm.attribute("id")?)))).flatten()
-        })
-        .collect()
-}
-
 /// The last mount on a folder, from `/proc/mounts` (fstab(5): blanks in names are `\040`).
 fn mount(mounts: &str, folder: &str) -> Option<Mount> {
     mounts.lines().rev().find_map(|line| {
@@ -222,7 +242,7 @@ fn mount(mounts: &str, folder: &str) -> Option<Mount> {
 fn cluster_view(output: &Output) -> Result<ClusterView, String> {
     match output.code {
         0 => ClusterView::parse(&output.text()),
-        127 => Err("Pacemaker is not installed".to_owned()),
+        127 => Err(NOT_INSTALLED.to_owned()),
         NOT_CONNECTED => Err("Pacemaker is not running".to_owned()),
         _ => Err(output.errors().lines().last().unwrap_or("crm_mon printed no error").trim().to_owned()),
     }

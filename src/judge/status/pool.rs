@@ -16,6 +16,8 @@ pub struct Room {
     pub data: u64,
     /// Usage of the pool's metadata volume, in percent.
     pub metadata: u64,
+    /// The kernel allocates no more blocks, because the metadata is full or damaged.
+    pub read_only: bool,
 }
 
 /// The read for [`parse`]: a single process, whereas `lvs` would read all disks.
@@ -33,36 +35,59 @@ pub(super) fn parse(output: &Output) -> Option<Room> {
         taken.checked_mul(100)?.checked_div(all)
     };
     let metadata = percent()?;
-    Some(Room { data: percent()?, metadata })
+    let data = percent()?;
+    Some(Room { data, metadata, read_only: words.any(|word| word == "ro") })
 }
 
 /// What is wrong with the pool of a node.
 pub(super) fn trouble(name: &str, room: Room) -> Option<Trouble> {
     let fullest = room.data.max(room.metadata);
+    let usage = format!("lvs -a {GROUP}; vgs {GROUP}");
+    let more_metadata = format!("lvextend --poolmetadatasize +64M {GROUP}/{POOL}");
+    if room.read_only || room.metadata >= 100 {
+        let what = format!(
+            "on {name} the metadata of the pool of the VMs' disks is full or damaged: writes to new blocks fail, and DRBD \
+             detaches those disks and uses the peer's"
+        );
+        let mut trouble = Trouble::new("pool-full", Some(name), what).look(name, usage);
+        if room.metadata >= MANY {
+            trouble = trouble.mend(name, more_metadata, "none: the volume group has a reserve for this");
+        }
+        // Activation runs thin_check, which clears the kernel's needs_check flag (lvmthin(7)).
+        let check = format!("drbdadm detach all; vgchange -a n {GROUP} && vgchange -a y {GROUP} && drbdadm attach all");
+        let risk = "the VMs use the peer's disks meanwhile, so all of those must be UpToDate. If the pool does not come up \
+                    again, it needs `lvconvert --repair`";
+        return Some(trouble.mend(name, check, risk));
+    }
     if fullest < MANY {
         return None;
     }
     let trouble = if fullest >= 100 {
-        let what = "the pool of the VMs' disks is full: a VM that needs new blocks hangs until there is free space";
-        Trouble::new("pool-full", Some(name), format!("on {name} {what}"))
+        let what = format!(
+            "on {name} the pool of the VMs' disks is full: a VM that needs new blocks hangs until there is free space. Do NOT \
+             stop or move such a VM, or put its node into standby: the stop would hang too, and the node would be fenced with \
+             all its VMs"
+        );
+        Trouble::new("pool-full", Some(name), what)
     } else {
         let what = format!("the pool of the VMs' disks on {name} is {fullest} % full, and a full pool stops the VMs");
         Trouble::new("pool-filling", Some(name), what)
     };
-    let more = if room.metadata > room.data {
-        format!("lvextend --poolmetadatasize +64M {GROUP}/{POOL}")
+    let (on, more) = if room.metadata > room.data {
+        (name.to_owned(), more_metadata)
     } else {
-        format!("vgextend {GROUP} DISK && lvextend -l +100%FREE {GROUP}/{POOL}")
+        // Only from the new disk, and not all of it: what is free in the group is the reserve for the metadata.
+        let extend = format!("vgextend {GROUP} DISK && lvextend -l +99%PVS {GROUP}/{POOL} DISK");
+        (format!("{name}, with a new DISK"), extend)
     };
     Some(
         trouble
-            .mend(
-                "here",
-                "hapair vm list",
-                "none: it lists the snapshots; `hapair vm snapshot --remove` frees their space",
+            .hapair(
+                "vm list",
+                "none: read-only; it lists the snapshots, and `hapair vm snapshot --remove` frees their space",
             )
-            .mend(name, more, "none; extend the pool on both nodes by the same amount")
-            .look(name, format!("lvs {GROUP}")),
+            .mend(&on, more, "none; extend the pool on both nodes by the same amount")
+            .look(name, usage),
     )
 }
 
@@ -86,7 +111,17 @@ mod tests {
             [None, Some("pool-filling"), Some("pool-full")]
         );
         assert_eq!(room("0 3072000 thin-pool Fail\n"), None);
-        let full_of_metadata = Room { data: 3, metadata: 95 };
+        let full_of_metadata = Room { data: 3, metadata: 95, read_only: false };
         assert!(trouble("node1", full_of_metadata).unwrap().mend[1].command.contains("--poolmetadatasize"));
+    }
+
+    #[test]
+    fn full_data_and_full_metadata_get_different_advice() {
+        let of = |usage: &str| trouble("node1", room(&format!("0 3072000 thin-pool 1 {usage}\n")).unwrap()).unwrap();
+        let data = of("10/4096 24000/24000 - out_of_data_space");
+        assert!(data.what.contains("Do NOT stop") && data.mend[1].command.contains("+99%PVS"), "{data:?}");
+        let metadata = of("4090/4096 120/24000 - ro");
+        assert!(metadata.name == "pool-full" && metadata.what.contains("writes to new blocks fail"), "{metadata:?}");
+        assert!(metadata.mend[1].command.contains("--poolmetadatasize"));
     }
 }

@@ -1,96 +1,49 @@
-//! Split brain: both nodes have written without the other. The commands to discard the writes of one node, for either choice.
-//!
-//! `drbdadm` discards the data of a node only while the resource is disconnected and Secondary there, so nothing may use it.
-//! If the cluster manages DRBD and the file system, standby unmounts the file system and takes DRBD down; DRBD is then brought
-//! up again by hand, as Secondary. If a boot script mounted the file system, it is unmounted by hand.
+//! Split brain: both nodes have written without the other, and the writes of one have to be discarded.
+
+use std::cmp::Reverse;
 
 use super::Seen;
 use super::trouble::Trouble;
-use super::vm::VmStatus;
-use crate::answers::{Layout, Start};
-use crate::pair::drbd;
+use crate::node::At;
+use crate::pair::drbd::mirror::{Mirror, Replica};
 
-/// The trouble, with the commands for either choice.
-pub(super) fn trouble(seen: Seen<'_>, dialect: &str) -> Trouble {
-    let resource = &seen.answers.storage.resource;
-    let (what, _) = drbd::split_brain(resource, &seen.names.map(str::to_owned), dialect);
-    let look = "look at the VMs and their files: which side has the data worth keeping? Save what you need from the other side now";
-    let trouble = Trouble::new("split-brain", None, what).look("each node", look);
-    let cases = seen.names.map(|lost| Case { seen, lost, kept: seen.peer(lost), dialect });
-    cases.iter().fold(trouble, |trouble, case| case.mend(trouble))
-}
-
-/// One of the two choices.
-struct Case<'a> {
-    seen: Seen<'a>,
-    /// The node whose writes are discarded.
-    lost: &'a str,
-    kept: &'a str,
-    dialect: &'a str,
-}
-
-impl Case<'_> {
-    fn mend(&self, mut trouble: Trouble) -> Trouble {
-        let Case { lost, kept, .. } = *self;
-        let resource = &self.seen.answers.storage.resource;
-        let on = |node: &str| format!("{node} (to discard what {lost} wrote)");
-        // A VM must not migrate: on the other node its disk has different contents.
-        let here = self.seen.vms_on(lost);
-        for VmStatus { name: vm, .. } in &here {
-            trouble = trouble.mend(
-                &on(kept),
-                format!("crm_resource -r {vm} -m -p target-role -v Stopped"),
-                &format!(
-                    "the VM stops; if it moved to {kept} while running, it would mix the data of both sides and destroy its own"
-                ),
-            );
-        }
-        trouble = trouble.mend(
-            &on(kept),
-            format!("crm_resource --wait && crm_standby -v on -N {lost} && crm_resource --wait"),
-            &format!(
-                "{lost} runs nothing until it is taken out of standby below; until then nothing can be taken over"
-            ),
+/// The trouble of a mirror that has a split brain, or whose recovery from one was interrupted.
+pub(super) fn trouble(seen: Seen<'_>, mirror: &Mirror) -> Option<Trouble> {
+    let resource = &mirror.resource;
+    let begun = seen.reached().find_map(|(_, node)| seen.at(node.recovery_keeps(resource)?));
+    let (what, choices) = if let Some(keep) = begun {
+        let keeps = seen.names[keep];
+        (
+            format!("the recovery of {resource} from a split brain, which keeps the data of {keeps}, is not finished"),
+            vec![keep],
+        )
+    } else if mirror.split_brain() {
+        let what = format!(
+            "split brain: both nodes used {resource} while they were disconnected ({}). Decide whose data to keep, and run \
+             ONE of these commands",
+            mirror.changes(seen.names)
         );
-        trouble =
-            trouble.mend(&on(lost), self.discard(), &format!("everything that {lost} wrote since the split is lost"));
-        trouble = trouble
-            .mend(
-                &on(kept),
-                format!("[ \"$(drbdadm cstate {resource})\" != StandAlone ] || drbdadm connect {resource}"),
-                &format!("none: the data of {kept} is kept"),
-            )
-            .look("here", "hapair status --answers FILE, until it reports neither `resync` nor `disconnected`");
-        if self.by_script() {
-            trouble = trouble.safe(&on(lost), "systemctl restart mountdrbd");
-        }
-        trouble = trouble.safe(&on(kept), format!("crm_standby -D -N {lost}"));
-        for VmStatus { name: vm, .. } in here {
-            trouble = trouble.mend(
-                &on(kept),
-                format!("crm_resource -r {vm} -m -p target-role -v Started"),
-                &format!("none: the VM starts with the data of {kept}"),
-            );
-        }
-        trouble
-    }
+        (what, likeliest_first(seen, mirror))
+    } else {
+        return None;
+    };
+    let vm = if mirror.shared { String::new() } else { format!(" {}", mirror.promoter()) };
+    let fate = if mirror.shared { "is lost" } else { "is lost to the VM, but stays there as a snapshot" };
+    let trouble = Trouble::new("split-brain", None, what).about(&mirror.promoter());
+    Some(choices.into_iter().fold(trouble, |trouble, keep| {
+        let loser = seen.names[keep.peer()];
+        let risk = format!("what {loser} wrote since the split {fate}; a VM that runs on that copy is restarted");
+        let command = format!("recover split-brain{vm} --keep {}", seen.names[keep]);
+        trouble.hapair(&command, &risk).confirmed_by(&seen.answers.cluster)
+    }))
+}
 
-    /// Whether a boot script mounts the file system and makes DRBD Primary, without the cluster.
-    fn by_script(&self) -> bool {
-        let storage = &self.seen.answers.storage;
-        storage.start == Start::Script && storage.layout == Layout::Ocfs2
-    }
-
-    fn discard(&self) -> String {
-        let storage = &self.seen.answers.storage;
-        let resource = &storage.resource;
-        let connect = drbd::discard(resource, self.dialect);
-        // When DRBD is up, it connects at once, detects the split brain and disconnects; or it waits for the other side.
-        let ready = if self.by_script() {
-            format!("umount {} && drbdadm secondary {resource}", storage.mount)
-        } else {
-            format!("drbdadm up {resource}")
-        };
-        format!("{ready} && {{ drbdadm disconnect {resource}; {connect}; }}")
-    }
+/// The copy in use comes first, then the one that the cluster allows, then the one with more changes.
+fn likeliest_first(seen: Seen<'_>, mirror: &Mirror) -> Vec<At> {
+    let mut nodes = At::BOTH.to_vec();
+    nodes.sort_by_key(|at| {
+        let running = seen.vms_on(seen.names[*at]).iter().filter(|vm| mirror.vms.contains(&vm.name)).count();
+        Reverse((running, !seen.banned(mirror, *at), mirror.on(*at).and_then(Replica::changed_kib)))
+    });
+    nodes
 }

@@ -4,6 +4,7 @@ use crate::answers::load::{Secrets, text};
 use crate::node::Output;
 use crate::pair::cluster::{BanView, FencingView, NodeView, ResourceView};
 
+pub(crate) mod per_vm;
 mod remedy;
 mod sbd;
 
@@ -101,7 +102,7 @@ fn a_healthy_pair_has_no_troubles_and_its_vm_can_move() {
 fn every_drbd_state_has_its_own_name_and_its_own_remedy() {
     for (state, name, command) in [
         ("cs:StandAlone ro:Primary/Unknown ds:UpToDate/DUnknown", "standalone", "drbdadm connect"),
-        ("cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown", "disconnected", "drbdadm up"),
+        ("cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown", "disconnected", "drbdadm adjust"),
         ("cs:Connected ro:Primary/Primary ds:Diskless/UpToDate", "diskless", "drbdadm attach"),
         ("cs:Connected ro:Secondary/Primary ds:Outdated/UpToDate", "not-up-to-date", "drbdadm disconnect"),
     ] {
@@ -135,7 +136,11 @@ fn a_split_brain_is_reported_once_with_its_cost() {
     let standing =
         standing([apart(&format!("00000000000000A1:{history}")), apart(&format!("00000000000000B1:{history}"))]);
     assert_eq!(names(&standing), ["split-brain"]);
-    let costs = standing.troubles[0].mend.iter().find(|mend| mend.command.contains("--discard-my-data")).unwrap();
+    let costs = standing.troubles[0]
+        .mend
+        .iter()
+        .find(|mend| mend.command.contains("recover split-brain --keep node1"))
+        .unwrap();
     assert!(costs.risk.contains("lost"));
 }
 
@@ -192,7 +197,7 @@ fn a_node_that_is_off_is_the_one_cause_of_everything_else() {
     left.links = vec![corosync::Link { number: "0".into(), address: "10.0.0.1".into(), state: "disconnected".into() }];
     let gone = standing([Ok(left.clone()), Err(Lost::Unreachable("no answer".into()))]);
     assert_eq!(causes(&gone), ["node-unreachable"]);
-    let cause = trouble::Cause { name: "node-unreachable", node: "node2".into() };
+    let cause = trouble::Cause { name: "node-unreachable", node: Some("node2".into()), resource: None };
     let follows = gone.troubles.iter().filter(|trouble| trouble.because.as_ref() == Some(&cause));
     let follows: Vec<&str> = follows.map(|trouble| trouble.name).collect();
     assert_eq!(follows, ["link-down", "disconnected", "node-offline", "resource-down"]);
@@ -374,28 +379,6 @@ fn a_failed_unit_is_reported_without_a_command_that_restarts_it() {
     assert_eq!(commands.len(), 2);
     assert!(commands.iter().all(|command| command.starts_with("systemctl status ")), "{commands:?}");
     assert!(standing.troubles.iter().all(|trouble| trouble.node.as_deref() == Some("node1")));
-}
-
-#[test]
-fn the_device_of_a_vm_is_judged_like_the_main_one() {
-    let mut answers = answers();
-    answers.storage.layout = crate::answers::Layout::DrbdPerVm;
-    let two = format!("{GOOD} 1: cs:Connected ro:Secondary/Secondary ds:UpToDate/UpToDate C r-----\n    oos:0\n");
-    let sick = two.replace("1: cs:Connected", "1: cs:StandAlone");
-    let vm = "<primitive id=\"web\" class=\"ocf\" provider=\"hapair\" type=\"vm\"><instance_attributes id=\"a\">\
-              <nvpair id=\"b\" name=\"minor\" value=\"1\"/></instance_attributes></primitive></resources>";
-    let cib = CIB.replace("</resources>", vm);
-    assert_ne!(cib, CIB);
-    let look = |text: &str| {
-        let outputs = [text, "", "", "", "xen\n", "0 0 0\n", MEMORY, &proved(CIB), &cib, "", "", "", ""].map(output);
-        let mut node = NodeStatus::parse(&answers, &outputs).unwrap();
-        node.cluster = Ok(view());
-        Ok(node)
-    };
-    assert_eq!(names(&Standing::judge(&answers, [look(&two), look(&two)])), [""; 0]);
-    let standing = Standing::judge(&answers, [look(&sick), look(&two)]);
-    assert_eq!(names(&standing), ["standalone"]);
-    assert!(standing.troubles[0].mend.iter().any(|mend| mend.command == "drbdadm connect vm-web"));
 }
 
 #[test]

@@ -27,8 +27,11 @@ pub struct Trouble {
 pub struct Cause {
     /// Its name.
     pub name: &'static str,
-    /// The node that it is about.
-    pub node: String,
+    /// The node that it is about, if it is about one.
+    pub node: Option<String>,
+    /// The resource that it is about, if it is about one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub resource: Option<String>,
 }
 
 /// A command that fixes something.
@@ -40,15 +43,44 @@ pub struct Mend {
     pub command: String,
     /// What can go wrong, or what it costs.
     pub risk: String,
+    /// The name that the command asks for before it acts.
+    #[serde(skip)]
+    pub confirm: Option<String>,
 }
 
+/// Stands for the options with which a hapair command finds this pair.
+pub const PAIR_OPTIONS: &str = "--answers FILE";
+
 impl Trouble {
+    /// How its consequences refer to it.
+    pub fn as_cause(&self) -> Cause {
+        Cause { name: self.name, node: self.node.clone(), resource: self.resource.clone() }
+    }
+
     pub(super) fn new(name: &'static str, node: Option<&str>, what: impl Into<String>) -> Self {
         Self { name, node: node.map(str::to_owned), resource: None, what: what.into(), mend: Vec::new(), because: None }
     }
 
     pub(super) fn mend(mut self, on: &str, command: impl Into<String>, risk: &str) -> Self {
-        self.mend.push(Mend { on: on.to_owned(), command: command.into(), risk: risk.to_owned() });
+        self.mend.push(Mend { on: on.to_owned(), command: command.into(), risk: risk.to_owned(), confirm: None });
+        self
+    }
+
+    /// Names the cluster's resource that it is about.
+    pub(super) fn about(self, resource: &str) -> Self {
+        Self { resource: Some(resource.to_owned()), ..self }
+    }
+
+    /// Adds one of hapair's own commands.
+    pub(super) fn hapair(self, command: &str, risk: &str) -> Self {
+        self.mend("here", format!("hapair {command} {PAIR_OPTIONS}"), risk)
+    }
+
+    /// Notes the name that the last command asks for.
+    pub(super) fn confirmed_by(mut self, name: &str) -> Self {
+        if let Some(mend) = self.mend.last_mut() {
+            mend.confirm = Some(name.to_owned());
+        }
         self
     }
 

@@ -2,7 +2,10 @@
 
 use serde::Serialize;
 
+use super::guest::GuestState;
+use super::node::NodeStatus;
 use crate::answers::Answers;
+use crate::node::Lost;
 use crate::pair::cluster::{BanView, ClusterView, ResourceView};
 
 /// The state of a VM.
@@ -22,11 +25,16 @@ pub struct VmStatus {
     pub bound: Option<String>,
     /// It is meant to be stopped.
     pub to_stop: bool,
+    /// What the hypervisor says about it, if it is started and the hypervisor answers.
+    pub guest: Option<GuestState>,
 }
 
-/// The state of all VMs.
-#[must_use]
-pub fn all(answers: &Answers, view: Option<&ClusterView>) -> Vec<VmStatus> {
+/// The state of all VMs, without `bound`, which depends on the whole pair.
+pub(super) fn all(
+    answers: &Answers,
+    view: Option<&ClusterView>,
+    nodes: &[Result<NodeStatus, Lost>; 2],
+) -> Vec<VmStatus> {
     answers
         .vms
         .iter()
@@ -38,7 +46,10 @@ pub fn all(answers: &Answers, view: Option<&ClusterView>) -> Vec<VmStatus> {
                     .operation(&vm.name, Some(node), &["start", "migrate_from"])
                     .map(|operation| operation.changed.clone())
             });
-            let bound = view.zip(node.as_ref()).and_then(|(view, node)| bound(view, &vm.name, node));
+            let host = answers.names().into_iter().zip(nodes).find(|(name, _)| node.as_deref() == Some(name));
+            let guest = host
+                .filter(|_| resource.is_some_and(|resource| resource.role == "Started"))
+                .and_then(|(_, host)| host.as_ref().ok()?.guests.as_ref()?.as_ref().ok()?.get(&vm.name).copied());
             VmStatus {
                 name: vm.name.clone(),
                 role: match (view, resource) {
@@ -50,30 +61,17 @@ pub fn all(answers: &Answers, view: Option<&ClusterView>) -> Vec<VmStatus> {
                 node,
                 since,
                 memory_mib: vm.memory_mib(),
-                bound,
+                bound: None,
+                guest,
             }
         })
         .collect()
 }
 
-/// Why a VM can't leave its node.
-fn bound(view: &ClusterView, vm: &str, node: &str) -> Option<String> {
-    if let Some(resource) = view.resources.iter().find(|resource| resource.id == vm) {
-        if !resource.managed {
-            return Some("the cluster doesn't manage it".to_owned());
-        }
-        if resource.failed || resource.blocked {
-            return Some("it has failed".to_owned());
-        }
-    }
-    let peer = view.nodes.iter().find(|other| other.name != node)?;
-    if !peer.is_ready() || peer.standby || peer.maintenance {
-        return Some(format!("{} is {}", peer.name, peer.word()));
-    }
-    ban(view, vm, &peer.name).map(|ban| format!("the constraint {} keeps it away from {}", ban.id, peer.name))
-}
-
 /// The constraint that keeps a resource away from a node, if there is one.
 pub(super) fn ban<'a>(view: &'a ClusterView, resource: &str, node: &str) -> Option<&'a BanView> {
-    view.bans.iter().find(|ban| ban.resource == resource && ban.node == node && ban.weight < 0)
+    view.bans
+        .iter()
+        .filter(|ban| ban.resource == resource && ban.node == node && ban.weight < 0)
+        .min_by_key(|ban| ban.weight)
 }

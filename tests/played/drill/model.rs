@@ -225,6 +225,9 @@ impl Model {
         }
         Ok(match words.as_slice() {
             ["crm_mon", ..] => says(self.crm_mon()),
+            ["sh", ..] if script.contains("crm_simulate") => {
+                says(format!("Revised Cluster Status:\n * vm01 (ocf:heartbeat:Xen): Started node{}\n", node + 1))
+            }
             ["uname", ..] => says(format!("node{} 6.1.0-56-amd64 x86_64\n", node + 1)),
             ["cat", "/proc/mounts"] => says("/dev/drbd0 /drbd0 ocfs2 rw,noatime 0 0\n"),
             ["cat", "/proc/loadavg"] => says("0.1 0.1 0.1 1/99 1\n"),

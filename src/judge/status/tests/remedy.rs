@@ -2,58 +2,6 @@
 
 use super::*;
 
-/// The commands that discard what node1 wrote, with the nodes to run them on.
-fn discarding_node1(answers: &Answers) -> Vec<(String, String)> {
-    let apart = |gi: &str| {
-        let text = format!(
-            "version: 8.4.11 (api:1)\n 0: cs:StandAlone ro:Primary/Unknown ds:UpToDate/DUnknown C r-----\n=== gi\n{gi}:1:1:0:0:0:0:0\n"
-        );
-        Ok(node(&text, MOUNTS))
-    };
-    let history = "0000000000000010:0000000000000000";
-    let nodes = [apart(&format!("00000000000000A1:{history}")), apart(&format!("00000000000000B1:{history}"))];
-    let standing = Standing::judge(answers, nodes);
-    let end = " (to discard what node1 wrote)";
-    let typed = standing.troubles[0].mend.iter();
-    typed.filter_map(|mend| Some((mend.on.strip_suffix(end)?.to_owned(), mend.command.clone()))).collect()
-}
-
-#[test]
-fn the_split_brain_commands_bring_drbd_up_again_after_standby_took_it_down() {
-    let mut answers = answers();
-    answers.storage.start = crate::answers::Start::Cluster;
-    let typed = discarding_node1(&answers);
-    let typed: Vec<(&str, &str)> = typed.iter().map(|(on, command)| (on.as_str(), command.as_str())).collect();
-    assert_eq!(
-        typed,
-        [
-            ("node2", "crm_resource -r vm01 -m -p target-role -v Stopped"),
-            ("node2", "crm_resource --wait && crm_standby -v on -N node1 && crm_resource --wait"),
-            ("node1", "drbdadm up r0 && { drbdadm disconnect r0; drbdadm connect --discard-my-data r0; }"),
-            ("node2", "[ \"$(drbdadm cstate r0)\" != StandAlone ] || drbdadm connect r0"),
-            ("node2", "crm_standby -D -N node1"),
-            ("node2", "crm_resource -r vm01 -m -p target-role -v Started"),
-        ]
-    );
-}
-
-#[test]
-fn the_split_brain_commands_unmount_what_a_boot_script_mounted() {
-    let mut answers = answers();
-    answers.storage.start = crate::answers::Start::Script;
-    let typed = discarding_node1(&answers);
-    let place =
-        |command: &str| typed.iter().position(|(_, typed)| typed == command).unwrap_or_else(|| panic!("{typed:?}"));
-    let discard =
-        "umount /drbd0 && drbdadm secondary r0 && { drbdadm disconnect r0; drbdadm connect --discard-my-data r0; }";
-    assert!(place("crm_resource -r vm01 -m -p target-role -v Stopped") < place(discard));
-    assert!(place(discard) < place("systemctl restart mountdrbd"));
-    assert!(place("systemctl restart mountdrbd") < place("crm_standby -D -N node1"));
-    // The other choice is there too, and stops no VM: the VM runs on node1.
-    let standing = typed.iter().filter(|(_, command)| command.contains("umount")).count();
-    assert_eq!(standing, 1);
-}
-
 #[test]
 fn a_missing_mount_is_fixed_by_whatever_mounts_it() {
     let typed = |start| {
@@ -66,16 +14,12 @@ fn a_missing_mount_is_fixed_by_whatever_mounts_it() {
     assert_eq!(typed(crate::answers::Start::Cluster), ["crm_resource --cleanup -r fs-r0"]);
     assert_eq!(
         typed(crate::answers::Start::Script),
-        [
-            "systemctl status mountdrbd",
-            "systemctl start mountdrbd pacemaker",
-            "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1"
-        ]
+        ["systemctl status mountdrbd", "systemctl start mountdrbd pacemaker",]
     );
 }
 
 #[test]
-fn a_node_that_waits_for_its_peer_gets_commands_with_their_risks() {
+fn a_node_that_waits_for_its_peer_is_not_told_to_go_alone_while_the_peer_answers() {
     let view = || ClusterView { quorum: false, ..view() };
     let of = |both: bool| {
         let look = |answers: bool| {
@@ -87,8 +31,8 @@ fn a_node_that_waits_for_its_peer_gets_commands_with_their_risks() {
         standing.troubles.into_iter().find(|trouble| trouble.name == "no-quorum").unwrap()
     };
     let alone = of(false);
-    let cancel = alone.mend.iter().find(|mend| mend.command.contains("quorum.cancel_wait_for_all u8 1")).unwrap();
-    assert!(cancel.on == "node1" && cancel.risk.contains("SEEN") && cancel.risk.contains("newer"), "{alone:?}");
+    let last = alone.mend.last().unwrap();
+    assert_eq!((last.on.as_str(), last.command.as_str()), ("node2", "systemctl start corosync pacemaker"));
     // If both run without seeing each other, both would continue alone.
     assert!(of(true).mend.iter().all(|mend| mend.risk.starts_with("none")), "{:?}", of(true));
 }

@@ -1,0 +1,147 @@
+//! Whether a VM could run on the other node: after a live migration, or after the loss of its own node.
+
+use super::Seen;
+use super::guest::GuestState;
+use super::trouble::Trouble;
+use super::vm::{VmStatus, ban};
+use crate::answers::HypervisorKind;
+use crate::node::At;
+use crate::pair::cluster::BanView;
+use crate::pair::drbd::Device;
+use crate::pair::drbd::mirror::HANDLER_BAN;
+
+/// Pacemaker's -INFINITY.
+const NEVER: i64 = -1_000_000;
+
+/// Why the cluster would not place a VM on a node.
+enum Veto<'a> {
+    Constraint(&'a BanView),
+    Scheduler,
+    /// The scheduler could not be asked.
+    Unknown(&'a str),
+}
+
+impl<'a> Veto<'a> {
+    fn find(seen: Seen<'a>, vm: &str, target: At) -> Option<Self> {
+        let name = seen.names[target];
+        if let Some(ban) = ban(seen.view?, vm, name).filter(|ban| ban.weight <= NEVER) {
+            return Some(Self::Constraint(ban));
+        }
+        // A node that takes no VMs at all has been reported as such.
+        match seen.node(target).filter(|_| seen.takes_vms(target))?.forecast.as_ref()? {
+            Ok(forecast) => (!forecast.runs(vm, name)).then_some(Self::Scheduler),
+            Err(why) => Some(Self::Unknown(why)),
+        }
+    }
+
+    fn words(&self, vm: &str, node: &str) -> String {
+        match self {
+            Self::Constraint(ban) => format!("{vm} is not allowed to run on {node} (constraint {})", ban.id),
+            Self::Scheduler => format!("Pacemaker's scheduler would not start {vm} on {node}"),
+            Self::Unknown(why) => format!("it is unknown whether Pacemaker would start {vm} on {node}: {why}"),
+        }
+    }
+}
+
+/// What keeps any VM from working on a node that is in the cluster.
+pub(super) fn node_fault(seen: Seen<'_>, at: At) -> Option<String> {
+    let (name, node) = (seen.names[at], seen.node(at)?);
+    if node.hypervisor_error().is_some() {
+        return Some(format!("the hypervisor on {name} does not answer"));
+    }
+    if seen.lacks_kvm(node) {
+        return Some(format!("KVM is not loaded on {name}"));
+    }
+    node.pool.filter(|pool| pool.data >= 100).map(|_| format!("the pool on {name} is full"))
+}
+
+/// Why a VM can't move live now; `None` if it can.
+pub(super) fn migration_obstacle(seen: Seen<'_>, vm: &VmStatus) -> Option<String> {
+    let Some((view, source)) = seen.view.zip(seen.host(vm)) else { return Some("it is not running".to_owned()) };
+    let (target, name) = (source.peer(), seen.names[source.peer()]);
+    let resource = view.resources.iter().find(|resource| resource.id == vm.name)?;
+    if !resource.managed {
+        return Some("the cluster doesn't manage it".to_owned());
+    }
+    if resource.failed || resource.blocked {
+        return Some("it has failed".to_owned());
+    }
+    if !seen.takes_vms(target) {
+        return Some(format!("{name} is {}", view.node(name).map_or("not in the cluster", |node| node.word())));
+    }
+    if let Some(at) = At::BOTH.into_iter().find(|at| seen.node(*at).is_none()) {
+        return Some(format!("{} can't be reached", seen.names[at]));
+    }
+    if let Some(state @ (GuestState::IO_ERROR | GuestState::Crashed | GuestState::Suspended)) = vm.guest {
+        return state.fault().map(|fault| format!("it is {fault}"));
+    }
+    match Veto::find(seen, &vm.name, target) {
+        Some(Veto::Constraint(ban)) => return Some(format!("the constraint {} keeps it away from {name}", ban.id)),
+        Some(veto) => return Some(veto.words("it", name)),
+        None => {}
+    }
+    let mirror = seen.mirror_of(&vm.name)?;
+    if !mirror.replicas.iter().flatten().all(|replica| replica.all(allows_migration)) {
+        let state = if mirror.connected() { "is not usable on both nodes" } else { "is not connected" };
+        return Some(format!("its mirror {} {state}", mirror.resource));
+    }
+    At::BOTH.into_iter().find_map(|at| node_fault(seen, at)).or_else(|| {
+        let free = seen.node(target)?.memory?.free_mib;
+        let short = seen.answers.hypervisor.kind != HypervisorKind::StandIn && vm.memory_mib? > free;
+        short.then(|| format!("{name} has only {free} MiB of free memory"))
+    })
+}
+
+/// The rule of the VMs' agent: both nodes reach a good copy, whichever of them has it.
+fn allows_migration(device: &Device) -> bool {
+    ["Connected", "Sync", "PausedSync", "Verify"].iter().any(|state| device.connection.starts_with(state))
+        && (device.disk == "UpToDate" || device.peer_disk == "UpToDate")
+}
+
+/// What keeps this VM, as opposed to all VMs, from starting on the survivor.
+pub(super) fn failover_obstacles(seen: Seen<'_>, vm: &VmStatus, survivor: At) -> Vec<String> {
+    let name = seen.names[survivor];
+    let copy = seen.mirror_of(&vm.name).and_then(|mirror| {
+        let replica = mirror.on(survivor)?;
+        let data = if mirror.shared { "the data" } else { &mirror.resource };
+        // A copy that has lost its peer goes on calling itself UpToDate.
+        let state = match replica.disk() {
+            _ if mirror.split_brain() => "one side of a split brain",
+            "UpToDate" if replica.all(Device::connected) || seen.node(survivor.peer()).is_none() => return None,
+            "UpToDate" => "not connected, so it may lack the latest writes",
+            disk => disk,
+        };
+        Some(format!("{name}'s copy of {data} is {state}"))
+    });
+    copy.into_iter().chain(Veto::find(seen, &vm.name, survivor).map(|veto| veto.words(&vm.name, name))).collect()
+}
+
+/// Running VMs that the cluster would not take over, unless another check reports why.
+pub(super) fn troubles(seen: Seen<'_>) -> Vec<Trouble> {
+    let Some(view) = seen.view.filter(|view| view.quorum && view.fencing_enabled) else { return Vec::new() };
+    let down = view.down();
+    let check = |vm: &VmStatus| {
+        let target = seen.host(vm).filter(|_| !vm.to_stop)?.peer();
+        let (id, node) = (vm.name.as_str(), seen.names[target]);
+        let veto = Veto::find(seen, id, target)?;
+        let what = format!("{}: if {} is lost, it may stay off", veto.words(id, node), seen.peer(node));
+        let trouble = Trouble::new("vm-no-failover", Some(node), what).about(id);
+        if let Veto::Constraint(ban) = veto {
+            let reported = [HANDLER_BAN, "cli-ban-", "hapair-recover-"].iter().any(|start| ban.id.starts_with(start));
+            let delete = format!("cibadmin -D --xpath \"//rsc_location[@id='{}']\"", ban.id);
+            let risk = "hapair did not set this constraint: first find out who did, and why";
+            return (!reported).then(|| trouble.mend("either node", delete, risk));
+        }
+        if down.iter().any(|(resource, _)| *resource == id || resource.ends_with("-clone")) {
+            return None;
+        }
+        let refresh = "none: the cluster forgets old results, such as \"not installed\", and probes the VM there again";
+        Some(
+            trouble
+                .look(node, "crm_simulate --live-check --show-scores")
+                .mend(node, format!("crm_resource --refresh -r {id} -N {node}"), refresh)
+                .hapair("install", "none: it restores the agent and the VM's files, if they are missing"),
+        )
+    };
+    seen.vms.iter().filter_map(check).collect()
+}

@@ -1,0 +1,87 @@
+//! The list of a pair's mirrors, which has the same form in both layouts.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::node::NodeStatus;
+use crate::answers::{Answers, Layout};
+use crate::node::{Cmd, Lost, Output};
+use crate::pair::drbd::mirror::{Mirror, Replica, Volume};
+use crate::pair::drbd::{self, Device, Generation, VOLUMES};
+use crate::plan::variables::mirror;
+
+/// The copies on one node, by the name of their resource.
+pub(super) type Replicas = BTreeMap<String, Replica>;
+
+/// The read for [`parse`].
+pub(super) fn read(answers: &Answers) -> Cmd {
+    match answers.storage.layout {
+        Layout::Ocfs2 => drbd::look(&answers.storage.resource, drbd::MINOR),
+        Layout::DrbdPerVm => Cmd::read_sh(include_str!("replicas.sh"), [VOLUMES.to_string()]),
+    }
+}
+
+/// Parses the output of [`read`].
+pub(super) fn parse(answers: &Answers, output: &Output) -> Replicas {
+    let resource = &answers.storage.resource;
+    if answers.storage.layout == Layout::Ocfs2 {
+        let view = drbd::view(output, resource, drbd::MINOR);
+        let volume = Volume { device: view.device, generation: view.gi, ..Volume::default() };
+        return [(resource.clone(), Replica { volumes: vec![volume] })].into();
+    }
+    let text = output.text();
+    let (state, volumes) = text.split_once("=== volumes\n").unwrap_or((&text, ""));
+    let state = drbd::proc(state);
+    let mut replicas = Replicas::new();
+    let mut known = BTreeSet::from([drbd::MINOR]);
+    for line in volumes.lines() {
+        let mut words = line.split_whitespace();
+        let (Some(Ok(minor)), Some(resource)) = (words.next().map(str::parse), words.next()) else { continue };
+        let detail = words.next().unwrap_or_default();
+        known.insert(minor);
+        replicas.entry(resource.to_owned()).or_default().volumes.push(Volume {
+            number: minor / VOLUMES,
+            device: state.minor(minor).cloned(),
+            generation: Generation::parse(detail),
+            inactive: detail == "inactive",
+        });
+    }
+    // drbdadm accepts `minor-7` for a resource that somebody else has configured.
+    for device in state.devices {
+        let Some(minor) = device.minor.filter(|minor| !known.contains(minor)) else { continue };
+        let volumes = vec![Volume { device: Some(device), ..Volume::default() }];
+        replicas.insert(format!("minor-{minor}"), Replica { volumes });
+    }
+    replicas
+}
+
+/// The devices that are up, each with its name for `drbdadm`.
+pub(super) fn devices(replicas: &Replicas) -> Vec<(String, Device)> {
+    let volumes = replicas.iter().flat_map(|(name, replica)| replica.volumes.iter().map(move |volume| (name, volume)));
+    let named = volumes.filter_map(|(name, volume)| {
+        let name = if volume.number == 0 { name.clone() } else { format!("{name}/{}", volume.number) };
+        Some((name, volume.device.clone()?))
+    });
+    named.collect()
+}
+
+/// The mirrors that the answers ask for, and any others that are up on a node.
+pub(super) fn mirrors(answers: &Answers, nodes: &[Result<NodeStatus, Lost>; 2]) -> Vec<Mirror> {
+    let shared = answers.storage.layout == Layout::Ocfs2;
+    let vms = answers.vms.iter().map(|vm| vm.name.clone());
+    let mut users: BTreeMap<String, Vec<String>> = if shared {
+        [(answers.storage.resource.clone(), vms.collect())].into()
+    } else {
+        vms.map(|vm| (mirror(&vm), vec![vm])).collect()
+    };
+    for (resource, replica) in nodes.iter().flatten().flat_map(|node| &node.replicas) {
+        if replica.devices().next().is_some() {
+            users.entry(resource.clone()).or_default();
+        }
+    }
+    let with_replicas = |(resource, vms): (String, Vec<String>)| {
+        let replica = |node: &NodeStatus| node.replicas.get(&resource).cloned().unwrap_or_default();
+        let replicas = nodes.each_ref().map(|node| node.as_ref().ok().map(replica));
+        Mirror { resource, vms, shared, replicas }
+    };
+    users.into_iter().map(with_replicas).collect()
+}

@@ -1,0 +1,246 @@
+//! A KVM pair with a mirror for each VM, from the output of the nodes' programs to the verdict.
+
+use std::sync::Arc;
+
+use super::*;
+use crate::answers::{Accelerator, HypervisorKind, Layout};
+use crate::node::scripted::{Scripted, fails, says};
+use crate::node::{Cmd, Node};
+use crate::pair::cluster::scheduler::Forecast;
+
+/// The loss of node1, which runs vm01 and vm02. The probe of vm02 on node2 has returned "not installed".
+const FORECASTS: [&str; 2] = [
+    include_str!("../../../../tests/crm_simulate/pacemaker-2.1.5.txt"),
+    include_str!("../../../../tests/crm_simulate/pacemaker-3.0.0.txt"),
+];
+pub(crate) const WHOLE: &str = "Connected ro:Primary/Secondary ds:UpToDate/UpToDate";
+pub(crate) const LONE: &str = "WFConnection ro:Secondary/Unknown ds:Consistent/DUnknown";
+
+pub(crate) fn answers() -> Answers {
+    let mut answers = super::answers();
+    answers.storage.layout = Layout::DrbdPerVm;
+    answers.hypervisor.kind = HypervisorKind::Kvm;
+    answers.hypervisor.accelerator = Accelerator::Tcg;
+    answers
+}
+
+/// What the programs of a node print.
+#[derive(Clone)]
+pub(crate) struct Machine {
+    pub(crate) mirrors: String,
+    pub(crate) forecast: Output,
+    pub(crate) guests: Output,
+    pub(crate) notes: &'static str,
+}
+
+impl Machine {
+    /// With vm01's mirror in this state.
+    pub(crate) fn new(state: &str) -> Self {
+        Self::with(state, 0, "")
+    }
+
+    pub(crate) fn with(state: &str, changed_kib: u64, detail: &str) -> Self {
+        Self {
+            mirrors: format!(
+                "version: 8.4.11\n 1: cs:{state} C r-----\n oos:{changed_kib}\n=== volumes\n1 vm-vm01 {detail}\n"
+            ),
+            forecast: says(FORECASTS[0]),
+            guests: domain(1, 1),
+            notes: "",
+        }
+    }
+
+    /// Both sides of a split brain.
+    pub(crate) fn split(changed_kib: [u64; 2]) -> [Self; 2] {
+        let state = "StandAlone ro:Secondary/Unknown ds:UpToDate/DUnknown";
+        [0, 1].map(|at| Self::with(state, changed_kib[at], &format!("AAAAAAA{at}00000000:10:0:0:1:1")))
+    }
+
+    pub(crate) fn answer(&self, cmd: &Cmd) -> Output {
+        let line = cmd.argv.join(" ");
+        let outputs = [
+            ("=== volumes", says(&*self.mirrors)),
+            ("crm_simulate", self.forecast.clone()),
+            ("domstats", self.guests.clone()),
+            ("forced-stop", says(self.notes)),
+            ("kvm_", says("none\n")),
+            ("cibadmin -Q -o configuration", says(CIB)),
+            ("fencing", says(proved(CIB))),
+        ];
+        outputs.into_iter().find(|(marker, _)| line.contains(marker)).map(|(_, output)| output).unwrap_or_default()
+    }
+}
+
+fn domain(state: u8, reason: u8) -> Output {
+    says(format!("Domain: 'vm01'\n  state.state={state}\n  state.reason={reason}\n\n"))
+}
+
+/// The pair with these machines, of which `None` is off.
+pub(crate) fn look(answers: &Answers, machines: [Option<Machine>; 2], view: &ClusterView) -> Standing {
+    let nodes = machines.map(|machine| {
+        let machine = machine.ok_or(Lost::Unreachable("off".into()))?;
+        let scripted = Arc::new(Scripted::new(move |cmd| Ok(machine.answer(cmd))));
+        let node = Node { name: String::new(), transport: scripted.clone() };
+        let status = NodeStatus::look(answers, &Pair([node.clone(), node]), At::First)?;
+        assert_eq!(scripted.trips(), 1);
+        Ok(NodeStatus { cluster: Ok(view.clone()), ..status })
+    });
+    Standing::judge(answers, nodes)
+}
+
+fn pair(first: Machine, second: Machine) -> Standing {
+    look(&answers(), [Some(first), Some(second)], &view())
+}
+
+/// The first command of each root cause that changes something.
+fn advice(standing: &Standing) -> Vec<String> {
+    let runnable = |mend: &&trouble::Mend| !mend.risk.contains("read-only") && !mend.on.contains("console");
+    let first = standing.causes().filter_map(|trouble| trouble.mend.iter().find(runnable));
+    first.map(|mend| format!("{}: {}", mend.on, mend.command)).collect()
+}
+
+fn handler_ban(node: &str) -> Vec<BanView> {
+    let id = "drbd-fence-by-handler-vm01".into();
+    vec![BanView { id, resource: "vm01".into(), node: node.into(), weight: -1_000_000 }]
+}
+
+#[test]
+fn a_pair_with_emulated_guests_is_healthy_with_and_without_vms() {
+    let standing = pair(Machine::new(WHOLE), Machine::new(WHOLE));
+    assert_eq!(names(&standing), [""; 0]);
+    assert_eq!(standing.nodes[0].as_ref().unwrap().hypervisor, "qemu");
+    assert_eq!((&standing.vms[0].bound, standing.losses[0].obstacles.len()), (&None, 0));
+    assert_eq!(standing.losses[0].would_start, ["vm01"]);
+    let empty = Some(Machine { mirrors: "=== volumes\n".into(), ..Machine::new(WHOLE) });
+    let standing = look(&Answers { vms: Vec::new(), ..answers() }, [empty.clone(), empty], &view());
+    assert_eq!(names(&standing), [""; 0]);
+}
+
+#[test]
+fn the_scheduler_decides_whether_a_vm_would_be_taken_over() {
+    for xml in FORECASTS {
+        let forecast = Forecast::parse(&says(xml)).unwrap();
+        assert!(forecast.runs("vm01", "node2") && !forecast.runs("vm02", "node2") && !forecast.runs("vm01", "node1"));
+    }
+    for forecast in [says(FORECASTS[1].replace("vm01", "other").replace("vm02", "vm01")), fails(105, "no CIB")] {
+        let standing = pair(Machine::new(WHOLE), Machine { forecast, ..Machine::new(WHOLE) });
+        assert_eq!(names(&standing), ["vm-no-failover"]);
+        assert_eq!(advice(&standing), ["node2: crm_resource --refresh -r vm01 -N node2"]);
+        assert!(standing.vms[0].bound.is_some() && standing.losses[0].would_start.is_empty());
+    }
+}
+
+#[test]
+fn a_disconnected_copy_is_not_trusted_though_it_says_up_to_date() {
+    let cut = || Machine::new("WFConnection ro:Secondary/Unknown ds:UpToDate/DUnknown");
+    let standing = pair(cut(), cut());
+    assert_eq!(causes(&standing), ["disconnected"]);
+    assert!(standing.vms[0].bound.is_some() && standing.losses[0].would_start.is_empty());
+    let standing = pair(cut(), Machine::new("StandAlone ro:Secondary/Unknown ds:Outdated/DUnknown"));
+    assert_eq!(advice(&standing), ["node2: drbdadm connect vm-vm01"]);
+}
+
+#[test]
+fn a_resync_is_one_problem_that_allows_a_move_but_no_failover() {
+    let machines = [
+        "SyncSource ro:Primary/Secondary ds:UpToDate/Inconsistent",
+        "SyncTarget ro:Secondary/Primary ds:Inconsistent/UpToDate",
+    ]
+    .map(|state| Some(Machine::new(state)));
+    let standing = look(&answers(), machines.clone(), &view());
+    assert_eq!((names(&standing), standing.troubles[0].node.as_deref()), (vec!["resync"], Some("node2")));
+    assert!(standing.vms[0].bound.is_none() && standing.losses[0].would_start.is_empty());
+    let banned = look(&answers(), machines, &ClusterView { bans: handler_ban("node2"), ..view() });
+    assert_eq!(names(&banned), ["resync"]);
+    assert!(banned.vms[0].bound.is_some() && advice(&banned).is_empty());
+}
+
+#[test]
+fn the_same_disk_is_attached_and_a_new_one_is_installed() {
+    for (detail, command) in [
+        ("A0:0:0:0:1:1", "node1: drbdadm attach vm-vm01"),
+        ("inactive", "node1: vgchange -a n hapair; vgchange -a y hapair && drbdadm attach vm-vm01"),
+        ("", "here: hapair install --answers FILE"),
+    ] {
+        let detached = Machine::with("Connected ro:Primary/Secondary ds:Diskless/UpToDate", 0, detail);
+        let standing = pair(detached, Machine::new("Connected ro:Secondary/Primary ds:UpToDate/Diskless"));
+        assert_eq!(advice(&standing), [command]);
+        assert!(standing.vms[0].bound.is_none() && standing.losses[0].would_start == ["vm01"]);
+    }
+}
+
+#[test]
+fn a_split_brain_offers_the_copy_in_use_first() {
+    let [first, second] = Machine::split([8, 4096]);
+    let standing = pair(first, second);
+    assert_eq!(advice(&standing), ["here: hapair recover split-brain vm01 --keep node1 --answers FILE"]);
+    let trouble = &standing.troubles[0];
+    assert!(trouble.what.contains("node1 has changed up to 8 KiB, node2 has changed up to 4 MiB"), "{trouble:?}");
+    assert!(trouble.mend[1].command.contains("--keep node2"));
+    assert!(standing.vms[0].bound.is_some() && standing.losses[0].would_start.is_empty());
+    let unfinished = pair(Machine { notes: "split-brain-vm-vm01 node2\n", ..Machine::new(WHOLE) }, Machine::new(WHOLE));
+    assert_eq!(advice(&unfinished), ["here: hapair recover split-brain vm01 --keep node2 --answers FILE"]);
+}
+
+#[test]
+fn a_lone_node_is_told_to_recover_unless_its_copy_is_known_to_be_old() {
+    for quorum in [false, true] {
+        let mut view = ClusterView { quorum, ..view() };
+        view.nodes[1] = NodeView { name: "node2".into(), unclean: !quorum, ..NodeView::default() };
+        view.resources[0].nodes.clear();
+        let lone = |state: &str, view: &ClusterView| advice(&look(&answers(), [Some(Machine::new(state)), None], view));
+        assert_eq!(lone(LONE, &view), ["here: hapair recover alone node1 --answers FILE"]);
+        assert_eq!(lone(&LONE.replace("Consistent", "Outdated"), &view), [""; 0]);
+        view.bans = handler_ban("node1");
+        assert_eq!(lone(LONE, &view), [""; 0]);
+    }
+}
+
+#[test]
+fn the_hypervisor_tells_whether_a_started_guest_runs() {
+    let with = |guests| pair(Machine { guests, ..Machine::new(WHOLE) }, Machine::new(WHOLE));
+    assert_eq!(advice(&with(domain(3, 1))), ["node1: virsh resume vm01"]);
+    assert_eq!(with(domain(3, 5)).vms[0].bound.as_deref(), Some("it is paused (I/O error)"));
+    assert_eq!(names(&with(domain(6, 1))), ["vm-crashed"]);
+    assert_eq!(names(&with(domain(3, 2))), [""; 0], "paused for a migration");
+    let hung = with(fails(Output::LATE, ""));
+    assert!(names(&hung) == ["hypervisor-down"] && hung.vms[0].bound.is_some());
+    let list = "Name ID Mem VCPUs State Time(s)\na 1 64 1 -b---- 1.0\nb 2 64 1 --p--- 1.0\nc 3 64 1 ---sc- 1.0\n";
+    let faults: Vec<_> =
+        guest::parse(HypervisorKind::Xen, &says(list)).unwrap().values().map(|it| it.fault()).collect();
+    assert_eq!(faults, [None, Some("paused (reason unknown)".into()), Some("crashed".into())]);
+}
+
+#[test]
+fn a_node_without_the_kvm_that_its_guests_need_takes_nothing_over() {
+    let mut answers = answers();
+    answers.hypervisor.accelerator = Accelerator::Kvm;
+    let standing = look(&answers, [WHOLE; 2].map(|state| Some(Machine::new(state))), &view());
+    assert_eq!(names(&standing), ["hypervisor-down"; 2]);
+    assert!(standing.losses[0].would_start.is_empty());
+}
+
+#[test]
+fn a_failed_move_and_a_forced_stop_are_explained() {
+    let failure = crate::pair::cluster::FailureView {
+        resource: "vm01".into(),
+        task: "migrate_to".into(),
+        reason: "the mirror is not connected".into(),
+        ..Default::default()
+    };
+    let machines = [Machine { notes: "forced-stop-vm01 \n", ..Machine::new(WHOLE) }, Machine::new(WHOLE)];
+    let standing = look(&answers(), machines.map(Some), &ClusterView { failures: vec![failure], ..view() });
+    assert_eq!(names(&standing), ["action-failed", "vm-forced-stop"]);
+    let what = &standing.troubles[0].what;
+    assert!(what.starts_with("vm01 could not move live") && what.contains("the mirror is not connected"), "{what}");
+}
+
+#[test]
+fn the_clusters_commands_go_to_the_node_where_it_runs() {
+    let mut view = view();
+    view.nodes[1] = NodeView { name: "node2".into(), standby: true, ..NodeView::default() };
+    let mut nodes = look(&answers(), [WHOLE; 2].map(|state| Some(Machine::new(state))), &view).nodes;
+    nodes[1].as_mut().unwrap().cluster = Err("Pacemaker is not running".into());
+    let commands = ["node1: crm_standby -D -N node2", "node2: systemctl start corosync pacemaker"];
+    assert_eq!(advice(&Standing::judge(&answers(), nodes)), commands);
+}

@@ -1,0 +1,149 @@
+//! A DRBD resource with its copies on both nodes: the shared one under OCFS2, or that of one VM.
+
+use super::{Device, Generation};
+use crate::node::At;
+
+/// Start of the id of the constraint with which DRBD's fence handler keeps the cluster off an old copy.
+pub const HANDLER_BAN: &str = "drbd-fence-by-handler-";
+
+/// A DRBD resource.
+#[derive(Debug, Clone, Default)]
+pub struct Mirror {
+    /// Its name for `drbdadm`.
+    pub resource: String,
+    /// The VMs of the answers that have their disks on it.
+    pub vms: Vec<String>,
+    /// It holds the shared file system.
+    pub shared: bool,
+    /// The copy on each node; `None` if the node can't be reached.
+    pub replicas: [Option<Replica>; 2],
+}
+
+/// One node's copy of a mirror.
+#[derive(Debug, Clone, Default)]
+pub struct Replica {
+    /// Its volumes; empty if the node has no configuration for the resource.
+    pub volumes: Vec<Volume>,
+}
+
+/// One volume on one node.
+#[derive(Debug, Clone, Default)]
+pub struct Volume {
+    /// Its number within the resource.
+    pub number: u32,
+    /// `None` if it is not up.
+    pub device: Option<Device>,
+    /// Read only while it is disconnected or has no disk; `None` too if the metadata can't be read.
+    pub generation: Option<Generation>,
+    /// LVM lists its backing volume, but the metadata on it can't be read.
+    pub inactive: bool,
+}
+
+impl Volume {
+    /// State of its disk; `not up` without a device.
+    pub fn disk(&self) -> &str {
+        self.device.as_ref().map_or("not up", |device| &device.disk)
+    }
+
+    /// Whether DRBD runs without the local disk.
+    pub fn diskless(&self) -> bool {
+        matches!(self.disk(), "Diskless" | "Failed")
+    }
+
+    /// KiB that have changed here since the copies were last equal.
+    pub fn changed_kib(&self) -> Option<u64> {
+        self.device.as_ref()?.out_of_sync_kib
+    }
+
+    /// The identifiers, if they decide the direction of the next resync. An Inconsistent disk always is the target.
+    fn deciding_generation(&self) -> Option<Generation> {
+        let connected = self.device.as_ref().is_some_and(Device::connected);
+        self.generation.filter(|_| !connected && !self.diskless() && self.disk() != "Inconsistent")
+    }
+}
+
+impl Replica {
+    /// The devices that are up.
+    pub fn devices(&self) -> impl Iterator<Item = &Device> {
+        self.volumes.iter().filter_map(|volume| volume.device.as_ref())
+    }
+
+    /// Whether every volume is up and passes the test.
+    pub fn all(&self, test: impl Fn(&Device) -> bool) -> bool {
+        !self.volumes.is_empty() && self.volumes.iter().all(|volume| volume.device.as_ref().is_some_and(&test))
+    }
+
+    /// Whether every volume is up.
+    pub fn is_up(&self) -> bool {
+        self.all(|_| true)
+    }
+
+    /// The worst state of its disks.
+    pub fn disk(&self) -> &str {
+        let rank = |disk: &&str| ["Outdated", "Consistent", "UpToDate"].iter().position(|known| known == disk);
+        self.volumes.iter().map(Volume::disk).min_by_key(rank).unwrap_or("not up")
+    }
+
+    /// The device that is furthest from healthy.
+    pub fn worst(&self) -> Option<&Device> {
+        self.devices().min_by_key(|device| (device.connected(), device.disk == "UpToDate", device.whole()))
+    }
+
+    /// KiB that have changed here since the copies were last equal. After a crash this includes DRBD's activity log.
+    pub fn changed_kib(&self) -> Option<u64> {
+        self.volumes.iter().map(Volume::changed_kib).sum()
+    }
+}
+
+impl Mirror {
+    /// The copy on a node that can be reached.
+    pub fn on(&self, at: At) -> Option<&Replica> {
+        self.replicas[at].as_ref()
+    }
+
+    /// Both copies are connected and up to date.
+    pub fn healthy(&self) -> bool {
+        At::BOTH.into_iter().all(|at| self.on(at).is_some_and(|replica| replica.all(Device::whole)))
+    }
+
+    /// Whether any volume is connected, as either node sees it.
+    pub fn connected(&self) -> bool {
+        self.replicas.iter().flatten().flat_map(Replica::devices).any(Device::connected)
+    }
+
+    /// Each node has written without the other.
+    pub fn split_brain(&self) -> bool {
+        let [Some(first), Some(second)] = &self.replicas else { return false };
+        first.volumes.iter().any(|one| {
+            let other = second.volumes.iter().find(|other| other.number == one.number);
+            let both = one.deciding_generation().zip(other.and_then(Volume::deciding_generation));
+            both.is_some_and(|(one, other)| one.split_from(&other))
+        })
+    }
+
+    /// The cluster resource that makes it Primary: the VM, or DRBD's clone.
+    pub fn promoter(&self) -> String {
+        if self.shared {
+            format!("drbd-{}-clone", self.resource)
+        } else {
+            self.resource.strip_prefix("vm-").unwrap_or(&self.resource).to_owned()
+        }
+    }
+
+    /// Id of the constraint that the fence handler sets for it.
+    pub fn handler_ban(&self) -> String {
+        let resource = if self.shared { format!("{}-", self.resource) } else { String::new() };
+        format!("{HANDLER_BAN}{resource}{}", self.promoter())
+    }
+
+    /// How much each node has written on its own: `node1 has changed up to 12 MiB, node2 ...`.
+    pub fn changes(&self, names: [&str; 2]) -> String {
+        let of = |at: At| match self.on(at).and_then(Replica::changed_kib) {
+            None => format!("{} has changed an unknown amount", names[at]),
+            Some(0) => format!("{} has changed nothing", names[at]),
+            Some(kib @ ..1024) => format!("{} has changed up to {kib} KiB", names[at]),
+            Some(kib) => format!("{} has changed up to {} MiB", names[at], kib.div_ceil(1024)),
+        };
+        At::BOTH.map(of).join(", ")
+    }
+}
