@@ -3,6 +3,7 @@
 pub mod completions;
 pub mod man;
 pub mod order;
+pub mod recover;
 pub mod screen;
 pub mod vm;
 
@@ -201,6 +202,20 @@ pub enum Command {
         /// What to do
         #[command(subcommand)]
         order: vm::Order,
+    },
+    /// Recover from a lost node or a split brain
+    ///
+    /// `hapair status` says when one of these is needed. Both ask for confirmation, and continue if they are run again.
+    Recover {
+        /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml]
+        #[arg(long, value_name = "FILE", global = true)]
+        answers: Option<PathBuf>,
+        /// Output format
+        #[arg(long, value_enum, default_value = "text", global = true)]
+        format: Format,
+        /// What to recover from
+        #[command(subcommand)]
+        case: recover::Case,
     },
     /// Cause failures on purpose and measure the impact
     ///

@@ -9,6 +9,7 @@ pub mod explain;
 pub mod install;
 pub mod manual;
 pub mod plan;
+pub mod recover;
 pub mod render;
 pub mod script;
 pub mod status;

@@ -128,6 +128,16 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let options = command::vm::Options { vm, wish, confirm, format, cancel: &cancel, resume: typed(&answers) };
             command::vm::run(&setup, &options).map(|outcome| outcome.code)
         }
+        Command::Recover { answers, format, case } => {
+            let answers = needed(answers, "recover")?;
+            // Neither the BMCs' passwords nor the VMs' images are needed, and in an emergency they may not be at hand.
+            let setup = Setup::load(&answers, places, Secrets::Leave)?;
+            let (request, confirm) = case.request();
+            let cancel = Cancel::listen()?;
+            let options =
+                command::recover::Options { request, confirm, format, cancel: &cancel, resume: typed(&answers) };
+            command::recover::run(&setup, &options)
+        }
         Command::Drill { answers, only, format, report, confirm } => {
             let cancel = Cancel::listen()?;
             let answers = needed(answers.answers, "drill")?;

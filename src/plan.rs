@@ -2,6 +2,7 @@
 
 pub mod action;
 pub mod platform;
+pub mod recover;
 pub mod secrets;
 pub mod step;
 pub mod template;

@@ -27,15 +27,23 @@ pub fn without_proof(cluster: &str) -> Result<bool> {
 /// # Errors
 /// When the terminal can't be read.
 pub fn given(cluster: &str, confirm: Option<&str>, question: &str, otherwise: &str) -> Result<bool> {
+    by_name("this cluster", cluster, confirm, question, otherwise)
+}
+
+/// Like [`given`], with the `name` of something else, which `whose` describes.
+///
+/// # Errors
+/// When the terminal can't be read.
+pub fn by_name(whose: &str, name: &str, confirm: Option<&str>, question: &str, otherwise: &str) -> Result<bool> {
     if let Some(word) = confirm {
-        if word == cluster {
+        if word == name {
             return Ok(true);
         }
-        super::say(&format!("hapair: --confirm {word}: the name of this cluster is {cluster}; {otherwise}"));
+        super::say(&format!("hapair: --confirm {word}: the name of {whose} is {name}; {otherwise}"));
         return Ok(false);
     }
     if !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
-        super::say(&format!("hapair: there is no terminal to ask on; consent with --confirm {cluster}; {otherwise}"));
+        super::say(&format!("hapair: there is no terminal to ask on; consent with --confirm {name}; {otherwise}"));
         return Ok(false);
     }
     let word: String = Input::with_theme(&SimpleTheme)
@@ -43,9 +51,9 @@ pub fn given(cluster: &str, confirm: Option<&str>, question: &str, otherwise: &s
         .allow_empty(true)
         .interact_on(&Term::stderr())
         .context("reading the answer")?;
-    if word.trim() == cluster {
+    if word.trim() == name {
         return Ok(true);
     }
-    super::say(&format!("That is not the cluster's name; {otherwise}."));
+    super::say(&format!("That is not the name of {whose}; {otherwise}."));
     Ok(false)
 }

@@ -254,6 +254,14 @@ impl Setup {
         self.pair(|node| Ok(self.way(node, false).unwrap_or_else(|lost| Arc::new(lost))))
     }
 
+    /// Like [`Setup::connect_what_answers`], for a run that changes something.
+    ///
+    /// # Errors
+    /// When the state folder can't be created.
+    pub fn connect_even_one(&self) -> Result<Pair> {
+        self.pair(|node| Ok(self.way(node, true).unwrap_or_else(|lost| Arc::new(lost))))
+    }
+
     fn pair(&self, way: impl Fn(&NodeAnswers) -> Result<Arc<dyn Transport>>) -> Result<Pair> {
         let nodes = &self.answers.nodes;
         if nodes.iter().any(|node| node.ssh != Reach::Local) {

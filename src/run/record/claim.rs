@@ -28,6 +28,7 @@ pub struct Claim<'a> {
     pub owner: String,
     /// Process, host, start time and command of the run.
     pub who: String,
+    gone: Option<At>,
     taken: AtomicBool,
     lost: AtomicBool,
 }
@@ -36,7 +37,22 @@ impl<'a> Claim<'a> {
     /// A claim that has not locked anything yet.
     pub fn new(pair: &'a Pair, answers: &'a Answers, install: &'a Install, owner: String, who: &str) -> Self {
         let who = who.replace('\n', " ").trim().to_owned();
-        Self { pair, answers, install, owner, who, taken: AtomicBool::new(false), lost: AtomicBool::new(false) }
+        Self {
+            pair,
+            answers,
+            install,
+            owner,
+            who,
+            gone: None,
+            taken: AtomicBool::new(false),
+            lost: AtomicBool::new(false),
+        }
+    }
+
+    /// Leaves out a node that is gone.
+    #[must_use]
+    pub fn without(self, gone: Option<At>) -> Self {
+        Self { gone, ..self }
     }
 
     /// The command for one node; `what`: `claim`, `renew` or `release`. Exit code 7: another run holds the lock.
@@ -60,7 +76,9 @@ impl<'a> Claim<'a> {
     fn where_connected(&self, what: &str) -> [Option<Output>; 2] {
         At::both(|at| {
             let node = self.pair.at(at);
-            node.transport.is_connected().then(|| node.exec(&self.order(what, at)).ok()).flatten()
+            (self.gone != Some(at) && node.transport.is_connected())
+                .then(|| node.exec(&self.order(what, at)).ok())
+                .flatten()
         })
     }
 
@@ -69,9 +87,10 @@ impl<'a> Claim<'a> {
     /// # Errors
     /// A [`Failure`] with exit code 7 when another run is working there, 5 when a node can't be reached.
     pub fn take(&self) -> Result<(), Failure> {
-        let results = At::both(|at| self.pair.at(at).exec(&self.order("claim", at)));
+        let results = At::both(|at| (self.gone != Some(at)).then(|| self.pair.at(at).exec(&self.order("claim", at))));
         self.taken.store(true, Ordering::SeqCst);
         for (at, result) in At::BOTH.into_iter().zip(results) {
+            let Some(result) = result else { continue };
             let name = &self.pair.at(at).name;
             let output = result.map_err(|lost| unreachable(name, &lost))?;
             match output.code {

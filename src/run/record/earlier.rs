@@ -51,7 +51,7 @@ pub fn over(
         }
         std::thread::sleep(EVERY);
         let reads = [read(resource)];
-        let outputs = pair.read_both([&reads, &reads]).map_err(unanswered(pair))?;
+        let outputs = pair.read_both(busy.map(|busy| if busy { &reads[..] } else { &[] })).map_err(unanswered(pair))?;
         busy = outputs.map(|outputs| outputs.first().is_some_and(|output| super::parse(output).orders > 0));
     }
     Ok(true)

@@ -1,0 +1,45 @@
+//! The command line of `hapair recover`.
+
+use clap::Subcommand;
+
+use crate::command::recover::Request;
+
+/// What to recover from.
+#[derive(Debug, Subcommand)]
+pub enum Case {
+    /// Run the VMs on one node while the other is gone
+    ///
+    /// For a node that has booted and waits for a peer that won't come back soon. Make sure that the peer is switched off. Refuses if
+    /// the peer answers, and never uses a copy that is known to be out of date.
+    Alone {
+        /// The node that has survived
+        node: String,
+        /// Confirm without a prompt: the name of the node that is gone
+        #[arg(long, value_name = "NAME")]
+        confirm: Option<String>,
+    },
+    /// End a split brain by discarding one node's writes
+    ///
+    /// First shows how much each node has written, and asks for confirmation. With a mirror for each VM, the discarded copy stays as a
+    /// snapshot.
+    SplitBrain {
+        /// Only the mirror of this VM [default: every mirror with a split brain]
+        vm: Option<String>,
+        /// The node whose data stays
+        #[arg(long, value_name = "NODE")]
+        keep: String,
+        /// Confirm without a prompt: the name of the cluster
+        #[arg(long, value_name = "CLUSTER")]
+        confirm: Option<String>,
+    },
+}
+
+impl Case {
+    /// What to do, and the confirmation.
+    pub fn request(self) -> (Request, Option<String>) {
+        match self {
+            Self::Alone { node, confirm } => (Request::Alone { survivor: node }, confirm),
+            Self::SplitBrain { vm, keep, confirm } => (Request::SplitBrain { vm, keep }, confirm),
+        }
+    }
+}

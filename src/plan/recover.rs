@@ -1,0 +1,76 @@
+//! The plans of `hapair recover`: repairs that may cost data, so a person has to decide on them.
+
+pub mod alone;
+pub mod split_brain;
+
+use crate::answers::{Answers, Layout, Start};
+use crate::node::At;
+use crate::pair::cluster::ClusterView;
+use crate::pair::drbd::mirror::Mirror;
+use crate::plan::action::command::{Command, script};
+use crate::plan::action::{Action, Scope};
+use crate::plan::step::Step;
+use crate::plan::{PlannedAction, PlannedStep};
+
+const FUNCTIONS: &str = include_str!("recover/functions.sh");
+
+/// A step whose actions are functions of a shell library, each on one node.
+struct StepBuilder {
+    library: &'static str,
+    actions: Vec<PlannedAction>,
+}
+
+impl StepBuilder {
+    fn new(library: &'static str) -> Self {
+        Self { library, actions: Vec::new() }
+    }
+
+    /// Adds the function `name`, with `name_done` as its check.
+    fn add(&mut self, at: At, title: impl Into<String>, name: &str, args: &[impl AsRef<str>]) {
+        self.add_within(900, at, title, name, args);
+    }
+
+    /// The same with a time limit in seconds.
+    fn add_within(&mut self, timeout: u64, at: At, title: impl Into<String>, name: &str, args: &[impl AsRef<str>]) {
+        let (run, check) = (call(self.library, name), call(self.library, &format!("{name}_done")));
+        let command = Command { timeout, ..script(title, &run, &check, args.iter().map(AsRef::as_ref)) };
+        // Neither form sends anything to the other node, which may be gone.
+        let instances = match at {
+            At::First => [Some(Action::Command(Command { scope: Scope::Pair, ..command })), None],
+            At::Second => [None, Some(Action::Command(command))],
+        };
+        self.actions.push(PlannedAction { id: format!("{}-{name}", self.actions.len() + 1), vm: None, instances });
+    }
+
+    /// Adds the wait for cluster resources, if there are any.
+    fn start(&mut self, at: At, ids: &[String]) {
+        if !ids.is_empty() {
+            self.add(at, format!("let the cluster start {}", ids.join(", ")), "start_resources", ids);
+        }
+    }
+
+    fn finish(self, id: String, title: String) -> PlannedStep {
+        PlannedStep { step: Step { id, title, ..Step::default() }, skipped: None, actions: self.actions }
+    }
+}
+
+/// The script that calls one function of a library.
+fn call(library: &str, function: &str) -> String {
+    format!("{FUNCTIONS}{library}{function} \"$@\"")
+}
+
+/// Whether a boot script promotes DRBD and mounts the file system, without the cluster.
+fn by_script(answers: &Answers) -> bool {
+    answers.storage.layout == Layout::Ocfs2 && answers.storage.start == Start::Script
+}
+
+/// The cluster resources that depend on a mirror.
+fn users(answers: &Answers, mirror: &Mirror) -> Vec<String> {
+    let storage = ["drbd", "fs"].map(|kind| format!("{kind}-{}", mirror.resource));
+    storage.into_iter().filter(|_| mirror.shared && !by_script(answers)).chain(mirror.vms.iter().cloned()).collect()
+}
+
+/// Whether a node is kept from running resources on purpose.
+fn in_standby(view: Option<&ClusterView>, name: &str) -> bool {
+    view.and_then(|view| view.node(name)).is_some_and(|node| node.standby)
+}

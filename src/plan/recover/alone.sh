@@ -1,0 +1,71 @@
+# shellcheck shell=sh
+# The actions of `hapair recover alone`, on the surviving node. Comes after functions.sh.
+records=/var/lib/hapair
+
+# Prints why this node's copy may not be used, if that is known. $1 DRBD resource, $2 id of its fence constraint, $3 this node.
+objection() (
+	# Without a running cluster, the CIB on disk has the constraints.
+	cib_has /cib/configuration/constraints || export CIB_file=/var/lib/pacemaker/cib/cib.xml
+	if ! cib_has /cib/configuration/constraints; then
+		echo "of unknown age, because the cluster's configuration can't be read"
+	elif cib_has "//rsc_location[@id='$2'][@node='$3' or rule/expression[@value!='$3']]"; then
+		echo "out of date according to the constraint $2"
+	else
+		drbdadm dstate "$1" 2>/dev/null | grep -oE '^(Outdated|Inconsistent|Diskless|Failed)' | head -n 1
+	fi
+)
+
+# Arguments as for objection.
+attach_copy() {
+	bring_up "$1" || return
+	attach_copy_done "$@" || fail "this copy of $1 may not be used: it is $(objection "$@")"
+}
+attach_copy_done() { is_up "$1" && disks_are "$1" 'UpToDate|Consistent' && [ -z "$(objection "$@")" ]; }
+
+# The peer may have come back since hapair looked, or only its SSH may be down.
+require_solitude() {
+	corosync-quorumtool -s 2>/dev/null | grep -qE '^Nodes: +1$' || fail "Corosync does not report this node as its only member"
+	if grep -qE 'cs:(Connected|Sync|PausedSync|Verify|WFBitMap)' /proc/drbd 2>/dev/null; then
+		fail "DRBD is connected to the other node, so that node is running"
+	fi
+}
+
+start_cluster() { systemctl start corosync pacemaker && retry 300 has_controller; }
+start_cluster_done() { has_controller; }
+
+# $1 is the peer.
+confirm_off() {
+	require_solitude
+	stonith_admin --confirm "$1" </dev/null && retry 60 confirm_off_done "$1"
+}
+confirm_off_done() {
+	cib_has "//node_state[@uname='$1'][@expected='down']" &&
+		crm_mon -1 --output-as=xml | grep -q "<node name=\"$1\" .* online=\"false\".* unclean=\"false\""
+}
+
+# The constraint that the fence handler would set, and lifts after the resync. $1 its id, $2 its XML, $3 the VM, if it is a VM's mirror.
+ban_peer() {
+	if [ -n "$3" ]; then : >"$records/fenced-$3" && sync "$records/fenced-$3" || return; fi
+	cibadmin --create -o constraints --xml-text "$2" || has_constraint "$1"
+}
+ban_peer_done() { has_constraint "$1"; }
+
+# Arguments as for objection. The promotion starts a new data generation, which makes the peer the target of the next resync.
+accept_copy() {
+	require_solitude
+	attach_copy "$@" || return
+	: >"$records/promoted-$1"
+	disks_are "$1" UpToDate || drbdadm primary --force "$1" || return
+	# DRBD refuses if the cluster has meanwhile begun to use the device, which is just as good.
+	drbdadm secondary "$1"
+	rm -f "$records/promoted-$1"
+}
+accept_copy_done() { is_up "$1" && disks_are "$1" UpToDate && [ ! -e "$records/promoted-$1" ]; }
+
+grant_quorum() {
+	# A Corosync that has just started needs a moment to find its peer.
+	systemctl --quiet is-active corosync || { systemctl start corosync && sleep 30; } || return
+	require_solitude
+	corosync-cmapctl -s quorum.cancel_wait_for_all u8 1 && retry 30 grant_quorum_done
+}
+grant_quorum_done() { corosync-quorumtool -s 2>/dev/null | grep -qE '^Quorate: +Yes'; }
