@@ -5,6 +5,7 @@
 # make check         format, lints, generated pages (seconds from a warm build)
 # make tests         the unit and integration tests alone
 # make test-often    the same 20 times, several at a time, so that every core is busy (TIMES=N): none may fail
+# make soak SEED=n   a drawn sequence of failures and planned work on a saved pair with a real guest; docs/soak.md has the options
 # make matrix PART=name  one part of the proofs that take long (each under an hour); docs/proofs.md says what touches which
 # make matrix        all of them, one after the other (most of a day)
 # make matrix-xen    the power of each QEMU machine cut in the steps that need Xen, SBD there, the install on a node itself, VMs
@@ -31,6 +32,10 @@ TIMES ?= 20
 ROUNDS ?= 5
 RELEASE ?= bookworm
 TARGET ?= check
+SEED ?= 1
+EVENTS ?= 30
+LAYOUT ?= drbd-per-vm
+PLATFORM ?= debian-12
 # Without Xen the first step that installs anything, and it installs all. What is done to apt-get and dpkg in mid-work is seen only
 # where the packages are not there from the start.
 INSTALLING = drbd-module
@@ -42,7 +47,7 @@ SHARED = $(REHEARSE) --layout ocfs2
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade
 
-.PHONY: rehearse rehearse-xen rehearse-kvm matrix matrix-xen figures bench guards drill test tests test-often check docs deny fresh \
+.PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen figures bench guards drill test tests test-often check docs deny fresh \
 	deb try-deb try-install release \
 	$(PARTS:%=part-%) $(PROGRAMS:%=tests-%)
 
@@ -123,6 +128,11 @@ matrix-xen:
 	$(CARGO) run --quiet -- rehearse --engine qemu --layout ocfs2 --preinstalled --by-hand $(if $(QEMU),--qemu $(QEMU))
 	$(CARGO) run --quiet -- rehearse --engine qemu --preinstalled --answers tests/answers/good/kvm-per-vm.yaml --platform debian-13 $(if $(QEMU),--qemu $(QEMU))
 
+soak:
+	tests/tools rehearse
+	$(CARGO) build
+	CARGO="$(CARGO)" SEED="$(SEED)" EVENTS="$(EVENTS)" LAYOUT="$(LAYOUT)" PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair
+
 drill:
 	tests/tools rehearse
 	$(SHARED) --preinstalled --drill --drill-report drill.html
@@ -141,7 +151,7 @@ test: check tests
 	$(CARGO) test --test rehearsal
 
 # Everything but the whole rehearsal. Most tests wait for something (a simulated pair, a silent link), so the test programs run side by side.
-PROGRAMS = lib scripts files program played machines
+PROGRAMS = lib scripts files program played machines soak
 
 tests:
 	tests/tools test

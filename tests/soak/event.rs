@@ -1,0 +1,261 @@
+//! The events of a soak, and how a seed becomes a sequence of them.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use anyhow::{Context, Result};
+use hapair::node::At;
+use sha2::{Digest as _, Sha256};
+
+/// How many faults may be open at once.
+const MOST_OPEN: usize = 3;
+
+/// `Cluster` carries DRBD, migrations and Corosync's first link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Link {
+    Cluster,
+    Second,
+}
+
+impl Link {
+    pub(crate) fn name(self) -> &'static str {
+        if self == Link::Cluster { "cluster" } else { "second" }
+    }
+}
+
+/// docs/soak.md says what each one does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Event {
+    PowerCut(At),
+    Poweroff(At),
+    PowerOn(At),
+    Reboot(At),
+    Standby(At),
+    Online(At),
+    ClusterStop(At),
+    ClusterStart(At),
+    Cut(Link),
+    Restore(Link),
+    DiskFail(At),
+    ReplaceDisk(At),
+    ReplaceNode(At),
+    Blackout(At),
+    Upgrade(At),
+    Resync,
+    SplitBrain,
+    Move,
+    Grow,
+    Snapshot,
+    GuestReboot,
+    GuestPause,
+    GuestBusy,
+    Install,
+}
+
+/// Every event with its name, and its weight in the draw among those that are possible.
+fn table() -> Vec<(Event, String, u64)> {
+    let mut rows = Vec::new();
+    for at in At::BOTH {
+        let of_node = [
+            (Event::PowerCut(at), "power-cut", 3),
+            (Event::Poweroff(at), "poweroff", 2),
+            (Event::PowerOn(at), "power-on", 12),
+            (Event::Reboot(at), "reboot", 1),
+            (Event::Standby(at), "standby", 5),
+            (Event::Online(at), "online", 12),
+            (Event::ClusterStop(at), "cluster-stop", 3),
+            (Event::ClusterStart(at), "cluster-start", 12),
+            (Event::DiskFail(at), "disk-fail", 1),
+            (Event::ReplaceDisk(at), "replace-disk", 4),
+            (Event::ReplaceNode(at), "replace-node", 2),
+            (Event::Blackout(at), "blackout", 1),
+            (Event::Upgrade(at), "upgrade", 1),
+        ];
+        rows.extend(of_node.map(|(event, name, weight)| (event, format!("{name}:{}", at.index() + 1), weight)));
+    }
+    for link in [Link::Cluster, Link::Second] {
+        rows.push((Event::Cut(link), format!("cut:{}", link.name()), 6));
+        rows.push((Event::Restore(link), format!("restore:{}", link.name()), 12));
+    }
+    let others = [
+        (Event::Resync, "resync", 4),
+        (Event::SplitBrain, "split-brain", 2),
+        (Event::Move, "move", 8),
+        (Event::Grow, "grow", 5),
+        (Event::Snapshot, "snapshot", 5),
+        (Event::GuestReboot, "guest-reboot", 4),
+        (Event::GuestPause, "guest-pause", 3),
+        (Event::GuestBusy, "guest-busy", 2),
+        (Event::Install, "install", 1),
+    ];
+    rows.extend(others.map(|(event, name, weight)| (event, name.to_owned(), weight)));
+    rows
+}
+
+impl fmt::Display for Event {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.pad(&table().into_iter().find(|row| row.0 == *self).ok_or(fmt::Error)?.1)
+    }
+}
+
+/// Reads a sequence as [`line`] writes it.
+pub(crate) fn parse(text: &str) -> Result<Vec<Event>> {
+    let rows = table();
+    let names: Vec<&str> = rows.iter().map(|row| row.1.as_str()).collect();
+    let event = |word: &str| {
+        let row = rows.iter().find(|row| row.1 == word);
+        row.map(|row| row.0).with_context(|| format!("there is no event {word}; there are: {}", names.join(" ")))
+    };
+    text.split_whitespace().map(event).collect()
+}
+
+pub(crate) fn line(events: &[Event]) -> String {
+    events.iter().map(Event::to_string).collect::<Vec<_>>().join(" ")
+}
+
+/// In the order in which they are repaired at the end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Fault {
+    Cut(Link),
+    Off(At),
+    Stopped(At),
+    Standby(At),
+    Disk(At),
+}
+
+/// What has been done to the pair and is not repaired yet. It follows from the events alone, so a seed always gives the same sequence.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Faults {
+    open: BTreeSet<Fault>,
+    /// Whose copy may have fallen behind since the pair was last healthy.
+    behind: BTreeSet<At>,
+    /// The last event has left a resync or a busy guest for the next one.
+    pub(crate) loaded: bool,
+}
+
+impl Faults {
+    pub(crate) fn has(&self, fault: Fault) -> bool {
+        self.open.contains(&fault)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.open.is_empty()
+    }
+
+    pub(crate) fn only(&self, allowed: &[Fault]) -> bool {
+        self.open.iter().all(|fault| allowed.contains(fault))
+    }
+
+    pub(crate) fn apply(&mut self, event: Event) {
+        let (opened, closed) = match event {
+            Event::PowerCut(at) | Event::Poweroff(at) | Event::Blackout(at) => {
+                (Some(Fault::Off(at)), vec![Fault::Stopped(at)])
+            }
+            Event::Standby(at) => (Some(Fault::Standby(at)), vec![]),
+            Event::ClusterStop(at) => (Some(Fault::Stopped(at)), vec![]),
+            Event::Cut(link) => (Some(Fault::Cut(link)), vec![]),
+            Event::DiskFail(at) => (Some(Fault::Disk(at)), vec![]),
+            Event::PowerOn(at) => (None, vec![Fault::Off(at)]),
+            Event::Online(at) => (None, vec![Fault::Standby(at)]),
+            Event::ClusterStart(at) | Event::Reboot(at) => (None, vec![Fault::Stopped(at)]),
+            Event::Restore(link) => (None, vec![Fault::Cut(link)]),
+            Event::ReplaceDisk(at) | Event::ReplaceNode(at) => (None, vec![Fault::Off(at), Fault::Disk(at)]),
+            _ => (None, vec![]),
+        };
+        self.open.retain(|fault| !closed.contains(fault));
+        self.open.extend(opened);
+        match opened {
+            Some(Fault::Cut(Link::Cluster)) => self.behind.extend(At::BOTH),
+            Some(Fault::Off(at) | Fault::Stopped(at) | Fault::Standby(at) | Fault::Disk(at)) => {
+                self.behind.extend([at])
+            }
+            None if self.open.is_empty() => self.behind.clear(),
+            _ => {}
+        }
+        self.loaded = matches!(event, Event::Resync | Event::GuestBusy);
+    }
+
+    /// No event takes the last good copy: no pair survives that.
+    fn allow(&self, event: Event, per_vm: bool) -> bool {
+        let on = |at: At| !self.has(Fault::Off(at));
+        let member = |at: At| on(at) && !self.has(Fault::Stopped(at));
+        let can_open = |fault: Fault| self.open.len() < MOST_OPEN && !self.has(fault);
+        let only_of = |at: At| self.only(&[Fault::Off(at), Fault::Disk(at)]);
+        let evacuates = matches!(event, Event::Move | Event::Standby(_) | Event::Poweroff(_) | Event::Reboot(_));
+        match event {
+            _ if self.loaded && !evacuates => false,
+            Event::PowerCut(at) | Event::Poweroff(at) => can_open(Fault::Off(at)),
+            Event::PowerOn(at) => !on(at),
+            Event::Reboot(at) => on(at),
+            Event::Standby(at) => member(at) && can_open(Fault::Standby(at)),
+            Event::Online(at) => member(at) && member(at.peer()) && self.has(Fault::Standby(at)),
+            Event::ClusterStop(at) => on(at) && can_open(Fault::Stopped(at)),
+            Event::ClusterStart(at) => self.has(Fault::Stopped(at)),
+            Event::Cut(link) => can_open(Fault::Cut(link)),
+            Event::Restore(link) => self.has(Fault::Cut(link)),
+            Event::DiskFail(at) => on(at) && can_open(Fault::Disk(at)) && !self.behind.contains(&at.peer()),
+            Event::ReplaceDisk(at) => {
+                self.has(Fault::Disk(at)) && only_of(at) && (on(at) || !self.behind.contains(&at.peer()))
+            }
+            Event::ReplaceNode(at) => !on(at) && only_of(at) && !self.behind.contains(&at.peer()),
+            Event::Upgrade(at) => member(at),
+            Event::Blackout(_) | Event::Resync | Event::GuestPause | Event::GuestBusy | Event::Install => {
+                self.is_empty()
+            }
+            Event::SplitBrain => per_vm && self.is_empty(),
+            Event::Grow | Event::Snapshot => per_vm && At::BOTH.into_iter().all(member),
+            Event::Move => At::BOTH.into_iter().all(member),
+            Event::GuestReboot => self.open.len() < 2,
+        }
+    }
+
+    fn next_repair(&self) -> Option<Event> {
+        let repair = self.open.first().map(|fault| match *fault {
+            Fault::Cut(link) => Event::Restore(link),
+            Fault::Off(at) => Event::PowerOn(at),
+            Fault::Stopped(at) => Event::ClusterStart(at),
+            Fault::Standby(at) => Event::Online(at),
+            Fault::Disk(at) => Event::ReplaceDisk(at),
+        });
+        repair.or(self.loaded.then_some(Event::Move))
+    }
+}
+
+/// At least `count` events, of which the last ones repair whatever is open.
+pub(crate) fn draw(seed: u64, count: usize, per_vm: bool) -> Vec<Event> {
+    let (mut faults, mut events, rows) = (Faults::default(), Vec::new(), table());
+    loop {
+        let event = if events.len() + faults.open.len() < count {
+            let possible = rows.iter().filter(|row| faults.allow(row.0, per_vm));
+            let urn: Vec<Event> = possible.flat_map(|row| (0..row.2).map(|_| row.0)).collect();
+            // A hash, because no generator of a library promises the same numbers in its next version.
+            let hash = Sha256::digest(format!("{seed}/{}", events.len()));
+            urn[usize::from(u16::from_be_bytes([hash[0], hash[1]])) % urn.len()]
+        } else if let Some(repair) = faults.next_repair() {
+            repair
+        } else {
+            return events;
+        };
+        faults.apply(event);
+        events.push(event);
+    }
+}
+
+#[test]
+fn every_seed_keeps_a_good_copy_ends_repaired_and_can_be_replayed() {
+    let mut drawn = BTreeSet::new();
+    for seed in 0..200 {
+        let events = draw(seed, 30, seed % 2 == 0);
+        assert_eq!(parse(&line(&events)).unwrap(), events);
+        let mut faults = Faults::default();
+        for event in &events {
+            faults.apply(*event);
+            assert!(faults.open.len() <= MOST_OPEN, "{}", line(&events));
+            assert!(!At::BOTH.into_iter().all(|at| faults.has(Fault::Disk(at))), "{}", line(&events));
+            drawn.insert(event.to_string());
+        }
+        assert!(faults.is_empty() && events.len() >= 30, "{}", line(&events));
+    }
+    assert_eq!(drawn.len(), table().len(), "{drawn:?}");
+    assert!(parse("move standby:3").unwrap_err().to_string().starts_with("there is no event standby:3;"));
+}

@@ -1,0 +1,117 @@
+//! The running pair, as `hapair rehearse --machines` describes it: logins, hapair's options, and the switches.
+
+use std::io::{Read as _, Write as _};
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use hapair::node::At;
+use serde_json::Value;
+
+/// Names in a rehearsal without answers.
+pub(crate) const CLUSTER: &str = "xencluster";
+pub(crate) const NODES: [&str; 2] = ["node1", "node2"];
+pub(crate) const VM: &str = "vm01";
+
+/// No command of a soak takes that long, in seconds.
+const LIMIT: &str = "1200";
+
+pub(crate) struct Lab {
+    program: String,
+    /// The arguments of `ssh` for each node.
+    logins: [Vec<String>; 2],
+    options: Vec<String>,
+    switches: PathBuf,
+    sockets: tempfile::TempDir,
+}
+
+impl Lab {
+    /// `description` is the output of the rehearsal, in whose network this process runs.
+    pub(crate) fn attach(program: String, description: &str) -> Result<Self> {
+        let words = |key: &str, after: &str| -> Result<Vec<String>> {
+            let line = description.lines().find_map(|line| line.strip_prefix(&format!("  {key}:")));
+            let (_, rest) =
+                line.and_then(|line| line.split_once(after)).with_context(|| format!("no line for {key}"))?;
+            Ok(rest.split_whitespace().map(str::to_owned).collect())
+        };
+        Ok(Self {
+            program,
+            logins: [words(NODES[0], " ssh ")?, words(NODES[1], " ssh ")?],
+            options: words("the pair", " hapair status ")?,
+            switches: words("the switches", " ")?.join(" ").into(),
+            sockets: tempfile::tempdir()?,
+        })
+    }
+
+    fn answers(&self) -> &Path {
+        Path::new(&self.options[1])
+    }
+
+    pub(crate) fn per_vm(&self) -> Result<bool> {
+        Ok(std::fs::read_to_string(self.answers())?.contains("drbd-per-vm"))
+    }
+
+    pub(crate) fn switch(&self, request: &str) -> Result<String> {
+        let mut stream = UnixStream::connect(&self.switches).context("the rehearsal has ended")?;
+        stream.write_all(format!("{request}\n").as_bytes())?;
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer)?;
+        ensure!(!answer.starts_with("error"), "{request}: {answer}");
+        Ok(answer.trim().to_owned())
+    }
+
+    pub(crate) fn machine(&self, verb: &str, at: At) -> Result<String> {
+        if verb == "power-off" {
+            // Otherwise the next command would wait for the dead connection. There may be none.
+            let _ = self.ssh_with(at, &["-O", "exit"], "");
+        }
+        self.switch(&format!("{verb} {}", at.index() + 1))
+    }
+
+    pub(crate) fn ssh(&self, at: At, script: &str) -> Result<String> {
+        self.ssh_with(at, &[], script)
+            .with_context(|| format!("on {}: {}", NODES[at], script.lines().next().unwrap_or("")))
+    }
+
+    fn ssh_with(&self, at: At, more: &[&str], script: &str) -> Result<String> {
+        let socket = format!("-oControlPath={}/%h", self.sockets.path().display());
+        let mut words = vec!["ssh", "-F/dev/null", "-oBatchMode=yes", "-oConnectTimeout=15", "-oServerAliveInterval=5"];
+        words.extend(["-oControlMaster=auto", "-oControlPersist=120", &socket]);
+        words.extend(more);
+        words.extend(self.logins[at].iter().map(String::as_str).chain([script]));
+        checked(&run(&words)?)
+    }
+
+    /// What the manual has an administrator do for a new machine.
+    pub(crate) fn accept_new_host_key(&self) -> Result<()> {
+        let current = self.logins[0].iter().find_map(|word| word.strip_prefix("UserKnownHostsFile="));
+        std::fs::copy(current.context("the machines' host keys")?, self.answers().with_file_name("known_hosts"))?;
+        Ok(())
+    }
+
+    fn run_hapair(&self, command: &str) -> Result<std::process::Output> {
+        let words = [self.program.as_str()].into_iter().chain(command.split_whitespace());
+        run(&words.chain(self.options.iter().map(String::as_str)).collect::<Vec<_>>())
+    }
+
+    pub(crate) fn hapair(&self, command: &str) -> Result<String> {
+        checked(&self.run_hapair(command)?).with_context(|| format!("hapair {command}"))
+    }
+
+    pub(crate) fn status(&self) -> Result<Value> {
+        let output = self.run_hapair("status --health --format json")?;
+        serde_json::from_slice(&output.stdout)
+            .with_context(|| format!("hapair status: {}", String::from_utf8_lossy(&output.stderr)))
+    }
+}
+
+fn run(words: &[&str]) -> Result<std::process::Output> {
+    let command = duct::cmd("timeout", ["--foreground", LIMIT].iter().chain(words));
+    Ok(command.stdin_null().stdout_capture().stderr_capture().unchecked().run()?)
+}
+
+fn checked(output: &std::process::Output) -> Result<String> {
+    let errors = hapair::lab::command::last_lines(&String::from_utf8_lossy(&output.stderr), 20);
+    ensure!(output.status.success(), "{}\n{errors}", output.status);
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}

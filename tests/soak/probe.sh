@@ -1,0 +1,21 @@
+#!/bin/sh
+# What a node is doing, as "KEY VALUE" lines, with few processes: each one takes time from the pair that is being watched.
+read -r boot_id </proc/sys/kernel/random/boot_id
+echo "boot $boot_id"
+[ ! -e /proc/drbd ] || while read -r _ connection rest; do
+    case $connection in cs:Unconfigured) ;; cs:*) echo "drbd $connection $rest" ;; esac
+done </proc/drbd
+pid=
+read -r pid 2>/dev/null </run/libvirt/qemu/vm01.pid
+[ -z "$pid" ] || [ ! -d "/proc/$pid" ] || while read -r line; do
+    case $line in '<uuid>'*) echo "qemu $line" && break ;; esac
+done </run/libvirt/qemu/vm01.xml
+# systemd has this link while a unit is starting, running or stopping.
+if [ -L /run/systemd/units/invocation:pacemaker.service ]; then
+    echo "pacemaker yes"
+    cib=$(cibadmin -Q 2>/dev/null) || exit 0
+    dc=${cib#*dc-uuid=\"}
+    read -r me </proc/sys/kernel/hostname
+    [ "node${dc%%\"*}" != "$me" ] || echo "controller $(timeout 10 crmadmin -q -S "$me" 2>&1)"
+    echo "$cib"
+fi

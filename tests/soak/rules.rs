@@ -1,0 +1,126 @@
+//! The checker: compares the pair before and after an event, and what `hapair status` said with what happened.
+//! Rule 4 is in `advice.rs`.
+
+use anyhow::{Result, ensure};
+use hapair::node::At;
+use serde_json::Value;
+
+use crate::event::{Event, Fault, Faults, Link};
+use crate::guest::GuestState;
+use crate::lab::{NODES, VM};
+use crate::observe::PairState;
+
+/// A settled pair.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Snapshot {
+    pub(crate) faults: Faults,
+    pub(crate) pair: PairState,
+    /// `None` if it is off, or has no disk to work with.
+    pub(crate) guest: Option<GuestState>,
+    pub(crate) status: Value,
+}
+
+impl Snapshot {
+    pub(crate) fn says_can_move(&self) -> bool {
+        let vm = &self.status["vms"][0];
+        vm["node"].is_string() && vm["bound"].is_null()
+    }
+
+    fn says_would_start(&self, lost: At) -> bool {
+        self.status["losses"][lost.index()]["would_start"].as_array().is_some_and(|vms| vms.iter().any(|vm| vm == VM))
+    }
+
+    /// Rules 1 and 3, as far as one moment shows them.
+    pub(crate) fn check(&self) -> Result<()> {
+        if let Some(guest) = &self.guest {
+            ensure!(guest.lost.is_empty(), "rule 1: the guest has lost synced records: {:?}", guest.lost);
+        }
+        let cut = [Link::Cluster, Link::Second].into_iter().any(|link| self.faults.has(Fault::Cut(link)));
+        let sound = self.pair.redundant() && self.guest.is_some() && !cut;
+        ensure!(sound || self.status["healthy"] != true, "rule 3: status says healthy");
+        let (said, host) = (self.status["vms"][0]["node"].as_str(), self.pair.host().map(|at| NODES[at]));
+        ensure!(said == host, "rule 3: status has the guest on {said:?}, but it is on {host:?}");
+        Ok(())
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Checker {
+    /// A boot of the guest that planned work has interrupted: it must continue, or have ended cleanly.
+    interrupted: Option<String>,
+    uuid: Option<String>,
+}
+
+impl Checker {
+    pub(crate) fn check(&mut self, before: &Snapshot, event: Event, after: &Snapshot) -> Result<()> {
+        after.check()?;
+        self.check_event(before, event, after)?;
+        for uuid in before.pair.0.iter().chain(&after.pair.0).flatten().filter_map(|node| node.uuid.as_ref()) {
+            let first = self.uuid.get_or_insert_with(|| uuid.clone());
+            ensure!(first == uuid, "the guest has become another machine: {first}, then {uuid}");
+        }
+        Ok(())
+    }
+
+    fn check_event(&mut self, before: &Snapshot, event: Event, after: &Snapshot) -> Result<()> {
+        match event {
+            Event::PowerCut(_) | Event::Blackout(_) | Event::Cut(Link::Cluster) | Event::GuestReboot => {}
+            Event::Cut(Link::Second) if before.faults.has(Fault::Cut(Link::Cluster)) => {}
+            _ => return self.check_planned(before, event, after),
+        }
+        self.interrupted = None;
+        let (Some(host), Some(guest)) = (before.pair.host(), &before.guest) else { return Ok(()) };
+        let runs = after.guest.is_some();
+        if event == Event::PowerCut(host) {
+            let said = before.says_would_start(host);
+            ensure!(said == runs, "rule 3: status said that it would start on the peer: {said}; it did: {runs}");
+        } else if event == Event::PowerCut(host.peer()) && has_good_copy(before, host) {
+            ensure!(same_boot(guest, after), "rule 2: the loss of the other node has stopped the guest");
+        }
+        ensure!(runs || !before.faults.is_empty(), "one fault has left a healthy pair without its guest");
+        Ok(())
+    }
+
+    fn check_planned(&mut self, before: &Snapshot, event: Event, after: &Snapshot) -> Result<()> {
+        let rebooted = match event {
+            Event::Poweroff(at) | Event::Reboot(at) | Event::ReplaceDisk(at) | Event::ReplaceNode(at) => Some(at),
+            _ => None,
+        };
+        for at in At::BOTH.into_iter().filter(|at| rebooted != Some(*at)) {
+            if let (Some(old), Some(new)) = (&before.pair.0[at], &after.pair.0[at]) {
+                ensure!(old.boot_id == new.boot_id, "rule 2: {} was reset", NODES[at]);
+            }
+        }
+        if let (Some(host), Some(guest)) = (before.pair.host(), &before.guest) {
+            let evicted = rebooted == Some(host) || [Event::Standby(host), Event::ClusterStop(host)].contains(&event);
+            let takes_the_data = rebooted.is_some_and(|at| before.faults.has(Fault::Disk(at.peer())));
+            let (said, kept) = (before.says_can_move(), same_boot(guest, after));
+            if takes_the_data || (evicted && !said) {
+                self.interrupted = Some(guest.boot_id.clone());
+            } else {
+                ensure!(kept, "rule 2: the guest did not keep running");
+            }
+            if !takes_the_data && (evicted || event == Event::Move) {
+                let moved = kept && (rebooted.is_some() || after.pair.host() == Some(host.peer()));
+                ensure!(said == moved, "rule 3: status said that the guest can move: {said}; it did: {moved}");
+                let harmless = before.faults.only(&[Fault::Cut(Link::Second), Fault::Disk(host)]);
+                ensure!(moved || !harmless, "rule 2: the guest did not move, though the other node was ready");
+            }
+        }
+        if let Some(guest) = &after.guest
+            && let Some(boot_id) = self.interrupted.take()
+        {
+            let clean = guest.boot_id == boot_id || guest.shut_down == Some(boot_id);
+            ensure!(clean, "rule 2: the guest could not move, and was not shut down cleanly");
+        }
+        Ok(())
+    }
+}
+
+fn same_boot(guest: &GuestState, after: &Snapshot) -> bool {
+    after.guest.as_ref().is_some_and(|now| now.boot_id == guest.boot_id)
+}
+
+fn has_good_copy(snapshot: &Snapshot, at: At) -> bool {
+    snapshot.pair.0[at].as_ref().is_some_and(crate::observe::NodeState::has_good_copy)
+}
