@@ -1,4 +1,4 @@
-# What the counter of a drill needs on a pair where each VM has its own mirror: a mirror too, and a stand-in for the VM.
+# What the counter of a drill needs on a pair where each VM has its own mirror: a mirror too, and an agent.
 id: counter
 title: Start the counter, with its own mirror
 section: ""
@@ -33,6 +33,10 @@ actions:
   - file:
       path: /usr/local/sbin/hapair-stand-in
       template: vm/stand-in.tera
+      mode: "0755"
+  - file:
+      path: "{{ platform.paths.agents }}/counter"
+      template: vm/counter-agent.tera
       mode: "0755"
   - file:
       path: "{{ vm.config }}"

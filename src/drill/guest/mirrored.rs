@@ -1,5 +1,5 @@
-//! The counter on a pair where each VM has its own mirror. The counter gets one too, made by the same actions, and the VMs' own agent
-//! runs it.
+//! The counter on a pair where each VM has its own mirror. The counter gets one too, made by the same actions, and an agent that
+//! handles it as the VMs' agent handles theirs.
 
 use anyhow::{Context, Result};
 use serde_json::Value;
@@ -88,8 +88,8 @@ fn mirror(vm: &Value) -> Option<Mirror> {
 }
 
 pub(super) fn remove(stand_ins: bool) -> Vec<Order> {
-    let program = (!stand_ins).then_some("/usr/local/sbin/hapair-stand-in");
-    let files = [ID, GROUP, ACKS].into_iter().chain(program);
+    let programs = ["/usr/local/sbin/hapair-stand-in", "/usr/lib/ocf/resource.d/hapair/counter"];
+    let files = [ID, GROUP, ACKS].into_iter().chain(programs.into_iter().filter(|_| !stand_ins));
     let remove_on = |at| {
         let typed = format!("drbdadm down vm-{ID}; lvremove {GROUP}/vm-{ID}; rm its files");
         Order::new(at, typed, Cmd::write_sh(REMOVE, files.clone()))
