@@ -170,6 +170,7 @@ test-often:
 check:
 	tests/tools check
 	$(CARGO) fmt --check
+	tests/shellcheck
 	$(CARGO) clippy --all-targets -- -D warnings
 	$(CARGO) test --quiet --test files -- is_current
 

@@ -1,4 +1,4 @@
-//! The agent of a VM with a mirror of its own, on two played nodes that share a played DRBD: one node writes, but for the moment in
+//! What the agents of a VM and of the drill's counter do with their mirror, on two played nodes that share a played DRBD: one node writes, but for the moment in
 //! which the VM moves.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
@@ -17,13 +17,13 @@ const DRBDADM: &str = r#"#!/bin/sh
 own=${0%/bin/*} both=${0%/*/bin/*}
 case $own in */a) peer=$both/b ;; *) peer=$both/a ;; esac
 read -r role <"$own/role"; read -r other <"$peer/role"
-case $1 in
-primary)
+case "$1$2" in
+primary*)
     [ "$other" = Secondary ] || [ -e "$both/two" ] || { echo "Multiple primaries not allowed by config" >&2; exit 11; }
     role=Primary ;;
-secondary) role=Secondary ;;
-net-options) : >"$both/two" ;;
-adjust) [ "$role$other" != PrimaryPrimary ] || exit 10; rm -f "$both/two" "$own/refused" ;;
+secondary*) role=Secondary ;;
+net-options--*) : >"$both/two" ;;
+adjust-with-progress* | net-options*) [ "$role$other" != PrimaryPrimary ] || exit 10; rm -f "$both/two" "$own/refused" ;;
 esac
 [ ! -e "$peer/refused" ] || exit 0
 echo "$role" >"$own/role"
@@ -48,7 +48,7 @@ impl Nodes {
         let templates = Templates::load(None).unwrap();
         let values = json!({
             "version": "test",
-            "platform": { "paths": { "fence_peer": "true" } },
+            "platform": { "paths": { "fence_peer": "fence-peer" } },
             "peer": { "name": "the-other" },
             "drbd": { "volumes": 1000 },
         });
@@ -63,14 +63,18 @@ impl Nodes {
                     .replace("/usr/local/sbin/hapair-stand-in", path("bin/stand-in").to_str().unwrap())
                     // Both write to one disk.
                     .replace("/dev/drbd$minor", nodes.path("", "disk").to_str().unwrap())
-                    .replace("$tries -le 60", "$tries -le 2")
+                    .replace("now + 60", "now + 1")
+                    .replace("now + 30", "now + 1")
+                    .replace("/var/lib/hapair", path("run").to_str().unwrap())
                     .replace("$tries -le 10", "$tries -le 0")
             };
-            executable::write(&path("vm"), &here("vm/agent.tera"));
+            executable::write(&path("vm"), &here("vm/counter-agent.tera"));
             executable::write(&path("bin/stand-in"), &here("vm/stand-in.tera"));
             executable::write(&path("bin/drbdadm"), DRBDADM);
             executable::write(&path("bin/ssh"), SSH);
             executable::write(&path("bin/logger"), "#!/bin/sh\n");
+            executable::write(&path("bin/systemctl"), "#!/bin/sh\ncat \"${0%/bin/*}/system\" 2>/dev/null\n");
+            executable::write(&path("bin/fence-peer"), "#!/bin/sh\necho \"$1\" >>\"${0%/bin/*}/handler\"\n");
             fs::write(path("role"), "Secondary\n").unwrap();
             fs::write(path("drbd"), " 1: cs:Connected ro:Secondary/Secondary ds:UpToDate/UpToDate C r-----\n").unwrap();
         }
@@ -168,7 +172,7 @@ fn both_may_write_only_while_it_moves() {
     nodes.does("a", "start");
     let (count, boot) = nodes.tick();
     assert_eq!(nodes.does("a", "migrate_to"), (Some(0), String::new()));
-    assert_eq!((nodes.does("b", "migrate_from").0, nodes.writers()), (Some(0), writers("Primary", "Primary", true)));
+    assert_eq!((nodes.does("b", "migrate_from").0, nodes.writers()), (Some(0), writers("Secondary", "Primary", true)));
     // What Pacemaker asks of the node that it has left.
     assert_eq!(nodes.does("a", "stop").0, Some(0));
     assert_eq!(nodes.writers(), writers("Secondary", "Primary", false));
@@ -188,11 +192,48 @@ fn a_move_that_can_not_succeed_leaves_one_writer() {
     let (code, said) = nodes.does("a", "migrate_to");
     assert!(code == Some(1) && said.contains("WFConnection"), "{said}");
     assert_eq!((nodes.does("a", "monitor").0, nodes.path("", "two").exists()), (Some(0), false));
-    // Its second disk is the one that is not up to date.
-    let second = " 1: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n1001: cs:SyncSource ro:Primary/Secondary ds:UpToDate/Inconsistent C r-----\n";
-    fs::write(nodes.path("a", "drbd"), second).unwrap();
-    let (code, said) = nodes.does("a", "migrate_to");
-    assert!(code == Some(1) && said.contains("SyncSource"), "{said}");
+}
+
+const DEGRADED: [&str; 3] = [
+    " 1: cs:Connected ro:Primary/Secondary ds:Diskless/UpToDate C r-----\n",
+    " 1: cs:Connected ro:Primary/Secondary ds:UpToDate/Diskless C r-----\n",
+    " 1: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n\
+     1001: cs:SyncSource ro:Primary/Secondary ds:UpToDate/Inconsistent C r-----\n",
+];
+
+#[test]
+fn one_good_copy_is_enough_to_move() {
+    for mirror in DEGRADED {
+        let nodes = Nodes::new();
+        nodes.does("a", "start");
+        fs::write(nodes.path("a", "drbd"), mirror).unwrap();
+        assert_eq!(nodes.does("a", "migrate_to"), (Some(0), String::new()), "{mirror}");
+        assert_eq!(nodes.does("b", "migrate_from").0, Some(0), "{mirror}");
+    }
+}
+
+#[test]
+fn a_node_that_shuts_down_with_the_only_good_copy_keeps_the_vm_from_its_peer() {
+    for mirror in &DEGRADED[1..] {
+        let nodes = Nodes::new();
+        nodes.does("a", "start");
+        fs::write(nodes.path("a", "drbd"), mirror).unwrap();
+        fs::write(nodes.path("a", "system"), "stopping\n").unwrap();
+        let (code, said) = nodes.does_with("a", "migrate_to", &[("OCF_RESKEY_CRM_meta_timeout", "2000")]);
+        assert!(code == Some(1) && said.contains("the guest is shut down"), "{said}");
+        assert_eq!(fs::read_to_string(nodes.path("a", "handler")).unwrap(), "ban\n");
+    }
+}
+
+#[test]
+fn a_node_without_a_disk_does_not_start_on_the_copy_that_it_has_banned() {
+    let nodes = Nodes::new();
+    fs::write(nodes.path("a", "drbd"), " 1: cs:Connected ro:Secondary/Secondary ds:Diskless/UpToDate C r-----\n")
+        .unwrap();
+    fs::write(nodes.path("a", "run/fenced-web"), "").unwrap();
+    let (code, said) = nodes.does("a", "start");
+    assert!(code == Some(1) && said.contains("is older"), "{said}");
+    assert_eq!(nodes.writers(), writers("Secondary", "Secondary", false));
 }
 
 #[test]
@@ -206,10 +247,10 @@ fn a_node_that_was_refused_after_it_died_in_a_move_is_connected_again() {
     // It still boots.
     fs::write(nodes.path("b", "refused"), "").unwrap();
     fs::write(nodes.path("b", "drbd"), "").unwrap();
-    nodes.does("a", "mend");
+    nodes.does("a", "repair");
     assert!(!connected() && nodes.path("a", "run/moved-web").exists());
     fs::write(nodes.path("b", "drbd"), " 1: cs:StandAlone ro:Secondary/Unknown ds:Consistent/DUnknown   r-----\n")
         .unwrap();
-    nodes.does("a", "mend");
+    nodes.does("a", "repair");
     assert!(connected() && !nodes.path("a", "run/moved-web").exists());
 }

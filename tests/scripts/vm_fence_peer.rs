@@ -40,10 +40,17 @@ impl Node {
         fs::create_dir(path("bin")).unwrap();
         let values = json!({ "node": { "name": "node1" }, "peer": { "name": "node2" }, "drbd": { "volumes": 1000 } });
         let text = Templates::load(None).unwrap().render("drbd/vm-fence-peer.tera", &values).unwrap();
-        let text = text.replace("/proc/drbd", path("drbd").to_str().unwrap());
+        let text = text
+            .replace("/proc/drbd", path("drbd").to_str().unwrap())
+            .replace("/run/hapair", path("run").to_str().unwrap())
+            .replace("/etc/drbd.d", node.0.path().to_str().unwrap());
         executable::write(&path("fence-peer"), &text.replace("/var/lib/hapair", path("notes").to_str().unwrap()));
         executable::write(&path("bin/cibadmin"), CIBADMIN);
-        executable::write(&path("bin/logger"), "#!/bin/sh\n");
+        for silent in ["logger", "systemctl", "systemd-run"] {
+            executable::write(&path("bin").join(silent), "#!/bin/sh\n");
+        }
+        executable::write(&path("bin/drbdadm"), "#!/bin/sh\necho \"$*\" >>\"${0%/bin/*}/drbdadm\"\n");
+        fs::write(path("vm-web.res"), "resource vm-web {\n    device /dev/drbd1 minor 1;\n}\n").unwrap();
         // Nothing changes while the handler waits: after three looks it would wait for ever.
         let sleep = "#!/bin/sh\nlooks=${0%/*}/../looks\necho >>\"$looks\"\n[ \"$(wc -l <\"$looks\")\" -lt 3 ] || kill -KILL $PPID\n";
         executable::write(&path("bin/sleep"), sleep);
@@ -87,7 +94,7 @@ fn writing_goes_on_when_the_other_node_is_off_or_barred() {
     for [there, away] in GENERATIONS {
         let node = Node::new("UpToDate");
         assert_eq!(node.peer(away, "down", false).handler(""), OFF, "{away:?}");
-        assert_eq!(node.constraints(), "", "each constraint would make Pacemaker begin its work anew");
+        assert!(node.constraints().contains("node=\"node2\""), "its DRBD may be up, with a copy that gets old");
         let node = Node::new("UpToDate");
         assert_eq!(node.peer(there, "member", true).handler(""), OUTDATED, "{there:?}");
         assert!(
@@ -96,16 +103,45 @@ fn writing_goes_on_when_the_other_node_is_off_or_barred() {
             node.constraints()
         );
         assert!(!node.constraints().contains("role"), "Pacemaker ignores a rule with a role for what has none");
-        // Its second disk is still being copied.
+        // The ban stays until DRBD knows of every disk which copy is the good one.
         let disks = |second: &str| {
             let first = " 1: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----";
             let second = format!("1001: cs:{second} C r-----");
             fs::write(node.0.path().join("drbd"), format!("{first}\n{second}\n")).unwrap();
         };
+        for second in [
+            "WFBitMapS ro:Primary/Secondary ds:UpToDate/Consistent",
+            "Connected ro:Primary/Secondary ds:Diskless/UpToDate",
+        ] {
+            disks(second);
+            assert_eq!((node.handler("unfence"), node.constraints().is_empty()), (Some(0), false), "{second}");
+        }
         disks("SyncSource ro:Primary/Secondary ds:UpToDate/Inconsistent");
-        assert_eq!((node.handler("unfence"), node.constraints().is_empty()), (Some(0), false));
-        disks("Connected ro:Primary/Secondary ds:UpToDate/UpToDate");
         assert_eq!((node.handler("unfence"), node.constraints().as_str()), (Some(0), ""));
+    }
+}
+
+#[test]
+fn the_ban_of_a_stopped_vm_is_lifted_too() {
+    let node = Node::new("UpToDate");
+    assert_eq!((node.handler("ban"), node.constraints().is_empty()), (Some(0), false));
+    fs::write(node.0.path().join("drbd"), " 1: cs:Connected ro:Secondary/Secondary ds:UpToDate/UpToDate C r-----\n")
+        .unwrap();
+    assert_eq!((node.handler("watch"), node.constraints().as_str()), (Some(0), ""));
+}
+
+#[test]
+fn a_node_that_joins_distrusts_only_a_copy_whose_peer_may_have_written() {
+    for (state, commands) in [
+        ("WFConnection ro:Secondary/Unknown ds:UpToDate/DUnknown", "down vm-web\nadjust-with-progress vm-web\n"),
+        ("WFConnection ro:Secondary/Unknown ds:UpToDate/Outdated", ""),
+        ("WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown", ""),
+        ("Connected ro:Secondary/Primary ds:UpToDate/UpToDate", ""),
+    ] {
+        let node = Node::new("UpToDate");
+        fs::write(node.0.path().join("drbd"), format!(" 1: cs:{state} C r-----\n")).unwrap();
+        assert_eq!(node.handler("join"), Some(0));
+        assert_eq!(fs::read_to_string(node.0.path().join("drbdadm")).unwrap_or_default(), commands, "{state}");
     }
 }
 

@@ -110,7 +110,8 @@ impl PairState {
             };
             let mirror = match node.drbd.split(' ').next().unwrap_or("") {
                 "" | "cs:StandAlone" => true,
-                "cs:Connected" => linked,
+                // With OCFS2 the cluster empties a node that has no disk.
+                "cs:Connected" => linked && !node.drbd.contains("Primary/Primary ds:Diskless"),
                 "cs:SyncSource" | "cs:SyncTarget" => faults.loaded,
                 // A Primary waits for its fence handler until the peer's disk has a state.
                 "cs:WFConnection" => !linked && !node.drbd.contains("Primary/Unknown ds:UpToDate/DUnknown"),

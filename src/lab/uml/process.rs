@@ -39,7 +39,10 @@ impl Process {
             .with_context(|| format!("open {}", console.display()))?;
         let errors = log.try_clone().context("open the console's file twice")?;
         let keeper = Command::new("unshare")
-            .args(["--pid", "--fork", "--kill-child", "taskset", "--cpu-list", &processor.to_string(), "env"])
+            .args(["--pid", "--fork", "--kill-child", "taskset", "--cpu-list", &processor.to_string()])
+            // The kernel and its programs wake each other at every system call. This keeps the one that is woken from
+            // preempting the other, for which it would then have to wait.
+            .args(["chrt", "--batch", "0", "env"])
             // Only for the kernel: `unshare` and `env` are the host's, with the host's libraries.
             .arg(format!("LD_LIBRARY_PATH={}", kernel.folder.display()))
             .arg(format!("LD_PRELOAD={}", tracer.display()))

@@ -17,6 +17,7 @@ pub const TOOLS: &[(&str, &str)] = &[
     ("perl", "perl-base"),
     ("ssh", "openssh-client"),
     ("ssh-keygen", "openssh-client"),
+    ("chrt", "util-linux"),
     ("taskset", "util-linux"),
     ("unshare", "util-linux"),
     ("setpriv", "util-linux"),

@@ -1,0 +1,23 @@
+//! ShellCheck on scripts that are templates, as they are rendered.
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
+
+use hapair::plan::template::Templates;
+use serde_json::json;
+
+#[test]
+fn the_agents_and_the_fence_handler_pass_shellcheck() {
+    let templates = Templates::load(None).unwrap();
+    let values = json!({
+        "version": "test",
+        "platform": { "paths": { "fence_peer": "/usr/local/sbin/hapair-fence-peer" } },
+        "node": { "name": "node1" },
+        "peer": { "name": "node2" },
+        "drbd": { "volumes": 1000 },
+    });
+    for name in ["vm/agent.tera", "vm/counter-agent.tera", "drbd/vm-fence-peer.tera"] {
+        let script = templates.render(name, &values).unwrap();
+        let shellcheck = duct::cmd!("shellcheck", "--severity=warning", "-").stdin_bytes(script);
+        let output = shellcheck.stdout_capture().unchecked().run().unwrap();
+        assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stdout));
+    }
+}

@@ -1,0 +1,137 @@
+//! What the agent of a VM does with its guest, with scripts in place of `virsh` and `xl`.
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
+
+use std::fs;
+use std::process::{Command, Stdio};
+
+use hapair::plan::template::Templates;
+use serde_json::json;
+
+use crate::executable;
+
+struct Node {
+    folder: tempfile::TempDir,
+    hypervisor: &'static str,
+}
+
+impl Node {
+    /// `tool` is the body of the hypervisor's tool, which runs in the node's folder and logs its calls there.
+    fn new(hypervisor: &'static str, tool: &str) -> Self {
+        let node = Self { folder: tempfile::tempdir().unwrap(), hypervisor };
+        let root = node.folder.path().to_str().unwrap();
+        let values = json!({
+            "version": "test",
+            "platform": { "paths": { "fence_peer": "true" } },
+            "peer": { "name": "node2" },
+            "drbd": { "volumes": 1000 },
+        });
+        let mut agent = Templates::load(None).unwrap().render("vm/agent.tera", &values).unwrap();
+        for folder in ["/run/hapair", "/var/lib/hapair", "/run/libvirt/qemu"] {
+            agent = agent.replace(folder, root);
+        }
+        let program = |name: &str, text: &str| executable::write(&node.folder.path().join(name), text);
+        program("vm", &agent.replace("/proc/drbd", "drbd").replace("now + 10)", "now)"));
+        for name in ["virsh", "xl"] {
+            program(name, &format!("#!/bin/sh\necho \"$*\" >>calls\n{tool}\n"));
+        }
+        for name in ["logger", "ssh", "drbdadm"] {
+            program(name, "#!/bin/sh\n");
+        }
+        program("sleep", "#!/bin/sh\nexec /bin/sleep 0.05\n");
+        node.mirror("Connected ro:Secondary/Secondary ds:UpToDate/UpToDate");
+        // A process that exists, and that the agent must not take for a QEMU to kill.
+        node.write("web.pid", &std::process::id().to_string());
+        node
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        fs::write(self.folder.path().join(name), text).unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.folder.path().join(name)).unwrap_or_default()
+    }
+
+    fn mirror(&self, state: &str) {
+        self.write("drbd", &format!(" 1: cs:{state} C r-----\n"));
+    }
+
+    fn paused(&self, reason: &str) {
+        self.write("web.xml", &format!("<!--\n-->\n\n<domstatus state='paused' reason='{reason}' pid='1'>\n"));
+    }
+
+    fn agent(&self, action: &str, meta: &[(&str, &str)]) -> Option<i32> {
+        let root = self.folder.path();
+        let mut command = Command::new(root.join("vm"));
+        command.arg(action).current_dir(root).env("PATH", format!("{}:/usr/bin:/bin", root.display()));
+        command.envs([
+            ("OCF_RESOURCE_INSTANCE", "web"),
+            ("OCF_RESKEY_minor", "1"),
+            ("OCF_RESKEY_hypervisor", self.hypervisor),
+        ]);
+        command.envs(meta.iter().map(|(name, value)| (format!("OCF_RESKEY_CRM_meta_{name}"), value)));
+        command.output().unwrap().status.code()
+    }
+}
+
+#[test]
+fn a_xen_guest_that_reboots_has_not_failed_but_a_probe_does_not_wait() {
+    let rebooting = "[ $(wc -l <calls) -gt 3 ]";
+    assert_eq!(Node::new("xen", rebooting).agent("monitor", &[("interval", "10000")]), Some(0));
+    assert_eq!(Node::new("xen", rebooting).agent("monitor", &[("interval", "0")]), Some(7));
+    assert_eq!(Node::new("xen", "false").agent("monitor", &[("interval", "10000")]), Some(7));
+}
+
+#[test]
+fn a_xen_guest_without_drivers_gets_the_power_button() {
+    let node = Node::new("xen", "! grep -q 'shutdown -F web' calls");
+    assert_eq!((node.agent("stop", &[]), node.read("forced-stop-web").as_str()), (Some(0), ""));
+}
+
+#[test]
+fn a_guest_is_woken_and_asked_until_it_shuts_down() {
+    let node = Node::new("kvm", "[ $(grep -c shutdown calls) -lt 3 ] || rm web.pid");
+    node.paused("user");
+    assert_eq!((node.agent("stop", &[]), node.read("forced-stop-web").as_str()), (Some(0), ""));
+    assert!(node.read("calls").lines().next().unwrap().contains("resume"), "{}", node.read("calls"));
+}
+
+#[test]
+fn without_libvirt_a_stop_kills_qemu_and_says_so() {
+    let node = Node::new("kvm", "false");
+    let mut qemu = Command::new("sh").args(["-c", "read -r _", "guest=web,"]).stdin(Stdio::piped()).spawn().unwrap();
+    node.write("web.pid", &qemu.id().to_string());
+    let input = qemu.stdin.take();
+    let ended = std::thread::spawn(move || qemu.wait().unwrap());
+    assert_eq!(node.agent("stop", &[("timeout", "2000")]), Some(0));
+    drop(input);
+    assert_eq!(ended.join().unwrap().code(), None, "it was not ended by a signal");
+    assert!(node.read("forced-stop-web").contains("did not shut down"));
+}
+
+#[test]
+fn only_an_io_error_that_is_over_resumes_a_guest() {
+    for (reason, disks, resumed) in [
+        ("ioerror", "Diskless/UpToDate", true),
+        ("ioerror", "Diskless/DUnknown", false),
+        ("user", "UpToDate/UpToDate", false),
+    ] {
+        let node = Node::new("kvm", "");
+        node.paused(reason);
+        node.mirror(&format!("Connected ro:Primary/Secondary ds:{disks}"));
+        node.agent("repair", &[]);
+        assert_eq!(node.read("calls").contains("resume"), resumed, "{reason}, {disks}");
+    }
+}
+
+#[test]
+fn a_migration_is_aborted_when_the_mirror_loses_its_link() {
+    let virsh = r#"case $* in *" migrate "*)
+        echo " 1: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s-----" >drbd
+        ! timeout 60 sh -c 'until grep -q domjobabort calls; do sleep 1; done' ;;
+    esac"#;
+    let node = Node::new("kvm", virsh);
+    node.mirror("Connected ro:Primary/Secondary ds:UpToDate/UpToDate");
+    assert_eq!(node.agent("migrate_to", &[]), Some(1));
+    assert!(node.read("calls").contains("domjobabort"));
+}
