@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use super::install::Outcome;
 use super::steps::columns;
-use crate::answers::{HypervisorKind, Layout};
+use crate::answers::{HypervisorKind, Layout, Vm};
 use crate::command::{answers_file, consent};
 use crate::exit::{self, WrongUsage};
 use crate::node::{At, Cmd, Output};
@@ -72,38 +72,56 @@ pub fn run(setup: &Setup, options: &Options<'_>) -> Result<Outcome> {
         }
     }
     log.show_on(report::choose_here(options.format));
-    let outcome = carry_out(&session, &log, options.cancel, options.resume.clone(), &plan, after(&options.wish))?;
+    let outcome = carry_out(&session, &log, options.cancel, options.resume.clone(), &plan, || {
+        after(&session, &found, &options.wish)
+    })?;
     if let (Wish::Grow(disk, mib), exit::DONE) = (&options.wish, outcome.code) {
         answers_file::keep_disk(setup, number, *disk as usize, mib << 20)?;
     }
     Ok(outcome)
 }
 
-/// Runs the plan for one VM; `after` is the message to show if something was changed.
+/// Runs the plan for one VM; `after` makes the message to show if something was changed.
 fn carry_out(
     session: &Session<'_>,
     log: &Log,
     cancel: &Cancel,
     resume: String,
     plan: &Plan,
-    after: &str,
+    after: impl FnOnce() -> String,
 ) -> Result<Outcome> {
     log.say(&session.setup.started(&log.command, plan, |_| true))?;
     let began = Instant::now();
     let ended = session.run(log, Engine::new(&session.pair, log.sink(), cancel, resume), plan, None)?;
     Outcome::report(log, began, ended, |changed| {
-        let summary = if changed == 0 { "Nothing to do: this is already the case." } else { after };
-        (!summary.is_empty()).then(|| summary.to_owned()).into_iter().collect()
+        let summary = if changed == 0 { "Nothing to do: this is already the case.".to_owned() } else { after() };
+        (!summary.is_empty()).then_some(summary).into_iter().collect()
     })
 }
 
-/// What is left for the user to do.
-fn after(wish: &Wish) -> &'static str {
+/// What the user has to know, or is left to do.
+fn after(session: &Session<'_>, found: &Found<'_>, wish: &Wish) -> String {
+    const ENLARGE: &str = "Now enlarge the partition and its file system inside the VM.";
+    let name = found.name;
     match wish {
-        Wish::Rollback(_) => "The VM is off; start it with `hapair vm start`.",
-        Wish::Grow(..) => "Now enlarge the partition and its file system inside the VM.",
-        Wish::Start | Wish::Stop | Wish::Move(_) | Wish::Snapshot(_) | Wish::Forget(_) => "",
+        Wish::Rollback(_) => "The VM is off; start it with `hapair vm start`.".to_owned(),
+        Wish::Grow(..) if found.grows_with_resync() => format!(
+            "DRBD is copying the new part: {name} can't fail over until `hapair status` no longer shows the resync. {ENLARGE}"
+        ),
+        Wish::Grow(..) => ENLARGE.to_owned(),
+        Wish::Stop if was_forced_off(session, found) => format!(
+            "{name} did not shut down within {} s and was forced off; what it had not synced is lost. To give it more time: \
+             hapair vm change {name} --shutdown-timeout SECONDS",
+            found.shutdown_timeout
+        ),
+        Wish::Start | Wish::Stop | Wish::Move(_) | Wish::Snapshot(_) | Wish::Forget(_) => String::new(),
     }
+}
+
+/// Whether the VM's agent had to cut the guest's power, on the node where it ran.
+fn was_forced_off(session: &Session<'_>, found: &Found<'_>) -> bool {
+    let marker = Cmd::read(["test", "-e", &format!("/run/hapair/forced-stop-{}", found.name)]);
+    found.runs_on().is_some_and(|at| session.pair.at(at).exec(&marker).is_ok_and(|output| output.ok()))
 }
 
 fn unknown(setup: &Setup, name: &str) -> WrongUsage {
@@ -145,6 +163,7 @@ impl Seen {
             nodes: [&answers.nodes[0].name, &answers.nodes[1].name],
             view: self.view.clone(),
             kvm: answers.hypervisor.kind == HypervisorKind::Kvm,
+            shutdown_timeout: own.and_then(|vm| vm.shutdown_timeout).unwrap_or(Vm::SHUTDOWN_TIMEOUT),
             disks: (answers.storage.layout == Layout::DrbdPerVm).then(|| Disks {
                 minor,
                 drbd: At::BOTH.map(devices),
@@ -172,7 +191,8 @@ pub fn list(setup: &Setup) -> Result<String> {
             other => other,
         });
         let node = found.runs_on().map_or("", |at| found.nodes[at]);
-        let snapshots: Vec<&str> = found.snapshots().into_iter().map(|(_, label)| label).collect();
+        let snapshots: Vec<String> =
+            found.snapshots().into_iter().map(|(at, label)| format!("{label} (on {})", found.nodes[at])).collect();
         rows.push([vm.name.clone(), state.to_owned(), node.to_owned(), snapshots.join(", ")]);
     }
     Ok(columns(&rows))

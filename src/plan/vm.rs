@@ -2,6 +2,7 @@
 
 mod disk;
 mod gone;
+mod preconditions;
 
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
@@ -11,7 +12,7 @@ use crate::pair::lvm::Lvm;
 use crate::pair::refusal::{Refusal, RefusalKind};
 use crate::plan::action::command::{Command, nothing, script};
 use crate::plan::action::wait::{Goal, Wait};
-use crate::plan::action::{Action, Scope};
+use crate::plan::action::{Action, Scope, join_ban};
 use crate::plan::step::Step;
 use crate::plan::{Plan, PlannedAction, PlannedStep};
 
@@ -19,6 +20,7 @@ pub use disk::is_label;
 pub use gone::disk_is_gone;
 
 const LOCATE: &str = include_str!("vm/locate.sh");
+const MOVE: &str = include_str!("vm/move.sh");
 
 /// Actions, each with its instances on both nodes.
 type Instances = Vec<[Option<Action>; 2]>;
@@ -66,6 +68,8 @@ pub struct Found<'a> {
     pub view: ClusterView,
     /// Whether it runs under KVM, which has to be told when a disk has grown.
     pub kvm: bool,
+    /// Seconds that the guest gets to shut down.
+    pub shutdown_timeout: u64,
     /// `None` if its disks are files on the shared mount.
     pub disks: Option<Disks>,
 }
@@ -134,7 +138,7 @@ impl Found<'_> {
     pub fn plan(&self, wish: &Wish, run: &str) -> Result<Plan, Refusal> {
         let instances = match wish {
             Wish::Start => self.start(),
-            Wish::Stop => self.stop(),
+            Wish::Stop => self.stop()?,
             Wish::Move(to) => self.move_to(*to)?,
             Wish::Snapshot(label) => self.snapshot(label)?,
             Wish::Forget(label) => self.forget(label)?,
@@ -160,26 +164,17 @@ impl Found<'_> {
         vec![once(told), [Some(Action::Wait(wait)), None]]
     }
 
-    fn stop(&self) -> Instances {
+    fn stop(&self) -> Result<Instances, Refusal> {
         const STOP: &str =
             "crm_resource --resource \"$1\" --meta --set-parameter target-role --parameter-value Stopped";
         const STOPPED: &str = "[ -z \"$node\" ] && [ \"$(crm_resource --resource \"$1\" --meta --get-parameter target-role)\" = Stopped ]";
+        self.refuse_full_pool("stopped")?;
         let stopped = format!("{LOCATE}{STOPPED}");
         let command = script(format!("shut {} down", self.name), STOP, &stopped, [self.name]);
-        vec![once(Command { wait: 900, ..command })]
+        Ok(vec![once(Command { wait: self.shutdown_timeout + 700, ..command })])
     }
 
     fn move_to(&self, to: At) -> Result<Instances, Refusal> {
-        // The VM is banned from its node, not called to the other one: with a stickiness of INFINITY (the tutorial's) it would stay, even
-        // if the other node had a score of INFINITY too. The ban must not outlast the move, or the VM would have nowhere to go later.
-        const MOVE: &str = r#"
-trap '' HUP
-crm_resource --resource "$1" --ban --node "$3" --lifetime PT1H || exit 1
-crm_resource --wait --timeout=900s
-moved=$?
-crm_resource --resource "$1" --clear || exit 1
-exit $moved
-"#;
         let (name, target) = (self.name, self.nodes[to]);
         if self.runs_on().is_none() {
             return refuse(format!("{name} is not running"), format!("hapair vm start {name}"));
@@ -193,19 +188,20 @@ exit $moved
             }
         }
         if let Some(ban) = self.view.bans.iter().find(|ban| ban.resource == name && ban.node == target) {
-            return refuse(
-                format!("{name} may not run on {target} (constraint {})", ban.id),
-                format!(
-                    "if you set it yourself: crm_resource --clear --resource {name}; if DRBD set it, it goes away once the copy there has caught up"
-                ),
-            );
+            let next = if ban.id.starts_with("drbd-fence-by-handler-") {
+                format!("DRBD set it because the copy on {target} may be old; it goes away once that has caught up")
+            } else if ban.id.starts_with(join_ban::PREFIX) {
+                format!("finish the replacement of {target}: hapair install")
+            } else {
+                format!("if you set it yourself: crm_resource --clear --resource {name}")
+            };
+            return refuse(format!("{name} may not run on {target} (constraint {})", ban.id), next);
         }
-        if self.disks.is_some() {
-            self.synced_disks("a move")?;
-        }
+        self.refuse_full_pool("moved")?;
+        self.refuse_unreachable_storage(to)?;
         let there = format!("{LOCATE}[ \"$node\" = \"$2\" ]");
         let command = script(format!("move {name} to {target}"), MOVE, &there, [name, target, self.nodes[to.peer()]]);
-        Ok(vec![once(Command { timeout: 1200, ..command })])
+        Ok(vec![once(Command { timeout: 3600, ..command })])
     }
 }
 

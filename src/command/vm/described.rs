@@ -17,6 +17,7 @@ use crate::plan::Plan;
 use crate::plan::secrets::Secrets;
 use crate::plan::vm::disk_is_gone;
 use crate::run::cancel::Cancel;
+use crate::run::failure::refused;
 use crate::run::log::Log;
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -115,7 +116,7 @@ fn apply(
         text = with_disk(&text, disk.vm, disk.disk, disk.bytes)?;
     }
     let log = Log::begin(&next, &command(options))?;
-    let session = open_session(&next, &log, options)?;
+    let (session, _) = open_session(&next, &log, options)?;
     let (secrets, _) = Secrets::of_pair(&next.state, &session.pair, &session.survey.platform)?;
     let whole = next.plan(&session.survey.platform, &session.survey.found, &secrets)?;
     let warn = |text: String| {
@@ -145,7 +146,10 @@ fn apply(
 
 fn remove(setup: &Setup, options: &Options<'_>, disk: bool, file: &Path, text: &str) -> Result<Outcome> {
     let log = Log::begin(setup, &command(options))?;
-    let session = open_session(setup, &log, options)?;
+    let (session, seen) = open_session(setup, &log, options)?;
+    seen.vm(&session, &options.vm)
+        .refuse_full_pool("removed")
+        .map_err(|refusal| refused(None, refusal.what, &refusal.next))?;
     let plan = session.plan()?.of_vm(&options.vm);
     // With the whole plan, more would be undone than what belongs to the VM.
     let first = plan.steps.first().map(|step| step.step.id.clone()).unwrap_or_default();
@@ -178,10 +182,10 @@ fn command(options: &Options<'_>) -> String {
 }
 
 /// Starts a session that may change the pair. The cluster has to answer.
-fn open_session<'a>(setup: &'a Setup, log: &Log, options: &Options<'_>) -> Result<Session<'a>> {
+fn open_session<'a>(setup: &'a Setup, log: &Log, options: &Options<'_>) -> Result<(Session<'a>, Seen)> {
     let session = crate::command::open(setup, setup.connect(true)?, log, options.cancel)?;
-    Seen::look(&session)?;
-    Ok(session)
+    let seen = Seen::look(&session)?;
+    Ok((session, seen))
 }
 
 fn run_plan(session: &Session<'_>, log: &Log, options: &Options<'_>, plan: &Plan, after: &str) -> Result<Outcome> {
@@ -191,5 +195,5 @@ fn run_plan(session: &Session<'_>, log: &Log, options: &Options<'_>, plan: &Plan
         _ => session.setup.command("install"),
     };
     log.show_on(report::choose_here(options.format));
-    carry_out(session, log, options.cancel, resume, plan, after)
+    carry_out(session, log, options.cancel, resume, plan, || after.to_owned())
 }

@@ -15,10 +15,11 @@ use crate::plan::variables::{self, backing, mirror};
 const FULL: u8 = 90;
 
 const SNAPSHOT: &str = include_str!("snapshot.sh");
+const RESIZE: &str = include_str!("resize.sh");
 
 impl Found<'_> {
     /// The VM's disks, if both copies of each are equal. `why` says what needs that.
-    pub(super) fn synced_disks(&self, why: &str) -> Result<&Disks, Refusal> {
+    fn synced_disks(&self, why: &str) -> Result<&Disks, Refusal> {
         let Some(disks) = &self.disks else {
             return refuse(
                 format!(
@@ -95,8 +96,9 @@ impl Found<'_> {
             .iter()
             .flat_map(|volume| [backing(self.name, *volume), lvm::snapshot(self.name, label, *volume)]);
         let words = [GROUP.to_owned(), mirror(self.name)].into_iter().chain(pairs);
+        let gap = if disks.volumes.len() > 1 { ", which is disconnected and can't take over meanwhile" } else { "" };
         let command = script(
-            format!("snapshot {GROUP}/{} on {}", lvm::snapshot(self.name, label, 0), self.nodes[at]),
+            format!("snapshot {GROUP}/{} on {}{gap}", lvm::snapshot(self.name, label, 0), self.nodes[at]),
             SNAPSHOT,
             // The last one.
             "for volume; do :; done; LVM_SUPPRESS_FD_WARNINGS=1 lvs \"$1/$volume\" >/dev/null 2>&1",
@@ -189,19 +191,17 @@ printf '%s\n' "$note" >"/var/lib/hapair/rollback-$vm" && sync
         Ok(all)
     }
 
+    /// Whether the new part of a disk has to be copied. Xen shows it to a running guest at once, so hapair can't write there.
+    pub fn grows_with_resync(&self) -> bool {
+        !self.kvm && self.runs_on().is_some()
+    }
+
     pub(super) fn grow(&self, number: u32, mib: u64) -> Result<Instances, Refusal> {
         const LARGER: &str = "LVM_SUPPRESS_FD_WARNINGS=1 lvextend -q -L \"$2m\" \"$1\" >/dev/null";
         const IS_LARGER: &str = r#"
 size=$(LVM_SUPPRESS_FD_WARNINGS=1 lvs --noheadings --units m --nosuffix -o lv_size "$1" 2>/dev/null) || exit 1
 size=${size%%[.,]*}
 [ $((size)) -ge "$2" ]
-"#;
-        // DRBD resynchronises the new part, as after a disk replacement: the old metadata was there, and it differs between the nodes.
-        const RESIZE: &str = r#"
-case $(drbdadm role "$1" | head -n 1) in
-Primary/*) drbdadm resize "$4" ;;
-*) as_primary "$1" drbdadm resize "$4" ;;
-esac
 "#;
         const TELL: &str =
             "virsh -q -c qemu:///system blockresize \"$1\" \"/dev/drbd$2\" \"$(($(cat /sys/block/drbd$2/size) / 2))\"";
@@ -256,11 +256,12 @@ read -r sectors <"/sys/block/drbd$2/size"
             IS_LARGER,
             [&format!("{GROUP}/{volume}"), &wanted.to_string()],
         );
+        let mode = if self.grows_with_resync() { "sync" } else { "clean" };
         let resize = script(
             format!("let DRBD use all of {volume}"),
             &format!("{AS_PRIMARY}{RESIZE}"),
             "read -r sectors <\"/sys/block/drbd$2/size\" && [ $((sectors / 2048)) -ge \"$3\" ]",
-            [&mirror(name), &minor, &mib.to_string(), &format!("{}/{number}", mirror(name))],
+            [mirror(name).as_str(), &minor, &mib.to_string(), &format!("{}/{number}", mirror(name)), mode],
         );
         // The device grows once both nodes agree.
         let resize = Command { wait: 120, ..resize };

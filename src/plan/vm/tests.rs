@@ -29,7 +29,7 @@ fn found(disks: Option<Disks>, state: &str) -> Found<'static> {
     vm.nodes = if state == "off" { Vec::new() } else { vec![state.to_owned()] };
     vm.target = (state == "off").then(|| "Stopped".to_owned());
     let view = ClusterView { resources: vec![vm], ..view };
-    Found { name: "web", nodes: ["node1", "node2"], view, kvm: true, disks }
+    Found { name: "web", nodes: ["node1", "node2"], view, kvm: true, shutdown_timeout: 200, disks }
 }
 
 /// What is done and where, or why it is refused.
@@ -100,4 +100,46 @@ fn a_move_that_cannot_succeed_is_refused() {
     let mut alone = found(None, "node1");
     alone.view.nodes.iter_mut().for_each(|node| node.standby = node.name == "node2");
     assert!(plan(&alone, &wish).is_err_and(|why| why.contains("node2 can't take a VM now: it is standby")));
+}
+
+#[test]
+fn one_good_copy_is_enough_for_a_move() {
+    for (connection, copies, accepted) in [
+        ("Connected", "Diskless/UpToDate", true),
+        ("SyncSource", "UpToDate/Inconsistent", true),
+        ("PausedSyncT", "Inconsistent/UpToDate", true),
+        ("VerifyS", "UpToDate/UpToDate", true),
+        ("WFBitMapS", "UpToDate/Outdated", false),
+        ("Connected", "Diskless/Inconsistent", false),
+    ] {
+        let mut disks = disk("Primary/Secondary", "");
+        disks.drbd[0][0] =
+            drbd::proc(&format!(" 1: cs:{connection} ro:Primary/Secondary ds:{copies} C\n")).minor(1).cloned();
+        assert_eq!(
+            plan(&found(Some(disks), "node1"), &Wish::Move(At::Second)).is_ok(),
+            accepted,
+            "{connection} {copies}"
+        );
+    }
+}
+
+#[test]
+fn a_ban_of_the_fence_handler_is_never_offered_for_removal() {
+    let mut banned = found(Some(disk("Primary/Secondary", "")), "node1");
+    let [id, resource, node] = ["drbd-fence-by-handler-web", "web", "node2"].map(str::to_owned);
+    banned.view.bans.push(crate::pair::cluster::BanView { id, resource, node, ..Default::default() });
+    let why = plan(&banned, &Wish::Move(At::Second)).expect_err("refused");
+    assert!(why.contains("may be old") && !why.contains("--clear"), "{why}");
+}
+
+#[test]
+fn a_running_vm_is_left_alone_while_a_pool_is_full() {
+    let mut full = disk("Primary/Secondary", "");
+    full.lvm[1].volumes[0].attributes = "twi-aotzD-".to_owned();
+    for wish in [Wish::Stop, Wish::Move(At::Second)] {
+        assert!(
+            plan(&found(Some(full.clone()), "node1"), &wish).is_err_and(|why| why.contains("pool on node2 is full"))
+        );
+    }
+    assert!(plan(&found(Some(full), "off"), &Wish::Stop).is_ok());
 }

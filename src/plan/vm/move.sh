@@ -1,0 +1,23 @@
+# shellcheck shell=sh
+# Moves the VM $1 to the node $2, away from $3.
+#
+# The VM is banned from its node, not called to the other one: with a stickiness of INFINITY (the tutorial's) it would stay, even if the
+# other node had a score of INFINITY too. The ban must not outlast the move, or the VM would have nowhere to go later.
+trap '' HUP
+
+# If anything keeps the VM off the target, the ban would stop it. So the scheduler is asked first, with a copy of the CIB.
+copy=$(mktemp) || exit 1
+trap 'rm -f "$copy"' EXIT
+cibadmin -Q >"$copy" && CIB_file=$copy crm_resource --quiet --resource "$1" --ban --node "$3" || exit 1
+actions=$(crm_simulate --xml-file "$copy" --run) || exit 1
+if printf '%s\n' "$actions" | tr -s ' ' | grep -qF "* Stop $1 "; then
+	echo "the cluster would stop $1, because it can't run on $2 now; nothing was changed, and hapair status says why" >&2
+	exit 1
+fi
+
+crm_resource --resource "$1" --ban --node "$3" --lifetime PT1H || exit 1
+crm_resource --wait --timeout=3300s
+moved=$?
+# This removes only the constraints of crm_resource itself, never that of DRBD's fence handler.
+crm_resource --resource "$1" --clear || exit 1
+exit $moved

@@ -1,0 +1,68 @@
+//! States of the storage in which stopping or moving a VM would cost a restart, or a node.
+
+use super::{Found, refuse};
+use crate::node::At;
+use crate::pair::drbd::Device;
+use crate::pair::lvm::{GROUP, POOL};
+use crate::pair::refusal::Refusal;
+
+/// Whether DRBD lets either node use the device. The VM's agent has the same rule.
+fn can_migrate(device: &Device) -> bool {
+    ["Connected", "Sync", "PausedSync", "Verify"].iter().any(|state| device.connection.starts_with(state))
+        && (device.disk == "UpToDate" || device.peer_disk == "UpToDate")
+}
+
+impl Found<'_> {
+    /// A write that waits for room in either pool keeps the device open: the stop would fail, and the node would be fenced.
+    /// `verb` completes "can't be".
+    ///
+    /// # Errors
+    /// When the VM runs and a pool is full.
+    pub fn refuse_full_pool(&self, verb: &str) -> Result<(), Refusal> {
+        let Some(disks) = self.disks.as_ref().filter(|_| self.runs_on().is_some()) else { return Ok(()) };
+        for at in At::BOTH {
+            // `D` in the health field of lv_attr: out of data space.
+            if disks.lvm[at].pool().is_some_and(|pool| pool.used >= 100 || pool.attributes.chars().nth(8) == Some('D'))
+            {
+                return refuse(
+                    format!(
+                        "{} can't be {verb} while the pool on {} is full: its writes would hang, and the cluster would fence its node",
+                        self.name, self.nodes[at]
+                    ),
+                    format!("remove a snapshot there (`hapair vm list` shows them), or enlarge {GROUP}/{POOL}"),
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Refuses a move to a node that can't reach a good copy of the VM's disks.
+    pub(super) fn refuse_unreachable_storage(&self, to: At) -> Result<(), Refusal> {
+        const NEXT: &str = "`hapair status` says what to do";
+        let Some(disks) = &self.disks else {
+            let target = self.nodes[to];
+            let mounts =
+                || self.view.resources.iter().filter(|it| it.clone.is_some() && it.agent.ends_with(":Filesystem"));
+            // With `start: script` the cluster does not know about the mount.
+            if mounts().next().is_some() && !mounts().any(|mount| mount.nodes == [target]) {
+                return refuse(format!("the shared file system is not mounted on {target}"), NEXT);
+            }
+            return Ok(());
+        };
+        for at in At::BOTH {
+            for device in &disks.drbd[at] {
+                let state = match device {
+                    Some(device) if can_migrate(device) => continue,
+                    Some(device) => format!("{} and {}/{}", device.connection, device.disk, device.peer_disk),
+                    None => "not up".to_owned(),
+                };
+                let (node, name) = (self.nodes[at], self.name);
+                return refuse(
+                    format!("on {node} the mirror of {name} is {state}, but a move needs a connection and a good copy"),
+                    NEXT,
+                );
+            }
+        }
+        Ok(())
+    }
+}
