@@ -72,6 +72,13 @@ actions:
       path: /etc/udev/rules.d/60-hapair-thin.rules
       template: boot/thin.rules.tera
     when: { layout: drbd-per-vm }
+  # Otherwise a guest's volume group shows up on the host, and LVM's commands hang on a suspended mirror. Other DRBD resources stay
+  # visible. A filter of your own is left alone; `hapair check` says what to add to it.
+  - command:
+      title: hide the disks of the VMs from the host's LVM
+      run: [sed, -i, '$a devices { global_filter = [ "r|^/dev/drbd/by-res/vm-|" ] }  # hapair: the disks of the VMs', /etc/lvm/lvmlocal.conf]
+      unless: [lvmconfig, devices/global_filter]
+    when: { layout: drbd-per-vm }
   - thin-pool:
       device: "{{ node.device }}"
       erase: "{{ node.erase }}"

@@ -1,8 +1,9 @@
 id: boot
-title: Promote and mount at each boot, before any VM starts
+title: Bring up the storage at each boot, and prove fencing
 section: Init script
 why: |
-  After a reboot the DRBD resource has to become Primary and be mounted before the cluster starts a VM on it. At `halt`
+  With one mirror per VM, a unit brings up all mirrors at boot, and a VM's agent promotes its own. With `layout: ocfs2`,
+  after a reboot the DRBD resource has to become Primary and be mounted before the cluster starts a VM on it. At `halt`
   the order is reversed: the VMs leave, then the file system is unmounted, then DRBD is demoted, and only then may O2CB
   and the network stop. With `start: cluster` the cluster itself does this, with clones on both nodes and order and
   colocation constraints. With `start: script` a boot script does it, as on the page. At the end each node really
@@ -18,14 +19,14 @@ tutorial: |
   monitors, in maintenance mode, and takes control once it has found everything running. O2CB is not the resource
   systemd:o2cb: at `halt` systemd and Pacemaker would wait for each other.
 warnings:
-  - Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first.
+  - Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first. After a node was replaced, only the new machine is switched off.
 trouble:
   - "The proof was made for another fencing configuration: `hapair status` reports that, and `hapair step boot` repeats the proof."
   - "With SBD the proof also covers /etc/default/sbd and the header of the disk, on both nodes. As long as one of them can't be read, nothing is proved and no node is switched off: `hapair status` names it."
   - "The proof is not possible now: `--skip-fencing-proof CLUSTER` continues without it. That is recorded, and `hapair status` keeps reporting it."
   - "The boot waits forever: `wfc-timeout` in drbd.conf is 0 or missing."
   - "`halt` hangs while it unmounts: something stopped o2cb or the network first; check the numbers of the K links, or `systemctl list-dependencies`."
-verify: "`crm_mon -1` shows the DRBD clone Promoted and the file system's clone Started on both nodes; after a reboot too (Ubuntu 7.10: `ls /etc/rc2.d` has S60o2cb, S70drbd, S72mountdrbd.sh, S75heartbeat)"
+verify: "One mirror per VM: `systemctl is-active hapair-drbd`. OCFS2: `crm_mon -1` shows the DRBD clone Promoted and the file system's clone Started on both nodes; after a reboot too (Ubuntu 7.10: `ls /etc/rc2.d` has S60o2cb, S70drbd, S72mountdrbd.sh, S75heartbeat)"
 needs: [stonith]
 takes: about five minutes; each node reboots once
 actions:
@@ -46,6 +47,28 @@ actions:
       enabled: "false"
     when: { hypervisor: kvm, init: systemd }
     on_rejoin: messaging
+
+  # Package upgrades must not restart what the guests depend on.
+  - file:
+      path: /etc/apt/apt.conf.d/52hapair
+      template: upgrades/apt.conf.tera
+    when: { messaging: corosync }
+  - file:
+      path: /etc/needrestart/conf.d/hapair.conf
+      template: upgrades/needrestart.conf.tera
+    when: { messaging: corosync }
+  - file:
+      path: &policy /usr/local/sbin/hapair-policy-rc.d
+      template: upgrades/policy-rc.d.tera
+      mode: "0755"
+    when: { messaging: corosync }
+  # update-alternatives leaves a file of your own in place; `hapair check` then says what to add to it.
+  - command:
+      title: keep package upgrades from restarting the cluster
+      run: [update-alternatives, --install, /usr/sbin/policy-rc.d, policy-rc.d, *policy, "1"]
+      unless: [grep, -qsxF, *policy, /var/lib/dpkg/alternatives/policy-rc.d]
+      undo: [update-alternatives, --remove, policy-rc.d, *policy]
+    when: { messaging: corosync }
 
   # start: cluster
   - file:

@@ -2,7 +2,7 @@ id: vms
 title: Define the virtual machines as cluster resources
 section: Xen as cluster resource
 why: |
-  Each VM has a folder on the shared mount with its disk and its configuration, so both nodes can run it. The cluster
+  Both nodes have each VM's disk and configuration: its own mirror, or a folder on the shared mount. The cluster
   starts it on one of them, monitors it, live-migrates it when it has to leave a node, and starts it on the other one
   when its node is lost.
 tutorial: |
@@ -43,6 +43,14 @@ actions:
   - packages:
       names: "{{ platform.packages.uefi_xen }}"
     when: { messaging: corosync, hypervisor: xen, firmware: uefi }
+    for: vms
+    on_rejoin: messaging
+
+  # Read back by every later run, so that a guest stays the same computer.
+  - file:
+      path: "/var/lib/hapair/identity-{{ vm.name }}.conf"
+      content: "uuid={{ vm.uuid }}\nmachine-version={{ vm.machine_version }}\n"
+    when: { messaging: corosync, hypervisor: [xen, kvm], image: [demo, file, from, blank] }
     for: vms
     on_rejoin: messaging
 

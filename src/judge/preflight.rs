@@ -16,6 +16,8 @@ mod root_login;
 #[cfg(test)]
 pub(crate) mod samples;
 mod software;
+mod storage;
+mod upgrades;
 pub mod wire;
 
 use crate::answers::{Answers, HypervisorKind, Layout};
@@ -198,7 +200,7 @@ pub fn without_asking<'a>(
 
 /// All findings, in the order of the groups of checks.
 pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
-    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 19] = [
+    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 22] = [
         layout::layout,
         machine::identity,
         machine::release,
@@ -214,9 +216,12 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
         network::surroundings,
         guests::guests,
         software::packages,
+        upgrades::upgrades,
         belongings::clustered,
         belongings::drbd,
         belongings::devices,
+        storage::sector_sizes,
+        storage::lvm_filter,
         belongings::fencing,
     ];
     let mut found = Vec::new();

@@ -26,6 +26,7 @@ pub mod presence;
 pub mod release;
 pub mod software;
 pub mod versions;
+pub mod vm_identity;
 
 use std::net::Ipv4Addr;
 
@@ -98,6 +99,8 @@ pub struct Facts {
     pub volumes: Vec<disk::Volume>,
     /// What already exists.
     pub presence: presence::Presence,
+    /// UUIDs and machine types of VMs.
+    pub vm_identities: vm_identity::VmIdentities,
     /// The package manager, and the disk space it has.
     pub software: software::Software,
     /// The packet filter.
@@ -140,6 +143,15 @@ impl Facts {
             .map(|(group, volume)| format!("/dev/mapper/{}-{}", group.replace('-', "--"), volume.replace('-', "--")));
         let volume = self.volumes.iter().find(|volume| volume.path == path || Some(&volume.path) == mapped.as_ref())?;
         Some((&volume.path, volume.bytes))
+    }
+
+    /// Logical sector size in bytes of a device in the answers, which may be yet to be created.
+    pub fn sector_size(&self, device: &str) -> Option<u64> {
+        let of_volume = || {
+            let (path, _) = self.device_size(device)?;
+            self.volumes.iter().find(|volume| volume.path == path).map(|volume| volume.sector)
+        };
+        self.place(device).map(|(disk, _)| disk.sector).or_else(of_volume).filter(|bytes| *bytes > 0)
     }
 
     /// The port on which its sshd listens at an address, if it is not 22. `reach` is the login used from here; its port is used
@@ -190,12 +202,13 @@ pub enum Depth {
 }
 
 /// The parts in the order in which they run, each with the lowest depth that includes it. The clock is first, the slow ones are last.
-const PARTS: [(Reads, Depth); 8] = [
+const PARTS: [(Reads, Depth); 9] = [
     (clock::reads, Depth::Whole),
     (machine_reads, Depth::Plan),
     (kernel::reads, Depth::Plan),
     (link::reads, Depth::Plan),
     (presence::reads, Depth::Plan),
+    (vm_identity::reads, Depth::Plan),
     (software::reads, Depth::Whole),
     (firewall::reads, Depth::Whole),
     (disk::reads, Depth::Whole),
@@ -232,7 +245,7 @@ pub fn judge(outputs: &[Output]) -> Result<Facts> {
 /// As [`judge`].
 pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
     let mut rest = outputs;
-    let [clock, machine, kernel, links, presence, software, firewall, disks] = PARTS.map(|(part, least)| {
+    let [clock, machine, kernel, links, presence, vms, software, firewall, disks] = PARTS.map(|(part, least)| {
         if least > depth {
             return &[][..];
         }
@@ -291,6 +304,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         links: link::parse(links),
         disks: blocks.disks,
         volumes: blocks.volumes,
+        vm_identities: vm_identity::parse(vms),
         software: software::parse(software),
         firewall: firewall::parse(firewall, &file("/etc/ufw/ufw.conf"), presence.running("firewalld")),
         presence,

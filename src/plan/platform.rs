@@ -117,6 +117,11 @@ impl Platform {
         self.value("paths", name).unwrap_or_default()
     }
 
+    /// The version of QEMU's machine types that a new VM gets; empty if the platform names none.
+    pub fn machine_version(&self) -> &str {
+        self.groups.get("qemu").and_then(|qemu| qemu.get("machine_version")).map_or("", String::as_str)
+    }
+
     /// How to get a kernel with everything that hapair needs, in words.
     pub fn kernel_advice(&self) -> &str {
         self.value("advice", "kernel").unwrap_or_default()

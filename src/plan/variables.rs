@@ -16,6 +16,7 @@ use crate::answers::{
 use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
+use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::taken::{Place, adapt};
 use crate::pair::guest::{Language, masked};
 use crate::plan::platform::Platform;
@@ -40,6 +41,8 @@ pub struct Found {
     pub drbd_minors: BTreeMap<String, u32>,
     /// The node that has never been in the cluster, while its peer already has resources.
     pub new_node: Option<At>,
+    /// UUID and machine type of the VMs that already have them, by name.
+    pub vm_identities: BTreeMap<String, VmIdentity>,
 }
 
 /// Everything that the variables are built from.
@@ -122,6 +125,10 @@ impl Source<'_> {
         if let Some(number) = numbers.get(vm.name.as_str()) {
             mirrored(&mut variables, *number, self.answers);
         }
+        let known = self.found.vm_identities.get(&vm.name).cloned().unwrap_or_default();
+        variables["uuid"] = json!(known.uuid.unwrap_or_else(|| vm::uuid(&self.answers.cluster, &vm.name)));
+        variables["machine_version"] =
+            json!(known.machine_version.as_deref().unwrap_or(self.platform.machine_version()));
         let text = self.own_text(vm, &variables);
         // The screen of an existing guest may have a password.
         variables["secret"] = json!(masked(&text).is_some());
@@ -148,6 +155,8 @@ impl Source<'_> {
             disks: &disks,
             block: self.answers.storage.layout == Layout::DrbdPerVm,
             interfaces: &interfaces,
+            uuid: variables["uuid"].as_str().unwrap_or_default(),
+            machine_version: variables["machine_version"].as_str().unwrap_or_default(),
             tcg: self.answers.hypervisor.tcg(),
             uefi: store.map(|store| (self.platform.path("uefi_code"), self.platform.path("uefi_variables"), store)),
         };

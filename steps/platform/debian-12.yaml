@@ -63,6 +63,8 @@ boot:
   loader: grub                    # grub: grub.cfg, generated from /etc/default/grub.d; grub-legacy: menu.lst
 xen:
   vm_config: vm.cfg               # template of a VM's configuration, below templates/xen/
+qemu:
+  machine_version: "7.2"          # a new VM is a pc-q35-7.2, and stays one under later versions of QEMU
 ssh:
   key: ed25519                    # type of root's key
 

@@ -6,6 +6,9 @@ release: "13"
 proved: the whole rehearsal on two User-Mode Linux machines, with every method of fencing; not with Xen or KVM
 like: debian-12
 
+qemu:
+  machine_version: "10.0"
+
 choices:
   fence_handler: translated       # drbd-utils 9.22 can't read the CIB of Pacemaker 2.1.7 and later
 

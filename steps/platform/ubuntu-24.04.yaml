@@ -7,6 +7,9 @@ release: "24.04"
 proved: not rehearsed; shares Debian's tests
 like: debian-12
 
+qemu:
+  machine_version: "8.2"
+
 advice:
   kernel: apt-get install linux-modules-extra-$(uname -r)
   # Shown before an install changes anything.

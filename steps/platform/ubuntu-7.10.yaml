@@ -59,6 +59,8 @@ boot:
   loader: grub-legacy
 xen:
   vm_config: vm.xm
+qemu:
+  machine_version: ""
 ssh:
   key: rsa                        # OpenSSH 4.6 does not support ed25519
 

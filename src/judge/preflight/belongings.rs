@@ -97,7 +97,8 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         found.push(Finding::warning("fencing-shown", None, what, next));
     }
     if e.answers.fencing.method.goes_with_the_power() {
-        found.push(Finding::warning("fencing-power", None, GOES_WITH_THE_POWER.to_owned(), ANOTHER_WAY));
+        let reset = if e.uses_ocfs2() { " (OCFS2 resets it after two and a half minutes)" } else { "" };
+        found.push(Finding::warning("fencing-power", None, format!("{GOES_WITH_THE_POWER}{reset}"), ANOTHER_WAY));
     }
     for at in At::BOTH {
         let silent = e.asked[at].fencing.iter().any(|(_, answers)| !answers);

@@ -92,7 +92,7 @@ pub static CHECKS: &[Check] = &[
         "host-name",
         Warning,
         "`uname -n`, and the names in the answers file.",
-        "DRBD, OCFS2 and the cluster use the name that `uname -n` prints.",
+        "DRBD and the cluster use the name that `uname -n` prints.",
     ),
     check(
         "name-address",
@@ -199,7 +199,7 @@ pub static CHECKS: &[Check] = &[
         "link-shared",
         Warning,
         "Whether the address for DRBD and OCFS2 is on the interface of the default route.",
-        "Both send unencrypted data: anyone who can listen on that network can read what the VMs write to their disks, and can change it.",
+        "Replication is not encrypted: anyone who can listen on that network can read what the VMs write to their disks, and can change it.",
     ),
     check(
         "port-in-use",
@@ -211,7 +211,7 @@ pub static CHECKS: &[Check] = &[
         "port",
         Error,
         "Each port that the pair needs, with a real connection from the peer.",
-        "A packet filter in between keeps DRBD, OCFS2, the cluster or live migration from working.",
+        "A packet filter in between keeps the storage, the cluster or live migration from working.",
     ),
     check(
         "link-mtu",
@@ -309,6 +309,12 @@ pub static CHECKS: &[Check] = &[
         "Free space in /usr, /var and /boot, if packages have to be installed.",
         "On a full file system, dpkg leaves packages half installed.",
     ),
+    check(
+        "package-upgrades",
+        Warning,
+        "The settings of unattended-upgrades, and policy-rc.d.",
+        "An upgrade of Corosync or Pacemaker restarts the cluster on that node; if its peer can't take over just then, all VMs stop.",
+    ),
     firm(
         "clustered",
         "Existing configurations of Corosync, Heartbeat and OCFS2's cluster, and an existing CIB.",
@@ -330,6 +336,18 @@ pub static CHECKS: &[Check] = &[
         Warning,
         "The sizes of both backing devices.",
         "DRBD uses the size of the smaller one; the rest of the larger one stays unused.",
+    ),
+    check(
+        "sector-size",
+        Either,
+        "The logical sector sizes of both backing devices.",
+        "A write that is smaller than a sector fails, and DRBD detaches that disk; a partition table is only valid for one sector size.",
+    ),
+    check(
+        "lvm-filter",
+        Warning,
+        "LVM's `global_filter`, with one mirror per VM.",
+        "A guest's volume group that is activated on the host keeps the disk open, and the next stop of that VM gets the node fenced.",
     ),
     check(
         "device-removable",
@@ -370,7 +388,7 @@ pub static CHECKS: &[Check] = &[
         "fencing-power",
         Warning,
         "Whether all fencing devices are the machines' own BMCs.",
-        "A BMC loses power together with its machine: then the cluster can't fence that node. The VMs on the other node freeze, and OCFS2 resets that node after two and a half minutes.",
+        "A BMC loses power together with its machine: then the cluster can't fence that node. The VMs on the other node freeze as soon as they write.",
     ),
     firm(
         "fencing-softdog",

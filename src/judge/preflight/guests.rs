@@ -150,6 +150,8 @@ fn existing(language: Language, vm: &Vm) -> Option<Own> {
     let uefi = matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. });
     let cards: Vec<(&str, &str)> = vm.interfaces().iter().map(|card| (card.bridge.as_str(), "")).collect();
     let place = Place {
+        uuid: "",
+        machine_version: "",
         tcg: false,
         name: &vm.name,
         memory_mib: 0,

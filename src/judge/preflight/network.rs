@@ -48,8 +48,10 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         // A bridge or a bond has the route and the address itself. A VLAN on the same cable is a separate network.
         if let Some(link) = facts.link(node.address).filter(|link| link.default_route && !e.rehearsal) {
             let what = format!(
-                "DRBD and OCFS2 would send unencrypted data through {} ({}), the interface of the default route",
-                link.name, node.address
+                "{} would send unencrypted data through {} ({}), the interface of the default route",
+                if e.uses_ocfs2() { "DRBD and OCFS2" } else { "DRBD" },
+                link.name,
+                node.address
             );
             let next = "give both nodes addresses in a separate network, on a cable or a VLAN that nothing else uses";
             found.push(Finding::warning("link-shared", Some(name), what, next));

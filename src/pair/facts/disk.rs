@@ -76,6 +76,8 @@ pub struct Disk {
     pub name: String,
     /// Size in bytes.
     pub bytes: u64,
+    /// Logical sector size in bytes; 0 if unknown.
+    pub sector: u64,
     /// Serial number; empty if it reports none.
     pub serial: String,
     /// Vendor and model; empty if it reports none.
@@ -144,6 +146,8 @@ pub struct Volume {
     pub kind: String,
     /// Size in bytes.
     pub bytes: u64,
+    /// Logical sector size in bytes; 0 if unknown.
+    pub sector: u64,
     /// What it holds.
     pub content: Content,
     /// Who uses it; as [`Part::uses`].
@@ -253,6 +257,7 @@ impl Seen<'_> {
         };
         Disk {
             bytes,
+            sector: number(keys, "sector"),
             serial: or(told("SERIAL"), one(keys, "serial").to_owned()),
             model: or(told("MODEL"), sysfs_model),
             by_id: self.names(&device(name)),
@@ -314,6 +319,7 @@ impl Seen<'_> {
         };
         Volume {
             kind,
+            sector: number(keys, "sector"),
             bytes: number(keys, "size") * 512,
             content: self.content(&path),
             uses: self.uses(name, keys),

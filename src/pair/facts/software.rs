@@ -29,6 +29,14 @@ pub struct Software {
     pub space: Vec<Space>,
     /// Installed packages whose versions must be compatible.
     pub versions: Versions,
+    /// unattended-upgrades is installed, and may upgrade the cluster's packages.
+    pub upgrades_cluster: bool,
+    /// unattended-upgrades may reboot the node.
+    pub reboots: bool,
+    /// Another policy-rc.d takes the place of hapair's, and lets packages restart the cluster.
+    pub restarts_cluster: bool,
+    /// LVM has a `global_filter` that does not reject DRBD's devices.
+    pub scans_drbd: bool,
 }
 
 impl Software {
@@ -41,7 +49,7 @@ impl Software {
     }
 }
 
-/// Five commands.
+/// Six commands.
 pub(super) fn reads() -> Vec<Cmd> {
     vec![
         Cmd::read(["stat", "-c", "%i %n"].into_iter().chain(LOCKS)),
@@ -49,16 +57,22 @@ pub(super) fn reads() -> Vec<Cmd> {
         Cmd::read(["dpkg", "--audit"]),
         Cmd::read(["df", "-kP", "/", "/boot", "/var", "/usr", "/tmp"]),
         Cmd::read(versions::QUERY),
+        Cmd::read_sh(include_str!("settings.sh"), [""; 0]),
     ]
 }
 
 pub(super) fn parse(outputs: &[Output]) -> Software {
-    let [files, locks, audit, df, installed] = super::texts(outputs);
+    let [files, locks, audit, df, installed, settings] = super::texts(outputs);
+    let has = |word: &str| settings.lines().any(|line| line == word);
     Software {
         locked_by: lock(&files, &locks),
         unfinished: unfinished(&audit),
         space: space(&df),
         versions: Versions::parse(&installed),
+        upgrades_cluster: has("upgrades-cluster"),
+        reboots: has("reboots"),
+        restarts_cluster: has("restarts-cluster"),
+        scans_drbd: has("scans-drbd"),
     }
 }
 

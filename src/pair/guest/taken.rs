@@ -38,6 +38,10 @@ pub struct Place<'a> {
     pub block: bool,
     /// Its network cards: bridge and MAC address.
     pub interfaces: &'a [(&'a str, &'a str)],
+    /// Its UUID, unless the configuration has one; may be empty.
+    pub uuid: &'a str,
+    /// The version of its machine type, unless the configuration names one; may be empty.
+    pub machine_version: &'a str,
     /// QEMU emulates its processor.
     pub tcg: bool,
     /// Its UEFI: the firmware, a template of its variables, and the device or file that holds them.

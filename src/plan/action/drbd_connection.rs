@@ -61,9 +61,9 @@ const PENDING: &str = r#"
 pending=$(drbdadm -d adjust "$1" 2>/dev/null </dev/null)
 case $pending in
 *--rs-discard-granularity=*)
-	# The kernel drops this option if the disk can't discard, and `adjust` would set it again every time.
-	drbdsetup show "$1" 2>/dev/null | grep -q rs-discard-granularity ||
-		pending=$(drbdadm dump 2>/dev/null </dev/null | grep -v rs-discard-granularity | drbdadm -c - -d adjust "$1" 2>/dev/null)
+	# The kernel raises this option to the pool's chunk size, or drops it if the disk can't discard. `adjust` would set it again every time.
+	own=$(drbdsetup show "$1" 2>/dev/null | grep -m 1 -o 'rs-discard-granularity[^;]*;')
+	pending=$(drbdadm dump 2>/dev/null </dev/null | sed "s/rs-discard-granularity[^;]*;/$own/" | drbdadm -c - -d adjust "$1" 2>/dev/null)
 	;;
 esac
 set -f

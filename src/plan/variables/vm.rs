@@ -204,9 +204,24 @@ pub(super) fn mac(cluster: &str, vm: &str) -> String {
     format!("00:16:3e:{:02x}:{:02x}:{:02x}", hash[0] & 0x7f, hash[1], hash[2])
 }
 
+/// A UUID of version 8 (RFC 9562), the same in each run and different for each VM.
+pub(super) fn uuid(cluster: &str, vm: &str) -> String {
+    let mut hash = Sha256::digest(format!("{cluster}/{vm}/uuid"));
+    hash[6] = hash[6] & 0x0f | 0x80;
+    hash[8] = hash[8] & 0x3f | 0x80;
+    let hex = format!("{hash:x}");
+    [0..8, 8..12, 12..16, 16..20, 20..32].map(|group| &hex[group]).join("-")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_uuid_never_changes() {
+        assert_eq!(uuid("xencluster", "vm01"), "a96f1608-8152-8dd1-9348-5eb02cc6d0e5");
+        assert_ne!(uuid("xencluster", "vm01"), uuid("other", "vm01"));
+    }
 
     #[test]
     fn a_mac_is_stable_and_in_xens_range() {

@@ -106,6 +106,11 @@ fn system(text: &str, os: Node<'_, '_>, place: &Place<'_>) -> Option<String> {
         false if machine.contains("q35") => "q35",
         false => "pc",
     };
+    let machine = match (machine, place.machine_version) {
+        ("q35", version) if !version.is_empty() => format!("pc-q35-{version}"),
+        ("pc", version) if !version.is_empty() => format!("pc-i440fx-{version}"),
+        _ => machine.to_owned(),
+    };
     let rest = kept(text, os, &["type", "loader", "nvram", "firmware"]);
     let firmware = match place.uefi {
         None => child(os, "loader").map(|loader| format!("\n      {}", &text[loader.range()])).unwrap_or_default(),
@@ -153,6 +158,10 @@ pub(super) fn adapt(text: &str, place: &Place<'_>) -> Result<String, String> {
             _ => continue,
         };
         edits.push((element.range(), new));
+    }
+    if let Some(name) = child(domain, "name").filter(|_| child(domain, "uuid").is_none() && !place.uuid.is_empty()) {
+        let end = name.range().end;
+        edits.push((end..end, format!(" <uuid>{}</uuid>", place.uuid)));
     }
     // A topology has to match the number of CPUs.
     let topology = child(domain, "cpu").and_then(|cpu| child(cpu, "topology"));
@@ -259,7 +268,18 @@ mod tests {
 
     fn place<'a>(disks: &'a [&'a str], interfaces: &'a [(&'a str, &'a str)]) -> Place<'a> {
         let uefi = Some(("/usr/share/OVMF/OVMF_CODE_4M.fd", "/usr/share/OVMF/OVMF_VARS_4M.fd", "/dev/drbd16001"));
-        Place { name: "dc", memory_mib: 8192, vcpus: 4, disks, block: true, interfaces, tcg: false, uefi }
+        Place {
+            name: "dc",
+            memory_mib: 8192,
+            vcpus: 4,
+            disks,
+            block: true,
+            interfaces,
+            uuid: "",
+            machine_version: "",
+            tcg: false,
+            uefi,
+        }
     }
 
     #[test]
@@ -271,6 +291,15 @@ mod tests {
         assert_eq!(found.interfaces, [(None, Some("52:54:00:aa:00:01".to_owned()))]);
         let far = GUEST.replace("<source file='/srv/dc01.qcow2' index='2'/>", "<source protocol='rbd' name='a'/>");
         assert!(describe(&far).is_err_and(|why| why.starts_with("its disk sda is not a local file")));
+    }
+
+    #[test]
+    fn it_gets_only_the_identity_that_it_lacks() {
+        let place = Place { uuid: "derived", machine_version: "7.2", ..place(&["/dev/drbd1"], &[]) };
+        let own = adapt(&GUEST.replace("rhel9.2.0", "5.2"), &place).expect("a domain");
+        assert!(own.contains("\"pc-q35-5.2\"") && !own.contains("derived"), "{own}");
+        let bare = adapt(&GUEST.replace("uuid>", "title>"), &place).expect("a domain");
+        assert!(bare.contains("\"pc-q35-7.2\"") && bare.contains("</name>\n  <uuid>derived</uuid>"), "{bare}");
     }
 
     #[test]

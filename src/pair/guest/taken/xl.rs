@@ -66,8 +66,10 @@ pub(super) fn adapt(text: &str, place: &Place<'_>) -> String {
             [format!("mac={mac}"), format!("bridge={bridge}")].into_iter().chain(own.map(str::to_owned)).collect();
         format!("\"{}\"", options.join(","))
     });
+    let lacks_uuid = guest.one("uuid").is_none() && !place.uuid.is_empty();
+    let uuid = if lacks_uuid { format!("uuid = \"{}\"\n", place.uuid) } else { String::new() };
     format!(
-        "{}\n\n# From here on written by hapair: this replaces what is above.\nname = \"{}\"\nmemory = {}\nmaxmem = {}\nvcpus = {}\nmaxvcpus = {}\ndisk = [ {} ]\nvif = [ {} ]\n",
+        "{}\n\n# From here on written by hapair: this replaces what is above.\nname = \"{}\"\n{uuid}memory = {}\nmaxmem = {}\nvcpus = {}\nmaxvcpus = {}\ndisk = [ {} ]\nvif = [ {} ]\n",
         text.trim_end(),
         place.name,
         place.memory_mib,
@@ -100,6 +102,8 @@ mod tests {
     #[test]
     fn the_pair_gives_it_disks_and_network_and_keeps_the_rest() {
         let place = Place {
+            uuid: "",
+            machine_version: "",
             tcg: false,
             name: "post",
             memory_mib: 2048,

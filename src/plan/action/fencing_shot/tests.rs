@@ -104,6 +104,24 @@ pub(in crate::plan::action) fn proof(skip: bool) -> FencingProof {
     FencingProof(trial(skip))
 }
 
+#[test]
+fn a_proof_belongs_to_the_machine_that_was_switched_off() {
+    let configuration = fencing::hash(CIB, "i1").unwrap();
+    let record = |machine: &str| -> String {
+        let fields = format!(
+            "victim=node2 by=node1 method=ipmi date=d old-boot=x new-boot=y configuration={configuration} {machine}"
+        );
+        fields.split_whitespace().map(|field| format!("fencing-node2.proved {field}\n")).collect()
+    };
+    let shot =
+        |survivor: &str, victim: &str| Nodes { kept: [survivor.to_owned(), victim.to_owned()], ..Nodes::new() }.shot();
+    let (bound, older) = (record("machine=m1"), record(""));
+    assert_eq!(shot(&bound, "machine m1\n"), State::Satisfied);
+    assert!(matches!(shot(&bound, &format!("machine m2\n{bound}")), State::Drift(_)));
+    assert_eq!(shot("", &format!("machine m1\n{older}")), State::Satisfied);
+    assert!(matches!(shot(&older, "machine m2\n"), State::Drift(_)));
+}
+
 /// The pair after the order, before anything came of it.
 fn ordered() -> Nodes {
     let mut nodes = Nodes::new();

@@ -8,8 +8,13 @@ if vgs "$7" >/dev/null 2>&1; then
 	vgremove -q -ff -y "$7" || exit 1
 fi
 pvcreate -q -ff -y "$device" && vgcreate -q --addtag "$8" "$7" "$device" || exit 1
+# A pool's metadata can address about 265 million chunks (15.8 TiB at 64 KiB), and the chunk size is final: leave room to double the pool.
+# DRBD discards at most 1 MiB at a time during a resync.
+size=$(blockdev --getsize64 "$device") || exit 1
+chunk=64
+while [ $chunk -lt 1024 ] && [ $((size / 1024 / chunk)) -gt 130000000 ]; do chunk=$((chunk * 2)); done
 # One percent stays free, in case the metadata has to grow.
-lvcreate -q -y --type thin-pool -n pool -l 99%FREE --chunksize 64k --zero y --discards passdown "$7" || exit 1
+lvcreate -q -y --type thin-pool -n pool -l 99%FREE --chunksize "${chunk}k" --zero y --discards passdown "$7" || exit 1
 # hapair-drbd.service does this at boot, but a node that has booted with a blank disk did not have the module then.
 echo 0 >/sys/module/dm_thin_pool/parameters/no_space_timeout
 sync

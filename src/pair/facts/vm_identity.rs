@@ -1,0 +1,80 @@
+//! What makes a VM the same computer after each start: its UUID and the version of its machine type.
+
+use std::collections::BTreeMap;
+
+use crate::node::{Cmd, Output};
+
+/// The identity of one VM, as far as it is known.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct VmIdentity {
+    /// What the guest reads as the UUID of its mainboard.
+    pub uuid: Option<String>,
+    /// The end of QEMU's machine type: `7.2` in `pc-q35-7.2`.
+    pub machine_version: Option<String>,
+}
+
+/// What one node knows, by the names of the VMs.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct VmIdentities {
+    recorded: BTreeMap<String, VmIdentity>,
+    running: BTreeMap<String, VmIdentity>,
+}
+
+/// The identities of a pair's VMs. A guest without a record keeps the identity that it runs with.
+pub fn of_pair([first, second]: [&VmIdentities; 2]) -> BTreeMap<String, VmIdentity> {
+    let by_rising_priority = [&second.running, &first.running, &second.recorded, &first.recorded];
+    by_rising_priority.into_iter().flat_map(BTreeMap::clone).collect()
+}
+
+pub(super) fn reads() -> Vec<Cmd> {
+    vec![Cmd::read_sh(include_str!("vm_identity.sh"), [""; 0])]
+}
+
+pub(super) fn parse(outputs: &[Output]) -> VmIdentities {
+    let [text] = super::texts(outputs);
+    let mut found = VmIdentities::default();
+    for (file, line) in text.lines().filter_map(|line| line.split_once(':')) {
+        let between = |start: &str, end: &str| file.strip_prefix(start)?.strip_suffix(end).map(str::to_owned);
+        let identity = if let Some(name) = between("/var/lib/hapair/identity-", ".conf") {
+            found.recorded.entry(name).or_default()
+        } else if let Some(name) = between("/run/libvirt/qemu/", ".xml").or_else(|| between("xl/", "")) {
+            found.running.entry(name).or_default()
+        } else {
+            continue;
+        };
+        // The values go into definitions unquoted.
+        let plain =
+            |value: &&str| !value.is_empty() && value.chars().all(|c| c.is_ascii_alphanumeric() || "-.".contains(c));
+        let after = |starts: &[&str]| starts.iter().find_map(|start| line.strip_prefix(start)).filter(plain);
+        if let Some(uuid) = after(&["uuid=", "<uuid>"]).filter(|uuid| uuid.len() == 36) {
+            identity.uuid.get_or_insert_with(|| uuid.to_owned());
+        } else if let Some(version) = after(&["machine-version=", "machine='pc-q35-", "machine='pc-i440fx-"]) {
+            identity.machine_version.get_or_insert_with(|| version.to_owned());
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::scripted::says;
+
+    const UUID: &str = "c0ffee00-0000-4000-8000-000000000002";
+
+    #[test]
+    fn a_guest_keeps_what_it_runs_with_unless_a_node_has_a_record() {
+        let running = parse(&[says(format!(
+            "/run/libvirt/qemu/web.xml:<uuid>{UUID}\n/run/libvirt/qemu/web.xml:machine='pc-q35-7.2\nxl/db:uuid={UUID}\n"
+        ))]);
+        let identity = |version: Option<&str>| VmIdentity {
+            uuid: Some(UUID.to_owned()),
+            machine_version: version.map(str::to_owned),
+        };
+        let found = of_pair([&VmIdentities::default(), &running]);
+        assert_eq!((&found["web"], &found["db"]), (&identity(Some("7.2")), &identity(None)));
+        let file = "/var/lib/hapair/identity-web.conf";
+        let recorded = parse(&[says(format!("{file}:uuid={UUID}\n{file}:machine-version=10.0\n"))]);
+        assert_eq!(of_pair([&running, &recorded])["web"], identity(Some("10.0")));
+    }
+}
