@@ -30,6 +30,7 @@ pub enum Accelerator {
 }
 
 impl Accelerator {
+    #[allow(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
     fn is_default(&self) -> bool {
         *self == Self::Kvm
     }

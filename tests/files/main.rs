@@ -10,5 +10,6 @@ mod imports;
 mod operate;
 mod parsers;
 mod period_parsers;
+mod rejoin;
 mod released;
 mod render;

@@ -17,6 +17,13 @@ set -e
 mount --rbind "$1" "$1"
 cd "$1"
 mount --bind /usr usr
+# A fresh machine has none of the cluster's programs, whatever is installed here.
+mount --bind /usr host
+for folder in bin sbin; do
+    mount -t tmpfs tmpfs usr/$folder
+    (cd usr/$folder && ln -s ../../host/$folder/* . &&
+        rm -f crm* cibadmin stonith* pacemaker* corosync* sbd drbd* o2cb* ./*.ocfs2 lv* pv* vg* virsh xl ipmitool unattended-upgrade*)
+done
 mount --bind local usr/local
 mount -t proc proc proc
 mount --bind boot_id proc/sys/kernel/random/boot_id
@@ -100,9 +107,22 @@ impl Pair {
 
     fn machine(&self, number: usize) {
         let root = self.root(number);
-        for folder in
-            ["usr", "proc", "sys", "dev", "run", "tmp", "boot", "root", "mnt", "srv", "etc", "local/bin", "var/lib"]
-        {
+        for folder in [
+            "usr",
+            "host",
+            "proc",
+            "sys",
+            "dev",
+            "run",
+            "tmp",
+            "boot",
+            "root",
+            "mnt",
+            "srv",
+            "etc",
+            "local/bin",
+            "var/lib",
+        ] {
             fs::create_dir_all(root.join(folder)).unwrap();
         }
         for link in ["bin", "sbin", "lib", "lib64"] {

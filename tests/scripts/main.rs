@@ -10,6 +10,7 @@ mod mountdrbd;
 mod namespace;
 mod node_record;
 mod o2cb_agent;
+mod policy_rc;
 mod shared_record;
 mod stand_in;
 mod takeover;

@@ -59,6 +59,9 @@ pub fn nothing(world: &World, at: At, words: &[&str]) -> Option<bool> {
             !world.running(at) || !args[1..].chunks(2).any(|object| cluster::has(world, object[1]))
         }
         // The `unless` of a step's command, turned round.
+        "! \"$@\" >/dev/null 2>&1" if words.contains(&"grep") => {
+            !machine.done.iter().any(|done| done.starts_with("update-alternatives"))
+        }
         "! \"$@\" >/dev/null 2>&1" => !machine.done.contains("systemctl restart o2cb"),
         _ => return None,
     })
@@ -67,6 +70,10 @@ pub fn nothing(world: &World, at: At, words: &[&str]) -> Option<bool> {
 /// Takes something back; `None` for another kind of order.
 pub fn apply(world: &mut World, at: At, words: &[&str]) -> Option<Output> {
     let machine = &mut world.machines[at];
+    if words.starts_with(&["update-alternatives", "--remove"]) {
+        machine.done.retain(|done| !done.starts_with("update-alternatives"));
+        return Some(says(""));
+    }
     if words == ["systemctl", "stop", "o2cb"] {
         machine.done.remove("systemctl restart o2cb");
         return Some(if machine.mounted { fails(1, "in use") } else { says("") });

@@ -33,8 +33,8 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
                 machine.text("/etc/hostname")
             ))
         }
-        // Nothing else writes /etc/hosts there.
-        (Action::HostNames(_), 2) | (Action::SshTrust(_), 1) => says(""),
+        // Nothing else writes /etc/hosts there, and no probe ever fails.
+        (Action::HostNames(_), 2) | (Action::SshTrust(_), 1) | (Action::StaleProbes(_), _) => says(""),
         (Action::Packages(_), _) => {
             let mut text = String::new();
             for name in &cmd.argv[4..] {
@@ -87,7 +87,9 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
             }
             fails(1, "")
         }
-        (Action::DrbdConnection(_), 0) | (Action::DrbdSync(_) | Action::DrbdRole(_), _) => says(drbd(world, at)),
+        (Action::DrbdConnection(_) | Action::DrbdUnfence(_), 0) | (Action::DrbdSync(_) | Action::DrbdRole(_), _) => {
+            says(drbd(world, at))
+        }
         (Action::DrbdConnection(connection), 1) => {
             let mut text = String::new();
             for path in &connection.files {
