@@ -38,7 +38,7 @@ pub(super) fn propose(answers: &Answers, standing: &Standing, vm: Option<&str>, 
                 proposal.preview.push(format!("{resource}: since the split, {}.", mirror.changes(answers.names())));
             }
             Some(chosen) if chosen == kept => {
-                proposal.preview.push(format!("{resource}: an earlier run is continued."))
+                proposal.preview.push(format!("{resource}: an earlier run is continued."));
             }
             Some(chosen) => {
                 let what = format!("an earlier run has already discarded {kept}'s copy of {resource}");

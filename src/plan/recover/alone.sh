@@ -54,8 +54,17 @@ ban_peer_done() { has_constraint "$1"; }
 accept_copy() {
 	require_solitude
 	attach_copy "$@" || return
+	options=disk-options
+	if grep -q '^version: 9' /proc/drbd; then options=net-options; fi
 	: >"$records/promoted-$1"
-	disks_are "$1" UpToDate || drbdadm primary --force "$1" || return
+	if ! disks_are "$1" UpToDate; then
+		# Not `primary --force`: with fencing on, DRBD 8.4 then starts two generations at once, forgets the one that it shares with
+		# the peer, and takes the peer's return for a split brain. Without fencing it promotes a Consistent copy, and no worse one.
+		drbdadm "$options" --fencing=dont-care "$1" && drbdadm primary "$1" && drbdadm secondary "$1"
+	fi
+	drbdadm adjust "$1" || return
+	# Now the fence handler's answer counts, and DRBD records that the peer is Outdated, which lasts over a reboot.
+	drbdadm primary "$1" || return
 	# DRBD refuses if the cluster has meanwhile begun to use the device, which is just as good.
 	drbdadm secondary "$1"
 	rm -f "$records/promoted-$1"
