@@ -8,7 +8,7 @@ use super::vm::VmStatus;
 use super::{Seen, member, mirror, pool};
 use crate::answers::{Answers, Layout, Start};
 use crate::node::Lost;
-use crate::pair::cluster::ClusterView;
+use crate::pair::cluster::{ClusterView, ResourceView};
 use crate::pair::drbd::mirror::{HANDLER_BAN, Mirror};
 
 const NEW_KEY: &str = "none for the VMs, which keep running: both nodes get new keys, and for that minute the cluster is in \
@@ -212,15 +212,20 @@ fn check_handler_bans(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Troubl
 
 fn check_resources(view: &ClusterView, vms: &[VmStatus], found: &mut Vec<Trouble>) {
     for (id, what) in view.down().into_iter().filter(|_| !view.maintenance) {
-        found.push(
-            Trouble { resource: Some(id.to_owned()), ..Trouble::new("resource-down", None, what) }
-                .look("either node", format!("crm_resource --why -r {id}"))
-                .mend(
-                    "either node",
-                    format!("crm_resource --cleanup -r {id}"),
-                    "none: the cluster retries what failed",
-                ),
-        );
+        let trouble = Trouble::new("resource-down", None, what)
+            .about(id)
+            .look("either node", format!("crm_resource --why -r {id}"));
+        // What is starting, stopping or moving needs time, and a cleanup would only disturb it.
+        let busy = |resource: &ResourceView| resource.pending.is_some() || resource.role.ends_with("ing");
+        found.push(if view.resources.iter().any(|resource| resource.top() == id && busy(resource)) {
+            trouble
+        } else {
+            trouble.mend(
+                "either node",
+                format!("crm_resource --cleanup -r {id}"),
+                "none: the cluster retries what failed",
+            )
+        });
     }
     for failure in &view.failures {
         let mut what = failure.words();

@@ -60,7 +60,10 @@ pub(super) fn all(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Trouble>) 
                 "the cluster takes control again and acts on the state that it finds",
             ));
         }
-        if !node.online && !node.unclean {
+        if node.online && !node.unclean && !node.is_ready() {
+            let what = format!("{name} is {} the cluster", if node.shutdown { "leaving" } else { "still joining" });
+            found.push(Trouble::new("node-offline", Some(name), what).look("either node", "crm_mon -1"));
+        } else if !node.online && !node.unclean {
             let what = format!("{name} is off, or its cluster daemons are not running");
             found.push(rejoin(seen, Trouble::new("node-offline", Some(name), what), name));
         }

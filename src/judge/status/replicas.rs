@@ -85,3 +85,45 @@ pub(super) fn mirrors(answers: &Answers, nodes: &[Result<NodeStatus, Lost>; 2]) 
     };
     users.into_iter().map(with_replicas).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::Transport as _;
+    use crate::node::local::Local;
+
+    #[test]
+    fn only_volumes_that_are_not_healthy_have_their_metadata_read() {
+        let folder = tempfile::tempdir().unwrap();
+        let write = |name: &str, text: &str| std::fs::write(folder.path().join(name), text).unwrap();
+        write(
+            "proc",
+            " 1: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C\n\
+             11: cs:StandAlone ro:Secondary/Unknown ds:UpToDate/DUnknown\n\
+             70: cs:StandAlone ro:Secondary/Unknown ds:UpToDate/DUnknown\n\
+             16001: cs:Connected ro:Primary/Secondary ds:Diskless/UpToDate C\n",
+        );
+        write(
+            "vm-a.res",
+            "device /dev/drbd1 minor 1;\ndisk /dev/hapair/vm-a;\n\
+             device /dev/drbd16001 minor 16001;\ndisk \"/dev/hapair/vm-a+volume_16\";\ndisk { size 528k; }\n",
+        );
+        write("vm-b.res", "device /dev/drbd11 minor 11;\ndisk /dev/hapair/vm-b;\ndisk {\n");
+        let tools =
+            "timeout() { case $* in */0) echo A0:0:0:0:1 ;; *'lvs hapair/vm-a+volume_16') ;; *) false ;; esac; }";
+        let answers = super::super::tests::per_vm::answers();
+        let (mut cmd, root) = (read(&answers), folder.path().display().to_string());
+        let script = cmd.argv[2].replace("/proc/drbd", &format!("{root}/proc")).replace("/etc/drbd.d", &root);
+        cmd.argv[2] = format!("{tools}\n{script}");
+        let output = Local::new().exec(&cmd).unwrap();
+        assert!(
+            output.text().ends_with("volumes\n1 vm-a \n16001 vm-a inactive\n11 vm-b A0:0:0:0:1\n"),
+            "{}",
+            output.text()
+        );
+        let replicas = parse(&answers, &output);
+        assert_eq!(replicas["vm-a"].disk(), "Diskless");
+        let names: Vec<String> = devices(&replicas).into_iter().map(|(name, _)| name).collect();
+        assert_eq!(names, ["minor-70", "vm-a", "vm-a/16", "vm-b"]);
+    }
+}

@@ -244,3 +244,12 @@ fn the_clusters_commands_go_to_the_node_where_it_runs() {
     let commands = ["node1: crm_standby -D -N node2", "node2: systemctl start corosync pacemaker"];
     assert_eq!(advice(&Standing::judge(&answers(), nodes)), commands);
 }
+
+#[test]
+fn a_node_that_leaves_and_a_vm_that_moves_need_no_command() {
+    let mut view = view();
+    view.nodes[0].shutdown = true;
+    view.resources[0].role = "Migrating".into();
+    let standing = look(&answers(), [WHOLE; 2].map(|state| Some(Machine::new(state))), &view);
+    assert_eq!((names(&standing), advice(&standing)), (vec!["node-offline", "resource-down"], Vec::new()));
+}
