@@ -27,8 +27,8 @@ serve)
     shutdown) get $shutdown_sector 1 ;;
     size) cat /sys/block/vda/size ;;
     busy)
-        : >/busy
-        while [ -e /busy ]; do nice dd if=/dev/urandom of=/dirty bs=1M count=12 conv=notrunc; done </dev/null >/dev/null 2>&1 &
+        for _ in 1 2 3 4 5; do cat /bin/busybox; done >/busy
+        while [ -e /busy ]; do dd if=/busy of=/dirty bs=1M conv=notrunc; done </dev/null >/dev/null 2>&1 &
         ;;
     idle) rm -f /busy ;;
     reboot) { sleep 1 && reboot -f; } </dev/null >/dev/null 2>&1 & ;;
