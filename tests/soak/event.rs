@@ -9,6 +9,8 @@ use sha2::{Digest as _, Sha256};
 
 /// How many faults may be open at once.
 const MOST_OPEN: usize = 3;
+/// Weight of a repair. With less, the guest would be off for most of a run, and then no rule can be broken.
+const REPAIR: u64 = 24;
 
 /// `Cluster` carries DRBD, migrations and Corosync's first link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,17 +59,17 @@ fn table() -> Vec<(Event, String, u64)> {
     let mut rows = Vec::new();
     for at in At::BOTH {
         let of_node = [
-            (Event::PowerCut(at), "power-cut", 3),
-            (Event::Poweroff(at), "poweroff", 2),
-            (Event::PowerOn(at), "power-on", 12),
+            (Event::PowerCut(at), "power-cut", 2),
+            (Event::Poweroff(at), "poweroff", 1),
+            (Event::PowerOn(at), "power-on", REPAIR),
             (Event::Reboot(at), "reboot", 1),
             (Event::Standby(at), "standby", 5),
-            (Event::Online(at), "online", 12),
+            (Event::Online(at), "online", REPAIR),
             (Event::ClusterStop(at), "cluster-stop", 3),
-            (Event::ClusterStart(at), "cluster-start", 12),
+            (Event::ClusterStart(at), "cluster-start", REPAIR),
             (Event::DiskFail(at), "disk-fail", 1),
-            (Event::ReplaceDisk(at), "replace-disk", 4),
-            (Event::ReplaceNode(at), "replace-node", 2),
+            (Event::ReplaceDisk(at), "replace-disk", REPAIR),
+            (Event::ReplaceNode(at), "replace-node", 4),
             (Event::Blackout(at), "blackout", 1),
             (Event::Upgrade(at), "upgrade", 1),
         ];
@@ -75,7 +77,7 @@ fn table() -> Vec<(Event, String, u64)> {
     }
     for link in [Link::Cluster, Link::Second] {
         rows.push((Event::Cut(link), format!("cut:{}", link.name()), 6));
-        rows.push((Event::Restore(link), format!("restore:{}", link.name()), 12));
+        rows.push((Event::Restore(link), format!("restore:{}", link.name()), REPAIR));
     }
     let others = [
         (Event::Resync, "resync", 4),
