@@ -174,6 +174,12 @@ actions:
       template: boot/drbd.service.tera
     when: { layout: drbd-per-vm, messaging: corosync }
     on_rejoin: messaging
+  - command:
+      title: make systemd reload hapair-drbd.service
+      run: [systemctl, daemon-reload]
+      unless: [sh, -c, '[ "$(systemctl show --value -p NeedDaemonReload hapair-drbd.service)" != yes ]']
+    when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
   - service:
       name: hapair-drbd
       enabled: "true"

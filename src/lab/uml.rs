@@ -276,7 +276,8 @@ impl Lab for Uml {
     }
 
     fn power_off(&mut self, machine: Machine) -> Result<()> {
-        self.machines[machine.index()].power_off()
+        self.machines[machine.index()].power_off()?;
+        network::forget(&self.network.address(Bridge::Management, machine))
     }
 
     fn is_on(&mut self, machine: Machine) -> bool {

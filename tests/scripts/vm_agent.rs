@@ -17,13 +17,13 @@ const DRBDADM: &str = r#"#!/bin/sh
 own=${0%/bin/*} both=${0%/*/bin/*}
 case $own in */a) peer=$both/b ;; *) peer=$both/a ;; esac
 read -r role <"$own/role"; read -r other <"$peer/role"
-case "$1$2" in
+case "$*" in
 primary*)
     [ "$other" = Secondary ] || [ -e "$both/two" ] || { echo "Multiple primaries not allowed by config" >&2; exit 11; }
     role=Primary ;;
 secondary*) role=Secondary ;;
-net-options--*) : >"$both/two" ;;
-adjust-with-progress* | net-options*) [ "$role$other" != PrimaryPrimary ] || exit 10; rm -f "$both/two" "$own/refused" ;;
+net-options*=yes*) : >"$both/two" ;;
+adjust-with-progress* | net-options*=no*) [ "$role$other" != PrimaryPrimary ] || exit 10; rm -f "$both/two" "$own/refused" ;;
 esac
 [ ! -e "$peer/refused" ] || exit 0
 echo "$role" >"$own/role"

@@ -100,7 +100,7 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
 /// Ends what `resync` or `guest-busy` have begun.
 pub(crate) fn unload(lab: &Lab, faults: &Faults) -> Result<()> {
     for at in At::BOTH.into_iter().filter(|at| !faults.has(Fault::Off(*at))) {
-        lab.ssh(at, "! grep -q ds: /proc/drbd || drbdadm disk-options all")?;
+        lab.ssh(at, "! grep -q ds: /proc/drbd || drbdadm adjust all")?;
     }
     // If the guest is gone, the rules say so.
     let _ = guest::ask("idle");

@@ -105,6 +105,12 @@ impl Soak {
 
     fn check(&mut self, event: Event, faults: &Faults) -> Result<()> {
         let before = std::mem::replace(&mut self.now, snapshot(&self.lab, &self.guest, faults)?);
+        if let Some(host) = self.now.pair.host().filter(|host| before.pair.host() != Some(*host))
+            && self.lab.per_vm()?
+        {
+            let options = self.lab.ssh(host, "drbdsetup show all")?;
+            ensure!(!options.contains("allow-two-primaries"), "rule 1: DRBD still allows a second Primary");
+        }
         self.checker.check(&before, event, &self.now)
     }
 }

@@ -45,6 +45,9 @@ for unit in getty@.service modprobe@drm.service modprobe@efi_pstore.service modp
     proc-sys-fs-binfmt_misc.automount systemd-binfmt.service systemd-pstore.service; do
     ln -sf /dev/null "$tree/etc/systemd/system/$unit"
 done
+# Nor does a login need a systemd of its own, or a message of the day: a migration logs in twice.
+ln -sf /dev/null "$tree/etc/systemd/system/user@.service"
+sed -i /pam_motd/d "$tree/etc/pam.d/sshd"
 # What makes units out of something else runs each time that systemd reads its units: only for /etc/fstab and init scripts.
 mkdir -p "$tree/etc/systemd/system-generators"
 for generator in "$tree"/usr/lib/systemd/system-generators/*; do

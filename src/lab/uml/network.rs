@@ -130,6 +130,11 @@ pub(super) fn set(bridge: Bridge, machines: &[Machine], up: bool) -> Result<()> 
     ip(if up { "restore a link between the machines" } else { "cut a link between the machines" }, &batch)
 }
 
+/// Forgets the MAC address of a machine that is off, so that a login to it fails within seconds and not at its timeout.
+pub(super) fn forget(address: &str) -> Result<()> {
+    ip("forget a machine's MAC address", &format!("neighbour flush to {address}\n"))
+}
+
 /// Removes the bridges and the cables.
 pub(super) fn remove() -> Result<()> {
     let mut batch = String::new();
