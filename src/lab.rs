@@ -293,8 +293,7 @@ fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel
         // The proofs have to hold for the pair as the drill left it.
         stage.reconnect()?;
     }
-    let absences = absence::wanted(&args.away, &setup.answers, args.away_for);
-    proofs::all(stage, &absences, args.in_use, &mut times)?;
+    proofs::all(stage, args, &mut times)?;
     if args.undo {
         undone::prove(args, stage)?;
     }

@@ -34,13 +34,28 @@ const TO_THE_END: [&str; 7] = [
 
 const FRESH: &str = "hapair check, on the fresh machines:";
 const KILLED: &str = "proof: the installer killed in each step, between intent and result";
+const MOVED_LIVE: &str = "proof: the guest kept running through two moves, and has every record that it synced";
 const NO_SECRET: &str = "proof: no secret was seen in a list of processes";
 
 /// Two kills on the way: each costs a look at what is there, and no wait for a machine. `make matrix` does all of them.
 #[test]
 fn two_fresh_machines_become_a_pair_though_the_installer_is_killed() {
-    let proofs = [&[FRESH, KILLED, "2 of 2 places", NO_SECRET][..], &A_MIRROR_FOR_EACH_VM, &A_PAIR, &TO_THE_END];
+    let outages = [
+        MOVED_LIVE,
+        TO_THE_END[0],
+        "proof: the guest was restarted after the loss of its node, and has every record that it synced",
+        TO_THE_END[1],
+        "proof: the guest was restarted after the power cut of both nodes, and has every record that it synced",
+    ];
+    let proofs =
+        [&[FRESH, KILLED, "2 of 2 places", NO_SECRET][..], &A_MIRROR_FOR_EACH_VM, &A_PAIR, &outages, &TO_THE_END[2..]];
     rehearse(&["--harm", "kill-steps", "--harm-in", "drbd-resource,vms"], &proofs.concat());
+}
+
+#[test]
+fn the_tutorials_own_design_moves_a_guest_live() {
+    let proofs = [&[FRESH][..], &ONE_MIRROR_FOR_ALL, &A_PAIR, &[MOVED_LIVE], &TO_THE_END[2..]];
+    rehearse(&["--layout", "ocfs2", "--no-outage"], &proofs.concat());
 }
 
 #[test]

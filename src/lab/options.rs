@@ -83,6 +83,9 @@ pub struct Options {
     /// How long the node stays away at least, in seconds [default: 200 with OCFS2, else until the VM runs again]
     #[arg(long, hide = true, value_name = "SECONDS")]
     pub away_for: Option<u64>,
+    /// Leave out the proofs in which one node or both are lost
+    #[arg(long, hide = true, conflicts_with = "away")]
+    pub no_outage: bool,
     /// Install nothing: start the machines, leave them running and print how to log in, by hand or with the wizard
     #[arg(long, hide = true)]
     pub machines: bool,

@@ -4,18 +4,17 @@ use std::time::Instant;
 
 use anyhow::Result;
 
-use super::absence::Absence;
 use super::guest_proof::GuestProof;
 use super::proof::{self, Stage};
 use super::times::Times;
-use super::{disks, guests, imported};
+use super::{Options, absence, disks, guests, imported};
 use crate::answers::Layout;
 
 /// Runs all proofs, in order.
 ///
 /// # Errors
 /// The first that fails, with what was seen instead.
-pub(super) fn all(stage: &mut Stage<'_>, absences: &[Absence], in_use: bool, times: &mut Times) -> Result<()> {
+pub(super) fn all(stage: &mut Stage<'_>, args: &Options, times: &mut Times) -> Result<()> {
     let began = Instant::now();
     proof::prove_mirror(stage.setup, stage.pair)?;
     proof::prove_mount(stage.setup, stage.pair)?;
@@ -31,7 +30,7 @@ pub(super) fn all(stage: &mut Stage<'_>, absences: &[Absence], in_use: bool, tim
         guest.through(stage, "two moves", Some(false), |stage| proof::prove_move(stage, &vm.name))?;
         times.add("proof: move, there and back", began);
     }
-    if in_use {
+    if args.in_use {
         let began = Instant::now();
         if let (Layout::DrbdPerVm, Some(vm)) = (stage.setup.answers.storage.layout, stage.setup.answers.vms.first()) {
             disks::prove(stage, &vm.name)?;
@@ -40,7 +39,10 @@ pub(super) fn all(stage: &mut Stage<'_>, absences: &[Absence], in_use: bool, tim
         imported::prove(stage)?;
         times.add("proof: `hapair vm` commands", began);
     }
-    for absence in absences {
+    if args.no_outage {
+        return Ok(());
+    }
+    for absence in absence::wanted(&args.away, &stage.setup.answers, args.away_for) {
         let began = Instant::now();
         guest.through(stage, "the loss of its node", absence.restarts_guest(), |stage| absence.prove(stage))?;
         times.add(&format!("proof: {}", absence.title()), began);

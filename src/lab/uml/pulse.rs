@@ -28,14 +28,20 @@ pub(super) struct Pulse {
 impl Pulse {
     /// Starts sending to these addresses. It is no error if a machine is off and doesn't receive anything.
     pub(super) fn start(addresses: Vec<String>) -> Result<Pulse> {
-        let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).context("open a socket for the machines' pulse")?;
+        let open = |address: String| {
+            let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).context("open a socket for a machine's pulse")?;
+            socket.set_nonblocking(true)?;
+            Ok((socket, address))
+        };
+        // What waits for a machine that is off fills the socket's buffer, and must not hold up the other one's pulse.
+        let sockets = addresses.into_iter().map(open).collect::<Result<Vec<_>>>()?;
         let ended = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&ended);
         let thread = thread::Builder::new()
             .name("pulse".to_owned())
             .spawn(move || {
                 while !flag.load(Ordering::Relaxed) {
-                    for address in &addresses {
+                    for (socket, address) in &sockets {
                         // "Connection refused" is the machine's answer to the one before: it's awake.
                         let _ = socket.send_to(&[0], (address.as_str(), PORT));
                     }
