@@ -197,6 +197,7 @@ mod tests {
     #[test]
     fn a_record_is_read_as_it_was_written() {
         let proof = Proof {
+            machine: "m1".to_owned(),
             victim: "node2".to_owned(),
             by: "node1".to_owned(),
             method: "ipmi".to_owned(),
