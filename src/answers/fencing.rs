@@ -240,6 +240,6 @@ impl FencingMethod {
 
 /// Warning for each pair whose fencing [goes with the power](FencingMethod::goes_with_the_power).
 pub const GOES_WITH_THE_POWER: &str = "fencing relies on the machines' own BMCs alone: a node that loses its power together with its BMC can't be \
-                                       fenced, and the VMs on the other node stop as well";
+                                       fenced, and the other node's VMs stop as well";
 /// What helps against it.
 pub const ANOTHER_WAY: &str = "two power supplies on two circuits, or a second fencing method that does not lose its power with the node: `method: levels` with a switched power strip after the BMC";

@@ -4,6 +4,9 @@
 # (head -n 1 /drbd0/xen/vm01/vm01-disk0.img) sees whether the guest lives, and whether it is still the same
 # one after a migration: boot_id stays, uptime and N go on.
 #
+# If the node has /usr/local/lib/hapair/demo-guest.local, the guest runs that script too: with `start` in the
+# background, and with `stop` at shutdown.
+#
 # Needs: busybox-static (or busybox), cpio, kmod, and the running kernel's modules. Run it on one node, as root, with
 # the shared file system mounted. It may be run again; a disk that exists is left alone.
 set -eu
@@ -13,6 +16,11 @@ dir='/drbd0/xen/vm01'
 disk_mib='1024'
 
 kernel=$(uname -r)
+# The running kernel's file may be gone after an upgrade, and User-Mode Linux never had one.
+if [ ! -e "/boot/vmlinuz-$kernel" ]; then
+    kernel=$(printf '%s\n' /boot/vmlinuz-* | sort -V | tail -n 1)
+    kernel=${kernel#/boot/vmlinuz-}
+fi
 busybox=$(command -v busybox) || { echo "demo guest: busybox is missing: apt-get install busybox-static" >&2; exit 1; }
 command -v cpio >/dev/null || { echo "demo guest: cpio is missing: apt-get install cpio" >&2; exit 1; }
 
@@ -45,6 +53,8 @@ for module in $modules; do
     number=$((number + 1))
 done
 
+[ ! -x /usr/local/lib/hapair/demo-guest.local ] || cp /usr/local/lib/hapair/demo-guest.local "$tree/local"
+
 cat > "$tree/init" <<'END'
 #!/bin/busybox sh
 /bin/busybox mount -t devtmpfs dev /dev
@@ -54,6 +64,10 @@ exec </dev/console >/dev/console 2>&1
 for module in /modules/*.ko; do
     [ ! -e "$module" ] || /bin/busybox insmod "$module"
 done
+if [ -e /local ]; then
+    /bin/busybox --install -s /bin
+    /local start &
+fi
 read -r boot_id < /proc/sys/kernel/random/boot_id
 n=0
 while :; do
@@ -72,7 +86,7 @@ done
 END
 # The kernel starts these when Xen asks for a shutdown or a reboot; without them `xl shutdown` waits in vain.
 for verb in poweroff reboot halt; do
-    printf '#!/bin/busybox sh\n/bin/busybox sync\nexec /bin/busybox %s -f\n' "$verb" > "$tree/sbin/$verb"
+    printf '#!/bin/busybox sh\n[ ! -e /local ] || /local stop\n/bin/busybox sync\nexec /bin/busybox %s -f\n' "$verb" > "$tree/sbin/$verb"
 done
 chmod 755 "$tree/init" "$tree/sbin/poweroff" "$tree/sbin/reboot" "$tree/sbin/halt"
 

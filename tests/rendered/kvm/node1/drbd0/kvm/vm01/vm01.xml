@@ -1,9 +1,10 @@
 <domain type="kvm">
   <name>vm01</name>
+  <uuid>32f73c83-998c-899b-8ea4-8eefaa82f434</uuid>
   <memory unit="MiB">128</memory>
   <vcpu>1</vcpu>
   <os>
-    <type arch="x86_64" machine="q35">hvm</type>
+    <type arch="x86_64" machine="pc-q35-7.2">hvm</type>
     <kernel>/drbd0/kvm/vm01/vmlinuz</kernel>
     <initrd>/drbd0/kvm/vm01/initrd.img</initrd>
     <cmdline>console=ttyS0 panic=10</cmdline>
@@ -24,5 +25,11 @@
     </disk>
     <serial type="pty"/>
     <console type="pty"/>
+    <!-- A guest is reset when its kernel panics, or when it stops feeding a watchdog that it has started. Without an address of
+         its own the watchdog would need a PCI bridge, which renumbers the slots, and so the guest's network interfaces. -->
+    <panic model="isa"/>
+    <watchdog model="i6300esb" action="reset">
+      <address type="pci" domain="0x0000" bus="0x00" slot="0x10" function="0x0"/>
+    </watchdog>
   </devices>
 </domain>
