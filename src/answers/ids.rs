@@ -148,6 +148,7 @@ impl Ids {
         }
         self.add([format!("{drbd}-monitor-unpromoted")]);
         self.add(["drbd-before-fs", "fs-with-drbd", "o2cb-before-fs", "fs-with-o2cb"]);
+        self.add(["", "-rule", "-expression"].map(|part| format!("drbd-needs-disk{part}")));
         // The constraint that DRBD adds while its peer is outdated (crm-fence-peer.sh).
         let master = format!("{drbd}-clone");
         self.add(["", "rule-", "expr-"].map(|part| format!("drbd-fence-by-handler-{resource}-{part}{master}")));
@@ -156,7 +157,7 @@ impl Ids {
 
 /// The pair's own objects.
 fn of_pair(names: &Names<'_>) -> Vec<String> {
-    const PROPERTIES: [&str; 14] = [
+    const PROPERTIES: [&str; 15] = [
         "stonith-enabled",
         "stonith-action",
         "stonith-timeout",
@@ -165,6 +166,7 @@ fn of_pair(names: &Names<'_>) -> Vec<String> {
         "cluster-delay",
         "stop-orphan-resources",
         "stop-orphan-actions",
+        "migration-limit",
         // Set by the cluster itself.
         "have-watchdog",
         "dc-version",
@@ -224,7 +226,9 @@ fn of_vm(names: &Names<'_>, vm: &Vm) -> Vec<String> {
         return ids.0;
     }
     ids.resource(name, &["xmfile", "name", "config", "hypervisor", "migration_transport", "migrateuri", "dir"]);
-    ids.add(["migrate_to", "migrate_from"].map(|part| format!("{name}-{part}")));
+    ids.add(
+        ["migrate_to", "migrate_to-params", "migrate_to-options", "migrate_from"].map(|part| format!("{name}-{part}")),
+    );
     if names.storage.layout == Layout::DrbdPerVm {
         // What DRBD adds while the other copy is outdated (templates/drbd/vm-fence-peer.tera).
         ids.add([format!("{name}-params-minor"), format!("{name}-params-checksum")]);
@@ -236,6 +240,8 @@ fn of_vm(names: &Names<'_>, vm: &Vm) -> Vec<String> {
     if prefers {
         ids.add([format!("loc-{name}")]);
     }
+    // While a node is being replaced.
+    ids.add([format!("hapair-joining-{name}")]);
     // What crm_resource creates when the VM is moved by hand.
     ids.add([format!("cli-prefer-{name}")]);
     ids.add(names.nodes.map(|node| format!("cli-ban-{name}-on-{node}")));

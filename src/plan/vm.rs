@@ -201,7 +201,7 @@ impl Found<'_> {
         self.refuse_unreachable_storage(to)?;
         let there = format!("{LOCATE}[ \"$node\" = \"$2\" ]");
         let command = script(format!("move {name} to {target}"), MOVE, &there, [name, target, self.nodes[to.peer()]]);
-        Ok(vec![once(Command { timeout: 3600, ..command })])
+        Ok(vec![once(Command { timeout: 12 * 3600, ..command })])
     }
 }
 

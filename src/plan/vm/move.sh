@@ -15,9 +15,13 @@ if printf '%s\n' "$actions" | tr -s ' ' | grep -qF "* Stop $1 "; then
 	exit 1
 fi
 
-crm_resource --resource "$1" --ban --node "$3" --lifetime PT1H || exit 1
-crm_resource --wait --timeout=3300s
-moved=$?
+# The ban expires by itself, in case this node dies. A large guest may need longer, so it is renewed after each timeout (124).
+moved=124 rounds=0
+while [ $moved -eq 124 ] && [ $rounds -lt 12 ]; do
+	rounds=$((rounds + 1))
+	crm_resource --resource "$1" --ban --node "$3" --lifetime PT1H && crm_resource --wait --timeout=3300s
+	moved=$?
+done
 # This removes only the constraints of crm_resource itself, never that of DRBD's fence handler.
 crm_resource --resource "$1" --clear || exit 1
 exit $moved
