@@ -10,6 +10,7 @@ mod imports;
 mod operate;
 mod parsers;
 mod period_parsers;
+mod recover;
 mod rejoin;
 mod released;
 mod render;
