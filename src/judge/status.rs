@@ -175,7 +175,7 @@ impl Standing {
     pub fn judge(answers: &Answers, nodes: [Result<NodeStatus, Lost>; 2]) -> Self {
         let view = best_view(&nodes).cloned();
         let placed = vm::all(answers, view.as_ref(), &nodes);
-        let mirrors = replicas::mirrors(answers, &nodes);
+        let mirrors = replicas::mirrors(answers, nodes.each_ref().map(|node| Some(&node.as_ref().ok()?.replicas)));
         let names = answers.names();
         let seen = Seen { answers, names, nodes: &nodes, view: view.as_ref(), vms: &placed, mirrors: &mirrors };
         let judged = |vm: &VmStatus| VmStatus { bound: placement::migration_obstacle(seen, vm), ..vm.clone() };

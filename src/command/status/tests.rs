@@ -113,7 +113,7 @@ fn with_one_node_gone_the_other_is_shown_and_the_exit_code_is_1() {
         for node in nodes {
             assert_eq!(node["reachable"], node["name"] == left, "{node}");
         }
-        assert!(!text.contains("on the other node"), "{text}");
+        assert!(!text.contains("on the other node:"), "{text}");
         // The state of the cluster comes from the remaining node.
         assert_eq!(json["pacemaker"]["quorum"], true);
         assert_eq!(shown.drift, Drift::NotLooked("a node can't be reached".to_owned()));

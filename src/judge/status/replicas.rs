@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::node::NodeStatus;
 use crate::answers::{Answers, Layout};
-use crate::node::{Cmd, Lost, Output};
+use crate::node::{Cmd, Output};
 use crate::pair::drbd::mirror::{Mirror, Replica, Volume};
 use crate::pair::drbd::{self, Device, Generation, VOLUMES};
 use crate::plan::variables::mirror;
@@ -65,7 +64,7 @@ pub(super) fn devices(replicas: &Replicas) -> Vec<(String, Device)> {
 }
 
 /// The mirrors that the answers ask for, and any others that are up on a node.
-pub(super) fn mirrors(answers: &Answers, nodes: &[Result<NodeStatus, Lost>; 2]) -> Vec<Mirror> {
+pub(super) fn mirrors(answers: &Answers, nodes: [Option<&Replicas>; 2]) -> Vec<Mirror> {
     let shared = answers.storage.layout == Layout::Ocfs2;
     let vms = answers.vms.iter().map(|vm| vm.name.clone());
     let mut users: BTreeMap<String, Vec<String>> = if shared {
@@ -73,14 +72,14 @@ pub(super) fn mirrors(answers: &Answers, nodes: &[Result<NodeStatus, Lost>; 2]) 
     } else {
         vms.map(|vm| (mirror(&vm), vec![vm])).collect()
     };
-    for (resource, replica) in nodes.iter().flatten().flat_map(|node| &node.replicas) {
+    for (resource, replica) in nodes.into_iter().flatten().flatten() {
         if replica.devices().next().is_some() {
             users.entry(resource.clone()).or_default();
         }
     }
     let with_replicas = |(resource, vms): (String, Vec<String>)| {
-        let replica = |node: &NodeStatus| node.replicas.get(&resource).cloned().unwrap_or_default();
-        let replicas = nodes.each_ref().map(|node| node.as_ref().ok().map(replica));
+        let replica = |node: &Replicas| node.get(&resource).cloned().unwrap_or_default();
+        let replicas = nodes.map(|node| node.map(replica));
         Mirror { resource, vms, shared, replicas }
     };
     users.into_iter().map(with_replicas).collect()
