@@ -6,6 +6,7 @@ use crate::judge::status::tests::per_vm::{LONE, Machine, WHOLE, answers, look};
 use crate::judge::status::tests::{self as shared, view};
 use crate::node::scripted::{Scripted, fails, says};
 use crate::node::{Cmd, Effect, Lost, Node};
+use crate::plan::PlannedAction;
 use crate::run::setup::Places;
 
 /// The function of a recovery that a command calls.
@@ -92,7 +93,7 @@ fn a_refusal_gives_its_reason_and_changes_nothing() {
 
 /// Each action as `NODE function arguments`.
 fn calls(proposal: &Proposal) -> Vec<String> {
-    let actions = proposal.steps.iter().flat_map(|step| &step.actions).flat_map(|action| action.each());
+    let actions = proposal.steps.iter().flat_map(|step| &step.actions).flat_map(PlannedAction::each);
     let calls = actions.map(|(at, action)| {
         let crate::plan::action::Action::Command(command) = action else { panic!("{action:?}") };
         let cmd = Cmd::write(command.run.clone());
