@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 use super::kernel::Kernel;
-use super::keys::Keys;
+use super::keys::{Keys, public_key};
 use super::network::{Bridge, Network};
 use crate::lab::machines::{Machine, Wish};
 use crate::lab::{cache, command, recorder, repository, rootfs};
@@ -148,17 +148,4 @@ pub(super) fn seed(folder: &Path, wish: &Wish, machine: Machine, network: &Netwo
     let mut arguments = vec!["--owner=0", "--group=0", "-C", &from, "-cf", &to, "root/.ssh"];
     arguments.extend(files.iter().map(|(name, _, _)| *name).filter(|name| !name.starts_with("root/")));
     command::run("pack the machine's own files", "tar", &arguments).map(drop)
-}
-
-/// Creates an SSH key without a passphrase.
-pub(super) fn ssh_key(path: &Path, comment: &str) -> Result<()> {
-    let path = path.to_string_lossy();
-    command::run("make an SSH key", "ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", &path])
-        .map(drop)
-}
-
-/// The public key that belongs to a key from [`ssh_key`].
-pub(super) fn public_key(private: &Path) -> Result<String> {
-    let path = private.with_extension("pub");
-    fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))
 }

@@ -7,9 +7,8 @@ use anyhow::{Context, Result};
 use sha2::{Digest as _, Sha256};
 
 use super::network::{Bridge, Network};
-use super::{disks, image};
-use crate::lab::cache;
 use crate::lab::machines::Machine;
+use crate::lab::{cache, command};
 
 const FILES: [&str; 6] = ["login", "login.pub", "host-1", "host-1.pub", "host-2", "host-2.pub"];
 
@@ -24,7 +23,7 @@ impl Keys {
         if let Some(saved) = saved {
             Self(saved.to_owned()).save(folder)?;
         } else {
-            image::ssh_key(&keys.login(), "hapair rehearse")?;
+            ssh_key(&keys.login(), "hapair rehearse")?;
             Machine::BOTH.into_iter().try_for_each(|machine| keys.renew(machine))?;
         }
         Ok(keys)
@@ -33,11 +32,14 @@ impl Keys {
     /// Gives a machine a new host key.
     pub(super) fn renew(&self, machine: Machine) -> Result<()> {
         cache::remove(&self.host(machine))?;
-        image::ssh_key(&self.host(machine), "hapair rehearse")
+        ssh_key(&self.host(machine), "hapair rehearse")
     }
 
     pub(super) fn save(&self, folder: &Path) -> Result<()> {
-        FILES.iter().try_for_each(|name| disks::copy(self.0.join(name), folder.join(name)))
+        FILES
+            .iter()
+            .try_for_each(|name| fs::copy(self.0.join(name), folder.join(name)).map(drop))
+            .context("copy the machines' keys")
     }
 
     pub(super) fn login(&self) -> PathBuf {
@@ -55,7 +57,7 @@ impl Keys {
     pub(super) fn write_known_hosts(&self, network: &Network) -> Result<()> {
         let mut text = String::new();
         for machine in Machine::BOTH {
-            let public = image::public_key(&self.host(machine))?;
+            let public = public_key(&self.host(machine))?;
             let key: Vec<&str> = public.split_whitespace().take(2).collect();
             text.push_str(&format!("{} {}\n", network.address(Bridge::Management, machine), key.join(" ")));
         }
@@ -68,4 +70,17 @@ impl Keys {
         let hash = Sha256::new().chain_update(key).chain_update(address).finalize();
         Ok(hash[..8].iter().map(|byte| format!("{byte:02x}")).collect())
     }
+}
+
+/// Creates an SSH key without a passphrase.
+fn ssh_key(path: &Path, comment: &str) -> Result<()> {
+    let path = path.to_string_lossy();
+    command::run("make an SSH key", "ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-C", comment, "-f", &path])
+        .map(drop)
+}
+
+/// The public key that belongs to a key from [`ssh_key`].
+pub(super) fn public_key(private: &Path) -> Result<String> {
+    let path = private.with_extension("pub");
+    fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))
 }
