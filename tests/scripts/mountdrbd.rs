@@ -19,14 +19,14 @@ now=$(wc -l < seconds)
 [ \"$now\" -lt 90 ] || { echo 'it waits without an end' >> log; kill $PPID; }
 [ ! -e \"at-$now\" ] || . \"./at-$now\"
 ";
-/// `cstate`, `dstate`, `role` are files. Without its peer DRBD refuses a promotion, unless forced.
+/// `cstate`, `dstate`, `role` are files. Without its peer DRBD refuses a promotion, unless fencing is off.
 const DRBDADM: &str = "#!/bin/sh
 cd \"$TOYS\"
 case $1 in
     cstate | dstate | role) cat \"$1\" ;;
     primary)
         echo \"drbdadm $*\" >> log
-        [ \"$(cat cstate)\" = Connected ] || [ \"$2\" = --force ]
+        [ \"$(cat cstate)\" = Connected ] || grep -q dont-care log
         ;;
     *) echo \"drbdadm $*\" >> log ;;
 esac
@@ -117,7 +117,7 @@ fn at_boot_it_waits_for_its_peer_and_then_mounts() {
     let out = node.run("start");
     assert!(out.status.success(), "{out:?}");
     let log = node.log();
-    assert!(log.contains("drbdadm primary r0\n") && !log.contains("--force"), "{log}");
+    assert!(log.contains("drbdadm primary r0\n") && !log.contains("dont-care"), "{log}");
     assert!(log.lines().last().unwrap().starts_with("mount -t ocfs2"), "{log}");
     assert!(String::from_utf8_lossy(&out.stderr).contains("it waits for the peer"), "{out:?}");
 }
@@ -130,7 +130,7 @@ fn alone_it_goes_on_only_when_the_peer_is_known_to_be_off() {
         node.run("start");
         let log = node.log();
         assert_ne!(log.contains("without an end"), log.contains("mount -t ocfs2"), "{log}");
-        log.contains("drbdadm primary --force r0\n")
+        log.contains("--fencing=dont-care r0\ndrbdadm primary r0\ndrbdadm adjust r0\n")
     };
     let person = format!("printf '{ALONE}' > quorum");
     assert!(apart("", "Consistent/DUnknown", &[("at-20", &person)]), "a person has cancelled the waiting");

@@ -22,7 +22,8 @@ pub struct Room {
 
 /// The read for [`parse`]: a single process, whereas `lvs` would read all disks.
 pub(super) fn read() -> Cmd {
-    Cmd::read(["dmsetup", "status", &format!("{GROUP}-{POOL}-tpool")])
+    // A pool without volumes has no `-tpool` layer.
+    Cmd::read_sh(r#"dmsetup status "$1-tpool" 2>/dev/null || dmsetup status "$1""#, [format!("{GROUP}-{POOL}")])
 }
 
 /// Parses the status line of a thin pool: `0 3072000 thin-pool 1 10/4096 120/24000 - rw ...` (the kernel's thin-provisioning.txt).
