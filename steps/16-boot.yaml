@@ -19,7 +19,8 @@ tutorial: |
   monitors, in maintenance mode, and takes control once it has found everything running. O2CB is not the resource
   systemd:o2cb: at `halt` systemd and Pacemaker would wait for each other.
 warnings:
-  - Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first. After a node was replaced, only the new machine is switched off.
+  - Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first.
+  - After a node was replaced, only the new machine is switched off.
 trouble:
   - "The proof was made for another fencing configuration: `hapair status` reports that, and `hapair step boot` repeats the proof."
   - "With SBD the proof also covers /etc/default/sbd and the header of the disk, on both nodes. As long as one of them can't be read, nothing is proved and no node is switched off: `hapair status` names it."

@@ -1082,7 +1082,11 @@ up=
 while IFS= read -r line; do
 	case $line in *"$2: cs:Unconfigured"*) ;; *"$2: cs:"*) [ "${line%%:*}" -eq "$2" ] && up=yes ;; esac
 done </proc/drbd 2>/dev/null
-[ -n "$up" ] || ! managed "drbd-$1-clone" || exit 0
+if [ -z "$up" ] && managed "drbd-$1-clone"; then
+	# The cluster may have given up on a disk that had no metadata yet.
+	crm_resource --cleanup --resource "drbd-$1-clone" --node "$(uname -n)" >/dev/null 2>&1
+	exit 0
+fi
 out=$(drbdadm adjust "$1" 2>&1 </dev/null)
 code=$?
 [ -z "$out" ] || printf '%s\n' "$out" | sed 's/--shared-secret=[^ ]*/--shared-secret=********/g' >&2
@@ -2049,16 +2053,17 @@ wait_for both 120 'sh /root/cluster/ready.sh fencing'
 # To check that it worked: `stonith_admin --list node2` on node1 names a device; `crm_mon -1` shows it as Started (Ubuntu 7.10: `stonith -t external/ssh hostlist='node1 node2' -l`; crm_mon)
 
 
-# === boot: Promote and mount at each boot, before any VM starts
+# === boot: Bring up the storage at each boot, and prove fencing
 #
-# After a reboot the DRBD resource has to become Primary and be mounted before the cluster starts a VM on it. At `halt`
+# With one mirror per VM, a unit brings up all mirrors at boot, and a VM's agent promotes its own. With `layout: ocfs2`,
+# after a reboot the DRBD resource has to become Primary and be mounted before the cluster starts a VM on it. At `halt`
 # the order is reversed: the VMs leave, then the file system is unmounted, then DRBD is demoted, and only then may O2CB
 # and the network stop. With `start: cluster` the cluster itself does this, with clones on both nodes and order and
 # colocation constraints. With `start: script` a boot script does it, as on the page. At the end each node really
 # switches the other one off, one after the other. A fencing device that answers may still belong to the wrong machine;
 # the only proof is a machine that went down, and came back with everything that it ran.
 #
-# Warning: Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first.
+# Warning: Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first. After a node was replaced, only the new machine is switched off.
 
 # service xendomains: not started at boot
 on both sh -c 'service=$1
@@ -2196,12 +2201,12 @@ on both sh -c 'service=$1
 shift
 update-rc.d -f "$service" remove >/dev/null && update-rc.d "$service" "$@"' sh drbd start 70 2 3 4 5 . stop 08 0 1 6 .
 
-# To check that it worked: `crm_mon -1` shows the DRBD clone Promoted and the file system's clone Started on both nodes; after a reboot too (Ubuntu 7.10: `ls /etc/rc2.d` has S60o2cb, S70drbd, S72mountdrbd.sh, S75heartbeat)
+# To check that it worked: One mirror per VM: `systemctl is-active hapair-drbd`. OCFS2: `crm_mon -1` shows the DRBD clone Promoted and the file system's clone Started on both nodes; after a reboot too (Ubuntu 7.10: `ls /etc/rc2.d` has S60o2cb, S70drbd, S72mountdrbd.sh, S75heartbeat)
 
 
 # === vms: Define the virtual machines as cluster resources
 #
-# Each VM has a folder on the shared mount with its disk and its configuration, so both nodes can run it. The cluster
+# Both nodes have each VM's disk and configuration: its own mirror, or a folder on the shared mount. The cluster
 # starts it on one of them, monitors it, live-migrates it when it has to leave a node, and starts it on the other one
 # when its node is lost.
 #

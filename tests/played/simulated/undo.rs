@@ -255,7 +255,9 @@ fn one_vm_is_taken_out_and_brought_back_while_the_pair_stays_as_it_is() {
     assert!(others.len() < objects(&built).len(), "the pair has no VM");
     assert_eq!(objects(&without), others);
     for (is, was) in without.machines.iter().zip(&built.machines) {
-        assert_eq!((&is.files, is.mounted, is.up), (&was.files, was.mounted, was.up));
+        let mut files = was.files.clone();
+        assert!(files.remove("/var/lib/hapair/identity-vm01.conf").is_some());
+        assert_eq!((&is.files, is.mounted, is.up), (&files, was.mounted, was.up));
     }
 
     let (ended, _) = run(&model, &own, state.path(), None);
