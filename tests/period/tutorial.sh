@@ -2063,7 +2063,9 @@ wait_for both 120 'sh /root/cluster/ready.sh fencing'
 # switches the other one off, one after the other. A fencing device that answers may still belong to the wrong machine;
 # the only proof is a machine that went down, and came back with everything that it ran.
 #
-# Warning: Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first. After a node was replaced, only the new machine is switched off.
+# Warning: Each node is switched off once, without warning, the first by a command, the second by the cluster itself, after the cluster link was cut on purpose (also by a command if fencing uses SSH, which needs that link, if the link can't be cut, or while VMs run). No VM is defined yet. If the pair has VMs and its fencing was changed, move them away first.
+#
+# Warning: After a node was replaced, only the new machine is switched off.
 
 # service xendomains: not started at boot
 on both sh -c 'service=$1

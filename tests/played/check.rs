@@ -227,6 +227,7 @@ fn broken() -> [(Says, u64); 2] {
         ("^CONFIG_XEN", 1, String::new()),
         lines("od -An -tu1", "   1\n"),
         lines("timedatectl", "no\n"),
+        lines("# Settings of the host", "upgrades-cluster\n"),
         blocks(4_194_304),
         lines("/boot/grub/grub.cfg", GRUB),
         lines("lsblk -b", "NAME=\"sda\" SERIAL=\"X1\" MODEL=\"Ultra\" TRAN=\"usb\"\n"),
@@ -337,7 +338,9 @@ fn two_releases_and_one_machine_are_refused() {
 /// Of all checks only these are in none of the texts above; each has its unit tests, on both sides.
 #[test]
 fn the_golden_texts_show_nearly_every_check() {
-    const ELSEWHERE: [&str; 23] = [
+    const ELSEWHERE: [&str; 25] = [
+        "sector-size",
+        "lvm-filter",
         "image-space",
         "vcpus",
         "vm-config",
