@@ -45,7 +45,7 @@ mod tests {
             for (facts, sector) in sample.facts.iter_mut().zip(sizes) {
                 facts.disks = vec![Disk { name: "sda".to_owned(), sector, ..Disk::default() }];
             }
-            Vec::from_iter(sample.find().iter().filter(|it| it.name == "sector-size").map(|it| it.error))
+            sample.find().iter().filter(|it| it.name == "sector-size").map(|it| it.error).collect::<Vec<_>>()
         };
         assert_eq!(errors([512, 4096]), [true]);
         assert_eq!(errors([4096, 4096]), [false]);

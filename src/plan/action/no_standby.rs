@@ -72,7 +72,8 @@ mod tests {
 
     #[test]
     fn a_device_that_has_nowhere_to_run_is_not_waited_for() {
-        let left = |standby| Vec::from_iter(without_idle_devices(view(standby)).resources.into_iter().map(|it| it.id));
+        let left =
+            |standby| without_idle_devices(view(standby)).resources.into_iter().map(|it| it.id).collect::<Vec<_>>();
         assert_eq!(left(false), ["fence-a", "fence-b"]);
         assert_eq!(left(true), ["fence-b"]);
     }

@@ -95,7 +95,7 @@ mod tests {
             let action = StaleProbes { nodes, resources: vec!["web".to_owned()], agents: String::new() };
             let outputs = [says(status), says(agents)];
             let orders = action.orders(At::First, &Seen { outputs: [&outputs, &outputs], ..Seen::NOTHING });
-            Vec::from_iter(orders.expect("orders").iter().map(|order| order.cmd.shown()))
+            orders.expect("orders").iter().map(|order| order.cmd.shown()).collect::<Vec<_>>()
         };
         assert_eq!(commands(5, "vm\n"), ["crm_resource --refresh --resource web --node b"]);
         assert!(commands(5, "").is_empty() && commands(7, "vm\n").is_empty());
