@@ -169,7 +169,7 @@ impl Faults {
         match opened {
             Some(Fault::Cut(Link::Cluster)) => self.behind.extend(At::BOTH),
             Some(Fault::Off(at) | Fault::Stopped(at) | Fault::Standby(at) | Fault::Disk(at)) => {
-                self.behind.extend([at])
+                self.behind.insert(at);
             }
             None if self.open.is_empty() => self.behind.clear(),
             _ => {}
