@@ -9,10 +9,10 @@ fail() {
 
 # retry SECONDS COMMAND...
 retry() {
-	deadline=$(($(date +%s) + $1))
+	deadline=$(($(uptime_seconds) + $1))
 	shift
 	until "$@"; do
-		[ "$(date +%s)" -lt "$deadline" ] || return 1
+		[ "$(uptime_seconds)" -lt "$deadline" ] || return 1
 		sleep 2
 	done
 }
@@ -71,3 +71,6 @@ started_or_failed() {
 	done
 	start_resources_done "$@"
 }
+
+# Not the time of day, which may be set meanwhile.
+uptime_seconds() { read -r up _ </proc/uptime && echo "${up%.*}"; }
