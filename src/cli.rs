@@ -2,6 +2,7 @@
 
 pub mod completions;
 pub mod man;
+pub mod node;
 pub mod order;
 pub mod recover;
 pub mod screen;
@@ -22,8 +23,12 @@ pub const VERSION: &str = env!("HAPAIR_VERSION");
 
 /// Parses the command line. Exits the program on wrong usage and after printing help.
 pub fn parse() -> Cli {
-    let cli = command();
+    let mut cli = command();
     let words = order::command_first(&cli, std::env::args_os().collect());
+    if words.iter().any(|word| word == "--help" || word == "help") {
+        let help = screen::with_options(&cli);
+        cli = cli.override_help(help);
+    }
     let matches = cli.get_matches_from(words);
     Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
 }
@@ -79,12 +84,29 @@ pub struct RunArgs {
     /// Output format
     #[arg(long, value_enum, default_value = "text")]
     pub format: Format,
+    /// Show what would be done, and change nothing
+    #[arg(long)]
+    pub dry_run: bool,
     /// Skip this preflight check; can be repeated
     #[arg(long, value_name = "NAME")]
     pub ignore: Vec<String>,
     /// Allow VMs even though fencing was never tested; confirm with the cluster's name. `status` keeps reminding you
     #[arg(long, value_name = "CLUSTER")]
     pub skip_fencing_proof: Option<String>,
+}
+
+/// Arguments of the operations on a running pair.
+#[derive(Debug, Clone, Args)]
+pub struct OperationArgs {
+    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml]
+    #[arg(long, value_name = "FILE", global = true)]
+    pub answers: Option<PathBuf>,
+    /// Output format
+    #[arg(long, value_enum, default_value = "text", global = true)]
+    pub format: Format,
+    /// Show what would be done, and change nothing
+    #[arg(long, global = true)]
+    pub dry_run: bool,
 }
 
 /// What to do.
@@ -164,9 +186,9 @@ pub enum Command {
         #[arg(long, value_name = "FILE")]
         answers: Option<PathBuf>,
     },
-    /// Explain what a step changes, where, and why
+    /// Explain what a step or an operation does, and why
     Explain {
-        /// Id of the step; `hapair steps` lists them
+        /// Id of a step (`hapair steps` lists them), or an operation such as vm-move or node-drain
         id: String,
         /// Use the values of this pair instead of the tutorial's
         #[arg(long, value_name = "FILE")]
@@ -193,26 +215,37 @@ pub enum Command {
     ///
     /// `snapshot`, `rollback` and `grow` need a mirror for each VM (`layout: drbd-per-vm`).
     Vm {
-        /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml]
-        #[arg(long, value_name = "FILE", global = true)]
-        answers: Option<PathBuf>,
-        /// Output format
-        #[arg(long, value_enum, default_value = "text", global = true)]
-        format: Format,
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// Skip this check; can be repeated
+        #[arg(long, value_name = "NAME", global = true)]
+        ignore: Vec<String>,
         /// What to do
         #[command(subcommand)]
         order: vm::Order,
+    },
+    /// Drain, resume or reboot a node
+    ///
+    /// For planned work: the VMs keep running on the other node.
+    Node {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// Skip this check; can be repeated
+        #[arg(long, value_name = "NAME", global = true)]
+        ignore: Vec<String>,
+        /// What to do
+        #[command(subcommand)]
+        order: node::NodeCommand,
     },
     /// Recover from a lost node or a split brain
     ///
     /// `hapair status` says when one of these is needed. Both ask for confirmation, and continue if they are run again.
     Recover {
-        /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml]
-        #[arg(long, value_name = "FILE", global = true)]
-        answers: Option<PathBuf>,
-        /// Output format
-        #[arg(long, value_enum, default_value = "text", global = true)]
-        format: Format,
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
         /// What to recover from
         #[command(subcommand)]
         case: recover::Case,
@@ -247,6 +280,9 @@ pub enum Command {
         /// Undo only this step and all later ones
         #[arg(long, value_name = "ID")]
         until: Option<String>,
+        /// Show what would be done, and change nothing
+        #[arg(long)]
+        dry_run: bool,
         /// Confirm without a prompt: the name of the cluster
         #[arg(long, value_name = "CLUSTER")]
         confirm: Option<String>,

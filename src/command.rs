@@ -8,6 +8,8 @@ pub mod drill;
 pub mod explain;
 pub mod install;
 pub mod manual;
+pub mod node;
+pub mod operation;
 pub mod plan;
 pub mod recover;
 pub mod render;

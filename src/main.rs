@@ -4,8 +4,9 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use hapair::answers::load::{LoadError, Secrets};
-use hapair::cli::{self, Cli, Command, InstallArgs, RunArgs};
+use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
 use hapair::command::ask::{self, Then};
+use hapair::command::operation::Options;
 use hapair::command::{self, install, say, typed};
 use hapair::drill::hand::Nobody;
 use hapair::exit;
@@ -54,8 +55,8 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
     let Some(command) = cli.command else {
         let InstallArgs { answers, continue_after_reboot, run } = cli.install;
         let Some(answers) = answers else {
-            if continue_after_reboot || run.skip_fencing_proof.is_some() || run.format != Format::Text {
-                let why = "--continue-after-reboot, --skip-fencing-proof and --format json are for an install from an answers file, not for the wizard: add --answers FILE";
+            if run.dry_run || continue_after_reboot || run.skip_fencing_proof.is_some() || run.format != Format::Text {
+                let why = "--dry-run, --continue-after-reboot, --skip-fencing-proof and --format json are for an install from an answers file, not for the wizard: add --answers FILE";
                 return Err(WrongUsage(why.to_owned()).into());
             }
             may_ignore(&run.ignore)?;
@@ -113,30 +114,30 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let options = command::status::Options { json: format == Format::Json, watch, health_only: health };
             command::status::run(&setup, options)
         }
-        Command::Vm { answers, format, order } => {
-            let answers = needed(answers, "vm")?;
-            let setup = load(&answers, places)?;
-            if let Some((vm, wish, confirm)) = order.described()? {
-                let cancel = Cancel::listen()?;
-                let options = command::vm::described::Options { vm, wish, confirm, format, cancel: &cancel };
-                return command::vm::described::run(&setup, &options).map(|outcome| outcome.code);
+        Command::Vm { args, ignore, order } => {
+            let answers = needed(args.answers.clone(), "vm")?;
+            if let Some((vm, edit, confirm)) = order.described()? {
+                may_ignore(&ignore)?;
+                let setup = Setup { ignore, ..load(&answers, places)? };
+                return operate(&answers, &args, confirm, |how| command::vm::described::run(&setup, &vm, &edit, how));
             }
-            let Some((vm, wish, confirm)) = order.wish(&setup.answers)? else {
-                return print(&command::vm::list(&setup)?);
+            let setup = load_live(&answers, places, ignore, &[hapair::plan::vm::POOL_RESERVE])?;
+            let Some((vm, request, confirm)) = order.operation(&setup.answers)? else {
+                return command::vm::list::run(&setup, args.format).map(|()| exit::DONE);
             };
-            let cancel = Cancel::listen()?;
-            let options = command::vm::Options { vm, wish, confirm, format, cancel: &cancel, resume: typed(&answers) };
-            command::vm::run(&setup, &options).map(|outcome| outcome.code)
+            operate(&answers, &args, confirm, |how| command::vm::run(&setup, &vm, &request, how))
         }
-        Command::Recover { answers, format, case } => {
-            let answers = needed(answers, "recover")?;
-            // Neither the BMCs' passwords nor the VMs' images are needed, and in an emergency they may not be at hand.
-            let setup = Setup::load(&answers, places, Secrets::Leave)?;
+        Command::Node { args, ignore, order } => {
+            let answers = needed(args.answers.clone(), "node")?;
+            let setup = load_live(&answers, places, ignore, command::node::CHECKS)?;
+            let (node, request) = order.request();
+            operate(&answers, &args, None, |how| command::node::run(&setup, &node, request, how))
+        }
+        Command::Recover { args, case } => {
+            let answers = needed(args.answers.clone(), "recover")?;
+            let setup = load_live(&answers, places, Vec::new(), &[])?;
             let (request, confirm) = case.request();
-            let cancel = Cancel::listen()?;
-            let options =
-                command::recover::Options { request, confirm, format, cancel: &cancel, resume: typed(&answers) };
-            command::recover::run(&setup, &options)
+            operate(&answers, &args, confirm, |how| command::recover::run(&setup, &request, how))
         }
         Command::Drill { answers, only, format, report, confirm } => {
             let cancel = Cancel::listen()?;
@@ -155,12 +156,11 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             };
             command::drill::run(&setup, &options)
         }
-        Command::Undo { answers, until, confirm, format } => {
-            let cancel = Cancel::listen()?;
-            let answers = needed(answers.answers, "undo")?;
+        Command::Undo { answers, until, dry_run, confirm, format } => {
+            let args = OperationArgs { answers: answers.answers, format, dry_run };
+            let answers = needed(args.answers.clone(), "undo")?;
             let setup = load(&answers, places)?;
-            let options = command::undo::Options { until, confirm, format, cancel: &cancel, resume: typed(&answers) };
-            command::undo::run(&setup, &options).map(|outcome| outcome.code)
+            operate(&answers, &args, confirm, |how| command::undo::run(&setup, until.as_deref(), how))
         }
         Command::Rehearse(args) => lab::run(&args, places),
         Command::Schema => print(&format!("{:#}\n", hapair::answers::schema::schema())),
@@ -190,6 +190,30 @@ fn load(answers: &std::path::Path, places: Places) -> anyhow::Result<Setup> {
     Ok(setup)
 }
 
+/// Reads an answers file for work on a running pair. Neither the BMCs' passwords nor the VMs' images are needed, and in an emergency they
+/// may not be at hand. `ignore` may name the command's own `checks`, and those of the preflight, so that a script can pass the same
+/// options to every command.
+fn load_live(answers: &std::path::Path, places: Places, ignore: Vec<String>, checks: &[&str]) -> anyhow::Result<Setup> {
+    let unknown = |name: &&String| !checks.contains(&name.as_str()) && may_ignore(std::slice::from_ref(*name)).is_err();
+    if let Some(name) = ignore.iter().find(unknown) {
+        return Err(
+            WrongUsage(format!("--ignore {name}: the checks that you can ignore here: {}", checks.join(", "))).into()
+        );
+    }
+    Ok(Setup { ignore, ..Setup::load(answers, places, Secrets::Leave)? })
+}
+
+/// Runs an operation with the options of the command line.
+fn operate(
+    answers: &std::path::Path,
+    args: &OperationArgs,
+    confirm: Option<String>,
+    run: impl FnOnce(&Options<'_>) -> anyhow::Result<u8>,
+) -> anyhow::Result<u8> {
+    let cancel = Cancel::listen()?;
+    run(&Options { dry_run: args.dry_run, confirm, format: args.format, cancel: &cancel, resume: typed(answers) })
+}
+
 /// Runs the whole install or a single step, which may run the steps that it needs first.
 fn install(
     answers: &std::path::Path,
@@ -203,7 +227,7 @@ fn install(
     setup.ignore = args.ignore;
     if let Some(name) = &args.skip_fencing_proof {
         setup.skip_fencing_proof(name)?;
-        if !command::consent::without_proof(&setup.answers.cluster)? {
+        if !args.dry_run && !command::consent::without_proof(&setup.answers.cluster)? {
             return Ok(exit::USAGE);
         }
     }
@@ -221,11 +245,15 @@ fn install(
         steps: step.map(|id| vec![id]),
         with_needs: with_needs.unwrap_or_default(),
         continue_after_reboot,
-        format: args.format,
-        cancel: &cancel,
-        resume: typed(answers),
+        options: Options {
+            dry_run: args.dry_run,
+            confirm: None,
+            format: args.format,
+            cancel: &cancel,
+            resume: typed(answers),
+        },
     };
-    install::run_with_images(setup, &run).map(|outcome| outcome.code)
+    install::run_with_images(setup, &run)
 }
 
 /// Prints the warnings about the answers file, for commands that show no notes.

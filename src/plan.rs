@@ -1,6 +1,7 @@
 //! The plan: steps x answers x facts, rendered, ordered and hashed. It holds no unrendered template.
 
 pub mod action;
+pub mod operation;
 pub mod platform;
 pub mod recover;
 pub mod secrets;
@@ -54,14 +55,14 @@ pub struct PlannedAction {
     pub id: String,
     /// The VM for which it is repeated.
     pub vm: Option<String>,
-    /// One for each node if the scope is [`Scope::Node`]; only the first if it is [`Scope::Pair`].
+    /// One for each node that it runs on if the scope is [`Scope::Node`]; only the first if it is [`Scope::Pair`].
     pub instances: [Option<Action>; 2],
 }
 
 impl PlannedAction {
     /// Whether it acts on the pair as a whole.
     pub fn is_pair(&self) -> bool {
-        self.instances[1].is_none()
+        matches!(&self.instances, [Some(action), None] if action.scope() == Scope::Pair)
     }
 
     /// The instances with their nodes.
@@ -76,7 +77,7 @@ impl PlannedAction {
 
     /// The first instance, for its title and kind.
     pub fn any(&self) -> Option<&Action> {
-        self.instances[0].as_ref()
+        self.instances.iter().flatten().next()
     }
 }
 

@@ -9,7 +9,7 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Set up", &["ask", "install", "step", "schema"]),
     ("Inspect", &["check", "plan", "render", "steps", "explain"]),
     ("Try out", &["rehearse"]),
-    ("Operate", &["status", "vm", "recover", "drill"]),
+    ("Operate", &["status", "vm", "node", "recover", "drill"]),
     ("Remove", &["undo"]),
 ];
 
@@ -35,7 +35,6 @@ pub fn text(cli: &Command) -> String {
             let _ = writeln!(text, "{group:13} {:9} {}", command.get_name(), about(command));
         }
     }
-    text.push('\n');
     for (index, (command, what)) in EXAMPLES.iter().enumerate() {
         let _ = writeln!(text, "{:13} {command:36}  {what}", if index == 0 { "Examples" } else { "" });
     }
@@ -43,10 +42,24 @@ pub fn text(cli: &Command) -> String {
     text
 }
 
+/// The output of `hapair --help`: that screen, and the options of `hapair` without a command.
+pub fn with_options(cli: &Command) -> String {
+    let options = Command::new("hapair").version(super::VERSION).args(cli.get_arguments().cloned());
+    format!("{}\n{}", text(cli), options.max_term_width(100).help_template("{all-args}").render_long_help())
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::command;
     use super::*;
+
+    #[test]
+    fn the_long_help_has_the_options_of_the_wizard() {
+        let text = with_options(&command());
+        for option in ["--version", "--ignore", "--identity", "--state-dir"] {
+            assert!(text.contains(option), "{text}");
+        }
+    }
 
     #[test]
     fn every_command_is_on_one_screen() {

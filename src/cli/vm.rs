@@ -7,7 +7,7 @@ use crate::answers::load::size::size;
 use crate::command::vm::{described, label};
 use crate::exit::WrongUsage;
 use crate::node::At;
-use crate::plan::vm::{Wish, is_label};
+use crate::plan::vm::{VmOperation, is_label};
 
 /// What to do with a VM.
 #[derive(Debug, Clone, Subcommand)]
@@ -144,12 +144,12 @@ impl Order {
     ///
     /// # Errors
     /// `change` without anything to change.
-    pub fn described(&self) -> Result<Option<(String, described::Wish, Option<String>)>, WrongUsage> {
+    pub fn described(&self) -> Result<Option<(String, described::VmEdit, Option<String>)>, WrongUsage> {
         Ok(match self.clone() {
             Self::Add { name, keys, from, disk, image, config } => {
                 let own = [("from", from), ("disk", disk), ("image", image), ("config", config)];
                 let own = own.into_iter().filter_map(|(key, value)| Some((key, value?)));
-                Some((name, described::Wish::Add(keys.given().chain(own).collect()), None))
+                Some((name, described::VmEdit::Add(keys.given().chain(own).collect()), None))
             }
             Self::Change { name, keys } => {
                 let keys: Vec<(&str, String)> = keys.given().collect();
@@ -158,10 +158,10 @@ impl Order {
                         "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --prefer or --shutdown-timeout; to enlarge its disk, use hapair vm grow"
                     )));
                 }
-                Some((name, described::Wish::Change(keys), None))
+                Some((name, described::VmEdit::Change(keys), None))
             }
             Self::Remove { name, delete_disk, confirm } => {
-                Some((name, described::Wish::Remove { disk: delete_disk }, confirm))
+                Some((name, described::VmEdit::Remove { disk: delete_disk }, confirm))
             }
             _ => None,
         })
@@ -171,30 +171,30 @@ impl Order {
     ///
     /// # Errors
     /// A node, snapshot name or size that is not valid.
-    pub fn wish(self, answers: &Answers) -> Result<Option<(String, Wish, Option<String>)>, WrongUsage> {
-        let wish = match self {
+    pub fn operation(self, answers: &Answers) -> Result<Option<(String, VmOperation, Option<String>)>, WrongUsage> {
+        let operation = match self {
             Self::List | Self::Add { .. } | Self::Change { .. } | Self::Remove { .. } => return Ok(None),
-            Self::Start { name } => (name, Wish::Start, None),
-            Self::Stop { name } => (name, Wish::Stop, None),
+            Self::Start { name } => (name, VmOperation::Start, None),
+            Self::Stop { name } => (name, VmOperation::Stop, None),
             Self::Move { name, node } => {
                 let nodes @ [one, other] = answers.names();
                 let Some(to) = At::BOTH.into_iter().find(|at| nodes[*at] == node) else {
                     let why = format!("{node} is not a node of this pair; its nodes are {one} and {other}");
                     return Err(WrongUsage(why));
                 };
-                (name, Wish::Move(to), None)
+                (name, VmOperation::Move(to), None)
             }
             Self::Snapshot { name, label: given, remove } => {
                 let label = checked(given.unwrap_or_else(label))?;
-                (name, if remove { Wish::Forget(label) } else { Wish::Snapshot(label) }, None)
+                (name, if remove { VmOperation::RemoveSnapshot(label) } else { VmOperation::Snapshot(label) }, None)
             }
-            Self::Rollback { name, label, confirm } => (name, Wish::Rollback(checked(label)?), confirm),
+            Self::Rollback { name, label, confirm } => (name, VmOperation::Rollback(checked(label)?), confirm),
             Self::Grow { name, size: text, disk } => {
                 let bytes = size(&text).map_err(WrongUsage)?;
-                (name, Wish::Grow(disk - 1, bytes.div_ceil(1 << 20)), None)
+                (name, VmOperation::Grow(disk - 1, bytes.div_ceil(1 << 20)), None)
             }
         };
-        Ok(Some(wish))
+        Ok(Some(operation))
     }
 }
 
@@ -211,23 +211,23 @@ mod tests {
 
     use crate::cli::{Cli, Command};
     use crate::node::At;
-    use crate::plan::vm::Wish;
+    use crate::plan::vm::VmOperation;
 
-    fn wish(line: &str) -> Result<Option<Wish>, String> {
+    fn operation(line: &str) -> Result<Option<VmOperation>, String> {
         let words = ["hapair", "vm"].into_iter().chain(line.split(' '));
         let cli = Cli::try_parse_from(words).map_err(|error| error.to_string())?;
         let Some(Command::Vm { order, .. }) = cli.command else { panic!("not a VM's") };
         let answers = crate::judge::preflight::samples::answers();
-        order.wish(&answers).map(|wish| wish.map(|(_, wish, _)| wish)).map_err(|error| error.0)
+        order.operation(&answers).map(|operation| operation.map(|(_, operation, _)| operation)).map_err(|error| error.0)
     }
 
     #[test]
     fn options_become_keys_of_the_answers_file() {
-        use crate::command::vm::described::Wish::{Add, Change, Remove};
+        use crate::command::vm::described::VmEdit::{Add, Change, Remove};
         let described = |line: &str| {
             let cli = Cli::try_parse_from(["hapair", "vm"].into_iter().chain(line.split(' '))).expect(line);
             let Some(Command::Vm { order, .. }) = cli.command else { panic!("not a VM's") };
-            order.described().map(|found| found.map(|(_, wish, _)| wish)).map_err(|error| error.0)
+            order.described().map(|found| found.map(|(_, operation, _)| operation)).map_err(|error| error.0)
         };
         let keys = vec![("memory", "2G".to_owned()), ("disk", "20G".to_owned())];
         assert_eq!(described("add web --disk 20G --memory 2G"), Ok(Some(Add(keys))));
@@ -239,19 +239,19 @@ mod tests {
 
     #[test]
     fn each_subcommand_is_understood() {
-        assert_eq!(wish("list"), Ok(None));
-        assert_eq!(wish("move web node2"), Ok(Some(Wish::Move(At::Second))));
-        assert_eq!(wish("grow web 20G"), Ok(Some(Wish::Grow(0, 20 << 10))));
-        assert_eq!(wish("grow web 20G --disk 2"), Ok(Some(Wish::Grow(1, 20 << 10))));
-        assert_eq!(wish("snapshot web old --remove"), Ok(Some(Wish::Forget("old".to_owned()))));
-        assert!(matches!(wish("snapshot web"), Ok(Some(Wish::Snapshot(label))) if label.starts_with("20")));
+        assert_eq!(operation("list"), Ok(None));
+        assert_eq!(operation("move web node2"), Ok(Some(VmOperation::Move(At::Second))));
+        assert_eq!(operation("grow web 20G"), Ok(Some(VmOperation::Grow(0, 20 << 10))));
+        assert_eq!(operation("grow web 20G --disk 2"), Ok(Some(VmOperation::Grow(1, 20 << 10))));
+        assert_eq!(operation("snapshot web old --remove"), Ok(Some(VmOperation::RemoveSnapshot("old".to_owned()))));
+        assert!(matches!(operation("snapshot web"), Ok(Some(VmOperation::Snapshot(label))) if label.starts_with("20")));
         for (line, why) in [
             ("move web node3", "not a node of this pair"),
             ("grow web 20", "has no unit"),
             ("rollback web a_b", "not a valid snapshot name"),
             ("snapshot web --remove", "<LABEL>"),
         ] {
-            let said = wish(line).expect_err(line);
+            let said = operation(line).expect_err(line);
             assert!(said.contains(why), "{line}: {said}");
         }
     }

@@ -274,11 +274,15 @@ fn go(file: &Path, places: &Places, ignore: &[String], told: Vec<String>, cancel
         steps: None,
         with_needs: false,
         continue_after_reboot: false,
-        format: report::Format::Text,
-        cancel,
-        resume: places.command("install", file),
+        options: super::operation::Options {
+            dry_run: false,
+            confirm: None,
+            format: report::Format::Text,
+            cancel,
+            resume: places.command("install", file),
+        },
     };
-    install::run(&setup, &run).map(|outcome| outcome.code)
+    install::run(&setup, &run)
 }
 
 #[cfg(test)]

@@ -1,25 +1,36 @@
 //! `hapair explain ID`: what a step changes on which node and in which files, how long it takes, how to undo it, and why; with
 //! the values of a pair.
 
+mod operation;
+
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use anyhow::Result;
 
 use super::step::known;
+use crate::exit::WrongUsage;
 use crate::node::At;
 use crate::plan::PlannedAction;
 use crate::plan::action::Action;
 use crate::plan::action::file::RECORDED;
+use crate::plan::operation::Library;
 use crate::plan::step::Target;
 use crate::plan::undo;
 use crate::run::setup::Setup;
 
-/// The page about a step. Contacts no node.
+/// The page about a step or an operation. Contacts no node.
 ///
 /// # Errors
 /// When there is no such step, or the answers can't be carried out.
 pub fn page(mut setup: Setup, id: &str) -> Result<String> {
+    if let Err(unknown) = known(&setup.catalog, id) {
+        let library = Library::load(setup.places.steps_dir.as_deref())?;
+        if !library.names().contains(&id) {
+            return Err(WrongUsage(format!("{unknown}; the operations are {}", library.names().join(", "))).into());
+        }
+        return operation::page(&setup, &library, id);
+    }
     // Rendering the other steps would be most of the work. All that matters of them is whether an undo also stops the cluster.
     for other in setup.catalog.steps.iter_mut().filter(|step| step.id != id) {
         other.actions.retain(|entry| entry.is("ring"));
@@ -161,6 +172,15 @@ mod tests {
         for step in &whole.catalog.steps {
             assert_eq!(page(setup(), &step.id).expect("a page"), render(&whole, &step.id).expect("a page"));
         }
+    }
+
+    #[test]
+    fn every_operation_has_a_page() {
+        for name in Library::load(None).expect("operations").names() {
+            let page = page(setup(), name).expect(name);
+            assert!(page.contains("Usage: hapair ") && page.contains("Refused if") && !page.contains("{{"), "{page}");
+        }
+        assert!(page(setup(), "drain").expect_err("unknown").to_string().contains("node-drain"));
     }
 
     #[test]

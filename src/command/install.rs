@@ -1,29 +1,23 @@
 //! `hapair install`: installs everything, or continues where a run stopped.
 
-use std::time::Instant;
-
 use anyhow::Result;
 
 use crate::answers::Layout;
 use crate::command::answers_file::keep_disk;
+use crate::command::operation::{Operation, Options, Runner};
 use crate::command::plan::NOTHING_TO_DO;
 use crate::command::step;
 use crate::exit;
 use crate::judge::preflight;
 use crate::node::At;
 use crate::plan::Plan;
-use crate::plan::secrets::Secrets;
-use crate::run::cancel::Cancel;
 use crate::run::continuation;
-use crate::run::engine::{Ended, Engine};
 use crate::run::event::Event;
 use crate::run::failure::{Failure, refused, unanswered};
 use crate::run::journal;
-use crate::run::log::Log;
 use crate::run::record;
 use crate::run::session::Session;
 use crate::run::setup::{Setup, Survey};
-use crate::screen::report;
 
 /// What to run, and how to show it.
 pub struct Run<'a> {
@@ -35,44 +29,8 @@ pub struct Run<'a> {
     pub with_needs: bool,
     /// When run on one of the nodes: continue automatically after its reboot.
     pub continue_after_reboot: bool,
-    /// Output format.
-    pub format: report::Format,
-    /// Ctrl-C.
-    pub cancel: &'a Cancel,
-    /// The command that continues an interrupted run.
-    pub resume: String,
-}
-
-/// How a run ended; a failure has already been shown.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Outcome {
-    /// Exit code.
-    pub code: u8,
-}
-
-impl Outcome {
-    /// Reports the end of a run that began at this time, unless the engine has done so. `summary` gets the number of changes, and returns
-    /// lines for the user.
-    pub(super) fn report(
-        log: &Log,
-        began: Instant,
-        ended: Result<Ended, Box<Failure>>,
-        summary: impl FnOnce(usize) -> Vec<String>,
-    ) -> Result<Self> {
-        let code = match ended {
-            Ok(Ended::Interrupted | Ended::Rebooting) => exit::INTERRUPTED,
-            Err(failure) => failure.exit,
-            Ok(Ended::Done { changed }) => {
-                log.say(&Event::RunDone {
-                    changed,
-                    seconds: began.elapsed().as_secs_f64(),
-                    summary: summary(changed),
-                })?;
-                exit::DONE
-            }
-        };
-        Ok(Self { code })
-    }
+    /// The options of every operation.
+    pub options: Options<'a>,
 }
 
 /// Reads the sizes of disks that the answers leave to their images, runs it, and adds these sizes to the answers file: the images may be
@@ -80,80 +38,81 @@ impl Outcome {
 ///
 /// # Errors
 /// An image that can't be used; otherwise as [`run`].
-pub fn run_with_images(mut setup: Setup, how: &Run<'_>) -> Result<Outcome> {
+pub fn run_with_images(mut setup: Setup, how: &Run<'_>) -> Result<u8> {
     let measured = setup.measure()?;
-    let outcome = run(&setup, how)?;
-    for disk in measured.iter().filter(|_| outcome.code == exit::DONE) {
+    let code = run(&setup, how)?;
+    for disk in measured.iter().filter(|_| code == exit::DONE && !how.options.dry_run) {
         keep_disk(&setup, disk.vm, disk.disk, disk.bytes)?;
     }
-    Ok(outcome)
+    Ok(code)
 }
 
 /// Runs it.
 ///
 /// # Errors
 /// What ended it before the first event: a held lock (7), a journal that can't be read.
-pub fn run(setup: &Setup, run: &Run<'_>) -> Result<Outcome> {
-    let log = Log::begin(setup, &run.command)?;
-    log.show_on(report::choose_here(run.format));
-    let error = match go(setup, run, &log) {
-        Ok(outcome) => return Ok(outcome),
+pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
+    let runner = Runner::begin(setup, &run.command, &run.options)?;
+    let Some(log) = runner.show() else { return go(setup, run, &runner) };
+    let error = match go(setup, run, &runner) {
+        Ok(code) => return Ok(code),
         Err(error) => error,
     };
     let mut failure = error.downcast::<Failure>()?;
     // The engine shows its own failures; those from before it started have no step.
     if failure.step.is_none() {
-        failure.resume.get_or_insert_with(|| run.resume.clone());
+        failure.resume.get_or_insert_with(|| run.options.resume.clone());
         log.say(&Event::Failed(failure.clone()))?;
     }
-    Ok(Outcome { code: failure.exit })
+    Ok(failure.exit)
 }
 
-fn go(setup: &Setup, run: &Run<'_>, log: &Log) -> Result<Outcome> {
-    let began = Instant::now();
+fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
     // What the answers alone rule out is refused before any node is contacted.
     if let Some(why) = setup.answers.refusals(setup.rehearsal).first() {
         return Err(refused(None, why.clone(), "change `fencing` in the answers file").into());
     }
-    let tell = |text: String| log.note(text);
-    let (session, settled) = Session::to_change(setup, setup.connect(true)?, &log.lines, run.cancel, &tell)?;
-    let (pair, survey) = (&session.pair, &session.survey);
-    let (secrets, taken) = Secrets::of_pair(&setup.state, pair, &survey.platform)?;
-    let plan = setup.plan(&survey.platform, &survey.found, &secrets)?;
-    let wanted = steps(&session, run, &plan)?;
-    let runs = |id: &str| wanted.as_ref().is_none_or(|ids| ids.iter().any(|wanted| wanted == id));
-    log.say(&setup.started(&run.command, &plan, runs))?;
-    for (at, facts) in At::BOTH.into_iter().zip(&survey.facts) {
-        log.say(&Event::NodeReached { node: pair.at(at).name.clone(), summary: facts.summary() })?;
+    let (session, settled) = runner.survey()?;
+    let (pair, survey, single) = (&session.pair, &session.survey, run.steps.is_some());
+    let (mut plan, taken) = runner.install_plan(&session)?;
+    let packages = plan.packages();
+    if let Some(wanted) = steps(&session, run, &plan)? {
+        plan.steps.retain(|step| wanted.contains(&step.step.id));
     }
-    let warn = |text: String| {
-        if setup.told.iter().any(|told| text.contains(told)) { log.keep_note(text) } else { log.note(text) }
+    let continues_on = setup.local().filter(|_| run.continue_after_reboot);
+    let warn = |text: String| match runner.show() {
+        Some(log) if setup.told.iter().any(|told| text.contains(told)) => log.keep_note(text),
+        _ => runner.note(text),
     };
-    for text in settled.into_iter().chain(taken).chain(notes(setup, survey, &log.lines)) {
-        warn(text)?;
-    }
-    check(&session, run.steps.is_some(), &plan, &warn)?;
-    let wanted: Option<Vec<&str>> = wanted.as_ref().map(|ids| ids.iter().map(String::as_str).collect());
-    let mut engine = Engine::new(pair, log.sink(), run.cancel, run.resume.clone());
-    engine.local = setup.local();
-    if let Some(at) = engine.local
-        && run.continue_after_reboot
-    {
-        if std::env::var_os("SSH_AUTH_SOCK").is_some() {
-            log.note(format!(
+    let mut operation = Operation::new(plan, None);
+    operation.preflight = Some(Box::new(|| {
+        if let Some(log) = runner.show() {
+            for (at, facts) in At::BOTH.into_iter().zip(&survey.facts) {
+                log.say(&Event::NodeReached { node: pair.at(at).name.clone(), summary: facts.summary() })?;
+            }
+        }
+        for text in settled.into_iter().chain(taken).chain(notes(setup, survey, &runner.history()?)) {
+            warn(text)?;
+        }
+        check(&session, single, &packages, &warn)?;
+        if let Some(at) = continues_on.filter(|_| std::env::var_os("SSH_AUTH_SOCK").is_some()) {
+            runner.note(format!(
                 "there is no SSH agent after the reboot: the login to {} must work with a key file (--identity)",
                 pair.at(at.peer()).name
             ))?;
         }
-        engine.continuation = Some(continuation::order(&continuation::unit()?));
+        Ok(())
+    }));
+    if continues_on.is_some() {
+        operation.continuation = Some(continuation::order(&continuation::unit()?));
     }
-    let ended = session.run(log, engine, &plan, wanted.as_deref())?;
-    if matches!(ended, Ok(Ended::Done { changed }) if changed > 0) {
-        learn(&session)?;
-    }
-    Outcome::report(log, began, ended, |changed| {
-        summary(setup, &survey.platform.messaging, changed, run.steps.is_some())
-    })
+    operation.summary = Box::new(|changed| {
+        if changed > 0 {
+            learn(&session)?;
+        }
+        Ok(summary(setup, &survey.platform.messaging, changed, single))
+    });
+    runner.execute(&session, operation)
 }
 
 /// Saves the records of the nodes after a run: if a node loses its record, the state folder still has it.
@@ -170,7 +129,12 @@ fn learn(session: &Session<'_>) -> Result<()> {
 ///
 /// # Errors
 /// A [`Failure`]: a refusal (4), a node that can't be queried (5).
-pub(super) fn check(session: &Session<'_>, part: bool, plan: &Plan, warn: &dyn Fn(String) -> Result<()>) -> Result<()> {
+pub(super) fn check(
+    session: &Session<'_>,
+    part: bool,
+    packages: &[String],
+    warn: &dyn Fn(String) -> Result<()>,
+) -> Result<()> {
     let Session { setup, pair, .. } = session;
     let (answers, facts) = (&setup.answers, &session.survey.facts);
     let platforms = setup.platforms(facts);
@@ -181,8 +145,7 @@ pub(super) fn check(session: &Session<'_>, part: bool, plan: &Plan, warn: &dyn F
         preflight::without_asking(answers, facts, &platforms, guests, setup.rehearsal)
     } else {
         warn("preflight: comparing the nodes and testing the link between them".to_owned())?;
-        preflight::gather(pair, answers, facts, &platforms, &plan.packages(), setup.rehearsal)
-            .map_err(unanswered(pair))?
+        preflight::gather(pair, answers, facts, &platforms, packages, setup.rehearsal).map_err(unanswered(pair))?
     };
     let mut findings = preflight::findings(&evidence);
     for finding in preflight::ignored(&mut findings, &setup.ignore) {

@@ -1,31 +1,22 @@
 //! `hapair recover`: the repairs that need a person's decision.
-//!
-//! It does without the survey of an install, which needs both nodes and would hang on a frozen mirror.
 
 mod alone;
 mod split_brain;
 
-use std::time::Instant;
+use std::cell::RefCell;
 
 use anyhow::Result;
 
-use super::install::Outcome;
-use super::{consent, say};
+use super::operation::{Connect, Consent, Operation, Options, Runner, node_named};
 use crate::answers::Answers;
-use crate::exit::{self, WrongUsage};
+use crate::exit;
 use crate::judge::status::Standing;
-use crate::node::{At, Pair};
+use crate::node::At;
+use crate::plan::operation::run_id;
 use crate::plan::{Plan, PlannedStep};
-use crate::run::cancel::Cancel;
-use crate::run::engine::Engine;
 use crate::run::failure::{Failure, refused, unreachable};
-use crate::run::lock;
-use crate::run::log::Log;
-use crate::run::record::{self, Claim, Install, NodeRecord};
+use crate::run::session::Needs;
 use crate::run::setup::Setup;
-use crate::screen::report;
-
-const UNCHANGED: &str = "nothing was changed";
 
 /// What to recover from, with the names as they were typed.
 #[derive(Debug, Clone)]
@@ -44,20 +35,6 @@ pub enum Request {
     },
 }
 
-/// What to do, and how to show it.
-pub struct Options<'a> {
-    /// What to do.
-    pub request: Request,
-    /// The name that confirms it.
-    pub confirm: Option<String>,
-    /// Output format.
-    pub format: report::Format,
-    /// Ctrl-C.
-    pub cancel: &'a Cancel,
-    /// The command that continues an interrupted run.
-    pub resume: String,
-}
-
 /// A recovery that is possible now.
 #[derive(Debug, Default)]
 struct Proposal {
@@ -73,83 +50,58 @@ struct Proposal {
 ///
 /// # Errors
 /// An unknown name (2), a state in which it is not safe (4), a needed node that does not answer (5), a held lock (7).
-pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
-    run_on(setup, options, || setup.connect_even_one())
+pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
+    run_on(setup, request, options, &Setup::connect_even_one)
 }
 
-fn run_on(setup: &Setup, options: &Options<'_>, connect: impl FnOnce() -> Result<Pair>) -> Result<u8> {
+fn run_on(setup: &Setup, request: &Request, options: &Options<'_>, connect: Connect<'_>) -> Result<u8> {
     let answers = &setup.answers;
-    let (command, at, gone) = match &options.request {
+    let (command, at, needs) = match request {
         Request::Alone { survivor } => {
             let at = node_named(answers, survivor)?;
-            ("recover alone", at, Some(at.peer()))
+            ("recover alone", at, Needs::Only(at))
         }
         Request::SplitBrain { vm, keep } => {
             split_brain::check_vm(answers, vm.as_deref())?;
-            ("recover split-brain", node_named(answers, keep)?, None)
+            ("recover split-brain", node_named(answers, keep)?, Needs::Both("a split brain is resolved on both nodes"))
         }
     };
-    let log = Log::begin(setup, command)?;
-    let pair = connect()?;
-    let install = identify(setup, &pair, gone, options.cancel)?;
+    let runner = Runner::begin(setup, command, options)?;
+    let session = runner.live(connect, needs)?;
+    let (pair, gone) = (&session.pair, session.absent);
     let propose = || {
-        let standing = Standing::look(answers, &pair);
+        let standing = Standing::look(answers, pair);
         require_control(&standing, answers, gone)?;
-        match &options.request {
+        match request {
             Request::Alone { .. } => alone::propose(answers, &standing, pair.at(at), at),
             Request::SplitBrain { vm, .. } => split_brain::propose(answers, &standing, vm.as_deref(), at),
         }
     };
-    let mut proposal = propose()?;
-    say(&proposal.preview.join("\n"));
-    if !confirmed(answers, gone, options.confirm.as_deref())? {
-        return Ok(exit::USAGE);
+    let proposal = RefCell::new(propose()?);
+    let plan = || Plan { steps: proposal.borrow().steps.clone(), hash: run_id() };
+    let mut consent = Consent::cluster(setup, "");
+    if let Some(gone) = gone {
+        (consent.name, consent.whose) = (answers.names()[gone], "the node that is gone");
+        consent.question = "Type the name of the node that you have seen switched off".to_owned();
     }
-    if options.confirm.is_none() {
-        // The prompt may have been open for a long time. What has not been shown is not confirmed.
-        let shown = proposal.steps;
-        proposal = propose()?;
-        if !proposal.steps.iter().map(|step| &step.step.id).eq(shown.iter().map(|step| &step.step.id)) {
+    consent.replan = Some(Box::new(|| {
+        let (shown, now) = (proposal.replace(propose()?), plan());
+        // What has not been shown is not confirmed.
+        if !now.steps.iter().map(|step| &step.step.id).eq(shown.steps.iter().map(|step| &step.step.id)) {
             return Err(refused(None, "the mirrors have changed meanwhile".to_owned(), "run the command again").into());
         }
-    }
-    let plan = Plan { steps: proposal.steps, hash: jiff::Timestamp::now().as_millisecond().to_string() };
-    log.show_on(report::choose_here(options.format));
-    log.say(&setup.started(command, &plan, |_| true))?;
-    log.keep_note(proposal.preview.join("\n"))?;
-    let began = Instant::now();
-    let claim = Claim::new(&pair, answers, &install, install.owner(&setup.state), &lock::who(command)).without(gone);
-    let take = || claim.take();
-    let mut engine = Engine::new(&pair, log.sink(), options.cancel, options.resume.clone());
-    engine.before_change = Some(&take);
-    let ended = claim.during(options.cancel, || engine.run(&plan, None))?;
-    let code = Outcome::report(&log, began, ended, |_| proposal.summary)?.code;
-    Ok(if code == exit::DONE && proposal.partial { exit::STEP_FAILED } else { code })
-}
-
-fn node_named(answers: &Answers, name: &str) -> Result<At, WrongUsage> {
-    let names = answers.names();
-    let found = At::BOTH.into_iter().find(|at| names[*at] == name);
-    found.ok_or_else(|| WrongUsage(format!("there is no node {name} in the answers, only {}", names.join(" and "))))
-}
-
-/// Makes sure that the nodes belong to this pair, and that no other run is at work on them.
-fn identify(setup: &Setup, pair: &Pair, gone: Option<At>, cancel: &Cancel) -> Result<Install> {
-    let resource = &setup.answers.storage.resource;
-    let [first, second] = At::both(|at| {
-        if gone == Some(at) {
-            return Ok(NodeRecord::default());
-        }
-        let output = pair.at(at).exec(&record::read(resource));
-        output.map(|output| record::parse(&output)).map_err(|lost| unreachable(&pair.at(at).name, &lost))
-    });
-    let records = [first?, second?];
-    let (install, _) = Install::settle(&setup.state, &setup.answers, &records)?;
-    record::over(pair, resource, &records, cancel, &|text| {
-        say(&text);
-        Ok(())
-    })?;
-    Ok(install)
+        Ok(now)
+    }));
+    let operation = Operation {
+        sequential: true,
+        preview: Some(proposal.borrow().preview.join("\n")),
+        consent: Some(consent),
+        summary: Box::new(|_| Ok(proposal.borrow().summary.clone())),
+        ..Operation::new(plan(), None)
+    };
+    let code = runner.execute(&session, operation)?;
+    let partial = proposal.borrow().partial && !options.dry_run;
+    Ok(if code == exit::DONE && partial { exit::STEP_FAILED } else { code })
 }
 
 /// Both recoveries leave it to the cluster to stop and start VMs.
@@ -164,14 +116,6 @@ fn require_control(standing: &Standing, answers: &Answers, gone: Option<At>) -> 
         }
     }
     Ok(())
-}
-
-fn confirmed(answers: &Answers, gone: Option<At>, confirm: Option<&str>) -> Result<bool> {
-    let Some(gone) = gone else {
-        return consent::given(&answers.cluster, confirm, "Type the cluster's name to continue", UNCHANGED);
-    };
-    let question = "Type the name of the node that you have seen switched off";
-    consent::by_name("the node that is gone", answers.names()[gone], confirm, question, UNCHANGED)
 }
 
 #[cfg(test)]

@@ -1,13 +1,9 @@
 //! `hapair undo`: undoes what can be undone, in reverse order, and says what can't.
 
-use std::time::Instant;
-
 use anyhow::Result;
 
-use super::install::Outcome;
+use super::operation::{Consent, Operation, Options, Runner};
 use super::step::known;
-use crate::command::consent;
-use crate::exit;
 use crate::node::{At, Cmd, Pair};
 use crate::plan::action::Action;
 use crate::plan::action::file::RECORDED;
@@ -16,64 +12,35 @@ use crate::plan::action::undoing::Known;
 use crate::plan::action::{Memory, State, ssh_key};
 use crate::plan::undo::{self, Undo};
 use crate::plan::{Plan, PlannedAction, PlannedStep};
-use crate::run::cancel::Cancel;
-use crate::run::engine::{Ended, Engine, Judged, judge};
+use crate::run::engine::{Judged, judge};
 use crate::run::failure::{Failure, refused, unanswered};
 use crate::run::journal::{self, Line};
-use crate::run::log::Log;
 use crate::run::setup::Setup;
-use crate::screen::report;
 
 const AUTHORIZED: &str = "/root/.ssh/authorized_keys";
 
-/// What to undo, and how to show it.
-pub struct Options<'a> {
-    /// The last step to undo; all if `None`.
-    pub until: Option<String>,
-    /// The cluster's name, as consent.
-    pub confirm: Option<String>,
-    /// Output format.
-    pub format: report::Format,
-    /// Ctrl-C.
-    pub cancel: &'a Cancel,
-    /// The command that continues an interrupted run.
-    pub resume: String,
-}
-
-/// Runs it.
+/// Undoes the step `until` and all later ones, or everything, and returns the exit code.
 ///
 /// # Errors
 /// What ended it before the first event: a held lock (7), a journal that can't be read, a step that doesn't exist (2).
-pub fn run(setup: &Setup, options: &Options<'_>) -> Result<Outcome> {
-    if let Some(id) = &options.until {
+pub fn run(setup: &Setup, until: Option<&str>, options: &Options<'_>) -> Result<u8> {
+    if let Some(id) = until {
         known(&setup.catalog, id)?;
     }
-    let log = Log::begin(setup, "undo")?;
-    // As for an install, nodes of another pair are refused, and those of this pair are reserved for this run.
-    let session = super::open(setup, setup.connect(true)?, &log, options.cancel)?;
-    let (plan, pair) = (session.plan()?, &session.pair);
-    let undo = prepared(pair, &plan, options.until.as_deref(), &log.lines)?;
-    let todo = todo(pair, &undo.plan)?;
-    super::say(&text(&todo, &undo.left));
-    if !todo.is_empty() {
-        let cluster = &setup.answers.cluster;
-        let question = format!("This stops all VMs of {cluster}. Type the cluster's name to continue");
-        if !consent::given(cluster, options.confirm.as_deref(), &question, "nothing was changed")? {
-            return Ok(Outcome { code: exit::USAGE });
-        }
-    }
-    log.show_on(report::choose_here(options.format));
-    log.say(&setup.started("undo", &undo.plan, |_| true))?;
-    let began = Instant::now();
+    let runner = Runner::begin(setup, "undo", options)?;
+    let (session, _) = runner.survey()?;
+    let Undo { plan, left } = prepared(&session.pair, &session.plan()?, until, &runner.history()?)?;
+    let todo = todo(&session.pair, &plan)?;
+    let mut operation = Operation { preview: Some(text(&todo, &left)), ..Operation::new(plan, None) };
     if todo.is_empty() {
-        // Stop here: nobody has consented to undoing anything that may appear in the meantime.
-        let summary = |_| vec!["There was nothing to undo.".to_owned()];
-        return Outcome::report(&log, began, Ok(Ended::Done { changed: 0 }), summary);
+        // Nobody has consented to undoing anything that may appear in the meantime.
+        operation.plan.steps.clear();
+        operation.summary = Box::new(|_| Ok(vec!["There was nothing to undo.".to_owned()]));
+    } else {
+        operation.consent = Some(Consent::cluster(setup, &format!("This stops all VMs of {}.", setup.answers.cluster)));
+        operation.summary = Box::new(|_| Ok(std::iter::once("Undone. This stays:".to_owned()).chain(left).collect()));
     }
-    let engine = Engine::new(pair, log.sink(), options.cancel, options.resume.clone());
-    let ended = session.run(&log, engine, &undo.plan, None)?;
-    let summary = |_| std::iter::once("Undone. This stays:".to_owned()).chain(undo.left).collect();
-    Outcome::report(&log, began, ended, summary)
+    runner.execute(&session, operation)
 }
 
 /// The plan that undoes the install, with what stays because somebody has changed it since.

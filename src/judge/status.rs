@@ -23,7 +23,7 @@ pub mod vm;
 use serde::Serialize;
 
 use crate::answers::{ANOTHER_WAY, Answers, GOES_WITH_THE_POWER, HypervisorKind};
-use crate::node::{At, Lost, Pair};
+use crate::node::{At, Cmd, Lost, Output, Pair};
 use crate::pair::cluster::{ClusterView, OperationView, ResourceView};
 use crate::pair::drbd::mirror::Mirror;
 
@@ -170,10 +170,25 @@ impl Standing {
         Self::judge(answers, At::both(|at| NodeStatus::look(answers, pair, at)))
     }
 
+    /// Like [`Standing::look`], without asking the scheduler or the hypervisor, which may hang on the very VM that is to be stopped.
+    /// `extra` is read in the same round trip; its output is empty for a node that can't be reached.
+    #[must_use]
+    pub fn quick_look(answers: &Answers, pair: &Pair, extra: Option<&Cmd>) -> (Self, [Output; 2]) {
+        let reads: Vec<Cmd> = node::reads(answers).into_iter().chain(extra.cloned()).collect();
+        let mut replies = At::both(|at| pair.at(at).read_all(&reads));
+        let extras = replies.each_mut().map(|reply| extra.and_then(|_| reply.as_mut().ok()?.pop()).unwrap_or_default());
+        (Self::judge(answers, replies.map(|reply| NodeStatus::parse(answers, &reply?))), extras)
+    }
+
+    /// [`Standing::view`] with the node that it is from.
+    pub fn cluster(&self) -> Option<(At, &ClusterView)> {
+        best_view(&self.nodes)
+    }
+
     /// Works out the state from what the nodes reported.
     #[must_use]
     pub fn judge(answers: &Answers, nodes: [Result<NodeStatus, Lost>; 2]) -> Self {
-        let view = best_view(&nodes).cloned();
+        let view = best_view(&nodes).map(|(_, view)| view.clone());
         let placed = vm::all(answers, view.as_ref(), &nodes);
         let mirrors = replicas::mirrors(answers, nodes.each_ref().map(|node| Some(&node.as_ref().ok()?.replicas)));
         let names = answers.names();
@@ -226,9 +241,9 @@ fn name_the_working_node(seen: Seen<'_>, troubles: &mut [Trouble]) {
 }
 
 /// Nodes that don't see each other report different views. The view of the node with quorum counts, because only that node may act.
-fn best_view(nodes: &[Result<NodeStatus, Lost>; 2]) -> Option<&ClusterView> {
-    let views = || nodes.iter().filter_map(|node| node.as_ref().ok()?.cluster.as_ref().ok());
-    views().find(|view| view.quorum).or_else(|| views().next())
+fn best_view(nodes: &[Result<NodeStatus, Lost>; 2]) -> Option<(At, &ClusterView)> {
+    let views = At::BOTH.into_iter().filter_map(|at| Some((at, nodes[at].as_ref().ok()?.cluster.as_ref().ok()?)));
+    views.min_by_key(|(_, view)| !view.quorum)
 }
 
 /// The last recurring monitor of a device on the node where it runs. The probes on other nodes don't count: they find nothing.

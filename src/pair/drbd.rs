@@ -103,6 +103,12 @@ impl Device {
         self.connected() && self.disk == "UpToDate" && self.peer_disk == "UpToDate"
     }
 
+    /// Waiting won't bring both copies up to date: DRBD has given up the connection, or a disk.
+    pub fn needs_repair(&self) -> bool {
+        let lost = |disk: &str| matches!(disk, "Diskless" | "Failed");
+        self.connection == "StandAlone" || lost(&self.disk) || lost(&self.peer_disk)
+    }
+
     /// Data is being copied, or about to be.
     pub fn syncing(&self) -> bool {
         self.sync.is_some()

@@ -35,7 +35,9 @@ pub mod join_ban;
 pub mod kernel_module;
 pub mod mount;
 pub mod no_standby;
+pub mod node_reboot;
 pub mod node_record;
+pub mod node_wait;
 pub mod packages;
 pub mod partition;
 pub mod reboot;
@@ -181,6 +183,10 @@ kinds! {
     "no-standby" => no_standby::NoStandby on Pair;
     /// No probe result from before an agent was installed.
     "stale-probes" => stale_probes::StaleProbes on Pair;
+    /// A planned reboot.
+    "node-reboot" => node_reboot::NodeReboot on Node;
+    /// A state of the cluster or of DRBD, as one node sees it.
+    "node-wait" => node_wait::NodeWait on Node;
     /// A check of the whole stack.
     "verify" => verify::Verify on Pair;
 }

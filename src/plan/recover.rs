@@ -7,8 +7,8 @@ use crate::answers::{Answers, Layout, Start};
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::mirror::Mirror;
+use crate::plan::action::Action;
 use crate::plan::action::command::{Command, script};
-use crate::plan::action::{Action, Scope};
 use crate::plan::step::Step;
 use crate::plan::{PlannedAction, PlannedStep};
 
@@ -34,11 +34,7 @@ impl StepBuilder {
     fn add_within(&mut self, timeout: u64, at: At, title: impl Into<String>, name: &str, args: &[impl AsRef<str>]) {
         let (run, check) = (call(self.library, name), call(self.library, &format!("{name}_done")));
         let command = Command { timeout, ..script(title, &run, &check, args.iter().map(AsRef::as_ref)) };
-        // Neither form sends anything to the other node, which may be gone.
-        let instances = match at {
-            At::First => [Some(Action::Command(Command { scope: Scope::Pair, ..command })), None],
-            At::Second => [None, Some(Action::Command(command))],
-        };
+        let instances = At::BOTH.map(|node| (node == at).then(|| Action::Command(command.clone())));
         self.actions.push(PlannedAction { id: format!("{}-{name}", self.actions.len() + 1), vm: None, instances });
     }
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use self::when::{Choices, When, holds};
 use crate::plan::action::entry::Entry;
 
-static EMBEDDED: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/steps");
+pub(super) static EMBEDDED: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/steps");
 
 /// Whether a step runs on both nodes at once or on one after the other.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,6 +91,9 @@ impl Catalog {
         if let Some(dir) = dir {
             texts.extend(crate::folder::texts(dir, "yaml")?);
         }
+        // A numbered file is a step of the install, in whichever folder it is.
+        texts
+            .retain(|(name, _)| name.strip_prefix("operations/").is_none_or(|name| name.starts_with(char::is_numeric)));
         let (platforms, sources): (Vec<_>, Vec<_>) =
             texts.into_iter().partition(|(name, _)| name.starts_with("platform/"));
         let sources: Vec<(String, String)> = BTreeMap::from_iter(sources).into_iter().collect();

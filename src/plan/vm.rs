@@ -1,33 +1,29 @@
-//! Changes to one VM of a pair in use: a plan of its own, of `command` actions, run and recorded like any other.
+//! Operations on one VM of a running pair: their parameters and preconditions. Their steps are in `steps/operations`.
 
 mod disk;
 mod gone;
 mod preconditions;
 
+use serde_json::json;
+
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
-use crate::pair::device::bytes;
 use crate::pair::drbd::Device;
-use crate::pair::lvm::Lvm;
+use crate::pair::lvm::{GROUP, Lvm};
 use crate::pair::refusal::{Refusal, RefusalKind};
-use crate::plan::action::command::{Command, nothing, script};
-use crate::plan::action::wait::{Goal, Wait};
-use crate::plan::action::{Action, Scope, join_ban};
-use crate::plan::step::Step;
-use crate::plan::{Plan, PlannedAction, PlannedStep};
+use crate::plan::action::join_ban;
+use crate::plan::operation::Invocation;
+use crate::plan::variables::mirror;
 
 pub use disk::is_label;
 pub use gone::disk_is_gone;
 
-const LOCATE: &str = include_str!("vm/locate.sh");
-const MOVE: &str = include_str!("vm/move.sh");
-
-/// Actions, each with its instances on both nodes.
-type Instances = Vec<[Option<Action>; 2]>;
+/// For `--ignore`: the check that keeps space in the pool free.
+pub const POOL_RESERVE: &str = "pool-reserve";
 
 /// What the user wants to do with a VM.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Wish {
+pub enum VmOperation {
     /// Start it.
     Start,
     /// Shut it down and keep it down.
@@ -37,11 +33,24 @@ pub enum Wish {
     /// Take a snapshot of its disk with this name.
     Snapshot(String),
     /// Remove this snapshot.
-    Forget(String),
+    RemoveSnapshot(String),
     /// Roll its disk back to this snapshot.
     Rollback(String),
     /// Grow a disk, of which the first has the number 0, to this size in MiB.
     Grow(u32, u64),
+}
+
+impl VmOperation {
+    /// Why it needs both nodes; `None` if one is enough.
+    pub fn needs_both(&self) -> Option<&'static str> {
+        match self {
+            Self::Start | Self::Stop | Self::RemoveSnapshot(_) => None,
+            Self::Move(_) => Some("a move needs both nodes"),
+            Self::Snapshot(_) => Some("a snapshot needs two equal copies"),
+            Self::Rollback(_) => Some("a rollback writes to both copies"),
+            Self::Grow(..) => Some("a disk has to grow on both nodes"),
+        }
+    }
 }
 
 /// The disks of a VM that has a mirror of its own, as both nodes see them.
@@ -59,13 +68,19 @@ pub struct Disks {
 
 /// A VM and its current state.
 #[derive(Debug)]
-pub struct Found<'a> {
+pub struct VmState<'a> {
     /// Its name.
     pub name: &'a str,
     /// Names of the nodes.
     pub nodes: [&'a str; 2],
     /// State of the cluster.
     pub view: ClusterView,
+    /// The node that `view` is from, which takes the orders for the cluster.
+    pub cluster_node: At,
+    /// The node that can't be reached.
+    pub absent: Option<At>,
+    /// Whether the check [`POOL_RESERVE`] applies.
+    pub keep_reserve: bool,
     /// Whether it runs under KVM, which has to be told when a disk has grown.
     pub kvm: bool,
     /// Seconds that the guest gets to shut down.
@@ -78,32 +93,7 @@ fn refuse<T>(what: impl Into<String>, next: impl Into<String>) -> Result<T, Refu
     Err(Refusal::new(RefusalKind::Preflight, what, next))
 }
 
-/// An action that runs on one node only.
-fn on(at: At, command: &Command) -> Instances {
-    let other = || nothing(command.title.clone());
-    let instances = if at == At::First { [command.clone(), other()] } else { [other(), command.clone()] };
-    vec![instances.map(|command| Some(Action::Command(command)))]
-}
-
-/// An action on the cluster: it runs once, no matter on which node.
-fn once(command: Command) -> [Option<Action>; 2] {
-    [Some(Action::Command(Command { scope: Scope::Pair, ..command })), None]
-}
-
-fn on_both(command: &Command) -> Instances {
-    vec![[command.clone(), command.clone()].map(|command| Some(Action::Command(command)))]
-}
-
-/// A step that exists only for this plan.
-fn step(title: String, instances: Instances) -> PlannedStep {
-    let actions = instances.into_iter().enumerate();
-    let actions =
-        actions.map(|(index, instances)| PlannedAction { id: format!("{}-vm", index + 1), vm: None, instances });
-    let step = Step { id: "vm".to_owned(), title, ..Step::default() };
-    PlannedStep { step, skipped: None, actions: actions.collect() }
-}
-
-impl Found<'_> {
+impl VmState<'_> {
     /// The node that it runs on.
     pub fn runs_on(&self) -> Option<At> {
         let resource = self.view.resources.iter().find(|resource| resource.id == self.name)?;
@@ -117,69 +107,77 @@ impl Found<'_> {
         At::BOTH.into_iter().flat_map(own).collect()
     }
 
-    /// Title of the plan.
-    fn title(&self, wish: &Wish) -> String {
-        let name = self.name;
-        match wish {
-            Wish::Start => format!("Start {name}"),
-            Wish::Stop => format!("Shut {name} down"),
-            Wish::Move(to) => format!("Move {name} to {}", self.nodes[*to]),
-            Wish::Snapshot(label) => format!("Take the snapshot {label} of {name}"),
-            Wish::Forget(label) => format!("Remove the snapshot {label} of {name}"),
-            Wish::Rollback(label) => format!("Roll the disk of {name} back to {label}"),
-            Wish::Grow(_, mib) => format!("Grow the disk of {name} to {}", bytes(mib << 20)),
-        }
-    }
-
-    /// The plan. `run` is the unique id of the run.
+    /// Checks the preconditions, and works out the variables of the operation's file.
     ///
     /// # Errors
     /// Why this is not possible now, and what to do about it.
-    pub fn plan(&self, wish: &Wish, run: &str) -> Result<Plan, Refusal> {
-        let instances = match wish {
-            Wish::Start => self.start(),
-            Wish::Stop => self.stop()?,
-            Wish::Move(to) => self.move_to(*to)?,
-            Wish::Snapshot(label) => self.snapshot(label)?,
-            Wish::Forget(label) => self.forget(label)?,
-            Wish::Rollback(label) => self.rollback(label, run)?,
-            Wish::Grow(number, mib) => self.grow(*number, *mib)?,
-        };
-        Ok(Plan { steps: vec![step(self.title(wish), instances)], hash: run.to_owned() })
+    pub fn prepare(&self, operation: &VmOperation) -> Result<Invocation, Refusal> {
+        let invocation = match operation {
+            VmOperation::Start => self.start(),
+            VmOperation::Stop => self.stop(),
+            VmOperation::Move(to) => self.move_to(*to),
+            VmOperation::Snapshot(label) => self.snapshot(label),
+            VmOperation::RemoveSnapshot(label) => self.remove_snapshot(label),
+            VmOperation::Rollback(label) => self.rollback(label),
+            VmOperation::Grow(number, mib) => self.grow(*number, *mib),
+        }?;
+        Ok(invocation.with(json!({
+            "vm": self.name,
+            "mirror": mirror(self.name),
+            "group": GROUP,
+            "kvm": self.kvm,
+            "cluster_node": self.nodes[self.cluster_node],
+        })))
     }
 
-    fn start(&self) -> Instances {
-        const START: &str =
-            "crm_resource --resource \"$1\" --meta --set-parameter target-role --parameter-value Started";
-        const STARTED: &str =
-            "[ \"$(crm_resource --resource \"$1\" --meta --get-parameter target-role 2>/dev/null)\" != Stopped ]";
-        let told = script(format!("let the cluster run {}", self.name), START, STARTED, [self.name]);
-        let wait = Wait {
-            goal: Goal::Resources,
-            nodes: self.nodes.map(str::to_owned),
-            resources: vec![self.name.to_owned()],
-            heals: Vec::new(),
-            limit: 900,
-        };
-        vec![once(told), [Some(Action::Wait(wait)), None]]
-    }
-
-    fn stop(&self) -> Result<Instances, Refusal> {
-        const STOP: &str =
-            "crm_resource --resource \"$1\" --meta --set-parameter target-role --parameter-value Stopped";
-        const STOPPED: &str = "[ -z \"$node\" ] && [ \"$(crm_resource --resource \"$1\" --meta --get-parameter target-role)\" = Stopped ]";
-        self.refuse_full_pool("stopped")?;
-        let stopped = format!("{LOCATE}{STOPPED}");
-        let command = script(format!("shut {} down", self.name), STOP, &stopped, [self.name]);
-        Ok(vec![once(Command { wait: self.shutdown_timeout + 700, ..command })])
-    }
-
-    fn move_to(&self, to: At) -> Result<Instances, Refusal> {
-        let (name, target) = (self.name, self.nodes[to]);
-        if self.runs_on().is_none() {
-            return refuse(format!("{name} is not running"), format!("hapair vm start {name}"));
+    fn start(&self) -> Result<Invocation, Refusal> {
+        let offline = |at: &At| self.view.node(self.nodes[*at]).is_none_or(|node| !node.online);
+        if let Some(lost) = self.absent.filter(offline).filter(|lost| self.runs_on() != Some(lost.peer())) {
+            if !self.view.quorum {
+                let [lost, survivor] = [lost, lost.peer()].map(|at| self.nodes[at]);
+                return refuse(
+                    format!("without {lost} the cluster has no quorum, and starts nothing"),
+                    format!("switch {lost} on; if it won't come back soon: hapair recover alone {survivor}"),
+                );
+            }
+            self.refuse_unfenced(lost)?;
+            self.refuse_unavailable(lost.peer())?;
         }
+        Ok(Invocation::new("vm-start", json!({})))
+    }
+
+    fn stop(&self) -> Result<Invocation, Refusal> {
+        self.refuse_full_pool("stopped")?;
+        if let Some(host) = self.runs_on() {
+            self.refuse_unfenced(host)?;
+        }
+        Ok(Invocation::new("vm-stop", json!({"limit": self.shutdown_timeout + 700})))
+    }
+
+    fn refuse_unfenced(&self, at: At) -> Result<(), Refusal> {
+        let (name, node) = (self.name, self.nodes[at]);
+        if self.view.node(node).is_some_and(|node| node.unclean) {
+            let what = format!("{node} has not been fenced yet, so {name} may still run there");
+            return refuse(what, "`hapair status` says what to do");
+        }
+        Ok(())
+    }
+
+    fn move_to(&self, to: At) -> Result<Invocation, Refusal> {
+        let (name, target) = (self.name, self.nodes[to]);
+        let Some(host) = self.runs_on() else {
+            return refuse(format!("{name} is not running"), format!("hapair vm start {name}"));
+        };
         // A move that fails halfway costs the guest a restart.
+        self.refuse_unavailable(to)?;
+        self.refuse_full_pool("moved")?;
+        self.refuse_unreachable_storage(to)?;
+        Ok(Invocation::new("vm-move", json!({"node": target, "host": self.nodes[host], "peer": self.nodes[to.peer()]})))
+    }
+
+    /// Refuses a node on which the cluster would not run the VM.
+    fn refuse_unavailable(&self, at: At) -> Result<(), Refusal> {
+        let (name, target) = (self.name, self.nodes[at]);
         match self.view.node(target) {
             Some(node) if node.is_ready() && !node.standby && !node.maintenance => {}
             node => {
@@ -197,11 +195,7 @@ impl Found<'_> {
             };
             return refuse(format!("{name} may not run on {target} (constraint {})", ban.id), next);
         }
-        self.refuse_full_pool("moved")?;
-        self.refuse_unreachable_storage(to)?;
-        let there = format!("{LOCATE}[ \"$node\" = \"$2\" ]");
-        let command = script(format!("move {name} to {target}"), MOVE, &there, [name, target, self.nodes[to.peer()]]);
-        Ok(vec![once(Command { timeout: 12 * 3600, ..command })])
+        Ok(())
     }
 }
 

@@ -53,6 +53,11 @@ impl Log {
         self.sinks().screen = Some(screen);
     }
 
+    /// Whether events are shown yet.
+    pub fn is_shown(&self) -> bool {
+        self.sinks().screen.is_some()
+    }
+
     /// Writes an event to the journal, and shows it.
     ///
     /// # Errors

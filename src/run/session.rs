@@ -2,9 +2,11 @@
 //!
 //! Read-only commands and runs that change something judge by the same knowledge, so a run does what the others announce.
 
+use std::sync::Arc;
+
 use anyhow::Result;
 
-use crate::node::Pair;
+use crate::node::{At, Lost, Pair};
 use crate::pair::facts::Depth;
 use crate::plan::action::Memory;
 use crate::plan::secrets::Secrets;
@@ -12,21 +14,34 @@ use crate::plan::{Plan, PlannedAction};
 use crate::run::cancel::Cancel;
 use crate::run::continuation;
 use crate::run::engine::{Ended, Engine, Judged, Looked, judge, look};
-use crate::run::failure::{Failure, unanswered};
+use crate::run::failure::{Failure, unanswered, unreachable};
 use crate::run::journal::{self, Journal, Line};
 use crate::run::lock;
 use crate::run::log::Log;
-use crate::run::record::{self, Claim, Install};
+use crate::run::record::{self, Claim, Install, NodeRecord};
 use crate::run::setup::{Setup, Survey};
 
-/// One command at work on one pair.
-pub struct Session<'a> {
+/// Which nodes must answer.
+#[derive(Debug, Clone, Copy)]
+pub enum Needs {
+    /// Both, for this reason.
+    Both(&'static str),
+    /// At least one.
+    Either,
+    /// This one; the other is neither identified nor locked.
+    Only(At),
+}
+
+/// One command at work on one pair. `S` is `()` for a session without a survey: see [`Session::live`].
+pub struct Session<'a, S = Survey> {
     /// Answers, steps and templates.
     pub setup: &'a Setup,
     /// Connections to the nodes.
     pub pair: Pair,
     /// The survey of the nodes.
-    pub survey: Survey,
+    pub survey: S,
+    /// The node that it does without.
+    pub absent: Option<At>,
     /// Which install it is, and what it created.
     pub install: Install,
     /// What actions may know about the install, with the reboots that are still pending.
@@ -84,32 +99,7 @@ impl<'a> Session<'a> {
 
     fn knowing(setup: &'a Setup, pair: Pair, survey: Survey, install: Install, lines: &[Line]) -> Self {
         let memory = Memory { rebooted: journal::rebooted(lines, &setup.names()), ..install.memory() };
-        Self { setup, pair, survey, install, memory }
-    }
-
-    /// The claim that locks both nodes for a run before its first change.
-    pub fn claim(&self, log: &Log) -> Claim<'_> {
-        let owner = self.install.owner(&self.setup.state);
-        Claim::new(&self.pair, &self.setup.answers, &self.install, owner, &lock::who(&log.command))
-    }
-
-    /// Runs the steps in `wanted` (all if `None`) of a plan. Both nodes are locked before the first change, until the end of the run.
-    ///
-    /// # Errors
-    /// A [`Failure`] with exit code 7 when another run has taken over a node meanwhile. The inner one is that of the engine.
-    pub fn run(
-        &self,
-        log: &Log,
-        engine: Engine<'_>,
-        plan: &Plan,
-        wanted: Option<&[&str]>,
-    ) -> Result<Result<Ended, Box<Failure>>, Failure> {
-        let claim = self.claim(log);
-        let take = || claim.take();
-        let mut engine = engine;
-        engine.before_change = Some(&take);
-        engine.memory = self.memory.clone().into();
-        claim.during(engine.cancel, || engine.run(plan, wanted))
+        Self { setup, pair, survey, install, memory, absent: None }
     }
 
     /// The plan to compare with the nodes. It has the keys of the state folder, or placeholders if nothing was installed from here.
@@ -119,6 +109,75 @@ impl<'a> Session<'a> {
     pub fn plan(&self) -> Result<Plan> {
         let secrets = Secrets::existing(&self.setup.state)?.unwrap_or_else(Secrets::placeholders);
         self.setup.plan(&self.survey.platform, &self.survey.found, &secrets)
+    }
+}
+
+impl<'a> Session<'a, ()> {
+    /// For work on a running pair. It does without the survey of an install, which needs both nodes and would hang on a frozen mirror.
+    /// Refuses the nodes of another pair. With `cancel` it is for a run that changes something, and waits as [`Session::to_change`] does.
+    ///
+    /// # Errors
+    /// As [`Session::to_change`].
+    pub fn live(
+        setup: &'a Setup,
+        mut pair: Pair,
+        needs: Needs,
+        cancel: Option<&Cancel>,
+        tell: &dyn Fn(String) -> Result<()>,
+    ) -> Result<Self> {
+        let (answers, resource) = (&setup.answers, &setup.answers.storage.resource);
+        let mut absent = if let Needs::Only(at) = needs { Some(at.peer()) } else { None };
+        let replies = At::both(|at| (absent != Some(at)).then(|| pair.at(at).exec(&record::read(resource))));
+        let mut records: [NodeRecord; 2] = Default::default();
+        for (at, reply) in At::BOTH.into_iter().zip(replies) {
+            match (reply, needs) {
+                (None, _) => {}
+                (Some(Ok(output)), _) => records[at] = record::parse(&output),
+                // A wrong host key or a refused login is no outage, and must not go unnoticed.
+                (Some(Err(lost @ (Lost::Unreachable(_) | Lost::Dropped(_)))), Needs::Either) if absent.is_none() => {
+                    tell(format!("warning: {}: {lost}", pair.at(at).name))?;
+                    // Each further attempt would wait for the timeout again.
+                    pair.0[at].transport = Arc::new(lost);
+                    absent = Some(at);
+                }
+                (Some(Err(lost)), _) => {
+                    let mut failure = unreachable(&pair.at(at).name, &lost);
+                    if let Needs::Both(why) = needs {
+                        failure.what.push_str(&format!("\n  {why}; nothing was changed"));
+                    }
+                    return Err(failure.into());
+                }
+            }
+        }
+        let install = if let Some(cancel) = cancel {
+            let (install, _) = Install::settle(&setup.state, answers, &records)?;
+            record::over(&pair, resource, &records, cancel, tell)?;
+            install
+        } else {
+            Install::verified(&setup.state, answers, &records)?
+        };
+        Ok(Self { setup, pair, survey: (), memory: install.memory(), install, absent })
+    }
+}
+
+impl<S> Session<'_, S> {
+    /// The claim that locks both nodes for a run before its first change.
+    pub fn claim(&self, log: &Log) -> Claim<'_> {
+        let owner = self.install.owner(&self.setup.state);
+        Claim::new(&self.pair, &self.setup.answers, &self.install, owner, &lock::who(&log.command)).without(self.absent)
+    }
+
+    /// Runs a plan. Both nodes are locked before the first change, until the end of the run.
+    ///
+    /// # Errors
+    /// A [`Failure`] with exit code 7 when another run has taken over a node meanwhile. The inner one is that of the engine.
+    pub fn run(&self, log: &Log, engine: Engine<'_>, plan: &Plan) -> Result<Result<Ended, Box<Failure>>, Failure> {
+        let claim = self.claim(log);
+        let take = || claim.take();
+        let mut engine = engine;
+        engine.before_change = Some(&take);
+        engine.memory = self.memory.clone().into();
+        claim.during(engine.cancel, || engine.run(plan, None))
     }
 
     /// Queries both nodes at once, and judges all actions of a plan.

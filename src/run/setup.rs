@@ -197,6 +197,11 @@ impl Setup {
         self.answers.names().map(str::to_owned)
     }
 
+    /// Whether `--ignore` names this check.
+    pub fn ignores(&self, check: &str) -> bool {
+        self.ignore.iter().any(|name| name == check)
+    }
+
     /// The node that hapair itself runs on.
     pub fn local(&self) -> Option<At> {
         At::BOTH.into_iter().find(|at| self.answers.nodes[*at].ssh == Reach::Local)
@@ -251,15 +256,15 @@ impl Setup {
     /// # Errors
     /// When the state folder can't be created.
     pub fn connect_what_answers(&self) -> Result<Pair> {
-        self.pair(|node| Ok(self.way(node, false).unwrap_or_else(|lost| Arc::new(lost))))
+        self.connect_even_one(false)
     }
 
-    /// Like [`Setup::connect_what_answers`], for a run that changes something.
+    /// Like [`Setup::connect_what_answers`], with connections that may write.
     ///
     /// # Errors
     /// When the state folder can't be created.
-    pub fn connect_even_one(&self) -> Result<Pair> {
-        self.pair(|node| Ok(self.way(node, true).unwrap_or_else(|lost| Arc::new(lost))))
+    pub fn connect_even_one(&self, may_write: bool) -> Result<Pair> {
+        self.pair(|node| Ok(self.way(node, may_write).unwrap_or_else(|lost| Arc::new(lost))))
     }
 
     fn pair(&self, way: impl Fn(&NodeAnswers) -> Result<Arc<dyn Transport>>) -> Result<Pair> {

@@ -54,3 +54,19 @@ fn the_cluster_is_as_the_manual_says_after_each_of_its_commands() {
     assert!(stopped(&after("stop-all-resources --update")) && !stopped(&after("stop-all-resources --delete")));
     assert!(after("alerts").contains("value=\"root@example.org\""));
 }
+
+#[test]
+fn the_scripts_of_drain_and_resume_set_and_end_the_standby() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let setup = Setup::load(&root.join("tests/examples/tutorial.yaml"), Places::default(), Secrets::Leave).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("cib.xml"), whole(&setup)).unwrap();
+    for name in ["standby.sh", "unstandby.sh"] {
+        let script = fs::read_to_string(root.join("steps/operations").join(name)).unwrap();
+        for (function, wanted) in [("check", 1), ("apply", 0), ("check", 0), ("apply", 0)] {
+            let call = format!("export CIB_file=/files/cib.xml\n{script}\n{function} node2");
+            let (code, said) = Tree::get().run(folder.path(), "node1", &[], &call);
+            assert_eq!(code, wanted, "{name} {function}: {said}");
+        }
+    }
+}

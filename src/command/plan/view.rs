@@ -49,16 +49,16 @@ pub struct View<'a> {
 }
 
 impl<'a> View<'a> {
-    pub(super) fn new(
+    pub(in crate::command) fn new<S>(
         setup: &Setup,
         plan: &'a Plan,
         shown: &'a Plan,
-        session: Option<&Session<'_>>,
+        session: Option<&Session<'_, S>>,
         only: Option<&str>,
     ) -> Result<Self> {
         let steps = plan.steps.iter().zip(&shown.steps);
         let steps: Vec<_> = steps.filter(|(step, _)| only.is_none_or(|id| id == step.step.id)).collect();
-        if steps.is_empty() {
+        if steps.is_empty() && only.is_some() {
             bail!("the plan has no step");
         }
         let actions: Vec<&PlannedAction> = steps.iter().flat_map(|(step, _)| &step.actions).collect();
@@ -92,7 +92,7 @@ impl<'a> View<'a> {
         if pair { "both" } else { &self.names[at] }
     }
 
-    pub(super) fn text(&self) -> String {
+    pub(in crate::command) fn text(&self) -> String {
         let mut text = String::new();
         let mut changes = 0;
         let mut changing_steps = 0;
@@ -132,12 +132,14 @@ impl<'a> View<'a> {
         } else if changes == 0 {
             let _ = writeln!(text, "\n{NOTHING_TO_DO}");
         } else {
-            let _ = writeln!(text, "\n{changes} changes in {changing_steps} steps. Nothing was changed.");
+            let count = |number: usize, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });
+            let (changes, steps) = (count(changes, "change"), count(changing_steps, "step"));
+            let _ = writeln!(text, "\n{changes} in {steps}. Nothing was changed.");
         }
         text
     }
 
-    pub(super) fn json(&self) -> serde_json::Value {
+    pub(in crate::command) fn json(&self) -> serde_json::Value {
         let steps: Vec<_> = self
             .steps
             .iter()

@@ -5,9 +5,11 @@ use super::*;
 use crate::judge::status::tests::per_vm::{LONE, Machine, WHOLE, answers, look};
 use crate::judge::status::tests::{self as shared, view};
 use crate::node::scripted::{Scripted, fails, says};
-use crate::node::{Cmd, Effect, Lost, Node};
+use crate::node::{Cmd, Effect, Lost, Node, Pair};
 use crate::plan::PlannedAction;
+use crate::run::cancel::Cancel;
 use crate::run::setup::Places;
+use crate::screen::report;
 
 /// The function of a recovery that a command calls.
 fn function(cmd: &Cmd) -> Option<&str> {
@@ -48,14 +50,14 @@ fn recover_alone(nodes: &[Arc<Scripted>; 2], name: &str, confirm: &str) -> Resul
     let state = tempfile::tempdir().unwrap();
     let setup = Setup::new(answers(), Places { state_dir: Some(state.path().into()), ..Places::default() }).unwrap();
     let options = Options {
-        request: Request::Alone { survivor: name.into() },
+        dry_run: false,
         confirm: Some(confirm.into()),
         format: report::Format::Text,
         cancel: &Cancel::default(),
         resume: String::new(),
     };
     let node = |at: At| Node { name: setup.names()[at].clone(), transport: nodes[at].clone() };
-    run_on(&setup, &options, || Ok(Pair(At::BOTH.map(node))))
+    run_on(&setup, &Request::Alone { survivor: name.into() }, &options, &|_, _| Ok(Pair(At::BOTH.map(node))))
 }
 
 #[test]

@@ -239,7 +239,8 @@ fn mount(mounts: &str, folder: &str) -> Option<Mount> {
     })
 }
 
-fn cluster_view(output: &Output) -> Result<ClusterView, String> {
+/// The cluster from the output of crm_mon, or why it does not answer.
+pub(crate) fn cluster_view(output: &Output) -> Result<ClusterView, String> {
     match output.code {
         0 => ClusterView::parse(&output.text()),
         127 => Err(NOT_INSTALLED.to_owned()),

@@ -10,7 +10,9 @@ use serde_json::Value;
 use super::given::number;
 use super::undoing::Undoing;
 use super::{Act, Order, Scope, Seen, Settle, State};
+use crate::change::Progress;
 use crate::node::{At, Cmd, quote};
+use crate::pair::device::bytes;
 
 /// Exit code of a check that can't see what it checks for; the reason is on stderr. What can't be seen does not count as absent.
 pub const UNSEEN: i32 = 112;
@@ -38,6 +40,9 @@ pub struct Command {
     /// `node` (each) or `pair` (once, on the first).
     #[serde(default)]
     pub scope: Scope,
+    /// Program and arguments of a read that is repeated while `run` runs. It prints the bytes that are done, left, and done per second.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub progress: Vec<String>,
 }
 
 fn timeout() -> u64 {
@@ -52,7 +57,16 @@ fn wait<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
 impl Command {
     /// A command on each node, with the default limits.
     pub fn new(run: Vec<String>, unless: Vec<String>) -> Self {
-        Self { run, unless, title: String::new(), timeout: timeout(), wait: 0, undo: Vec::new(), scope: Scope::Node }
+        Self {
+            run,
+            unless,
+            title: String::new(),
+            timeout: timeout(),
+            wait: 0,
+            undo: Vec::new(),
+            scope: Scope::Node,
+            progress: Vec::new(),
+        }
     }
 
     fn check(&self) -> Result<()> {
@@ -73,6 +87,15 @@ pub fn script<S: Into<String>>(
     let args: Vec<String> = args.into_iter().map(Into::into).collect();
     let words = |script: &str| [["sh", "-c", script, "sh"].map(str::to_owned).as_slice(), &args].concat();
     Command { title: title.into(), timeout: 900, ..Command::new(words(run), words(nothing)) }
+}
+
+/// Parses the output of [`Command::progress`]; `None` if there is nothing to report yet.
+pub fn progress(output: &str) -> Option<Progress> {
+    let numbers: Vec<u64> = output.split_whitespace().map_while(|word| word.parse().ok()).collect();
+    let [done, left, rate] = numbers[..] else { return None };
+    let percent = u8::try_from(done.saturating_mul(100).checked_div(done.saturating_add(left))?).ok()?;
+    let detail = format!("{} sent, {} left", bytes(done), bytes(left));
+    Some(Progress { percent: Some(percent.into()), eta_seconds: left.checked_div(rate), detail })
 }
 
 /// What stands for a command on a node where there is nothing to do.
@@ -165,6 +188,14 @@ mod tests {
         assert_eq!(command.reads(At::Second), []);
         let settle = command.settle().expect("waits");
         assert_eq!((settle.limit.as_secs(), settle.shell.as_str()), (30, "b 'c d'"));
+    }
+
+    #[test]
+    fn progress_is_reported_once_there_are_figures() {
+        let figures = |output| progress(output).map(|progress| (progress.percent, progress.eta_seconds));
+        assert_eq!(figures("100 300 50\n"), Some((Some(25.0), Some(6))));
+        assert_eq!(figures("0 300 0"), Some((Some(0.0), None)));
+        assert_eq!([figures(""), figures("0 0 0")], [None, None]);
     }
 
     #[test]

@@ -1,23 +1,22 @@
 //! Changes to the disks of a VM that has a mirror of its own: snapshots, rollback, growth.
 
-use super::{Disks, Found, Instances, on, on_both, refuse};
+use serde_json::json;
+
+use super::{Disks, VmState, refuse};
 use crate::node::At;
 use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
-use crate::pair::drbd::{AS_PRIMARY, VOLUMES};
+use crate::pair::drbd::VOLUMES;
 use crate::pair::lvm::{self, GROUP, POOL, PROMISED};
 use crate::pair::refusal::Refusal;
-use crate::plan::action::command::{Command, script};
 use crate::plan::action::disk_copy::COPY;
-use crate::plan::variables::{self, backing, mirror};
+use crate::plan::operation::{Invocation, run_id};
+use crate::plan::variables::{self, backing};
 
 /// Fill level in percent from which a pool takes no new snapshots. A full pool stops all VMs.
 const FULL: u8 = 90;
 
-const SNAPSHOT: &str = include_str!("snapshot.sh");
-const RESIZE: &str = include_str!("resize.sh");
-
-impl Found<'_> {
+impl VmState<'_> {
     /// The VM's disks, if both copies of each are equal. `why` says what needs that.
     fn synced_disks(&self, why: &str) -> Result<&Disks, Refusal> {
         let Some(disks) = &self.disks else {
@@ -65,13 +64,18 @@ impl Found<'_> {
         if let Some((at, _)) = all.iter().find(|(_, known)| *known == label) {
             return Ok(*at);
         }
+        if let Some(absent) = self.absent {
+            let [absent, here] = [absent, absent.peer()].map(|at| self.nodes[at]);
+            let what = format!("{} has no snapshot {label} on {here}, and {absent} can't be reached", self.name);
+            return refuse(what, format!("try again when {absent} is back"));
+        }
         let known: Vec<&str> = all.iter().map(|(_, label)| *label).collect();
         let known =
             if known.is_empty() { "it has none".to_owned() } else { format!("its snapshots: {}", known.join(", ")) };
         refuse(format!("{} has no snapshot {label}", self.name), known)
     }
 
-    pub(super) fn snapshot(&self, label: &str) -> Result<Instances, Refusal> {
+    pub(super) fn snapshot(&self, label: &str) -> Result<Invocation, Refusal> {
         let disks = self.synced_disks("a snapshot")?;
         // On the node where nothing writes to the disks: the VM does not notice.
         let at = Self::writer(disks).peer();
@@ -82,7 +86,7 @@ impl Found<'_> {
             );
         }
         let used = disks.lvm[at].pool().map_or(0, |pool| pool.used);
-        if used >= FULL {
+        if self.keep_reserve && used >= FULL {
             return refuse(
                 format!(
                     "the pool {GROUP}/{POOL} on {} is {used} % full, and a full pool stops all VMs",
@@ -95,56 +99,23 @@ impl Found<'_> {
             .volumes
             .iter()
             .flat_map(|volume| [backing(self.name, *volume), lvm::snapshot(self.name, label, *volume)]);
-        let words = [GROUP.to_owned(), mirror(self.name)].into_iter().chain(pairs);
-        let gap = if disks.volumes.len() > 1 { ", which is disconnected and can't take over meanwhile" } else { "" };
-        let command = script(
-            format!("snapshot {GROUP}/{} on {}{gap}", lvm::snapshot(self.name, label, 0), self.nodes[at]),
-            SNAPSHOT,
-            // The last one.
-            "for volume; do :; done; LVM_SUPPRESS_FD_WARNINGS=1 lvs \"$1/$volume\" >/dev/null 2>&1",
-            words,
-        );
-        Ok(on(at, &command))
+        let (volumes, several) = (pairs.collect::<Vec<_>>(), disks.volumes.len() > 1);
+        let variables = json!({"label": label, "node": self.nodes[at], "volumes": volumes, "several": several});
+        Ok(Invocation::new("vm-snapshot", variables))
     }
 
-    pub(super) fn forget(&self, label: &str) -> Result<Instances, Refusal> {
-        const REMOVE: &str = r#"
-export LVM_SUPPRESS_FD_WARNINGS=1
-for volume; do
-	! lvs "$volume" >/dev/null 2>&1 || lvremove -q -y "$volume" || exit 1
-done
-"#;
-        const REMOVED: &str =
-            "export LVM_SUPPRESS_FD_WARNINGS=1; for volume; do ! lvs \"$volume\" >/dev/null 2>&1 || exit 1; done";
+    pub(super) fn remove_snapshot(&self, label: &str) -> Result<Invocation, Refusal> {
         let at = self.holder(label)?;
         let lvm = self.disks.iter().flat_map(|disks| &disks.lvm[at].volumes);
         let (first, others) = (lvm::snapshot(self.name, label, 0), format!("{}+{label}+", self.name));
         let volumes = lvm.filter(|volume| volume.name == first || volume.name.starts_with(&others));
-        let volumes = volumes.map(|volume| format!("{GROUP}/{}", volume.name));
-        let command = script(format!("remove {GROUP}/{first} on {}", self.nodes[at]), REMOVE, REMOVED, volumes);
-        Ok(on(at, &command))
+        let volumes: Vec<String> = volumes.map(|volume| format!("{GROUP}/{}", volume.name)).collect();
+        Ok(Invocation::new("vm-snapshot-remove", json!({"label": label, "node": self.nodes[at], "volumes": volumes})))
     }
 
     /// Writes the blocks through DRBD. Its metadata is inside the volume, so replacing the volume beneath it would bring back old
     /// generation numbers.
-    pub(super) fn rollback(&self, label: &str, run: &str) -> Result<Instances, Refusal> {
-        const NOTE: &str = "mkdir -p /var/lib/hapair && printf '%s\n' \"$2\" >\"/var/lib/hapair/rollback-$1\" && sync";
-        const NOTED: &str = "grep -qxF -e \"$2\" -e \"$3\" \"/var/lib/hapair/rollback-$1\" 2>/dev/null";
-        // $1 VM, $2 note, $3 resource, $4 program that copies; then MINOR SNAPSHOT of each disk
-        const BACK: &str = r#"
-vm=$1 note=$2 mirror=$3 copy=$4
-shift 4
-disks_back() {
-	while [ $# -ge 2 ]; do
-		[ -e "/dev/$2" ] || lvchange -q -K -a y "$2" || return 1
-		read -r sectors <"/sys/block/drbd$1/size"
-		perl -e "$copy" "/dev/$2" "/dev/drbd$1" "$((sectors * 512))" || return 1
-		shift 2
-	done
-}
-as_primary "$mirror" disks_back "$@" || exit 1
-printf '%s\n' "$note" >"/var/lib/hapair/rollback-$vm" && sync
-"#;
+    pub(super) fn rollback(&self, label: &str) -> Result<Invocation, Refusal> {
         let name = self.name;
         let at = self.holder(label)?;
         let disks = self.synced_disks("a rollback")?;
@@ -174,42 +145,17 @@ printf '%s\n' "$note" >"/var/lib/hapair/rollback-$vm" && sync
             }
             pairs.extend([(disks.minor + volume * VOLUMES).to_string(), format!("{GROUP}/{snapshot}")]);
         }
-        let [begun, done] = ["begun", "done"].map(|how| format!("{label} {run} {how}"));
-        let noted = |text: &str, title: &str| script(title, NOTE, NOTED, [name, text, &done]);
-        let mirror = mirror(name);
-        let words = [name, &done, &mirror, COPY].into_iter().chain(pairs.iter().map(String::as_str));
-        let back = script(
-            format!("write the snapshot {label} to the disk of {name}, through DRBD"),
-            &format!("{AS_PRIMARY}{BACK}"),
-            "grep -qxF \"$2\" \"/var/lib/hapair/rollback-$1\" 2>/dev/null",
-            words,
-        );
-        let back = Command { timeout: 24 * 3600, ..back };
-        let mut all = on_both(&noted(&begun, "keep the VM from starting until its disk is complete again"));
-        all.extend(on(at, &back));
-        all.extend(on_both(&noted(&done, "allow the VM to start again")));
-        Ok(all)
+        let variables =
+            json!({"label": label, "node": self.nodes[at], "run": run_id(), "copy_program": COPY, "volumes": pairs});
+        Ok(Invocation::new("vm-rollback", variables))
     }
 
     /// Whether the new part of a disk has to be copied. Xen shows it to a running guest at once, so hapair can't write there.
-    pub fn grows_with_resync(&self) -> bool {
+    fn grows_with_resync(&self) -> bool {
         !self.kvm && self.runs_on().is_some()
     }
 
-    pub(super) fn grow(&self, number: u32, mib: u64) -> Result<Instances, Refusal> {
-        const LARGER: &str = "LVM_SUPPRESS_FD_WARNINGS=1 lvextend -q -L \"$2m\" \"$1\" >/dev/null";
-        const IS_LARGER: &str = r#"
-size=$(LVM_SUPPRESS_FD_WARNINGS=1 lvs --noheadings --units m --nosuffix -o lv_size "$1" 2>/dev/null) || exit 1
-size=${size%%[.,]*}
-[ $((size)) -ge "$2" ]
-"#;
-        const TELL: &str =
-            "virsh -q -c qemu:///system blockresize \"$1\" \"/dev/drbd$2\" \"$(($(cat /sys/block/drbd$2/size) / 2))\"";
-        const TOLD: &str = r#"
-now=$(virsh -q -c qemu:///system domblkinfo "$1" "/dev/drbd$2" 2>/dev/null | sed -n 's/^Capacity: *//p')
-read -r sectors <"/sys/block/drbd$2/size"
-[ -z "$now" ] || [ "$now" -ge $((sectors * 512)) ]
-"#;
+    pub(super) fn grow(&self, number: u32, mib: u64) -> Result<Invocation, Refusal> {
         let name = self.name;
         let disks = self.synced_disks("a larger disk")?;
         // The last volume may be that of the UEFI variables.
@@ -235,7 +181,7 @@ read -r sectors <"/sys/block/drbd$2/size"
             }
             let pool = lvm.pool().map_or(0, |pool| pool.bytes);
             let all = (lvm.promised() + (wanted << 20)).saturating_sub(there.bytes);
-            if !lvm::fits(all, pool) {
+            if self.keep_reserve && !lvm::fits(all, pool) {
                 return refuse(
                     format!(
                         "the disks of all VMs would then take {} of the {} in the pool on {node}, and they may take at most {PROMISED} %",
@@ -248,30 +194,17 @@ read -r sectors <"/sys/block/drbd$2/size"
                 );
             }
         }
-        let writer = Self::writer(disks);
-        let minor = (disks.minor + number * VOLUMES).to_string();
-        let larger = script(
-            format!("enlarge the volume {GROUP}/{volume}"),
-            LARGER,
-            IS_LARGER,
-            [&format!("{GROUP}/{volume}"), &wanted.to_string()],
-        );
-        let mode = if self.grows_with_resync() { "sync" } else { "clean" };
-        let resize = script(
-            format!("let DRBD use all of {volume}"),
-            &format!("{AS_PRIMARY}{RESIZE}"),
-            "read -r sectors <\"/sys/block/drbd$2/size\" && [ $((sectors / 2048)) -ge \"$3\" ]",
-            [mirror(name).as_str(), &minor, &mib.to_string(), &format!("{}/{number}", mirror(name)), mode],
-        );
-        // The device grows once both nodes agree.
-        let resize = Command { wait: 120, ..resize };
-        let mut all = on_both(&larger);
-        all.extend(on(writer, &resize));
-        if self.kvm {
-            let tell = script(format!("tell {name} that its disk has grown"), TELL, TOLD, [name, &minor]);
-            all.extend(on(writer, &tell));
-        }
-        Ok(all)
+        let variables = json!({
+            "node": self.nodes[Self::writer(disks)],
+            "size": bytes(mib << 20),
+            "mib": mib,
+            "volume": volume,
+            "volume_mib": wanted,
+            "number": number,
+            "minor": disks.minor + number * VOLUMES,
+            "mode": if self.grows_with_resync() { "sync" } else { "clean" },
+        });
+        Ok(Invocation::new("vm-grow", variables))
     }
 }
 

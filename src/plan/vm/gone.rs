@@ -1,11 +1,12 @@
 //! The disk of a VM that was removed from the pair.
 
-use super::{Instances, on_both, once, step};
 use crate::answers::{Answers, Layout};
 use crate::pair::lvm::GROUP;
-use crate::plan::Plan;
-use crate::plan::action::command::script;
+use crate::plan::action::command::{Command, script};
+use crate::plan::action::{Action, Scope};
+use crate::plan::step::Step;
 use crate::plan::variables;
+use crate::plan::{Plan, PlannedAction, PlannedStep};
 
 /// A plan that deletes the disk and its snapshots.
 #[must_use]
@@ -28,31 +29,34 @@ done
     const DELETE: &str = r#"for volume; do lvremove -q -y "$group/$volume" || exit 1; done"#;
     const DELETED: &str = r"[ $# -eq 0 ]";
     const FOLDER: &str = r#"grep -qF " $1 ocfs2 " /proc/mounts || { echo "$1 is not mounted" >&2; exit 1; }; "#;
-    let instances: Instances = match answers.storage.layout {
-        Layout::DrbdPerVm => on_both(&script(
+    let command = match answers.storage.layout {
+        Layout::DrbdPerVm => script(
             format!("delete the disk of {vm} and its snapshots"),
             &format!("{VOLUMES}{DELETE}"),
             &format!("{VOLUMES}{DELETED}"),
             [GROUP, vm],
-        )),
+        ),
         Layout::Ocfs2 => {
             let folder = variables::vm_folder(answers, vm);
-            vec![once(script(
+            let delete = script(
                 format!("delete {folder}"),
                 &format!("{FOLDER}rm -rf \"$2\""),
                 &format!("{FOLDER}[ ! -e \"$2\" ]"),
                 [&answers.storage.mount, &folder],
-            ))]
+            );
+            Command { scope: Scope::Pair, ..delete }
         }
     };
-    Plan { steps: vec![step(format!("Delete the disk of {vm}"), instances)], hash: String::new() }
+    let second = (command.scope == Scope::Node).then(|| Action::Command(command.clone()));
+    let action = PlannedAction { id: "1-vm".to_owned(), vm: None, instances: [Some(Action::Command(command)), second] };
+    let step = Step { id: "vm".to_owned(), title: format!("Delete the disk of {vm}"), ..Step::default() };
+    Plan { steps: vec![PlannedStep { step, skipped: None, actions: vec![action] }], hash: String::new() }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::judge::preflight::samples;
-    use crate::plan::action::Action;
 
     /// The volumes that are deleted for a VM when these exist.
     fn deleted(vm: &str, there: &str) -> String {

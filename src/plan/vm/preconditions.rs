@@ -1,6 +1,6 @@
 //! States of the storage in which stopping or moving a VM would cost a restart, or a node.
 
-use super::{Found, refuse};
+use super::{VmState, refuse};
 use crate::node::At;
 use crate::pair::drbd::Device;
 use crate::pair::lvm::{GROUP, POOL};
@@ -12,7 +12,7 @@ fn can_migrate(device: &Device) -> bool {
         && (device.disk == "UpToDate" || device.peer_disk == "UpToDate")
 }
 
-impl Found<'_> {
+impl VmState<'_> {
     /// A write that waits for room in either pool keeps the device open: the stop would fail, and the node would be fenced.
     /// `verb` completes "can't be".
     ///

@@ -3,6 +3,9 @@
 use super::*;
 use crate::node::Output;
 use crate::pair::drbd;
+use crate::plan::PlannedAction;
+use crate::plan::operation::Library;
+use crate::plan::template::Templates;
 
 const RUNNING: &str = include_str!("../../../tests/crm_mon/running.xml");
 
@@ -22,25 +25,33 @@ fn disk(drbd_of_first: &str, volumes: &str) -> Disks {
     }
 }
 
-fn found(disks: Option<Disks>, state: &str) -> Found<'static> {
+fn found(disks: Option<Disks>, state: &str) -> VmState<'static> {
     let view = ClusterView::parse(RUNNING).expect("crm_mon's");
     let mut vm = view.resources.iter().find(|resource| resource.clone.is_none()).expect("a resource").clone();
     vm.id = "web".to_owned();
     vm.nodes = if state == "off" { Vec::new() } else { vec![state.to_owned()] };
     vm.target = (state == "off").then(|| "Stopped".to_owned());
     let view = ClusterView { resources: vec![vm], ..view };
-    Found { name: "web", nodes: ["node1", "node2"], view, kvm: true, shutdown_timeout: 200, disks }
+    VmState {
+        name: "web",
+        nodes: ["node1", "node2"],
+        view,
+        cluster_node: At::First,
+        absent: None,
+        keep_reserve: true,
+        kvm: true,
+        shutdown_timeout: 200,
+        disks,
+    }
 }
 
 /// What is done and where, or why it is refused.
-fn plan(found: &Found<'_>, wish: &Wish) -> Result<Vec<String>, String> {
-    let plan = found.plan(wish, "7").map_err(|refusal| format!("{}; {}", refusal.what, refusal.next))?;
+fn plan(found: &VmState<'_>, operation: &VmOperation) -> Result<Vec<String>, String> {
+    let invocation = found.prepare(operation).map_err(|refusal| format!("{}; {}", refusal.what, refusal.next))?;
+    let plan =
+        Library::load(None).unwrap().render(&invocation, &Templates::load(None).unwrap(), found.nodes).unwrap().plan;
     let words = |action: &PlannedAction| {
-        let does = |(at, instance): (At, &Action)| match instance {
-            Action::Command(command) => (command.run != ["sh", "-c", ":", "sh"]).then_some(at),
-            _ => Some(at),
-        };
-        let nodes: Vec<usize> = action.each().filter_map(does).map(|at| at.index() + 1).collect();
+        let nodes: Vec<usize> = action.each().map(|(at, _)| at.index() + 1).collect();
         format!("{nodes:?} {}", action.any().expect("an instance").title())
     };
     Ok(plan.steps[0].actions.iter().map(words).collect())
@@ -49,57 +60,58 @@ fn plan(found: &Found<'_>, wish: &Wish) -> Result<Vec<String>, String> {
 #[test]
 fn a_snapshot_is_taken_where_the_vm_does_not_run() {
     let on_first = found(Some(disk("Primary/Secondary", "")), "node1");
-    let wish = Wish::Snapshot("old".to_owned());
-    assert_eq!(plan(&on_first, &wish), Ok(vec!["[2] snapshot hapair/web+old on node2".to_owned()]));
+    let operation = VmOperation::Snapshot("old".to_owned());
+    assert_eq!(plan(&on_first, &operation), Ok(vec!["[2] snapshot hapair/web+old on node2".to_owned()]));
     let again = found(Some(disk("Primary/Secondary", "volume=web+old|1077936128|Vri---tz-k||1|\n")), "node1");
-    assert!(plan(&again, &wish).is_err_and(|why| why.contains("already has a snapshot old, on node2")));
+    assert!(plan(&again, &operation).is_err_and(|why| why.contains("already has a snapshot old, on node2")));
     assert_eq!(
-        plan(&again, &Wish::Forget("old".to_owned())),
+        plan(&again, &VmOperation::RemoveSnapshot("old".to_owned())),
         Ok(vec!["[2] remove hapair/web+old on node2".to_owned()])
     );
-    assert!(plan(&found(None, "node1"), &wish).is_err_and(|why| why.contains("a mirror for each VM")));
+    assert!(plan(&found(None, "node1"), &operation).is_err_and(|why| why.contains("a mirror for each VM")));
     let mut full = disk("Primary/Secondary", "");
     full.lvm[1].volumes[0].used = 90;
-    assert!(plan(&found(Some(full), "node1"), &wish).is_err_and(|why| why.contains("90 % full")));
+    assert!(plan(&VmState { keep_reserve: false, ..found(Some(full.clone()), "node1") }, &operation).is_ok());
+    assert!(plan(&found(Some(full), "node1"), &operation).is_err_and(|why| why.contains("90 % full")));
 }
 
 #[test]
 fn a_disk_is_rolled_back_on_the_node_with_its_snapshot_while_the_vm_is_off() {
     let there = || Some(disk("Secondary/Secondary", "volume=web+old|1077936128|Vri---tz-k||1|\n"));
-    let wish = Wish::Rollback("old".to_owned());
-    assert!(plan(&found(there(), "node1"), &wish).is_err_and(|why| why.ends_with("hapair vm stop web")));
-    let steps = plan(&found(there(), "off"), &wish).expect("a plan");
+    let operation = VmOperation::Rollback("old".to_owned());
+    assert!(plan(&found(there(), "node1"), &operation).is_err_and(|why| why.ends_with("hapair vm stop web")));
+    let steps = plan(&found(there(), "off"), &operation).expect("a plan");
     assert_eq!(steps.iter().map(|step| &step[..step.find(' ').unwrap()]).collect::<Vec<_>>(), ["[1,", "[2]", "[1,"]);
     assert!(
-        plan(&found(there(), "off"), &Wish::Rollback("new".to_owned()))
+        plan(&found(there(), "off"), &VmOperation::Rollback("new".to_owned()))
             .is_err_and(|why| why.contains("its snapshots: old"))
     );
     let grown = Some(disk("Secondary/Secondary", "volume=web+old|1073741824|Vri---tz-k||1|\n"));
-    assert!(plan(&found(grown, "off"), &wish).is_err_and(|why| why.contains("has grown since old")));
+    assert!(plan(&found(grown, "off"), &operation).is_err_and(|why| why.contains("has grown since old")));
 }
 
 #[test]
 fn a_disk_grows_and_never_shrinks() {
     let found = found(Some(disk("Secondary/Primary", "")), "node2");
-    let steps = plan(&found, &Wish::Grow(0, 2048)).expect("a plan");
+    let steps = plan(&found, &VmOperation::Grow(0, 2048)).expect("a plan");
     assert!(steps[0].starts_with("[1, 2]") && steps[1].starts_with("[2] let DRBD"), "{steps:?}");
-    assert!(plan(&found, &Wish::Grow(0, 512)).is_err_and(|why| why.contains("can't shrink")));
-    assert!(plan(&found, &Wish::Grow(0, 9 << 10)).is_err_and(|why| why.contains("at most 80 %")));
-    assert!(plan(&found, &Wish::Grow(1, 2048)).is_err_and(|why| why.contains("has no disk 2")));
+    assert!(plan(&found, &VmOperation::Grow(0, 512)).is_err_and(|why| why.contains("can't shrink")));
+    assert!(plan(&found, &VmOperation::Grow(0, 9 << 10)).is_err_and(|why| why.contains("at most 80 %")));
+    assert!(plan(&found, &VmOperation::Grow(1, 2048)).is_err_and(|why| why.contains("has no disk 2")));
 }
 
 #[test]
 fn a_move_that_cannot_succeed_is_refused() {
-    let wish = Wish::Move(At::Second);
-    assert_eq!(plan(&found(None, "node1"), &wish), Ok(vec!["[1] move web to node2".to_owned()]));
-    assert!(plan(&found(None, "off"), &wish).is_err_and(|why| why.ends_with("hapair vm start web")));
+    let operation = VmOperation::Move(At::Second);
+    assert_eq!(plan(&found(None, "node1"), &operation), Ok(vec!["[1] move web to node2".to_owned()]));
+    assert!(plan(&found(None, "off"), &operation).is_err_and(|why| why.ends_with("hapair vm start web")));
     let mut cut = disk("Primary/Secondary", "");
     cut.drbd[0][0] =
         drbd::proc(" 1: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C r-----\n").minor(1).cloned();
-    assert!(plan(&found(Some(cut), "node1"), &wish).is_err_and(|why| why.contains("is WFConnection")));
+    assert!(plan(&found(Some(cut), "node1"), &operation).is_err_and(|why| why.contains("is WFConnection")));
     let mut alone = found(None, "node1");
     alone.view.nodes.iter_mut().for_each(|node| node.standby = node.name == "node2");
-    assert!(plan(&alone, &wish).is_err_and(|why| why.contains("node2 can't take a VM now: it is standby")));
+    assert!(plan(&alone, &operation).is_err_and(|why| why.contains("node2 can't take a VM now: it is standby")));
 }
 
 #[test]
@@ -116,7 +128,7 @@ fn one_good_copy_is_enough_for_a_move() {
         disks.drbd[0][0] =
             drbd::proc(&format!(" 1: cs:{connection} ro:Primary/Secondary ds:{copies} C\n")).minor(1).cloned();
         assert_eq!(
-            plan(&found(Some(disks), "node1"), &Wish::Move(At::Second)).is_ok(),
+            plan(&found(Some(disks), "node1"), &VmOperation::Move(At::Second)).is_ok(),
             accepted,
             "{connection} {copies}"
         );
@@ -128,7 +140,7 @@ fn a_ban_of_the_fence_handler_is_never_offered_for_removal() {
     let mut banned = found(Some(disk("Primary/Secondary", "")), "node1");
     let [id, resource, node] = ["drbd-fence-by-handler-web", "web", "node2"].map(str::to_owned);
     banned.view.bans.push(crate::pair::cluster::BanView { id, resource, node, ..Default::default() });
-    let why = plan(&banned, &Wish::Move(At::Second)).expect_err("refused");
+    let why = plan(&banned, &VmOperation::Move(At::Second)).expect_err("refused");
     assert!(why.contains("may be old") && !why.contains("--clear"), "{why}");
 }
 
@@ -136,10 +148,11 @@ fn a_ban_of_the_fence_handler_is_never_offered_for_removal() {
 fn a_running_vm_is_left_alone_while_a_pool_is_full() {
     let mut full = disk("Primary/Secondary", "");
     full.lvm[1].volumes[0].attributes = "twi-aotzD-".to_owned();
-    for wish in [Wish::Stop, Wish::Move(At::Second)] {
+    for operation in [VmOperation::Stop, VmOperation::Move(At::Second)] {
         assert!(
-            plan(&found(Some(full.clone()), "node1"), &wish).is_err_and(|why| why.contains("pool on node2 is full"))
+            plan(&found(Some(full.clone()), "node1"), &operation)
+                .is_err_and(|why| why.contains("pool on node2 is full"))
         );
     }
-    assert!(plan(&found(Some(full), "off"), &Wish::Stop).is_ok());
+    assert!(plan(&found(Some(full), "off"), &VmOperation::Stop).is_ok());
 }

@@ -1,5 +1,6 @@
 //! One action on one node (or on the pair): records the intent, runs the orders, and checks until the action is satisfied.
 
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use super::{Engine, Looked, Stop, look};
@@ -8,7 +9,7 @@ use crate::exit;
 use crate::node::{At, Cmd, Lost, Output};
 use crate::pair::health;
 use crate::pair::refusal::{Refusal, RefusalKind};
-use crate::plan::action::{Order, Settle, State};
+use crate::plan::action::{Action, Order, Settle, State, command};
 use crate::plan::{PlannedAction, PlannedStep};
 use crate::run::continuation;
 use crate::run::event::Event;
@@ -19,6 +20,8 @@ use crate::run::ticker;
 const TAIL: usize = 12;
 /// How often it is said that a command still runs.
 const STILL: Duration = Duration::from_secs(15);
+/// How often a command is asked for its progress.
+const PROGRESS: Duration = Duration::from_secs(3);
 /// Pause between two checks while waiting for the end state.
 const BETWEEN: Duration = Duration::from_secs(2);
 /// Longest pause between two checks of a slow node.
@@ -147,7 +150,7 @@ impl Engine<'_> {
             // If nobody listens any more, the next event reports that.
             let _ = self.say(&Event::CommandRuns { node: node.name.clone(), seconds: so_far.as_secs() });
         };
-        let output = match ticker::during(STILL, still, || node.exec(&order.cmd)) {
+        let output = match ticker::during(STILL, still, || self.exec_with_progress(step, action, order)) {
             Ok(output) => output,
             // A reboot may end the connection instead of answering.
             Err(Lost::Dropped(_)) if reboots => return Ok(()),
@@ -180,6 +183,34 @@ impl Engine<'_> {
             ..self.failure(step, action, order.at, what, next)
         };
         Err(failure.into())
+    }
+
+    /// Runs an order, and reports its progress meanwhile if the action can tell.
+    fn exec_with_progress(&self, step: &PlannedStep, action: &PlannedAction, order: &Order) -> Result<Output, Lost> {
+        let node = self.pair.at(order.at);
+        let command = match action.on(order.at) {
+            Some(Action::Command(command)) if !command.progress.is_empty() => command,
+            _ => return node.exec(&order.cmd),
+        };
+        let (read, next) = (Cmd::read(command.progress.clone()), Mutex::new(Instant::now()));
+        let report = |so_far: Duration| {
+            let began = Instant::now();
+            let Some(mut next) = next.lock().ok().filter(|next| **next <= began) else { return };
+            // The order goes on whether or not this works.
+            let progress = node.exec(&read).ok().and_then(|output| command::progress(&output.text()));
+            // On a slow node, asking must not take the time that the order needs.
+            *next = began + 10 * began.elapsed();
+            if progress.is_some() {
+                let _ = self.say(&Event::Waiting {
+                    step: step.step.id.clone(),
+                    node: self.name(action, order.at),
+                    what: "the transfer".to_owned(),
+                    progress,
+                    seconds: so_far.as_secs(),
+                });
+            }
+        };
+        ticker::during(PROGRESS, report, || node.exec(&order.cmd))
     }
 
     fn until_satisfied(

@@ -78,6 +78,16 @@ impl Install {
         Ok(install)
     }
 
+    /// The install of the state folder, for a dry run: saves nothing.
+    ///
+    /// # Errors
+    /// When these are the nodes of another pair, or the state folder can't be read.
+    pub fn verified(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<Self> {
+        let own = Self::load(state)?;
+        super::of_this_pair(answers, records, own.as_ref().map(|own| own.id.as_str()))?;
+        Ok(own.unwrap_or_default())
+    }
+
     /// A new install; `id` is that of the nodes, if they have one.
     ///
     /// # Errors

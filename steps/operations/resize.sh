@@ -1,9 +1,7 @@
-# shellcheck shell=sh
 # Comes after as_primary.sh. Lets DRBD use all of an enlarged volume: $1 resource, $2 minor, $3 MiB, $4 RESOURCE/VOLUME, $5 `clean` or `sync`.
 #
 # A resync of the new part makes the peer's whole copy Inconsistent until it ends. New space in a thin pool reads as zeros on both nodes,
 # so only the old place of DRBD's metadata differs. `clean` zeroes that through DRBD instead; the guest must not see the new size yet.
-minor=$2 volume=$4 mode=$5
 resize() {
 	[ "$mode" = clean ] || { drbdadm resize "$volume"; return; }
 	read -r old <"/sys/block/drbd$minor/size"
@@ -21,8 +19,16 @@ resize() {
 	dd if=/dev/zero of="/dev/drbd$minor" bs=1M seek=$((old * 512)) count=$((length * 512)) \
 		iflag=count_bytes oflag=seek_bytes,direct conv=fsync status=none
 }
-trap '' HUP
-case $(drbdadm role "$1" | head -n 1) in
-Primary/*) resize ;;
-*) as_primary "$1" resize ;;
-esac
+
+apply() {
+	minor=$2 volume=$4 mode=$5
+	trap '' HUP
+	case $(drbdadm role "$1" | head -n 1) in
+	Primary/*) resize ;;
+	*) as_primary "$1" resize ;;
+	esac
+}
+
+check() {
+	read -r sectors <"/sys/block/drbd$2/size" && [ $((sectors / 2048)) -ge "$3" ]
+}

@@ -1,0 +1,185 @@
+//! `hapair node`: planned work on one node. This has the preconditions; the steps are in `steps/operations`.
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::operation::{Connect, Operation, Options, Runner, node_named};
+use crate::answers::{Answers, Layout, Start};
+use crate::judge::status::Standing;
+use crate::node::At;
+use crate::pair::cluster::ClusterView;
+use crate::pair::drbd::mirror::{Mirror, Replica};
+use crate::plan::operation::Invocation;
+use crate::run::failure::{Failure, refused, unreachable};
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+
+const LIVE_MIGRATION: &str = "live-migration";
+const MEMORY_SHORT: &str = "memory-short";
+const RESYNC: &str = "resync";
+/// The preconditions that `--ignore` can waive. None of them protects data.
+pub const CHECKS: &[&str] = &[LIVE_MIGRATION, MEMORY_SHORT, RESYNC];
+
+const SEE_STATUS: &str = "`hapair status` says what to do";
+
+/// What to do with a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NodeOperation {
+    /// Move its VMs away, and keep it in standby.
+    Drain,
+    /// End the standby, and wait for the resync.
+    Resume,
+    /// Drain, reboot and resume it.
+    Reboot,
+}
+
+/// Runs it, and returns the exit code.
+///
+/// # Errors
+/// An unknown node (2), a state in which it is not safe (4), a needed node that does not answer (5), a held lock (7).
+pub fn run(setup: &Setup, name: &str, request: NodeOperation, options: &Options<'_>) -> Result<u8> {
+    run_on(setup, name, request, options, &Setup::connect_even_one)
+}
+
+pub(super) fn run_on(
+    setup: &Setup,
+    name: &str,
+    request: NodeOperation,
+    options: &Options<'_>,
+    connect: Connect<'_>,
+) -> Result<u8> {
+    let at = node_named(&setup.answers, name)?;
+    let peer = setup.answers.names()[at.peer()];
+    let (verb, needs) = match request {
+        NodeOperation::Drain => ("drain", Needs::Both("a node is drained only while both are up")),
+        NodeOperation::Resume => ("resume", Needs::Either),
+        NodeOperation::Reboot => ("reboot", Needs::Both("a node is rebooted only while both are up")),
+    };
+    if request == NodeOperation::Reboot && setup.local() == Some(at) {
+        let next = format!("run `hapair node drain {name}`, reboot, and then run `hapair node resume {name}`");
+        return Err(refused(Some(name), "hapair itself runs on this node".to_owned(), &next).into());
+    }
+    let runner = Runner::begin(setup, &format!("node {verb} {name}"), options)?;
+    let session = runner.live(connect, needs)?;
+    let standing = Standing::look(&setup.answers, &session.pair);
+    standing.nodes[at].as_ref().map_err(|lost| unreachable(name, lost))?;
+    let view =
+        standing.view.as_ref().ok_or_else(|| refusal("the cluster does not answer on either node".to_owned()))?;
+    if view.maintenance || view.node(name).is_some_and(|node| node.maintenance) {
+        return Err(refusal("in maintenance mode the cluster neither starts nor moves anything".to_owned()).into());
+    }
+    let mut checks = Preconditions { setup, standing: &standing, view, at, name, peer, ignored: Vec::new() };
+    let vms = if request == NodeOperation::Resume { Vec::new() } else { checks.drain()? };
+    let minors = if request == NodeOperation::Drain { None } else { checks.resync()? };
+    let first = mirrors_in_standby(&setup.answers);
+    let variables = json!({
+        "node": name,
+        "peer": peer,
+        "vms": vms.join(" "),
+        "resync": minors.is_some(),
+        "resync_first": minors.is_some() && first,
+        "resync_last": minors.is_some() && !first,
+        "minors": minors.unwrap_or_default().join(" "),
+    });
+    let mut operation = Operation::load(setup, &Invocation::new(&format!("node-{verb}"), variables))?;
+    operation.preview = (!checks.ignored.is_empty()).then(|| checks.ignored.join("\n"));
+    runner.execute(&session, operation)
+}
+
+/// Whether DRBD goes on running on a node in standby.
+pub(super) fn mirrors_in_standby(answers: &Answers) -> bool {
+    answers.storage.layout == Layout::DrbdPerVm || answers.storage.start == Start::Script
+}
+
+fn refusal(what: String) -> Failure {
+    refused(None, what, SEE_STATUS)
+}
+
+struct Preconditions<'a> {
+    setup: &'a Setup,
+    standing: &'a Standing,
+    view: &'a ClusterView,
+    at: At,
+    name: &'a str,
+    peer: &'a str,
+    /// What `--ignore` has waived.
+    ignored: Vec<String>,
+}
+
+impl<'a> Preconditions<'a> {
+    /// Refuses with all findings of a check at once, unless it is ignored. `cost` says what ignoring it means.
+    fn require(&mut self, check: &str, findings: &[String], cost: &str) -> Result<(), Failure> {
+        if !findings.is_empty() && !self.setup.ignores(check) {
+            return Err(refused(None, findings.join("\n  "), &format!("{SEE_STATUS}; with --ignore {check}, {cost}")));
+        }
+        self.ignored.extend(findings.iter().map(|what| format!("ignored by --ignore {check}: {what}")));
+        Ok(())
+    }
+
+    /// The pair's own mirrors.
+    fn mirrors(&self) -> impl Iterator<Item = &'a Mirror> + use<'a> {
+        self.standing.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty())
+    }
+
+    /// Checks that the peer can do the work alone, and returns the VMs that must then run there.
+    fn drain(&mut self) -> Result<Vec<&'a str>, Failure> {
+        let Self { setup, standing, view, at, name, peer, .. } = *self;
+        let other = standing.nodes[at.peer()].as_ref().map_err(|lost| unreachable(peer, lost))?;
+        let missing = view.missing_membership(&setup.names());
+        if !missing.is_empty() {
+            return Err(refusal(missing.join("; ")));
+        }
+        if let Some(node) = view.node(peer).filter(|node| node.standby || node.maintenance) {
+            let next = if node.standby { format!("hapair node resume {peer}") } else { SEE_STATUS.to_owned() };
+            return Err(refused(None, format!("{peer} can't take over: it is in {}", node.word()), &next));
+        }
+        for mirror in self.mirrors() {
+            let disk = mirror.on(at.peer()).map_or("not up", Replica::disk);
+            // A copy that has lost its peer goes on calling itself UpToDate.
+            let left_behind = |copy: &Replica| copy.devices().any(|it| it.role == "Primary" && !it.connected());
+            let state = if mirror.on(at).is_some_and(left_behind) { "not connected" } else { disk };
+            if state != "UpToDate" {
+                return Err(refusal(format!(
+                    "{peer} can't do without {name}: its copy of {} is {state}",
+                    mirror.resource
+                )));
+            }
+            if mirror.shared && other.mount.as_ref().is_none_or(|mount| mount.read_only) {
+                return Err(refusal(format!("{} is not writable on {peer}", setup.answers.storage.mount)));
+            }
+        }
+        let here = || standing.vms.iter().filter(|vm| vm.node.as_deref() == Some(name) && !vm.to_stop);
+        let full = standing.troubles.iter().find(|trouble| trouble.name == "pool-full");
+        if let Some(full) = full.filter(|_| here().next().is_some()) {
+            return Err(refusal(full.what.clone()));
+        }
+        let bound = here().filter_map(|vm| Some(format!("{} can't move to {peer}: {}", vm.name, vm.bound.as_ref()?)));
+        self.require(LIVE_MIGRATION, &bound.collect::<Vec<_>>(), "such a VM is restarted or stays off")?;
+        let short = standing.troubles.iter().filter(|it| it.name == MEMORY_SHORT && it.node.as_deref() == Some(peer));
+        self.require(MEMORY_SHORT, &short.map(|it| it.what.clone()).collect::<Vec<_>>(), "a VM may stay off")?;
+        Ok(here().filter(|vm| vm.bound.is_none()).map(|vm| vm.name.as_str()).collect())
+    }
+
+    /// The minor numbers of the DRBD devices to wait for; `None` if there is nothing to copy from, or the user does not want to wait.
+    fn resync(&mut self) -> Result<Option<Vec<String>>, Failure> {
+        let source = self.at.peer();
+        let stopped = !mirrors_in_standby(&self.setup.answers)
+            && self.view.node(self.peer).is_none_or(|node| node.standby || !node.online);
+        if self.standing.nodes[source].is_err() || stopped {
+            return Ok(None);
+        }
+        let broken = self.mirrors().filter_map(|mirror| {
+            let mut devices = mirror.replicas.iter().flatten().flat_map(Replica::devices);
+            let state = match devices.find(|device| device.needs_repair()) {
+                Some(device) => format!("{} and {}/{}", device.connection, device.disk, device.peer_disk),
+                None if mirror.on(source).is_some_and(Replica::is_up) => return None,
+                None => format!("not up on {}", self.peer),
+            };
+            Some(format!("the mirror {} can't catch up: it is {state}", mirror.resource))
+        });
+        self.require(RESYNC, &broken.collect::<Vec<_>>(), "the standby ends without it")?;
+        let devices = self.mirrors().filter_map(|mirror| mirror.on(source)).flat_map(Replica::devices);
+        Ok((!self.setup.ignores(RESYNC))
+            .then(|| devices.filter_map(|device| Some(device.minor?.to_string())).collect()))
+    }
+}

@@ -1,0 +1,249 @@
+//! A change to a pair as a value, and the one way to run it: lock, journal, preview, consent, engine, and the edit of the answers.
+
+mod dry_run;
+
+use std::time::Instant;
+
+use anyhow::Result;
+
+use super::{consent, say};
+use crate::answers::Answers;
+use crate::exit::{self, WrongUsage};
+use crate::node::{At, Cmd, Pair};
+use crate::pair::facts::Depth;
+use crate::plan::Plan;
+use crate::plan::operation::{Invocation, Library};
+use crate::plan::secrets::Secrets;
+use crate::run::cancel::Cancel;
+use crate::run::engine::{Ended, Engine};
+use crate::run::event::Event;
+use crate::run::journal::{Journal, Line};
+use crate::run::log::Log;
+use crate::run::record::Install;
+use crate::run::session::{Needs, Session};
+use crate::run::setup::Setup;
+use crate::screen::report::{self, Format};
+
+/// The options that all operations have.
+#[derive(Clone)]
+pub struct Options<'a> {
+    /// Only show what would be done.
+    pub dry_run: bool,
+    /// The name that gives consent without a prompt.
+    pub confirm: Option<String>,
+    /// Output format.
+    pub format: Format,
+    /// Ctrl-C.
+    pub cancel: &'a Cancel,
+    /// The command that continues an interrupted run.
+    pub resume: String,
+}
+
+type Hook<'a> = Box<dyn FnOnce() -> Result<()> + 'a>;
+type Summary<'a> = Box<dyn FnOnce(usize) -> Result<Vec<String>> + 'a>;
+
+/// A change whose preconditions hold, ready to be shown or run.
+pub(super) struct Operation<'a> {
+    pub(super) plan: Plan,
+    /// An action may be needed only because of an earlier one, so a dry run can't leave out those that are satisfied now.
+    pub(super) sequential: bool,
+    /// What the user has to know beforehand.
+    pub(super) preview: Option<String>,
+    pub(super) consent: Option<Consent<'a>>,
+    /// Checks whose findings belong into the journal of the run.
+    pub(super) preflight: Option<Hook<'a>>,
+    pub(super) edit: Option<Edit<'a>>,
+    /// The command that lets the run continue by itself after a reboot of this machine.
+    pub(super) continuation: Option<Cmd>,
+    /// Called after success with the number of changes; returns the last lines for the user.
+    pub(super) summary: Summary<'a>,
+}
+
+/// A name that the user has to type.
+pub(super) struct Consent<'a> {
+    pub(super) name: &'a str,
+    /// What has this name: `this cluster`.
+    pub(super) whose: &'static str,
+    pub(super) question: String,
+    /// Checks the preconditions again after a prompt, which may have been open for a long time, and returns the plan to run.
+    pub(super) replan: Option<Box<dyn FnOnce() -> Result<Plan> + 'a>>,
+}
+
+/// A change to the answers file.
+pub(super) enum Edit<'a> {
+    /// Before the steps, so that `install` can finish an interrupted run.
+    Before(Hook<'a>),
+    /// After they have succeeded, so that the same command can.
+    After(Hook<'a>),
+}
+
+impl<'a> Consent<'a> {
+    /// By the cluster's name, after a sentence about the consequences.
+    pub(super) fn cluster(setup: &'a Setup, consequences: &str) -> Self {
+        let question = format!("{consequences} Type the cluster's name to continue").trim_start().to_owned();
+        Self { name: &setup.answers.cluster, whose: "this cluster", question, replan: None }
+    }
+}
+
+impl<'a> Operation<'a> {
+    /// Just a plan, with what to say if it has changed something.
+    pub(super) fn new(plan: Plan, summary: Option<String>) -> Self {
+        let summary = Box::new(|changed: usize| {
+            let line = if changed == 0 { Some("Nothing to do: this is already the case.".to_owned()) } else { summary };
+            Ok(Vec::from_iter(line))
+        });
+        Self {
+            plan,
+            sequential: false,
+            preview: None,
+            consent: None,
+            preflight: None,
+            edit: None,
+            continuation: None,
+            summary,
+        }
+    }
+
+    /// From its file in `steps/operations`.
+    pub(super) fn load(setup: &'a Setup, invocation: &Invocation) -> Result<Self> {
+        let library = Library::load(setup.places.steps_dir.as_deref())?;
+        let rendered = library.render(invocation, &setup.templates, setup.answers.names())?;
+        let consent = rendered.consent.map(|consequences| Consent::cluster(setup, &consequences));
+        Ok(Self { sequential: true, consent, ..Self::new(rendered.plan, rendered.summary) })
+    }
+}
+
+/// One run of a command. A dry run takes no lock, writes no journal, and gets connections that can only read.
+pub(super) struct Runner<'a> {
+    setup: &'a Setup,
+    options: &'a Options<'a>,
+    /// `None` in a dry run.
+    log: Option<Log>,
+    began: Instant,
+}
+
+impl<'a> Runner<'a> {
+    /// Locks the state folder and opens the journal.
+    pub(super) fn begin(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Result<Self> {
+        let log = (!options.dry_run).then(|| Log::begin(setup, command)).transpose()?;
+        Ok(Self { setup, options, log, began: Instant::now() })
+    }
+
+    /// The journal of earlier runs.
+    pub(super) fn history(&self) -> Result<Vec<Line>> {
+        match &self.log {
+            Some(log) => Ok(log.lines.clone()),
+            None => Journal::read(&self.setup.state, &self.setup.answers.cluster),
+        }
+    }
+
+    /// Shows events from now on, and returns where they go; `None` in a dry run.
+    pub(super) fn show(&self) -> Option<&Log> {
+        let log = self.log.as_ref()?;
+        if !log.is_shown() {
+            log.show_on(report::choose_here(self.options.format));
+        }
+        Some(log)
+    }
+
+    /// Tells the user something: as an event once those are shown, and on stderr until then.
+    pub(super) fn note(&self, text: String) -> Result<()> {
+        if let Some(log) = self.log.as_ref().filter(|log| log.is_shown()) {
+            return log.note(text);
+        }
+        say(&text);
+        Ok(())
+    }
+
+    /// A session with the survey of both nodes, and notes about the install.
+    pub(super) fn survey(&self) -> Result<(Session<'a>, Vec<String>)> {
+        let (setup, pair) = (self.setup, self.setup.connect(self.log.is_some())?);
+        if let Some(log) = &self.log {
+            return Session::to_change(setup, pair, &log.lines, self.options.cancel, &|text| self.note(text));
+        }
+        let session = Session::to_look(setup, pair, Depth::Whole)?;
+        Install::verified(&setup.state, &setup.answers, &session.survey.records)?;
+        Ok((session, Vec::new()))
+    }
+
+    /// The plan of the install, and notes about its keys. A dry run makes no keys.
+    pub(super) fn install_plan(&self, session: &Session<'_>) -> Result<(Plan, Vec<String>)> {
+        if self.log.is_none() {
+            return Ok((session.plan()?, Vec::new()));
+        }
+        let survey = &session.survey;
+        let (secrets, notes) = Secrets::of_pair(&self.setup.state, &session.pair, &survey.platform)?;
+        Ok((self.setup.plan(&survey.platform, &survey.found, &secrets)?, notes))
+    }
+
+    /// A session on a running pair, of which a node may be down.
+    pub(super) fn live(&self, connect: Connect<'_>, needs: Needs) -> Result<Session<'a, ()>> {
+        let cancel = self.log.as_ref().map(|_| self.options.cancel);
+        Session::live(self.setup, connect(self.setup, self.log.is_some())?, needs, cancel, &|text| self.note(text))
+    }
+
+    /// Runs an operation, or shows it in a dry run, and returns the exit code. The failure of a step has been shown by then.
+    pub(super) fn execute<S>(&self, session: &Session<'_, S>, mut operation: Operation<'_>) -> Result<u8> {
+        let Options { confirm, format, cancel, resume, .. } = self.options;
+        if let Some(preview) = &operation.preview {
+            say(preview);
+        }
+        let Some(log) = &self.log else {
+            call(operation.preflight.take())?;
+            return dry_run::show(session, &operation, *format);
+        };
+        let mut began = self.began;
+        if let Some(Consent { name, whose, question, replan }) = operation.consent {
+            if !consent::by_name(whose, name, confirm.as_deref(), &question, "nothing was changed")? {
+                return Ok(exit::USAGE);
+            }
+            // The time at the prompt does not count.
+            began = Instant::now();
+            if let Some(replan) = replan.filter(|_| confirm.is_none()) {
+                operation.plan = replan()?;
+            }
+        }
+        let (edit_before, edit_after) = match operation.edit {
+            Some(Edit::Before(edit)) => (Some(edit), None),
+            Some(Edit::After(edit)) => (None, Some(edit)),
+            None => (None, None),
+        };
+        call(edit_before)?;
+        self.show();
+        log.say(&self.setup.started(&log.command, &operation.plan, |_| true))?;
+        if let Some(preview) = operation.preview {
+            log.keep_note(preview)?;
+        }
+        call(operation.preflight)?;
+        let mut engine = Engine::new(&session.pair, log.sink(), cancel, resume.clone());
+        engine.local = self.setup.local();
+        engine.continuation = operation.continuation;
+        match session.run(log, engine, &operation.plan)? {
+            Ok(Ended::Interrupted | Ended::Rebooting) => Ok(exit::INTERRUPTED),
+            Err(failure) => Ok(failure.exit),
+            Ok(Ended::Done { changed }) => {
+                let summary = (operation.summary)(changed)?;
+                log.say(&Event::RunDone { changed, seconds: began.elapsed().as_secs_f64(), summary })?;
+                call(edit_after)?;
+                Ok(exit::DONE)
+            }
+        }
+    }
+}
+
+fn call(hook: Option<Hook<'_>>) -> Result<()> {
+    hook.map_or(Ok(()), |hook| hook())
+}
+
+/// Makes the connections, given whether they may write: [`Setup::connect_even_one`], or scripted nodes.
+pub(super) type Connect<'a> = &'a dyn Fn(&Setup, bool) -> Result<Pair>;
+
+/// The node with a name that the user has typed.
+pub(super) fn node_named(answers: &Answers, name: &str) -> Result<At, WrongUsage> {
+    let names = answers.names();
+    let found = At::BOTH.into_iter().find(|at| names[*at] == name);
+    found.ok_or_else(|| WrongUsage(format!("there is no node {name} in the answers, only {}", names.join(" and "))))
+}
+
+#[cfg(test)]
+mod tests;

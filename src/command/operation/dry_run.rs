@@ -1,0 +1,48 @@
+//! `--dry-run`: an operation in the form in which `hapair plan` shows an install.
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::Operation;
+use crate::command::plan::view::View;
+use crate::command::{print, print_json};
+use crate::exit;
+use crate::pair::refusal::RefusalKind;
+use crate::plan::action::State;
+use crate::run::session::Session;
+use crate::screen::report::Format;
+
+/// Prints what would be done. Returns the exit code with which the run would be refused, or 0.
+pub(super) fn show<S>(session: &Session<'_, S>, operation: &Operation<'_>, format: Format) -> Result<u8> {
+    let mut view = View::new(session.setup, &operation.plan, &operation.plan, Some(session), None)?;
+    let (mut first_change, mut refusal) = (None, None);
+    for entry in view.steps.iter_mut().flat_map(|(_, entries)| entries) {
+        match &entry.state {
+            Some(State::Refused(why)) if why.kind == RefusalKind::Preflight => {
+                refusal = refusal.or(Some(exit::PREFLIGHT));
+            }
+            Some(State::Refused(why)) if why.kind == RefusalKind::Consent => refusal = refusal.or(Some(exit::CONSENT)),
+            _ if operation.sequential && first_change.is_some_and(|index| index < entry.index) => {
+                // Without a state, the text has just the action's title.
+                entry.state =
+                    (format == Format::Json).then(|| State::Unknown("it depends on earlier actions".to_owned()));
+            }
+            Some(State::Satisfied) => {}
+            _ => first_change = first_change.or(Some(entry.index)),
+        }
+    }
+    let edited = operation.edit.as_ref().and(session.setup.file.as_ref()).map(|file| file.display().to_string());
+    if format == Format::Json {
+        let mut value = view.json();
+        value["preview"] = json!(operation.preview);
+        value["confirm"] = json!(operation.consent.as_ref().map(|consent| consent.name));
+        value["updates"] = json!(edited);
+        print_json(&format!("{value:#}\n"))?;
+    } else {
+        let mut text = view.text();
+        text.extend(edited.map(|file| format!("{file} would be updated.\n")));
+        text.extend(operation.consent.iter().map(|consent| format!("You would be asked: {}\n", consent.question)));
+        print(&text)?;
+    }
+    Ok(refusal.unwrap_or(exit::DONE))
+}

@@ -1,0 +1,255 @@
+//! The steps of an operation on a running pair, as data: `steps/operations/NAME.yaml` and the scripts beside it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Context as _, Result, bail, ensure};
+use include_dir::Dir;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+use crate::node::{At, Cmd};
+use crate::pair::drbd::AS_PRIMARY;
+use crate::plan::action::command::script;
+use crate::plan::action::entry::Entry;
+use crate::plan::action::{Action, Scope};
+use crate::plan::step::{EMBEDDED, Step};
+use crate::plan::template::{Templates, Variables};
+use crate::plan::{Plan, PlannedAction, PlannedStep};
+
+const FOLDER: &str = "operations";
+
+/// An operation whose preconditions hold: which file to render, and with what.
+#[derive(Debug, Clone)]
+pub struct Invocation {
+    /// The name of the file, without `.yaml`.
+    pub name: String,
+    variables: Map<String, Value>,
+}
+
+impl Invocation {
+    /// With the fields of a JSON object as its variables.
+    pub fn new(name: &str, variables: Value) -> Self {
+        Self { name: name.to_owned(), variables: Map::new() }.with(variables)
+    }
+
+    /// Adds the fields of another object.
+    #[must_use]
+    pub fn with(mut self, variables: Value) -> Self {
+        if let Value::Object(fields) = variables {
+            self.variables.extend(fields);
+        }
+        self
+    }
+
+    fn variable(&self, name: &str) -> Result<&Value> {
+        self.variables.get(name).with_context(|| format!("there is no variable {name}"))
+    }
+}
+
+/// An operation's file.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Definition {
+    /// Its command line.
+    pub usage: String,
+    /// What it does.
+    pub why: String,
+    /// Its preconditions, each completing "refused if".
+    #[serde(default)]
+    pub refused: Vec<String>,
+    /// For `explain`: values of the variables that the answers don't give.
+    #[serde(default)]
+    pub example: Value,
+    title: String,
+    consent: Option<String>,
+    summary: Option<String>,
+    actions: Vec<Task>,
+}
+
+/// An entry of `actions`: one of `script`, `action` and `include`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Task {
+    /// Name of the node; each node if there is none.
+    on: Option<String>,
+    /// A variable that must be neither false nor empty.
+    #[serde(rename = "if")]
+    condition: Option<String>,
+    script: Option<Script>,
+    action: Option<Entry>,
+    /// Another operation, whose actions take this place.
+    include: Option<String>,
+}
+
+/// Shell files that together define the functions `check` and `apply`. Values reach them only as arguments.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Script {
+    title: String,
+    files: Vec<String>,
+    #[serde(default)]
+    args: Vec<String>,
+    /// A variable with a list of further arguments.
+    more_args: Option<String>,
+    /// Seconds that `apply` may take.
+    timeout: Option<u64>,
+    /// Seconds after `apply` until `check` must succeed.
+    wait: Option<String>,
+    /// The files also define `progress`: see [`super::action::command::Command::progress`].
+    #[serde(default)]
+    progress: bool,
+}
+
+/// An operation's file with its values filled in.
+#[derive(Debug)]
+pub struct Rendered {
+    /// One step.
+    pub plan: Plan,
+    /// What the user has to confirm.
+    pub consent: Option<String>,
+    /// What the user has to know afterwards.
+    pub summary: Option<String>,
+}
+
+/// The files of all operations, by their names. Only those in use are parsed.
+#[derive(Debug)]
+pub struct Library(BTreeMap<String, String>);
+
+impl Library {
+    /// Loads the embedded files, and those under `steps_dir`, which replace embedded ones of the same name.
+    ///
+    /// # Errors
+    /// When a file can't be read.
+    pub fn load(steps_dir: Option<&Path>) -> Result<Self> {
+        let embedded = EMBEDDED.get_dir(FOLDER).into_iter().flat_map(Dir::files);
+        let embedded = embedded.filter_map(|file| file.path().file_name()?.to_str().zip(file.contents_utf8()));
+        let embedded = embedded.chain([("as_primary.sh", AS_PRIMARY)]);
+        let mut files: BTreeMap<_, _> = embedded.map(|(name, text)| (name.to_owned(), text.to_owned())).collect();
+        if let Some(dir) = steps_dir.map(|dir| dir.join(FOLDER)).filter(|dir| dir.is_dir()) {
+            files.extend(crate::folder::texts(&dir, "yaml")?);
+            files.extend(crate::folder::texts(&dir, "sh")?);
+        }
+        Ok(Self(files))
+    }
+
+    /// The names of the operations.
+    pub fn names(&self) -> Vec<&str> {
+        self.0.keys().filter_map(|name| name.strip_suffix(".yaml")).collect()
+    }
+
+    fn file(&self, name: &str) -> Result<&str> {
+        self.0.get(name).map(String::as_str).with_context(|| format!("there is no steps/{FOLDER}/{name}"))
+    }
+
+    /// An operation by its name.
+    ///
+    /// # Errors
+    /// When its file is missing or invalid.
+    pub fn definition(&self, name: &str) -> Result<Definition> {
+        serde_yaml::from_str(self.file(&format!("{name}.yaml"))?).with_context(|| format!("steps/{FOLDER}/{name}.yaml"))
+    }
+
+    /// Renders an operation for a pair with these nodes.
+    ///
+    /// # Errors
+    /// When its file is invalid, or names a variable, script or node that does not exist.
+    pub fn render(&self, invocation: &Invocation, templates: &Templates, nodes: [&str; 2]) -> Result<Rendered> {
+        let definition = self.definition(&invocation.name)?;
+        let variables = Variables::new(&Value::Object(invocation.variables.clone()))?;
+        let renderer = Renderer { library: self, invocation, templates, variables, nodes };
+        renderer.operation(&definition).with_context(|| format!("steps/{FOLDER}/{}.yaml", invocation.name))
+    }
+}
+
+struct Renderer<'a> {
+    library: &'a Library,
+    invocation: &'a Invocation,
+    templates: &'a Templates,
+    variables: Variables,
+    nodes: [&'a str; 2],
+}
+
+impl Renderer<'_> {
+    fn text(&self, text: &str) -> Result<String> {
+        self.templates.text(text, &self.variables)
+    }
+
+    fn optional(&self, text: Option<&str>) -> Result<Option<String>> {
+        text.map(|text| self.text(text)).transpose()
+    }
+
+    fn operation(&self, definition: &Definition) -> Result<Rendered> {
+        // Events name the step after the command: `vm`, `node`.
+        let id = self.invocation.name.split('-').next().unwrap_or_default();
+        let numbered = (1_usize..).zip(self.tasks(definition, 0)?);
+        let actions =
+            numbered.map(|(number, instances)| PlannedAction { id: format!("{number}-{id}"), vm: None, instances });
+        let step = Step { id: id.to_owned(), title: self.text(&definition.title)?, ..Step::default() };
+        Ok(Rendered {
+            plan: Plan { steps: vec![PlannedStep { step, skipped: None, actions: actions.collect() }], hash: run_id() },
+            consent: self.optional(definition.consent.as_deref())?,
+            summary: self.optional(definition.summary.as_deref())?,
+        })
+    }
+
+    fn tasks(&self, definition: &Definition, depth: usize) -> Result<Vec<[Option<Action>; 2]>> {
+        ensure!(depth < 8, "operations include each other in a circle");
+        let mut all = Vec::new();
+        for task in &definition.actions {
+            let condition = task.condition.as_ref().map(|name| self.invocation.variable(name)).transpose()?;
+            if condition.is_some_and(|value| value.as_bool() == Some(false) || value.as_str() == Some("")) {
+                continue;
+            }
+            let action = match (&task.script, &task.action, &task.include) {
+                (Some(script), None, None) => self.script(script)?,
+                (None, Some(entry), None) => {
+                    ensure!(
+                        entry.when.is_empty() && entry.each.is_none(),
+                        "`when` and `for` are for the install; use `if`"
+                    );
+                    super::render(entry, self.templates, &self.variables)?
+                }
+                (None, None, Some(name)) => {
+                    all.extend(self.tasks(&self.library.definition(name)?, depth + 1)?);
+                    continue;
+                }
+                _ => bail!("each entry of `actions` needs exactly one of `script`, `action` and `include`"),
+            };
+            all.push(match (self.optional(task.on.as_deref())?, action.scope()) {
+                (None, Scope::Node) => [Some(action.clone()), Some(action)],
+                (None, Scope::Pair) => [Some(action), None],
+                (Some(_), Scope::Pair) => bail!("on: {} acts on both nodes", action.kind()),
+                (Some(node), Scope::Node) => {
+                    ensure!(self.nodes.contains(&node.as_str()), "on: there is no node {node}");
+                    At::BOTH.map(|at| (self.nodes[at] == node).then(|| action.clone()))
+                }
+            });
+        }
+        Ok(all)
+    }
+
+    fn script(&self, given: &Script) -> Result<Action> {
+        let source = given.files.iter().map(|name| self.library.file(name)).collect::<Result<Vec<_>>>()?.join("\n");
+        let mut args = given.args.iter().map(|arg| self.text(arg)).collect::<Result<Vec<_>>>()?;
+        if let Some(name) = &given.more_args {
+            args.extend(Vec::<String>::deserialize(self.invocation.variable(name)?).context("more_args")?);
+        }
+        let [apply, check, progress] =
+            ["apply", "check", "progress"].map(|function| format!("{source}\n{function} \"$@\""));
+        let mut command = script(self.text(&given.title)?, &apply, &check, &args);
+        if given.progress {
+            command.progress = Cmd::read_sh(&progress, args).argv;
+        }
+        command.timeout = given.timeout.unwrap_or(command.timeout);
+        if let Some(wait) = self.optional(given.wait.as_deref())? {
+            command.wait = wait.parse().context("wait")?;
+        }
+        Ok(Action::Command(command))
+    }
+}
+
+/// Tells this run from all others.
+pub fn run_id() -> String {
+    jiff::Timestamp::now().as_millisecond().to_string()
+}

@@ -1,0 +1,23 @@
+usage: hapair node drain NODE
+title: "Drain {{ node }}"
+why: |
+  Puts the node into standby, and waits until its VMs run on the other node. The standby outlasts reboots.
+refused:
+  - the other node is down, takes no VMs, or lacks a good copy of a mirror
+  - the cluster has no quorum or is in maintenance mode, or a pool is full
+  - a VM can't move live (--ignore live-migration)
+  - the other node has too little memory for all VMs (--ignore memory-short)
+actions:
+  - on: "{{ peer }}"
+    script:
+      title: "put {{ node }} into standby"
+      files: [standby.sh]
+      args: ["{{ node }}"]
+  - on: "{{ peer }}"
+    action:
+      node-wait: { for: drained, node: "{{ node }}", limit: 43200 }
+  - on: "{{ peer }}"
+    if: vms
+    action:
+      node-wait: { for: resources, node: "{{ peer }}", resources: "{{ vms }}", limit: 900 }
+summary: "{{ node }} is in standby. Nothing can take over from {{ peer }} until you run `hapair node resume {{ node }}`."

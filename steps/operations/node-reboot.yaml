@@ -1,0 +1,18 @@
+usage: hapair node reboot NODE
+title: "Reboot {{ node }}"
+why: |
+  Drains the node, reboots it and resumes it, even if it was in standby before. If this is interrupted
+  after the reboot, `hapair node resume` finishes it; the same command would reboot the node again.
+refused:
+  - "`hapair node drain` or `hapair node resume` would be refused"
+  - hapair itself runs on that node
+example: { minors: "0", resync: true }
+actions:
+  - include: node-drain
+  - on: "{{ node }}"
+    action:
+      node-reboot: { limit: 1800 }
+  - include: node-resume
+summary: >-
+  {{ node }} has rebooted{% if resync %}, and its copies are up to date{% else %}. Its copies may be out of date:
+  see `hapair status`{% endif %}.

@@ -1,0 +1,12 @@
+# Removes logical volumes, each given as GROUP/NAME.
+apply() {
+	export LVM_SUPPRESS_FD_WARNINGS=1
+	for volume; do
+		! lvs "$volume" >/dev/null 2>&1 || lvremove -q -y "$volume" || exit 1
+	done
+}
+
+check() {
+	export LVM_SUPPRESS_FD_WARNINGS=1
+	for volume; do ! lvs "$volume" >/dev/null 2>&1 || exit 1; done
+}

@@ -1,0 +1,41 @@
+# Takes a snapshot of each disk of a VM: $1 is the volume group, $2 the DRBD resource; then VOLUME SNAPSHOT of each.
+end() {
+	[ "$ended" -eq 0 ] || for volume in $taken; do lvremove -q -y "$volume"; done
+	[ -n "$alone" ] || return
+	drbdadm connect "$resource" || ended=1
+	# What the VM has written meanwhile is copied.
+	tries=0
+	while drbdadm dstate "$resource" | grep -qvx UpToDate/UpToDate && [ $tries -lt 120 ]; do
+		tries=$((tries + 1))
+		sleep 0.5
+	done
+}
+
+apply() {
+	export LVM_SUPPRESS_FD_WARNINGS=1
+	group=$1 resource=$2
+	shift 2
+	taken=
+	ended=1
+	alone=
+	trap 'end; exit $ended' EXIT
+	trap 'exit 1' HUP INT TERM
+	if [ $# -gt 2 ]; then
+		# What the VM writes to one disk may depend on what it wrote to another, so all snapshots have to be of the same moment: this copy stands
+		# still, while the VM goes on with the other one.
+		alone=yes
+		drbdadm disconnect "$resource" || exit 1
+	fi
+	while [ $# -ge 2 ]; do
+		lvcreate -q -s -kn -n "$2" "$group/$1" || exit 1
+		taken="$taken $group/$2"
+		shift 2
+	done
+	ended=0
+}
+
+check() {
+	# The last one.
+	for volume; do :; done
+	LVM_SUPPRESS_FD_WARNINGS=1 lvs "$1/$volume" >/dev/null 2>&1
+}

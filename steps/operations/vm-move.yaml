@@ -1,0 +1,18 @@
+usage: hapair vm move VM NODE
+title: "Move {{ vm }} to {{ node }}"
+why: |
+  Migrates the running VM. It is banned from its node for the time of the move, once Pacemaker's
+  scheduler has confirmed that this would not stop it.
+refused:
+  - the VM is not running
+  - the target is down, in standby or in maintenance, or a constraint keeps the VM off it
+  - the mirror is not connected or has no good copy, or the shared file system is not mounted on the target
+  - a pool is full
+actions:
+  - on: "{{ host }}"
+    script:
+      title: "move {{ vm }} to {{ node }}"
+      files: [locate.sh, move.sh]
+      args: ["{{ vm }}", "{{ node }}", "{{ peer }}"]
+      timeout: 43200
+      progress: true
