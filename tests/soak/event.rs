@@ -32,6 +32,7 @@ pub(crate) enum Event {
     Poweroff(At),
     PowerOn(At),
     Reboot(At),
+    NodeReboot(At),
     Standby(At),
     Online(At),
     ClusterStop(At),
@@ -63,6 +64,7 @@ fn table() -> Vec<(Event, String, u64)> {
             (Event::Poweroff(at), "poweroff", 1),
             (Event::PowerOn(at), "power-on", REPAIR),
             (Event::Reboot(at), "reboot", 1),
+            (Event::NodeReboot(at), "node-reboot", 1),
             (Event::Standby(at), "standby", 5),
             (Event::Online(at), "online", REPAIR),
             (Event::ClusterStop(at), "cluster-stop", 3),
@@ -201,9 +203,12 @@ impl Faults {
             }
             Event::ReplaceNode(at) => !on(at) && only_of(at) && !self.behind.contains(&at.peer()),
             Event::Upgrade(at) => member(at),
-            Event::Blackout(_) | Event::Resync | Event::GuestPause | Event::GuestBusy | Event::Install => {
-                self.is_empty()
-            }
+            Event::Blackout(_)
+            | Event::NodeReboot(_)
+            | Event::Resync
+            | Event::GuestPause
+            | Event::GuestBusy
+            | Event::Install => self.is_empty(),
             Event::SplitBrain => per_vm && self.is_empty(),
             Event::Grow | Event::Snapshot => per_vm && At::BOTH.into_iter().all(member),
             Event::Move => At::BOTH.into_iter().all(member),

@@ -26,6 +26,7 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
             let _ = ssh(at, "systemctl reboot");
             until("the reboot", || (boot_id()? != old).then_some(()).context("the node is still up"))
         }
+        Event::NodeReboot(at) => lab.hapair(&format!("node reboot {}", NODES[at])).map(drop),
         Event::Standby(at) => ssh(at, &format!("crm_standby --node {} --update on", NODES[at])),
         Event::Online(at) => ssh(at, &format!("crm_standby --node {} --delete", NODES[at])),
         Event::ClusterStop(at) => ssh(at, "systemctl stop pacemaker corosync"),

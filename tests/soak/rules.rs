@@ -83,7 +83,11 @@ impl Checker {
 
     fn check_planned(&mut self, before: &Snapshot, event: Event, after: &Snapshot) -> Result<()> {
         let rebooted = match event {
-            Event::Poweroff(at) | Event::Reboot(at) | Event::ReplaceDisk(at) | Event::ReplaceNode(at) => Some(at),
+            Event::Poweroff(at)
+            | Event::Reboot(at)
+            | Event::NodeReboot(at)
+            | Event::ReplaceDisk(at)
+            | Event::ReplaceNode(at) => Some(at),
             _ => None,
         };
         for at in At::BOTH.into_iter().filter(|at| rebooted != Some(*at)) {

@@ -40,6 +40,9 @@ fn leads_to(seen: Seen<'_>, cause: &Trouble, effect: &Trouble) -> bool {
             same_resource || shared
         }
         ("resync" | "standalone" | "disconnected", "resource-down" | "not-mounted") => same_resource || shared,
+        // The constraint drbd-needs-disk empties that node.
+        ("diskless", "not-mounted") => same_node && cluster_runs_storage(seen.answers),
+        ("diskless", "resource-down") => effect.resource.as_ref().is_some_and(|id| id.ends_with("-clone")) && shared,
         ("pool-full", "hypervisor-down") => same_node,
         _ => false,
     }
