@@ -10,6 +10,7 @@ pub(crate) mod fencing;
 pub mod fields;
 mod hypervisor;
 pub mod ids;
+pub mod lab;
 pub mod load;
 mod nodes;
 mod packages;
@@ -24,7 +25,8 @@ use serde::Serialize;
 pub use cib::{Cib, Score};
 pub(crate) use fencing::no_secret;
 pub use fencing::{ANOTHER_WAY, Bmc, Fencing, FencingMethod, GOES_WITH_THE_POWER};
-pub use hypervisor::{Accelerator, Hypervisor, HypervisorKind, LabHypervisor};
+pub use hypervisor::{Accelerator, Hypervisor, HypervisorKind};
+pub use lab::LabProfile;
 pub use load::{LoadError, Loaded, Problem, Problems, Secrets, file, text};
 pub use nodes::{NodeAnswers, Reach};
 pub use packages::Packages;
@@ -83,6 +85,9 @@ pub struct Answers {
     pub cib: Cib,
     /// The virtual machines.
     pub vms: Vec<Vm>,
+    /// Set only in a rehearsal; an answers file can't set it.
+    #[serde(skip)]
+    pub lab: Option<LabProfile>,
 }
 
 impl Answers {
@@ -92,10 +97,8 @@ impl Answers {
     }
 
     /// Reasons not to carry out these answers although they are valid, each a sentence for the user.
-    ///
-    /// A rehearsal may use fencing over ssh: its machines hold no data.
-    pub fn refusals(&self, rehearsal: bool) -> Vec<String> {
-        let unsafe_ssh = self.fencing.method.uses_ssh() && !self.fencing.accept_unsafe_ssh && !rehearsal;
+    pub fn refusals(&self) -> Vec<String> {
+        let unsafe_ssh = self.fencing.method.uses_ssh() && !self.fencing.accept_unsafe_ssh && !self.throw_away();
         let why = "Fencing over ssh is refused: it cannot switch off a node that hangs or has lost its network, and then both \
                    nodes write to the same data. Set fencing.method to ipmi, sbd or agent, or accept the risk with \
                    `accept_unsafe: ssh` under `fencing`.";

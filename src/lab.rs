@@ -46,7 +46,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 
 use crate::answers::load::Secrets;
-use crate::answers::{Answers, FencingMethod, LabHypervisor, Layout, Reach, load};
+use crate::answers::{Answers, FencingMethod, LabProfile, Layout, Reach, load};
 use crate::command::{plan, print, say, step};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
@@ -180,8 +180,7 @@ fn rehearse(args: &Options, engine: Engine, answers: Answers, places: Places, sc
         ssh_config: None,
         ..places
     };
-    let mut setup = Setup::new(answers, places)?;
-    setup.rehearsal = true;
+    let setup = Setup::new(answers, places)?;
     state::make(&setup.state)?;
     if let Some(folder) = &args.load {
         saved::restore_state(folder, &setup)?;
@@ -314,7 +313,7 @@ fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel
         "proof: the plan of a finished pair\n  {}\n\ntime per step\n{}\n{}all proofs seen; {:.0} s from start to end\n",
         plan::NOTHING_TO_DO,
         times,
-        if setup.answers.hypervisor.pv_guests() {
+        if setup.answers.pv_guests() {
             "not rehearsed: live migration, which this emulator can't do (see the top of this output)\n"
         } else {
             ""
@@ -385,7 +384,7 @@ fn keep(lab: &mut dyn Lab, setup: &Setup, scratch: &Path, cancel: &Cancel) -> Re
     }
     if !enter.is_empty() {
         let key = lab.login(Machine::First).key;
-        let kind = if lab.hypervisor() == LabHypervisor::StandIn { "stand-in" } else { "uml" };
+        let kind = if lab.hypervisor() == LabProfile::StandIn { "stand-in" } else { "uml" };
         text.push_str(&format!("  the wizard: {enter}env HAPAIR_LAB={kind} hapair --identity {}\n", key.display()));
     }
     let hapair = Program::new(setup, lab.hypervisor())?;

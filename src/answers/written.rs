@@ -13,7 +13,7 @@ use super::edit;
 /// # Errors
 /// When a value can't be written; no answers are known to cause this.
 pub fn text(answers: &Answers) -> Result<String> {
-    let Answers { cluster, platform, nodes, storage, hypervisor, packages, fencing, cib, vms } = answers;
+    let Answers { cluster, platform, nodes, storage, hypervisor, packages, fencing, cib, vms, lab: _ } = answers;
     let mut file = File::default();
     file.set("cluster", cluster)?;
     file.set("platform", platform)?;

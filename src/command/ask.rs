@@ -123,7 +123,7 @@ pub fn wizard(
         Tone::Faint,
         "Nothing is changed before you have reviewed and confirmed it. Press Ctrl-C to quit at any time.",
     );
-    if places.lab.is_some() {
+    if places.lab == Some(crate::answers::LabProfile::StandIn) {
         asker.say(
             Tone::Warning,
             "These are throw-away machines without a hypervisor: a small service stands in for each virtual machine.",

@@ -56,8 +56,7 @@ pub fn on(setup: &Setup, pair: &Pair) -> Result<Checked> {
         _ => None,
     };
     let packages = planned.as_ref().map(|(plan, _)| plan.packages()).unwrap_or_default();
-    let evidence = preflight::gather(pair, &setup.answers, &facts, &platforms, &packages, setup.rehearsal)
-        .map_err(unanswered(pair))?;
+    let evidence = preflight::gather(pair, &setup.answers, &facts, &platforms, &packages).map_err(unanswered(pair))?;
     let mut findings = preflight::findings(&evidence);
     let wire = evidence.wire.clone();
     if let Some((plan, session)) = &planned {

@@ -87,9 +87,9 @@ pub fn on(setup: &Setup, pair: Pair, log: &Log, options: &Options<'_>) -> Result
     // An unfinished part is undone before the pair is judged; until then, the answers say what the pair can do.
     let means = if kept.running.is_none() {
         check_healthy(setup, pair, &standing)?;
-        Means::new(&setup.answers, &standing, setup.rehearsal)
+        Means::new(&setup.answers, &standing)
     } else {
-        Means::once_mended(&setup.answers, &standing, setup.rehearsal)
+        Means::once_mended(&setup.answers, &standing)
     };
     super::say(&announcement(setup, &standing, &means, &mirrors, &parts, &kept, &*options.hand.borrow()));
     let harms = kept.running.is_some() || parts.iter().any(|part| means.refuse(*part).is_none());

@@ -69,7 +69,7 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
 
 fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
     // What the answers alone rule out is refused before any node is contacted.
-    if let Some(why) = setup.answers.refusals(setup.rehearsal).first() {
+    if let Some(why) = setup.answers.refusals().first() {
         return Err(refused(None, why.clone(), "change `fencing` in the answers file").into());
     }
     let (session, settled) = runner.survey()?;
@@ -142,10 +142,10 @@ pub(super) fn check(
     let evidence = if part || preflight::is_a_pair(answers, facts) {
         let mounted = preflight::has_mount(answers, facts);
         let guests = preflight::guests::ask(pair, answers, mounted).map_err(unanswered(pair))?;
-        preflight::without_asking(answers, facts, &platforms, guests, setup.rehearsal)
+        preflight::without_asking(answers, facts, &platforms, guests)
     } else {
         warn("preflight: comparing the nodes and testing the link between them".to_owned())?;
-        preflight::gather(pair, answers, facts, &platforms, packages, setup.rehearsal).map_err(unanswered(pair))?
+        preflight::gather(pair, answers, facts, &platforms, packages).map_err(unanswered(pair))?
     };
     let mut findings = preflight::findings(&evidence);
     for finding in preflight::ignored(&mut findings, &setup.ignore) {

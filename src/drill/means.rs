@@ -26,14 +26,14 @@ impl Means {
     /// For a pair in its current state. In a rehearsal, SSH counts as fencing: the machines can be reached by SSH as long as they live,
     /// and hold no data.
     #[must_use]
-    pub fn new(answers: &Answers, standing: &Standing, rehearsal: bool) -> Self {
+    pub fn new(answers: &Answers, standing: &Standing) -> Self {
         let method = &answers.fencing.method;
         let served = |node: &str| standing.fencing.devices.iter().any(|device| method.usable(&device.nodes, node));
         let fencing = if standing.fencing.enabled != Some(true) {
             Err("fencing is off".to_owned())
         } else if let Some(node) = answers.nodes.iter().find(|node| !served(&node.name)) {
             Err(format!("no fencing device runs on {}", node.name))
-        } else if method.uses_ssh() && !rehearsal {
+        } else if method.uses_ssh() && !answers.throw_away() {
             Err("fencing uses SSH, which can't switch off a dead node".to_owned())
         } else {
             Ok(())
@@ -56,12 +56,12 @@ impl Means {
     /// For a pair that an interrupted drill left broken, and that is repaired before anything else: the most that it can do after the
     /// repair. It does not matter whether its fencing is down now.
     #[must_use]
-    pub fn once_mended(answers: &Answers, standing: &Standing, rehearsal: bool) -> Self {
+    pub fn once_mended(answers: &Answers, standing: &Standing) -> Self {
         let mut standing = standing.clone();
         standing.fencing.enabled = Some(true);
         let nodes = answers.nodes.iter().map(|node| node.name.clone()).collect();
         standing.fencing.devices = vec![Device { id: String::new(), agent: String::new(), nodes, monitor: None }];
-        Self::new(answers, &standing, rehearsal)
+        Self::new(answers, &standing)
     }
 
     /// Why this pair can't run a part; `None` if it can.
@@ -185,10 +185,10 @@ mod tests {
         let mut answers = load.unwrap().answers;
         let gone = || Err(crate::node::Lost::Unreachable("off".to_owned()));
         let standing = Standing::judge(&answers, [gone(), gone()]);
-        assert!(Means::new(&answers, &standing, false).refuse(Part::Power).is_some());
-        assert_eq!(Means::once_mended(&answers, &standing, false).refuse(Part::FencingDead), None);
+        assert!(Means::new(&answers, &standing).refuse(Part::Power).is_some());
+        assert_eq!(Means::once_mended(&answers, &standing).refuse(Part::FencingDead), None);
         // What the answers themselves rule out stays ruled out.
         answers.fencing.method = FencingMethod::Ssh;
-        assert!(Means::once_mended(&answers, &standing, false).refuse(Part::Power).is_some());
+        assert!(Means::once_mended(&answers, &standing).refuse(Part::Power).is_some());
     }
 }

@@ -151,7 +151,7 @@ impl Drill<'_> {
         kept.running = None;
         kept.keep(&self.setup.state)?;
         if let Some(standing) = self.watch.now().standing {
-            self.means = Means::new(&self.setup.answers, &standing, self.setup.rehearsal);
+            self.means = Means::new(&self.setup.answers, &standing);
         }
         Ok(())
     }

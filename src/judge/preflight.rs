@@ -88,8 +88,6 @@ pub struct Evidence<'a> {
     pub wire: wire::Wire,
     /// What is known about the VMs.
     pub guests: guests::Guests,
-    /// The nodes are throw-away machines.
-    pub rehearsal: bool,
 }
 
 impl Evidence<'_> {
@@ -156,7 +154,6 @@ pub fn gather<'a>(
     facts: &'a [Facts; 2],
     platforms: &'a [Result<Platform, String>; 2],
     packages: &[String],
-    rehearsal: bool,
 ) -> Result<Evidence<'a>, (At, Lost)> {
     let [first, second] = At::both(|at| asked::ask(pair.at(at), answers, packages, at));
     let asked = [first.map_err(|lost| (At::First, lost))?, second.map_err(|lost| (At::Second, lost))?];
@@ -164,7 +161,7 @@ pub fn gather<'a>(
     if is_a_pair(answers, facts) {
         guests.no_way = guests::without_a_way(pair, answers)?;
     }
-    let mut evidence = Evidence { answers, facts, platforms, asked, wire: wire::Wire::default(), guests, rehearsal };
+    let mut evidence = Evidence { answers, facts, platforms, asked, wire: wire::Wire::default(), guests };
     if let Some(platform) = evidence.platform() {
         let used = evidence.asked.each_ref().map(|asked| asked.used.clone());
         evidence.wire = wire::measure(pair, answers, &platform.messaging, facts, &used)?;
@@ -193,9 +190,8 @@ pub fn without_asking<'a>(
     facts: &'a [Facts; 2],
     platforms: &'a [Result<Platform, String>; 2],
     guests: guests::Guests,
-    rehearsal: bool,
 ) -> Evidence<'a> {
-    Evidence { answers, facts, platforms, asked: Default::default(), wire: wire::Wire::default(), guests, rehearsal }
+    Evidence { answers, facts, platforms, asked: Default::default(), wire: wire::Wire::default(), guests }
 }
 
 /// All findings, in the order of the groups of checks.

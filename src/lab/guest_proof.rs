@@ -8,7 +8,7 @@ use anyhow::{Result, bail};
 use super::proof::{self, Stage};
 use super::recorder::Recorder;
 use super::wait::Wait;
-use crate::answers::{Image, LabHypervisor};
+use crate::answers::{Image, LabProfile};
 
 /// How long an emulated guest may take to boot.
 const BOOT: Duration = Duration::from_secs(600);
@@ -21,8 +21,7 @@ impl GuestProof {
     /// Waits until the guest answers.
     pub(super) fn new(stage: &Stage<'_>) -> Result<Self> {
         let system = stage.setup.answers.vms.first().and_then(|vm| vm.disks().first());
-        if stage.lab.hypervisor() != LabHypervisor::Uml || !system.is_some_and(|disk| matches!(disk.image, Image::Demo))
-        {
+        if stage.lab.hypervisor() != LabProfile::Uml || !system.is_some_and(|disk| matches!(disk.image, Image::Demo)) {
             return Ok(Self(None));
         }
         let mut recorder = Recorder::new(1);

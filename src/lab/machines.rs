@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use crate::answers::{Bmc, HypervisorKind, LabHypervisor};
+use crate::answers::{Bmc, HypervisorKind, LabProfile};
 
 /// Which of the two machines: `First` is node1, `Second` is node2.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -115,7 +115,7 @@ pub trait Lab: Send {
     fn engine(&self) -> &'static str;
 
     /// What runs the VMs on these machines.
-    fn hypervisor(&self) -> LabHypervisor;
+    fn hypervisor(&self) -> LabProfile;
 
     /// What this engine can't do, one sentence each, for the reader of the rehearsal's output.
     fn limits(&self) -> Vec<String>;

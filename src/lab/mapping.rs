@@ -8,7 +8,7 @@ use super::recorder;
 use crate::answers::load::{self, Secrets};
 use crate::answers::{
     Accelerator, Answers, Bmc, Create, Disk, Fencing, FencingMethod, Firmware, HypervisorKind, Image, Interface,
-    LabHypervisor, Layout, Origin, Secret, Vm, VmSource,
+    LabProfile, Layout, Origin, Secret, Vm, VmSource,
 };
 
 /// Cluster addresses of the machines.
@@ -34,7 +34,7 @@ pub struct Ground {
     /// Path of the backing device.
     pub device: String,
     /// What runs the VMs on them.
-    pub hypervisor: LabHypervisor,
+    pub hypervisor: LabProfile,
     /// Their BMCs.
     pub bmcs: [Bmc; 2],
     /// The second way to switch them: see [`Lab::strips`](super::machines::Lab::strips).
@@ -106,10 +106,10 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
         change("storage.create".to_owned(), format!("{} MiB", bytes >> 20), "rest");
         answers.storage.create = Create::Rest;
     }
-    if ground.hypervisor == LabHypervisor::StandIn {
+    if ground.hypervisor == LabProfile::StandIn {
         change("hypervisor".to_owned(), "xen or kvm".to_owned(), "none: a small service stands in for each VM");
     }
-    if ground.hypervisor == LabHypervisor::Uml {
+    if ground.hypervisor == LabProfile::Uml {
         if answers.hypervisor.kind == HypervisorKind::Xen {
             let instead = "kvm: Xen can't run here, so libvirt and QEMU run the guests (--engine qemu has Xen)";
             change("hypervisor.kind".to_owned(), "xen".to_owned(), instead);
@@ -118,10 +118,10 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
             change("hypervisor.accelerator".to_owned(), "kvm".to_owned(), "tcg");
         }
     }
-    answers.hypervisor.rehearse_on(ground.hypervisor);
+    answers.rehearse_on(ground.hypervisor);
     answers.hypervisor.dom0_memory_mib = 1024;
     fencing(&mut answers.fencing, ground, &mut change);
-    let mut numbers = (1..=recorder::MOST_GUESTS).filter(|_| ground.hypervisor == LabHypervisor::Uml);
+    let mut numbers = (1..=recorder::MOST_GUESTS).filter(|_| ground.hypervisor == LabProfile::Uml);
     for vm in &mut answers.vms {
         smaller(vm, &mut change);
         connect(vm, numbers.next(), &mut change);
@@ -167,7 +167,7 @@ fn fencing(fencing: &mut Fencing, ground: &Ground, change: &mut dyn FnMut(String
     fencing.accept_unsafe_ssh = fencing.method.uses_ssh();
     // A QEMU machine has its own watchdog.
     fencing.accept_unsafe_softdog =
-        fencing.method.uses_sbd() && matches!(ground.hypervisor, LabHypervisor::StandIn | LabHypervisor::Uml);
+        fencing.method.uses_sbd() && matches!(ground.hypervisor, LabProfile::StandIn | LabProfile::Uml);
     change("fencing.method".to_owned(), from, fencing.method.name());
 }
 
@@ -250,7 +250,7 @@ mod tests {
     fn ground(bmcs: [Bmc; 2]) -> Ground {
         Ground {
             device: "/dev/ubdb3".to_owned(),
-            hypervisor: LabHypervisor::StandIn,
+            hypervisor: LabProfile::StandIn,
             strips: bmcs.clone(),
             bmcs,
             sbd: None,

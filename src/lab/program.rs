@@ -14,7 +14,7 @@ use rustix::io::{FdFlags, fcntl_setfd};
 
 use super::wait::Interrupted;
 use super::write_private;
-use crate::answers::{Answers, LabHypervisor, written};
+use crate::answers::{Answers, LabProfile, written};
 use crate::exit;
 use crate::run::cancel::Cancel;
 use crate::run::event::Event;
@@ -85,7 +85,7 @@ impl Program {
     ///
     /// # Errors
     /// When the file can't be written.
-    pub fn new(setup: &Setup, lab: LabHypervisor) -> Result<Self> {
+    pub fn new(setup: &Setup, lab: LabProfile) -> Result<Self> {
         let answers = setup.state.join("answers.yaml");
         write_private(&answers, &written::text(&setup.answers)?)?;
         let places = Places { lab: Some(lab), ..setup.places.clone() };

@@ -33,7 +33,7 @@ use self::serve::Server;
 use super::bmc::{self, Bmc, Chassis as _};
 use super::cache;
 use super::machines::{Lab, Link, Login, Machine, Sbd, Wish};
-use crate::answers::{self, HypervisorKind, LabHypervisor};
+use crate::answers::{self, HypervisorKind, LabProfile};
 use crate::random;
 
 /// Options of this engine in addition to the [`Wish`].
@@ -180,11 +180,11 @@ impl Lab for Qemu {
         "qemu"
     }
 
-    fn hypervisor(&self) -> LabHypervisor {
+    fn hypervisor(&self) -> LabProfile {
         match (self.live_migration(), self.emulated()) {
-            (false, _) => LabHypervisor::EmulatedPv,
-            (true, true) => LabHypervisor::Emulated,
-            (true, false) => LabHypervisor::Whole,
+            (false, _) => LabProfile::EmulatedPv,
+            (true, true) => LabProfile::Emulated,
+            (true, false) => LabProfile::Whole,
         }
     }
 

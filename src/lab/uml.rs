@@ -35,7 +35,7 @@ use self::pulse::Pulse;
 use super::bmc::{self, Bmc, Chassis as _};
 use super::machines::{Lab, LabDisks, Link, Login, Machine, Sbd, Wish};
 use super::{cache, command};
-use crate::answers::{self, HypervisorKind, LabHypervisor};
+use crate::answers::{self, HypervisorKind, LabProfile};
 
 /// Memory of a machine without its guests: the cluster stack takes about 270 MiB, and the rest leaves room for a VM that is
 /// added later. Only what a machine uses is taken from the host.
@@ -253,8 +253,8 @@ impl Lab for Uml {
         "uml"
     }
 
-    fn hypervisor(&self) -> LabHypervisor {
-        if self.wish.hypervisor == HypervisorKind::StandIn { LabHypervisor::StandIn } else { LabHypervisor::Uml }
+    fn hypervisor(&self) -> LabProfile {
+        if self.wish.hypervisor == HypervisorKind::StandIn { LabProfile::StandIn } else { LabProfile::Uml }
     }
 
     fn limits(&self) -> Vec<String> {

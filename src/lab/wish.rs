@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail};
 use super::machines::{Sbd, Wish};
 use super::mapping::{self, Ground};
 use super::options::{Engine, Options};
-use crate::answers::{Answers, Create, LabHypervisor, Layout, Vm};
+use crate::answers::{Answers, Create, LabProfile, Layout, Vm};
 use crate::plan::Plan;
 use crate::plan::action::Action;
 use crate::run::setup::{Places, Setup};
@@ -73,11 +73,11 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
 
 /// What runs the VMs. The stand-in is for releases that know no emulation (`--lab stand-in`), and for the images of
 /// `--in-use`, which hold test patterns and no system.
-fn hypervisor(args: &Options, engine: Engine, places: &Places) -> LabHypervisor {
+fn hypervisor(args: &Options, engine: Engine, places: &Places) -> LabProfile {
     match engine {
-        Engine::Qemu => LabHypervisor::Whole,
-        _ if args.in_use || places.lab == Some(LabHypervisor::StandIn) => LabHypervisor::StandIn,
-        _ => LabHypervisor::Uml,
+        Engine::Qemu => LabProfile::Whole,
+        _ if args.in_use || places.lab == Some(LabProfile::StandIn) => LabProfile::StandIn,
+        _ => LabProfile::Uml,
     }
 }
 

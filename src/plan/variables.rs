@@ -82,8 +82,8 @@ impl Source<'_> {
                 "kind": word(answers.hypervisor.kind),
                 "accelerator": word(answers.hypervisor.accelerator),
                 "dom0_memory_mib": answers.hypervisor.dom0_memory_mib,
-                "guest": if answers.hypervisor.pv_guests() { "pv" } else { "pvh" },
-                "native_tsc": answers.hypervisor.emulated(),
+                "guest": if answers.pv_guests() { "pv" } else { "pvh" },
+                "native_tsc": answers.emulated(),
                 "live": live(answers),
                 // Only KVM guests use these to choose their CPU model.
                 "alike": self.found.common_cpu.is_none(),
@@ -92,8 +92,8 @@ impl Source<'_> {
             "fencing_programs": crate::plan::platform::programs::packages(&answers.fencing.method, self.platform),
             "packages": given(&answers.packages),
             "fencing": fencing_variables(&answers.fencing, answers.names()),
-            "pace": answers.hypervisor.pace(),
-            "fencing_delay": answers.hypervisor.fencing_delay(),
+            "pace": answers.pace(),
+            "fencing_delay": answers.fencing_delay(),
             "cib": cib(&answers.cib),
             "vms": self.vms(),
             "platform": self.platform,
@@ -332,7 +332,7 @@ fn method_variables(method: &FencingMethod) -> Value {
 pub(crate) fn live(answers: &Answers) -> bool {
     match answers.hypervisor.kind {
         HypervisorKind::StandIn => answers.storage.layout == Layout::DrbdPerVm,
-        _ => !answers.hypervisor.pv_guests(),
+        _ => !answers.pv_guests(),
     }
 }
 

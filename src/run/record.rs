@@ -7,6 +7,7 @@ mod earlier;
 mod install;
 
 use crate::answers::Answers;
+use crate::answers::lab::MARKER;
 use crate::exit;
 use crate::node::{At, Cmd, Output};
 use crate::run::failure::{Failure, refused};
@@ -64,6 +65,23 @@ pub struct NodeRecord {
     pub ocfs2: Option<String>,
     /// How many processes of hapair's commands are running there. If no run is at work, an interrupted one left them.
     pub orders: usize,
+    /// It is a throw-away machine of a rehearsal.
+    pub lab: bool,
+}
+
+impl NodeRecord {
+    /// Keeps what a rehearsal waives or replaces away from real servers.
+    ///
+    /// # Errors
+    /// A [`Failure`] with exit code 4 when the answers are adapted to a lab, and this node is not one of its machines.
+    pub fn refuse_real_server(&self, answers: &Answers, at: At) -> Result<(), Failure> {
+        if answers.throw_away() && !self.lab {
+            let what =
+                format!("--lab and HAPAIR_LAB are only for the machines of a rehearsal, but this one has no {MARKER}");
+            return Err(refused(Some(answers.names()[at]), what, "leave out --lab, and unset HAPAIR_LAB"));
+        }
+        Ok(())
+    }
 }
 
 /// The command that reads a node's record; `resource` is the DRBD resource.
@@ -100,6 +118,7 @@ pub fn parse(output: &Output) -> NodeRecord {
         peer: value("drbd.peer "),
         ocfs2: value("ocfs2.made "),
         orders: text.lines().filter(|line| line.starts_with("order ")).count(),
+        lab: text.lines().any(|line| line == "lab"),
     }
 }
 

@@ -132,7 +132,10 @@ impl<'a> Session<'a, ()> {
         for (at, reply) in At::BOTH.into_iter().zip(replies) {
             match (reply, needs) {
                 (None, _) => {}
-                (Some(Ok(output)), _) => records[at] = record::parse(&output),
+                (Some(Ok(output)), _) => {
+                    records[at] = record::parse(&output);
+                    records[at].refuse_real_server(answers, at)?;
+                }
                 // A wrong host key or a refused login is no outage, and must not go unnoticed.
                 (Some(Err(lost @ (Lost::Unreachable(_) | Lost::Dropped(_)))), Needs::Either) if absent.is_none() => {
                     tell(format!("warning: {}: {lost}", pair.at(at).name))?;

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use clap::ValueEnum as _;
 
 use crate::answers::load::Secrets as SecretValues;
-use crate::answers::{Answers, HypervisorKind, LabHypervisor, NodeAnswers, Reach, Secret, Vm, VmSource, load};
+use crate::answers::{Answers, HypervisorKind, LabProfile, NodeAnswers, Reach, Secret, Vm, VmSource, load};
 use crate::exit::WrongUsage;
 use crate::node::local::Local;
 use crate::node::ssh::{self, Ssh};
@@ -49,9 +49,9 @@ pub struct Places {
     /// SSH configuration file to use instead of your own
     #[arg(long, global = true, hide_short_help = true, value_name = "FILE")]
     pub ssh_config: Option<PathBuf>,
-    /// The two nodes are throw-away machines of a rehearsal, and this is what runs their VMs
+    /// The two nodes are throw-away machines of a rehearsal, and this is what runs their VMs; any other node is refused
     #[arg(long, global = true, hide = true, env = "HAPAIR_LAB", value_name = "HYPERVISOR")]
-    pub lab: Option<LabHypervisor>,
+    pub lab: Option<LabProfile>,
 }
 
 impl Places {
@@ -119,8 +119,6 @@ pub struct Setup {
     pub state: PathBuf,
     /// Where things are.
     pub places: Places,
-    /// The two nodes are throw-away machines.
-    pub rehearsal: bool,
     /// Preflight checks to skip; see [`crate::judge::preflight::checks::may_ignore`].
     pub ignore: Vec<String>,
     /// Warnings that the user has just read on the wizard's last screen. An install records them in its journal, but does not show them
@@ -164,9 +162,8 @@ impl Setup {
     /// When a step or a template is invalid.
     pub fn new(mut answers: Answers, places: Places) -> Result<Self> {
         if let Some(machines) = places.lab {
-            answers.hypervisor.rehearse_on(machines);
+            answers.rehearse_on(machines);
         }
-        let rehearsal = places.lab.is_some();
         // At the same time, because parsing them is most of the work of a command that needs no node.
         let (catalog, templates) = std::thread::scope(|scope| {
             let templates = scope.spawn(|| Templates::load(places.templates_dir.as_deref()));
@@ -186,7 +183,6 @@ impl Setup {
             platforms,
             state,
             places,
-            rehearsal,
             ignore: Vec::new(),
             told: Vec::new(),
         })
@@ -283,10 +279,7 @@ impl Setup {
         let Some(mut target) = self.places.target(&node.ssh, self.state.join("known_hosts")) else {
             return Ok(guarded(Local::new().sudo(!rustix::process::geteuid().is_root()), may_write));
         };
-        if self.rehearsal {
-            // An emulated node may need half a minute to start a login.
-            target.connect_timeout = Duration::from_secs(45);
-        }
+        target.connect_timeout = Duration::from_secs(self.answers.connect_timeout());
         host_key::settle(&target, node.host_key.as_deref())?;
         Ok(guarded(Ssh::new(target), may_write))
     }
@@ -310,6 +303,7 @@ impl Setup {
         let [first, second] = pair.read_both([&reads, &reads]).map_err(unanswered(pair))?;
         let parsed = |at: At, mut outputs: Vec<Output>| -> Result<(Facts, NodeRecord)> {
             let record = record::parse(&outputs.pop().unwrap_or_default());
+            record.refuse_real_server(&self.answers, at)?;
             let facts = facts::judge_of(depth, &outputs).with_context(|| format!("surveying {}", pair.at(at).name))?;
             Ok((facts, record))
         };

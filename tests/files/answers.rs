@@ -365,15 +365,16 @@ fn aliases_cannot_fill_the_memory() {
 #[test]
 fn fencing_by_ssh_is_refused_outside_a_rehearsal() {
     let plain = read(SMALL).unwrap().answers;
-    assert_eq!(plain.refusals(false).len(), 1);
-    assert!(plain.refusals(false)[0].contains("accept_unsafe: ssh"));
-    assert!(plain.refusals(true).is_empty());
+    assert_eq!(plain.refusals().len(), 1);
+    assert!(plain.refusals()[0].contains("accept_unsafe: ssh"));
+    let rehearsed = hapair::answers::Answers { lab: Some(hapair::answers::LabProfile::Uml), ..plain };
+    assert!(rehearsed.refusals().is_empty());
     let accepted = read(&fenced("{ method: ssh, accept_unsafe: ssh }")).unwrap().answers;
-    assert!(accepted.refusals(false).is_empty());
+    assert!(accepted.refusals().is_empty());
     // In levels it is refused whoever accepts it.
     assert!(read(&fenced("{ method: levels, levels: [{ method: ssh }], accept_unsafe: ssh }")).is_err());
     let sbd = read(&fenced("{ method: sbd, devices: [/dev/sdb] }")).unwrap().answers;
-    assert!(sbd.refusals(false).is_empty());
+    assert!(sbd.refusals().is_empty());
 }
 
 #[test]

@@ -71,6 +71,7 @@ impl Reader<'_> {
             }
         }
         Some(Answers {
+            lab: None,
             cluster: cluster?,
             platform: platform?,
             nodes: nodes?,

@@ -36,7 +36,7 @@ pub fn start(setup: &Setup, platform: &Platform) -> Result<Vec<Order>> {
         &json!({
             "dir": folder(setup),
             "per_second": PER_SECOND,
-            "pace": setup.answers.hypervisor.pace(),
+            "pace": setup.answers.pace(),
             "acks": ACKS,
             "resource": storage.resource,
             "start": if storage.start == Start::Cluster { "cluster" } else { "script" },

@@ -86,7 +86,7 @@ pub(super) fn devices(e: &Evidence<'_>, found: &mut Vec<Finding>) {
 
 /// Whether fencing has what it needs.
 pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
-    for why in e.answers.refusals(e.rehearsal) {
+    for why in e.answers.refusals() {
         found.push(Finding::error("fencing-unsafe", None, why, "change `fencing` in the answers file"));
     }
     if let Some(agent) = e.answers.fencing.method.agent_that_shows_its_password() {
@@ -109,7 +109,7 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                     found.push(Finding::error("fencing-login", Some(e.name(at)), what.clone(), next));
                 }
                 // The BMCs of a rehearsal have only one user, and are removed after it.
-                Login::HasMore if !e.rehearsal => found.push(has_more(e, at)),
+                Login::HasMore if !e.answers.throw_away() => found.push(has_more(e, at)),
                 Login::Fails(..) | Login::Works | Login::HasMore | Login::NotTried => {}
             }
         }
@@ -122,7 +122,7 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 continue;
             }
             if kind == "hard" {
-                if !e.rehearsal && !e.answers.fencing.accept_unsafe_softdog {
+                if !e.answers.throw_away() && !e.answers.fencing.accept_unsafe_softdog {
                     let what = format!("the watchdog {place} is softdog, a software timer in the kernel");
                     let next = "load the driver of the mainboard's watchdog (iTCO_wdt, sp5100_tco, ipmi_watchdog...) and unload softdog; or accept it with `accept_unsafe: softdog` under `fencing`";
                     found.push(Finding::error("fencing-softdog", Some(e.name(at)), what, next));
@@ -342,9 +342,9 @@ mod tests {
         sample.asked[0].logins = vec![Login::HasMore];
         assert_eq!((sample.names(), sample.find()[0].error), (vec!["fencing-privilege"], false));
         assert!(sample.find()[0].next.contains("`privilege: OPERATOR` next to its password"));
-        sample.rehearsal = true;
+        sample.answers.lab = Some(crate::answers::LabProfile::Whole);
         assert!(sample.names().is_empty());
-        sample.rehearsal = false;
+        sample.answers.lab = None;
         // On a fresh node they can't be tried, and the finding says so.
         sample.asked[0].logins = vec![Login::NotTried, Login::NotTried];
         assert_eq!(sample.names(), ["fencing-login"]);
@@ -356,7 +356,7 @@ mod tests {
         assert!(finding.what.contains("the step stonith") && finding.next.contains("ipmitool"), "{finding:?}");
         sample = Sample { answers: samples::answers_with("fencing: { method: ssh }"), ..Sample::default() };
         assert_eq!(sample.names(), ["fencing-unsafe"]);
-        sample.rehearsal = true;
+        sample.answers.lab = Some(crate::answers::LabProfile::Whole);
         assert!(sample.names().is_empty());
     }
 }

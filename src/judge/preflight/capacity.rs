@@ -48,7 +48,7 @@ fn processors(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             Some(caps) => caps.split_whitespace().any(|cap| cap == "hvm"),
             None => facts.dom0 || facts.cpu.flags.is_empty() || facts.cpu.virtualizes(),
         };
-        if !able && !e.answers.hypervisor.pv_guests() {
+        if !able && !e.answers.pv_guests() {
             let what = format!("{} has no hardware virtualization (neither vmx nor svm)", facts.cpu.model);
             let next = "enable virtualization (VT-x, AMD-V) in the firmware setup; if this is a virtual machine, enable it on its host (nested virtualization); only for testing, `hypervisor: { kind: kvm, accelerator: tcg }` emulates the guests";
             found.push(Finding::error("cpu-virtualization", Some(e.name(at)), what, next));

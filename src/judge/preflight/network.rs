@@ -46,7 +46,7 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             }
         }
         // A bridge or a bond has the route and the address itself. A VLAN on the same cable is a separate network.
-        if let Some(link) = facts.link(node.address).filter(|link| link.default_route && !e.rehearsal) {
+        if let Some(link) = facts.link(node.address).filter(|link| link.default_route && !e.answers.throw_away()) {
             let what = format!(
                 "{} would send unencrypted data through {} ({}), the interface of the default route",
                 if e.uses_ocfs2() { "DRBD and OCFS2" } else { "DRBD" },

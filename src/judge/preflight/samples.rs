@@ -116,7 +116,6 @@ pub(crate) struct Sample {
     pub(crate) asked: [Asked; 2],
     pub(crate) wire: Wire,
     pub(crate) guests: Guests,
-    pub(crate) rehearsal: bool,
 }
 
 impl Default for Sample {
@@ -135,7 +134,6 @@ impl Default for Sample {
             asked: [asked(1, 2), asked(2, 1)],
             wire: Wire::default(),
             guests: Guests::default(),
-            rehearsal: false,
         }
     }
 }
@@ -154,7 +152,6 @@ impl Sample {
             asked: self.asked.clone(),
             wire: self.wire.clone(),
             guests: self.guests.clone(),
-            rehearsal: self.rehearsal,
         })
     }
 

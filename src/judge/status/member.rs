@@ -83,7 +83,7 @@ fn unclean(answers: &Answers, name: &str, peer: &str) -> Trouble {
         format!("{name} is UNCLEAN: it may still be writing, so nothing is taken over from it until it is fenced{why}");
     // In this layout DRBD asks the cluster (templates/drbd/fencing.res), and O2CB's heartbeat goes through DRBD (templates/ocfs2/o2cb).
     if answers.storage.layout == Layout::Ocfs2 {
-        let seconds = 150 * answers.hypervisor.pace();
+        let seconds = 150 * answers.pace();
         what.push_str(&format!(
             ". There is a time limit: if DRBD has lost {name} too, it blocks all writes on {peer}, including OCFS2's heartbeat, \
              and after about {seconds} s O2CB resets {peer} with everything that runs there. After that reboot {peer} waits for \

@@ -12,6 +12,7 @@ use super::super::machines::{Machine, Wish};
 use super::disk::{OFFSET, run_with_system_path};
 use super::hardware::REPOSITORY;
 use super::management;
+use crate::answers::lab::MARKER;
 use crate::random;
 
 /// Creates a machine's SSH host key in `folder`, writes all of the machine's own files to its disk, and returns the public host key.
@@ -22,6 +23,7 @@ pub(super) fn write(folder: &Path, disk: &Path, wish: &Wish, machine: Machine, a
     let public = key_pair(&host_key, &format!("root@{name}"))?;
     let mut files = vec![
         ("hostname", "/etc/hostname", format!("{name}\n")),
+        ("marker", MARKER, String::new()),
         ("hosts", "/etc/hosts", hosts(name)),
         ("machine-id", "/etc/machine-id", machine_id()?),
         ("interfaces", "/etc/network/interfaces", interfaces(wish, machine)),

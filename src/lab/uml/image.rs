@@ -11,6 +11,7 @@ use anyhow::{Context, Result};
 use super::kernel::Kernel;
 use super::keys::{Keys, public_key};
 use super::network::{Bridge, Network};
+use crate::answers::lab::MARKER;
 use crate::lab::machines::{Machine, Wish};
 use crate::lab::{cache, command, recorder, repository, rootfs};
 use crate::random;
@@ -118,6 +119,7 @@ pub(super) fn seed(folder: &Path, wish: &Wish, machine: Machine, network: &Netwo
     let mut files = vec![
         ("etc/hostname", format!("{name}\n"), 0o644),
         ("etc/hosts", hosts, 0o644),
+        (MARKER.trim_start_matches('/'), String::new(), 0o644),
         ("etc/machine-id", format!("{id}\n"), 0o444),
         ("etc/network/interfaces", interfaces, 0o644),
         ("etc/ssh/ssh_host_ed25519_key", private, 0o600),

@@ -12,6 +12,7 @@ for file in $(grep -sla 'hapair-orde[r]' /proc/[0-9]*/cmdline); do
 	file=${file#/proc/}
 	printf 'order %s\n' "${file%/cmdline}"
 done
+[ ! -e /etc/hapair-lab ] || echo lab
 read -r boot </proc/sys/kernel/random/boot_id && printf 'boot %s\n' "$boot"
 read -r uptime _ </proc/uptime && printf 'uptime %s\n' "${uptime%.*}"
 exit 0

@@ -86,3 +86,15 @@ fn the_state_folder_keeps_what_the_nodes_have_lost() {
     assert_eq!(again.memory().drbd, [Some("aa".to_owned()), Some("bb".to_owned())]);
     assert_eq!(again.memory().ocfs2.as_deref(), Some("cc"));
 }
+
+#[test]
+fn answers_for_a_lab_are_refused_on_any_other_machine() {
+    let record = |text: &str| parse(&Output { stdout: text.into(), ..Output::default() });
+    let mut answers = mapping::tutorial();
+    assert!(record("").refuse_real_server(&answers, At::First).is_ok());
+    answers.rehearse_on(crate::answers::LabProfile::StandIn);
+    assert!(record("lab\n").refuse_real_server(&answers, At::First).is_ok());
+    let refusal = record("record node=lab\n").refuse_real_server(&answers, At::Second).unwrap_err();
+    assert_eq!((refusal.exit, refusal.node.as_deref()), (exit::PREFLIGHT, Some("node2")));
+    assert!(READ.contains(MARKER));
+}

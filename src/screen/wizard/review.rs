@@ -50,7 +50,7 @@ impl Review {
         let Session { survey, memory, .. } = session;
         let platforms = setup.platforms(&survey.facts);
         let (answers, packages) = (&setup.answers, plan.packages());
-        let evidence = preflight::gather(pair, answers, &survey.facts, &platforms, &packages, setup.rehearsal)
+        let evidence = preflight::gather(pair, answers, &survey.facts, &platforms, &packages)
             .map_err(crate::run::failure::unanswered(pair))?;
         let measured = evidence.wire.rate();
         let mut refusals = Vec::new();

@@ -1,0 +1,76 @@
+//! Everything that is different on the throw-away machines of a rehearsal. It all follows from [`Answers::lab`], and a run with that
+//! set refuses any node that lacks [`MARKER`].
+
+use serde::{Deserialize, Serialize};
+
+use super::{Accelerator, Answers, HypervisorKind};
+
+/// The file that tells a rehearsal's machine from a real server.
+pub const MARKER: &str = "/etc/hapair-lab";
+
+/// The kind of throw-away machines, by what runs their VMs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "kebab-case")]
+pub enum LabProfile {
+    /// Nothing: a small service stands in for each VM.
+    StandIn,
+    /// libvirt with emulated guests, on User-Mode Linux machines.
+    Uml,
+    /// Xen or KVM, as on real hardware.
+    Whole,
+    /// Xen or KVM on emulated machines; see [`Answers::emulated`].
+    Emulated,
+    /// Xen on an emulator that can't run PVH guests; see [`Answers::pv_guests`].
+    EmulatedPv,
+}
+
+impl Answers {
+    /// Adapts to these machines of a rehearsal.
+    pub fn rehearse_on(&mut self, machines: LabProfile) {
+        self.lab = Some(machines);
+        (self.hypervisor.kind, self.hypervisor.accelerator) = match machines {
+            LabProfile::StandIn => (HypervisorKind::StandIn, Accelerator::Kvm),
+            LabProfile::Uml => (HypervisorKind::Kvm, Accelerator::Tcg),
+            LabProfile::Whole | LabProfile::Emulated | LabProfile::EmulatedPv => return,
+        };
+    }
+
+    /// Whether the machines hold no data, so that fencing by SSH, a software watchdog, a BMC login with more rights than needed and a
+    /// cluster link that also has the default route are good enough.
+    pub fn throw_away(&self) -> bool {
+        self.lab.is_some()
+    }
+
+    /// Whether guests have to be PV guests, which can't be migrated live: the emulator can't run Xen's PVH guests.
+    pub fn pv_guests(&self) -> bool {
+        self.lab == Some(LabProfile::EmulatedPv)
+    }
+
+    /// Whether the machines are emulated. If so, guests read the processor's own time stamp counter (`tsc_mode`, xl.cfg(5)),
+    /// since Xen can't emulate the instruction that the emulator reports to it.
+    pub fn emulated(&self) -> bool {
+        matches!(self.lab, Some(LabProfile::Emulated | LabProfile::EmulatedPv))
+    }
+
+    /// Factor for the timeouts and intervals of the cluster and of O2CB. On emulated machines the cluster monitors its
+    /// resources less often and with longer timeouts, since starting the agents would otherwise take all the processor's time.
+    pub fn pace(&self) -> u64 {
+        if self.emulated() { 2 } else { 1 }
+    }
+
+    /// Head start of the first node when both try to switch each other off, in seconds (`pcmk_delay_base` of its fencing
+    /// device). It has to cover an election, the start of a fence agent and the switching itself. On a rehearsal's machines
+    /// processes start so slowly that this can take ten seconds, and then both nodes are switched off.
+    pub fn fencing_delay(&self) -> u64 {
+        match self.lab {
+            None => 10,
+            Some(LabProfile::Uml) => 15,
+            Some(_) => 30,
+        }
+    }
+
+    /// Seconds that a node may take to accept a login. An emulated one may need half a minute.
+    pub fn connect_timeout(&self) -> u64 {
+        if self.throw_away() { 45 } else { 15 }
+    }
+}
