@@ -6,7 +6,8 @@
 # make tests         the unit and integration tests alone
 # make test-often    the same 20 times, several at a time, so that every core is busy (TIMES=N): none may fail
 # make soak SEED=n   a drawn sequence of failures and planned work on a saved pair with a real guest; docs/soak.md has the options
-# make matrix PART=name  one part of the proofs that take long (each under an hour); docs/proofs.md says what touches which
+# make matrix PART=name  one part of the proofs that take long (each under an hour); docs/proofs.md says what touches which.
+#                    The kill, power and undo parts take LAYOUT=drbd-per-vm|ocfs2, as make drill does
 # make matrix        all of them, one after the other (most of a day)
 # make matrix-xen    the power of each QEMU machine cut in the steps that need Xen, SBD there, the install on a node itself, VMs
 #                    moved live and killed, the pair built by hand with the printed script (hours emulated)
@@ -40,12 +41,14 @@ PLATFORM ?= debian-12
 # where the packages are not there from the start.
 INSTALLING = drbd-module
 
-REHEARSE = $(CARGO) run --quiet -- rehearse --engine uml
+MATRIX = CARGO="$(CARGO)" tests/rehearsal/run
+REHEARSE = $(MATRIX) --engine uml
 # With one mirror for all VMs, written by both nodes.
 SHARED = $(REHEARSE) --layout ocfs2
+EITHER = $(REHEARSE) --layout $(LAYOUT)
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
-	silence mixed-up-bmcs by-hand on-node per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade
+	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade
 
 .PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen figures bench guards drill test tests test-often check docs deny fresh \
 	deb try-deb try-install release \
@@ -76,28 +79,30 @@ part-heartbeat:
 part-wizard:
 	$(CARGO) test --test program -- --ignored --nocapture two_machines
 part-undo:
-	$(CARGO) test --test rehearsal -- --ignored --nocapture
+	$(EITHER) --preinstalled --fault kill-steps --no-outage --undo
 part-kill-actions:
-	$(SHARED) --preinstalled --harm kill-actions
+	$(EITHER) --preinstalled --fault kill-actions
 part-kill-packages:
-	$(SHARED) --with-apt --harm kill-actions --harm-in $(INSTALLING)
+	$(EITHER) --with-apt --fault kill-actions --fault-in $(INSTALLING)
 part-power-disks:
-	$(SHARED) --preinstalled --harm power --harm-in hosts,partition,drbd-module,o2cb,drbd-resource,drbd-sync
+	$(EITHER) --preinstalled --fault power --fault-in hosts,partition,drbd-module,o2cb,drbd-resource,drbd-sync
 part-power-mount:
-	$(SHARED) --preinstalled --harm power --harm-in drbd-promote,mkfs,mount,ssh-keys,messaging
+	$(EITHER) --preinstalled --fault power --fault-in drbd-promote,mkfs,mount,ssh-keys,messaging
 part-power-cluster:
-	$(SHARED) --preinstalled --harm power --harm-in cib-bootstrap,stonith,boot,vms,verify
+	$(EITHER) --preinstalled --fault power --fault-in cib-bootstrap,stonith,boot,vms,verify
 part-power-packages:
-	$(SHARED) --with-apt --harm power --harm-in $(INSTALLING)
+	$(EITHER) --with-apt --fault power --fault-in $(INSTALLING)
 part-silence:
-	$(SHARED) --preinstalled --harm silence
-	$(SHARED) --preinstalled --harm long-silence --harm-in drbd-resource,messaging
+	$(SHARED) --preinstalled --fault silence
+	$(SHARED) --preinstalled --fault long-silence --fault-in drbd-resource,messaging
 part-mixed-up-bmcs:
 	$(SHARED) --preinstalled --swap-bmcs
 part-by-hand:
 	$(SHARED) --preinstalled --by-hand
 part-on-node:
 	$(SHARED) --preinstalled --on-node
+part-in-use:
+	$(SHARED) --preinstalled --in-use --no-outage
 part-per-vm:
 	$(REHEARSE) --preinstalled --answers tests/answers/good/per-vm.yaml --in-use --drill --platform debian-12
 	$(REHEARSE) --preinstalled --answers tests/answers/good/per-vm.yaml --in-use --platform debian-13
@@ -122,11 +127,11 @@ figures:
 
 matrix-xen:
 	QEMU="$(QEMU)" tests/tools rehearse-xen
-	$(CARGO) run --quiet -- rehearse --engine qemu --layout ocfs2 --harm power --harm-in xen-boot,vms $(if $(QEMU),--qemu $(QEMU))
-	$(CARGO) run --quiet -- rehearse --engine qemu --preinstalled --answers tests/answers/good/sbd.yaml --drill migrate $(if $(QEMU),--qemu $(QEMU))
-	$(CARGO) run --quiet -- rehearse --engine qemu --layout ocfs2 --preinstalled --on-node --drill kill $(if $(QEMU),--qemu $(QEMU))
-	$(CARGO) run --quiet -- rehearse --engine qemu --layout ocfs2 --preinstalled --by-hand $(if $(QEMU),--qemu $(QEMU))
-	$(CARGO) run --quiet -- rehearse --engine qemu --preinstalled --answers tests/answers/good/kvm-per-vm.yaml --platform debian-13 $(if $(QEMU),--qemu $(QEMU))
+	$(MATRIX) --engine qemu --layout ocfs2 --fault power --fault-in xen-boot,vms $(if $(QEMU),--qemu $(QEMU))
+	$(MATRIX) --engine qemu --preinstalled --answers tests/answers/good/sbd.yaml --drill migrate $(if $(QEMU),--qemu $(QEMU))
+	$(MATRIX) --engine qemu --layout ocfs2 --preinstalled --on-node --drill kill $(if $(QEMU),--qemu $(QEMU))
+	$(MATRIX) --engine qemu --layout ocfs2 --preinstalled --by-hand $(if $(QEMU),--qemu $(QEMU))
+	$(MATRIX) --engine qemu --preinstalled --answers tests/answers/good/kvm-per-vm.yaml --platform debian-13 $(if $(QEMU),--qemu $(QEMU))
 
 soak:
 	tests/tools rehearse
@@ -135,7 +140,7 @@ soak:
 
 drill:
 	tests/tools rehearse
-	$(SHARED) --preinstalled --drill --drill-report drill.html
+	$(EITHER) --preinstalled --drill --drill-report drill.html
 
 bench:
 	tests/tools bench

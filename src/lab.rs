@@ -2,35 +2,26 @@
 
 pub mod absence;
 pub mod bmc;
-pub mod by_hand;
 pub mod cache;
 pub mod checked;
 pub mod command;
 mod control;
-mod disks;
-pub mod drilled;
-mod guest_proof;
-mod guests;
-mod imported;
+pub mod guest_proof;
 pub mod machines;
 pub mod mapping;
-pub mod matrix;
-pub mod mixed_up;
-pub mod on_node;
 pub mod options;
 pub mod process_lists;
-mod program;
+pub mod program;
 pub mod proof;
-mod proofs;
 pub mod qemu;
 pub mod recorder;
 pub mod repository;
 pub mod rootfs;
 mod saved;
+pub mod scenario;
 pub mod shared_disk;
 pub mod times;
 pub mod uml;
-pub mod undone;
 pub mod wait;
 mod wish;
 
@@ -47,20 +38,19 @@ use anyhow::{Context, Result, bail};
 
 use crate::answers::load::Secrets;
 use crate::answers::{Answers, FencingMethod, LabProfile, Layout, Reach, load};
-use crate::command::{plan, print, say, step};
+use crate::command::{plan, print, say};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
-use crate::plan::step::Catalog;
 use crate::run::cancel::Cancel;
 use crate::run::setup::{Places, Setup};
 use crate::run::state;
-use crate::screen::report::Format;
 use machines::{Lab, Machine};
 use mapping::Ground;
 use options::Engine;
 use process_lists::ProcessLists;
 use program::Program;
 use proof::Stage;
+use scenario::Scenario;
 use times::Times;
 use wait::{Interrupted, Wait};
 use wish::{cache_folder, wish};
@@ -74,13 +64,7 @@ const SCRATCH: &str = "HAPAIR_SCRATCH";
 ///
 /// # Errors
 /// When the machines can't be created.
-pub fn run(args: &Options, places: Places) -> Result<u8> {
-    if !args.harm_in.is_empty() {
-        let catalog = Catalog::load(places.steps_dir.as_deref())?;
-        for id in &args.harm_in {
-            step::known(&catalog, id)?;
-        }
-    }
+pub fn run(args: &Options, places: Places, scenario: &dyn Scenario) -> Result<u8> {
     if let Some(folder) = &args.save {
         saved::check_target(folder)?;
     }
@@ -107,7 +91,7 @@ pub fn run(args: &Options, places: Places) -> Result<u8> {
         Some(path) if uml::inside() => (PathBuf::from(path), None),
         _ => cache::run_folder(&cache_folder()?).map(|(path, lock)| (path, Some(lock)))?,
     };
-    let result = rehearse(args, engine, answers, places, &scratch);
+    let result = rehearse(args, scenario, engine, answers, places, &scratch);
     if !args.keep {
         let _ = cache::remove(&scratch);
     }
@@ -140,7 +124,7 @@ fn outside(args: &Options, answers: &Answers, places: &Places) -> Result<u8> {
     u8::try_from(code).context("the exit code of the rehearsal")
 }
 
-fn rehearse(args: &Options, engine: Engine, answers: Answers, places: Places, scratch: &Path) -> Result<u8> {
+fn rehearse(args: &Options, scenario: &dyn Scenario, engine: Engine, answers: Answers, places: Places, scratch: &Path) -> Result<u8> {
     let began = Instant::now();
     let rest = scratch.to_owned();
     // The machines always end with this process, but their disks are files that have to be removed.
@@ -187,7 +171,8 @@ fn rehearse(args: &Options, engine: Engine, answers: Answers, places: Places, sc
     }
     std::fs::copy(&login.known_hosts, setup.state.join("known_hosts")).context("copying the machines' host keys")?;
 
-    let result = on_machines(args, lab.as_mut(), &setup, &cancel, began);
+    let hapair = Program::new(scenario.program(), &setup, lab.hypervisor())?;
+    let result = on_machines(args, scenario, lab.as_mut(), &setup, &hapair, &cancel, began);
     if cancel.requested() {
         say("interrupted; stopping the machines");
         lab.gone()?;
@@ -202,7 +187,7 @@ fn rehearse(args: &Options, engine: Engine, answers: Answers, places: Places, sc
         say(&format!("hapair: {error:#}"));
     }
     if args.keep || args.machines {
-        keep(lab.as_mut(), &setup, scratch, &cancel)?;
+        keep(lab.as_mut(), &setup, &hapair, scratch, &cancel)?;
     }
     lab.gone()?;
     match result {
@@ -211,7 +196,7 @@ fn rehearse(args: &Options, engine: Engine, answers: Answers, places: Places, sc
     }
 }
 
-fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel, began: Instant) -> Result<u8> {
+fn on_machines(args: &Options, scenario: &dyn Scenario, lab: &mut dyn Lab, setup: &Setup, hapair: &Program, cancel: &Cancel, began: Instant) -> Result<u8> {
     if cancel.requested() {
         bail!(Interrupted);
     }
@@ -233,16 +218,10 @@ fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel
     let before = if args.load.is_some() { None } else { Some(checked::fresh(setup)?) };
     times.add("check of the fresh machines", looked);
 
-    let hapair = Program::new(setup, lab.hypervisor())?;
-    let install: &[&str] = if args.format == Format::Json { &["install", "--format", "json"] } else { &["install"] };
     let emulated = lab.engine() != "uml";
-    let stage = &mut Stage { lab, setup, pair: &pair, hapair: &hapair, cancel };
+    let stage = &mut Stage { lab, setup, pair: &pair, hapair, cancel };
     if args.load.is_some() {
         proof::until(stage, proof::RETURN, "the saved pair to start", |view| proof::missing(setup, view))?;
-    }
-    if args.swap_bmcs {
-        mixed_up::prove(stage)?;
-        stage.reconnect()?;
     }
     // Not on emulated machines: there, scanning takes the processor time that the cluster's monitors need.
     let lists = if emulated || args.save.is_some() || args.load.is_some() {
@@ -253,28 +232,12 @@ fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel
     if let (FencingMethod::Sbd { devices, .. }, None) = (&setup.answers.fencing.method, &args.load) {
         shared_disk::prepare(stage, devices)?;
     }
-    if args.by_hand {
-        let building = Instant::now();
-        by_hand::build(stage)?;
-        times.add("the pair, built by hand", building);
-    }
-    let installing = Instant::now();
-    if args.on_node {
-        on_node::install(stage)?;
-        times.add("install, on the machine itself", installing);
-    } else if let Some(harm) = args.harm {
-        matrix::run(stage, harm, &args.harm_in, &["install"])?;
-    } else {
-        let first = hapair.run(install, cancel)?;
-        if first.code != exit::DONE {
-            return Ok(first.code);
-        }
+    let code = scenario.install(stage, &mut times)?;
+    if code != exit::DONE {
+        return Ok(code);
     }
     // The install, which ran in another process, has rebooted the machines.
     stage.reconnect()?;
-    if args.by_hand {
-        by_hand::restart_vm(stage)?;
-    }
     lists.map_or(Ok(()), ProcessLists::prove)?;
     if let Some(folder) = &args.save {
         saved::save(stage.lab, setup, folder)?;
@@ -282,22 +245,9 @@ fn on_machines(args: &Options, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel
         return Ok(exit::DONE);
     }
     times.steps(setup)?;
-    if let Some(only) = &args.drill {
-        let began = Instant::now();
-        let code = drilled::run(args, only, stage)?;
-        if code != exit::DONE {
-            return Ok(code);
-        }
-        times.add("drill", began);
-        // The proofs have to hold for the pair as the drill left it.
-        stage.reconnect()?;
-    }
-    proofs::all(stage, args, &mut times)?;
-    if args.undo {
-        undone::prove(args, stage)?;
-    }
+    scenario.prove(stage, &mut times)?;
     let again = Instant::now();
-    let second = hapair.run_ok(install, cancel)?;
+    let second = hapair.run_ok(args.install_command(), cancel)?;
     if second.changed() > 0 {
         bail!("a second install made {} changes; it must not change anything", second.changed());
     }
@@ -362,13 +312,13 @@ fn console_line(console: &Path) -> String {
 }
 
 /// Writes a file that only its owner can read.
-fn write_private(path: &Path, text: &str) -> Result<()> {
+pub fn write_private(path: &Path, text: &str) -> Result<()> {
     let mut options = OpenOptions::new();
     let file = options.write(true).create(true).truncate(true).mode(0o600).open(path);
     file.and_then(|mut file| file.write_all(text.as_bytes())).with_context(|| format!("writing {}", path.display()))
 }
 
-fn keep(lab: &mut dyn Lab, setup: &Setup, scratch: &Path, cancel: &Cancel) -> Result<()> {
+fn keep(lab: &mut dyn Lab, setup: &Setup, hapair: &Program, scratch: &Path, cancel: &Cancel) -> Result<()> {
     let mut text = String::from("\nThe machines keep running; press Ctrl-C to stop them.\n");
     let enter = uml::entrance().map(|enter| format!("{enter} ")).unwrap_or_default();
     for machine in Machine::BOTH {
@@ -387,7 +337,6 @@ fn keep(lab: &mut dyn Lab, setup: &Setup, scratch: &Path, cancel: &Cancel) -> Re
         let kind = if lab.hypervisor() == LabProfile::StandIn { "stand-in" } else { "uml" };
         text.push_str(&format!("  the wizard: {enter}env HAPAIR_LAB={kind} hapair --identity {}\n", key.display()));
     }
-    let hapair = Program::new(setup, lab.hypervisor())?;
     text.push_str(&format!("  the pair: {enter}{}\n", hapair.command_line("status")));
     for (bmc, node) in lab.bmcs().iter().zip(&setup.answers.nodes) {
         let path = setup.state.join(format!("bmc-of-{}", node.name));

@@ -162,7 +162,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = load(&answers, places)?;
             operate(&answers, &args, confirm, |how| command::undo::run(&setup, until.as_deref(), how))
         }
-        Command::Rehearse(args) => lab::run(&args, places),
+        Command::Rehearse(args) => lab::run(&args, places, &args),
         Command::Schema => print(&format!("{:#}\n", hapair::answers::schema::schema())),
         Command::Completions { shell } => print(&cli::completions::text(shell)),
         Command::Man { dir } => {

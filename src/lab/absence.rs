@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 
 use super::machines::{Link, Machine};
-use super::options::Loss;
 use super::proof::{self, Stage};
 use super::until_up;
 use super::wait::Wait;
@@ -22,6 +21,19 @@ const RETURN: Duration = Duration::from_secs(2700);
 const TAKEOVER: Duration = Duration::from_secs(600);
 /// Time limit for reading the VM's state once: while the mirror is suspended, the read never returns.
 const LOOK: Duration = Duration::from_secs(15);
+
+/// How a node is lost in a rehearsal, and stays away.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Loss {
+    /// It breaks: it is off and doesn't start again, but its BMC answers
+    Power,
+    /// It breaks, and its BMC loses power too
+    Mains,
+    /// The cable for DRBD is cut; the second cluster link stays up
+    Cable,
+    /// It is shut down cleanly
+    Halt,
+}
 
 /// How a node is lost, and for how long.
 #[derive(Debug, Clone, Copy)]

@@ -15,11 +15,11 @@ const BOOT: Duration = Duration::from_secs(600);
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// The guest; `None` if there is none that the lab can reach.
-pub(super) struct GuestProof(Option<Recorder>);
+pub struct GuestProof(Option<Recorder>);
 
 impl GuestProof {
     /// Waits until the guest answers.
-    pub(super) fn new(stage: &Stage<'_>) -> Result<Self> {
+    pub fn new(stage: &Stage<'_>) -> Result<Self> {
         let system = stage.setup.answers.vms.first().and_then(|vm| vm.disks().first());
         if stage.lab.hypervisor() != LabProfile::Uml || !system.is_some_and(|disk| matches!(disk.image, Image::Demo)) {
             return Ok(Self(None));
@@ -29,8 +29,13 @@ impl GuestProof {
         Ok(Self(Some(recorder)))
     }
 
+    /// Whether there is a guest to ask.
+    pub fn is_real(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// Runs another proof while the guest writes records. `restarts`: whether the guest has to boot again, if that is known.
-    pub(super) fn through<'a>(
+    pub fn through<'a>(
         &mut self,
         stage: &mut Stage<'a>,
         event: &str,

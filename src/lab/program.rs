@@ -43,6 +43,8 @@ pub(super) fn program_file() -> Result<PathBuf> {
 /// hapair, and the options it is started with.
 #[derive(Debug, Clone)]
 pub struct Program {
+    /// The program; `None` for the one that runs now.
+    file: Option<PathBuf>,
     /// Its answers file.
     pub answers: PathBuf,
     places: Places,
@@ -85,11 +87,11 @@ impl Program {
     ///
     /// # Errors
     /// When the file can't be written.
-    pub fn new(setup: &Setup, lab: LabProfile) -> Result<Self> {
+    pub fn new(file: Option<PathBuf>, setup: &Setup, lab: LabProfile) -> Result<Self> {
         let answers = setup.state.join("answers.yaml");
         write_private(&answers, &written::text(&setup.answers)?)?;
         let places = Places { lab: Some(lab), ..setup.places.clone() };
-        Ok(Self { answers, places, state: setup.state.clone(), cluster: setup.answers.cluster.clone() })
+        Ok(Self { file, answers, places, state: setup.state.clone(), cluster: setup.answers.cluster.clone() })
     }
 
     /// The same program with other answers, which are written to a file of this name.
@@ -109,7 +111,7 @@ impl Program {
     }
 
     fn cmd(&self, words: &[&str]) -> Result<duct::Expression> {
-        let program = program_file()?;
+        let program = self.file.clone().map_or_else(program_file, Ok)?;
         let mut line: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
         line.extend(self.places.options(&self.answers));
         Ok(duct::cmd(program, line).stdin_null().unchecked())

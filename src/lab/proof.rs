@@ -20,7 +20,7 @@ use crate::run::cancel::Cancel;
 use crate::run::setup::Setup;
 
 /// How long a pair may take to come back by itself: DRBD, two mounts and a VM, on emulated machines.
-pub(super) const RETURN: Duration = Duration::from_secs(2700);
+pub const RETURN: Duration = Duration::from_secs(2700);
 /// How long a VM may take to move.
 const MOVE: Duration = Duration::from_secs(1500);
 /// How long the cluster may take to restart a resource after one late monitor.
@@ -65,7 +65,8 @@ pub fn prove_health(stage: &Stage<'_>) -> Result<()> {
     prove_cluster(stage)
 }
 
-pub(super) fn report(what: &str, seen: &[String]) -> Result<()> {
+/// Prints a proof with what was seen.
+pub fn report(what: &str, seen: &[String]) -> Result<()> {
     let mut text = format!("proof: {what}\n");
     for line in seen {
         text.push_str(&format!("  {line}\n"));
@@ -98,7 +99,7 @@ fn prove_each_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
 }
 
 /// Both copies of each VM's disk are identical, block by block, although nothing was copied when they were created.
-pub(super) fn prove_equal_copies(stage: &Stage<'_>) -> Result<()> {
+pub fn prove_equal_copies(stage: &Stage<'_>) -> Result<()> {
     // A disk that was just enlarged is still being copied.
     until_in_sync(stage)?;
     for vm in &stage.setup.answers.vms {
@@ -366,14 +367,17 @@ pub(super) fn boot_ids(pair: &Pair) -> Result<[String; 2]> {
 
 /// What the guest writes every two seconds, and its stand-in every second.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Tick {
-    pub(super) count: u64,
+pub struct Tick {
+    /// Its number.
+    pub count: u64,
     /// Seconds since the guest's own boot.
-    pub(super) uptime: String,
-    pub(super) boot_id: String,
+    pub uptime: String,
+    /// Tells one boot of the guest from another.
+    pub boot_id: String,
 }
 
-pub(super) fn ticks(setup: &Setup, pair: &Pair, at: At, vm: &str) -> Result<Tick> {
+/// The VM's last tick, read on this node if it can be.
+pub fn ticks(setup: &Setup, pair: &Pair, at: At, vm: &str) -> Result<Tick> {
     let limit = Cmd::read(["true"]).timeout;
     let here = last_tick(setup, pair, at, vm, limit);
     // A disk that is primary on one node can't be read on the other.
@@ -408,7 +412,7 @@ pub(super) fn last_tick(setup: &Setup, pair: &Pair, at: At, vm: &str, limit: Dur
 }
 
 /// Waits until the guest has written a later tick, or its first one: the cluster calls it started when it begins to boot.
-pub(super) fn next_tick(stage: &Stage<'_>, vm: &str, before: Option<&Tick>) -> Result<Tick> {
+pub fn next_tick(stage: &Stage<'_>, vm: &str, before: Option<&Tick>) -> Result<Tick> {
     let mut wait = Wait::new(stage.cancel, format!("a tick of {vm}"), SILENCE, Duration::from_secs(1));
     loop {
         match ticks(stage.setup, stage.pair, At::First, vm) {
@@ -424,7 +428,7 @@ pub(super) fn view(pair: &Pair, at: At) -> Result<ClusterView> {
 }
 
 /// Waits until nothing is missing.
-pub(super) fn until(
+pub fn until(
     stage: &Stage<'_>,
     limit: Duration,
     what: &str,
@@ -450,7 +454,7 @@ pub(super) fn until(
 }
 
 /// Runs a command on a node and returns its output. Any exit code but 0 is an error.
-pub(super) fn exec(pair: &Pair, at: At, cmd: &Cmd) -> Result<String> {
+pub fn exec(pair: &Pair, at: At, cmd: &Cmd) -> Result<String> {
     let node = pair.at(at);
     let output = node.exec(cmd).with_context(|| node.name.clone())?;
     if !output.ok() {

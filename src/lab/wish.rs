@@ -33,7 +33,7 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
     // The packages that the machines must be able to install are taken from the plan, so that there is no second list of them.
     let ground = Ground {
         device: "/dev/sda3".to_owned(),
-        hypervisor: hypervisor(args, engine, places),
+        hypervisor: hypervisor(engine, places),
         bmcs: mapping::placeholders(),
         strips: mapping::placeholders(),
         // The device names make no difference to what is installed.
@@ -44,7 +44,7 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
     let (platform, found) = setup.offline()?;
     let mut offered = packages(&setup.plan(&platform, &found, &crate::plan::secrets::Secrets::placeholders())?);
     // For `hapair vm add --from`.
-    if args.in_use || args.keep {
+    if args.keep || places.lab == Some(LabProfile::StandIn) {
         offered.extend(platform.packages(&["images"]).into_iter().map(str::to_owned));
     }
     // One image serves both layouts and every scenario: building one takes minutes.
@@ -71,12 +71,11 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
     })
 }
 
-/// What runs the VMs. The stand-in is for releases that know no emulation (`--lab stand-in`), and for the images of
-/// `--in-use`, which hold test patterns and no system.
-fn hypervisor(args: &Options, engine: Engine, places: &Places) -> LabProfile {
+/// What runs the VMs. The stand-in (`--lab stand-in`) is for releases that know no emulation, and for images without a system.
+fn hypervisor(engine: Engine, places: &Places) -> LabProfile {
     match engine {
         Engine::Qemu => LabProfile::Whole,
-        _ if args.in_use || places.lab == Some(LabProfile::StandIn) => LabProfile::StandIn,
+        _ if places.lab == Some(LabProfile::StandIn) => LabProfile::StandIn,
         _ => LabProfile::Uml,
     }
 }

@@ -2,8 +2,8 @@
 
 use anyhow::{Context, Result, bail};
 
-use super::proof::{self, Stage};
-use crate::node::{At, Cmd};
+use hapair::lab::proof::{self, Stage};
+use hapair::node::{At, Cmd};
 
 const NAME: &str = "extra";
 

@@ -3,10 +3,10 @@
 
 use anyhow::{Result, bail};
 
-use super::proof::{self, Stage};
-use crate::answers::FencingMethod;
-use crate::command::print;
-use crate::exit;
+use hapair::lab::proof::{self, Stage};
+use hapair::answers::FencingMethod;
+use hapair::command::print;
+use hapair::exit;
 
 /// Runs an install with such answers: the fencing proof has to stop it with a clear message.
 ///

@@ -19,12 +19,26 @@ use anyhow::{Context, Result, bail};
 
 use self::tally::Tally;
 use self::watch::Watch;
-use super::machines::Machine;
-use super::options::Harm;
-use super::proof::Stage;
-use super::wait::{Interrupted, Wait};
-use crate::command::say;
-use crate::exit;
+use hapair::lab::machines::Machine;
+use hapair::lab::proof::Stage;
+use hapair::lab::wait::{Interrupted, Wait};
+use hapair::command::say;
+use hapair::exit;
+
+/// What is injected into an install.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Fault {
+    /// Kill the installer in each step
+    KillSteps,
+    /// Kill the installer in each action
+    KillActions,
+    /// Cut the power of each machine in each step
+    Power,
+    /// Cut the connection between the installer and a machine in each step, for five seconds
+    Silence,
+    /// The same, for five minutes
+    LongSilence,
+}
 
 /// How long one run of the installer may take.
 const LIMIT: Duration = Duration::from_secs(3600);
@@ -49,16 +63,16 @@ const KILL_AFTER: [u64; 4] = [0, 5, 20, 50];
 /// has to be repeated, which gives the cut of the other machine something to interrupt.
 const CUT_AFTER: [u64; 3] = [0, 40, 150];
 
-/// Runs a command and causes `harm` in all its places, until a run finishes; prints the table. `steps` restricts the
+/// Runs a command and causes `fault` in all its places, until a run finishes; prints the table. `steps` restricts the
 /// places. Returns how many results the command has added to the journal.
 ///
 /// # Errors
-/// When a run fails for any other reason than the harm that was done to it, or a place was never hit.
-pub fn run(stage: &mut Stage<'_>, harm: Harm, steps: &[String], words: &[&str]) -> Result<usize> {
+/// When a run fails for any other reason than the injected fault, or a place was never hit.
+pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: &[&str]) -> Result<usize> {
     let mut watch = Watch::new(stage.setup.state.join("journal.jsonl"));
     let [first, second] = &stage.setup.answers.nodes;
     let names = [first.name.as_str(), second.name.as_str()];
-    let mut tally = Tally::new(harm, steps, names);
+    let mut tally = Tally::new(fault, steps, names);
     let mut count = 0;
     let mut away = 0;
     'runs: loop {
@@ -88,7 +102,7 @@ pub fn run(stage: &mut Stage<'_>, harm: Harm, steps: &[String], words: &[&str]) 
                 (Some(code), _) => {
                     let code = code.map_or_else(|| "by a signal".to_owned(), |code| format!("with exit code {code}"));
                     let why = watch.failure.as_deref().unwrap_or("it gave no reason");
-                    bail!("the installer ended {code} although no harm was done to this run: {why}");
+                    bail!("the installer ended {code} although no fault was injected into this run: {why}");
                 }
                 (None, _) if stage.cancel.requested() || began.elapsed() > LIMIT => {
                     end(&child)?;
@@ -122,7 +136,7 @@ pub fn run(stage: &mut Stage<'_>, harm: Harm, steps: &[String], words: &[&str]) 
                 continue 'runs;
             };
             let name = names[machine.index()];
-            if let Some(seconds) = silence::seconds(harm) {
+            if let Some(seconds) = silence::seconds(fault) {
                 stage.lab.set_login(machine, false)?;
                 tally.learn(&watch.look()?);
                 let hit = tally.done(&watch.open, Some(machine));

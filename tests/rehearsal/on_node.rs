@@ -5,17 +5,16 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-use super::program::program_file;
-use super::proof::{self, Stage};
-use super::wait::Wait;
-use super::{command, write_private};
-use crate::answers::{Reach, written};
-use crate::command::print;
-use crate::node::{At, Cmd};
-use crate::run::continuation;
-use crate::run::event::Event;
-use crate::run::journal::{Journal, Line};
-use crate::run::setup::Places;
+use hapair::lab::proof::{self, Stage};
+use hapair::lab::wait::Wait;
+use hapair::lab::{command, write_private};
+use hapair::answers::{Reach, written};
+use hapair::command::print;
+use hapair::node::{At, Cmd};
+use hapair::run::continuation;
+use hapair::run::event::Event;
+use hapair::run::journal::{Journal, Line};
+use hapair::run::setup::Places;
 
 /// Folder for its files on that machine.
 const FOLDER: &str = "/root/pair";
@@ -48,7 +47,7 @@ const START: &str = r#"systemd-run --quiet --unit=hapair-rehearsed --setenv=HOME
 ///
 /// # Errors
 /// When it doesn't finish, or never had to resume after a reboot.
-pub fn install(stage: &Stage<'_>) -> Result<()> {
+pub(super) fn install(stage: &Stage<'_>) -> Result<()> {
     let answers = &stage.setup.answers;
     // Belongs to this rehearsal, and is removed with it.
     let scratch = stage.setup.state.join("on-node");
@@ -161,7 +160,7 @@ const READ_LOGS: &str =
 
 /// This program without debug symbols: with them, a development build is ten times as large.
 fn program(scratch: &Path) -> Result<Vec<u8>> {
-    let myself = program_file()?;
+    let myself = crate::matrix::program();
     let small = scratch.join("hapair");
     command::run("strip hapair's debug symbols", "strip", &["-o".as_ref(), small.as_os_str(), myself.as_os_str()])?;
     std::fs::read(&small).with_context(|| format!("reading {}", small.display()))

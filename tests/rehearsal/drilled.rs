@@ -1,16 +1,17 @@
 //! `hapair drill` on the throw-away machines.
 
 use std::cell::RefCell;
+use std::path::PathBuf;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
-use super::Options;
-use super::machines::{Lab, Link, Machine};
-use super::proof::Stage;
-use crate::command::{drill, say};
-use crate::drill::Part;
-use crate::drill::hand::{Hand, Plug};
-use crate::run::setup::Setup;
+use hapair::lab::machines::{Lab, Link, Machine};
+use hapair::lab::proof::Stage;
+use hapair::command::{drill, operation, say};
+use hapair::drill::Part;
+use hapair::drill::hand::{Hand, Plug};
+use hapair::run::setup::Setup;
+use hapair::screen::report::Format;
 
 /// Pulls cables and plugs for the drill: at the bridges, the BMCs and the power strips.
 struct AtTheMachines<'a> {
@@ -50,22 +51,21 @@ impl Hand for AtTheMachines<'_> {
 ///
 /// # Errors
 /// The same as for the drill itself.
-pub(super) fn run(args: &Options, only: &[Part], stage: &mut Stage<'_>) -> Result<u8> {
+pub(super) fn run(only: &[Part], report: Option<PathBuf>, format: Format, stage: &mut Stage<'_>) -> Result<()> {
     let Stage { lab, setup, cancel, .. } = stage;
     let ground = format!(
         "A rehearsal on two throw-away machines ({}): these times say nothing about a real pair.",
         lab.engine()
     );
     let hand = RefCell::new(AtTheMachines { lab: &mut **lab, setup });
-    let options = drill::Options {
-        only,
-        report: args.drill_report.clone(),
+    let run = operation::Options {
+        dry_run: false,
         confirm: Some(setup.answers.cluster.clone()),
-        format: args.format,
+        format,
         cancel,
-        resume: "hapair rehearse --drill (a rehearsal always starts from scratch)".to_owned(),
-        ground: Some(ground),
-        hand: &hand,
+        resume: "make drill (a rehearsal always starts from scratch)".to_owned(),
     };
-    drill::run(setup, &options)
+    let code = drill::run(setup, &drill::Options { only, report, run, ground: Some(ground), hand: &hand })?;
+    ensure!(code == hapair::exit::DONE, "the drill ended with exit code {code}");
+    Ok(())
 }

@@ -1,15 +1,15 @@
-//! Keeps track of the places where harm can be done and where it was done, and prints the table.
+//! Keeps track of the places where a fault can be injected and where one was, and prints the table.
 
 use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
 
 use super::watch::Announced;
-use crate::command::{print, say};
-use crate::lab::machines::Machine;
-use crate::lab::options::Harm;
+use hapair::command::{print, say};
+use hapair::lab::machines::Machine;
+use crate::faults::Fault;
 
-/// Where harm is done.
+/// Where a fault is injected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Target {
     pub(super) key: String,
@@ -17,27 +17,27 @@ pub(super) struct Target {
     pub(super) machine: Option<Machine>,
 }
 
-/// The places where harm can be done, and those where it was.
+/// The places where a fault can be injected, and those where it was.
 pub(super) struct Tally<'a> {
-    harm: Harm,
+    fault: Fault,
     /// Only in these steps; in all if empty.
     steps: &'a [String],
     names: [&'a str; 2],
     places: BTreeSet<String>,
     hit: BTreeSet<String>,
-    /// How often harm was done.
+    /// How many faults were injected.
     count: usize,
     table: String,
 }
 
 impl<'a> Tally<'a> {
-    /// A tally without any harm so far.
-    pub(super) fn new(harm: Harm, steps: &'a [String], names: [&'a str; 2]) -> Self {
+    /// A tally without any fault so far.
+    pub(super) fn new(fault: Fault, steps: &'a [String], names: [&'a str; 2]) -> Self {
         let (places, hit) = (BTreeSet::new(), BTreeSet::new());
-        Self { harm, steps, names, places, hit, count: 0, table: String::new() }
+        Self { fault, steps, names, places, hit, count: 0, table: String::new() }
     }
 
-    /// Prints the result of one harm, and adds it to the table.
+    /// Prints the result of one fault, and adds it to the table.
     pub(super) fn record(&mut self, line: &str) {
         say(line);
         self.table.push_str(&format!("  {line}\n"));
@@ -49,13 +49,13 @@ impl<'a> Tally<'a> {
             return Vec::new();
         }
         let place = announced.place();
-        match self.harm {
-            Harm::KillSteps => vec![Target { key: place, machine: None }],
-            Harm::KillActions => {
+        match self.fault {
+            Fault::KillSteps => vec![Target { key: place, machine: None }],
+            Fault::KillActions => {
                 let on = announced.node.as_deref().unwrap_or("both");
                 vec![Target { key: format!("{} {} {on}", announced.step, announced.action), machine: None }]
             }
-            Harm::Power => {
+            Fault::Power => {
                 let target = |machine: Machine| {
                     let name = self.names[machine.index()];
                     Target { key: format!("{place} {name}"), machine: Some(machine) }
@@ -67,7 +67,7 @@ impl<'a> Tally<'a> {
                 }
                 machines.map(target).to_vec()
             }
-            Harm::Silence | Harm::LongSilence => {
+            Fault::Silence | Fault::LongSilence => {
                 let second = announced.node.as_deref() == Some(self.names[1]);
                 vec![Target { key: place, machine: Some(if second { Machine::Second } else { Machine::First }) }]
             }
@@ -82,7 +82,7 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// The next harm to do, given the open actions; and whether it is the first one in its place.
+    /// The next fault to inject, given the open actions; and whether it is the first one in its place.
     pub(super) fn next(&self, open: &[Announced]) -> Option<(Announced, Target, bool)> {
         open.iter().find_map(|announced| {
             let targets = self.targets(announced);
@@ -92,7 +92,7 @@ impl<'a> Tally<'a> {
         })
     }
 
-    /// Records that harm was done: it hit every action that was open then. Returns whether there was any.
+    /// Records that a fault was injected: it hit every action that was open then. Returns whether there was any.
     pub(super) fn done(&mut self, open: &[Announced], machine: Option<Machine>) -> bool {
         let keys: Vec<String> = open
             .iter()
@@ -109,15 +109,15 @@ impl<'a> Tally<'a> {
     /// Prints the table, and checks that no place was left out.
     ///
     /// # Errors
-    /// When there was nothing to harm, or a place was never hit.
+    /// When there was no place for a fault, or a place was never hit.
     pub(super) fn finish(&self, command: &str) -> Result<()> {
-        let what = match (command, self.harm) {
+        let what = match (command, self.fault) {
             ("undo", _) => "undo killed in each step, between intent and result",
-            (_, Harm::KillSteps) => "the installer killed in each step, between intent and result",
-            (_, Harm::KillActions) => "the installer killed in each action, between intent and result",
-            (_, Harm::Power) => "each machine's power cut in each step",
-            (_, Harm::Silence) => "a machine unreachable for five seconds in each step",
-            (_, Harm::LongSilence) => "a machine unreachable for five minutes in each step",
+            (_, Fault::KillSteps) => "the installer killed in each step, between intent and result",
+            (_, Fault::KillActions) => "the installer killed in each action, between intent and result",
+            (_, Fault::Power) => "each machine's power cut in each step",
+            (_, Fault::Silence) => "a machine unreachable for five seconds in each step",
+            (_, Fault::LongSilence) => "a machine unreachable for five minutes in each step",
         };
         let missed: Vec<&str> = self.places.difference(&self.hit).map(String::as_str).collect();
         let of = self.places.len();
@@ -130,7 +130,7 @@ impl<'a> Tally<'a> {
         let only =
             if self.steps.is_empty() { String::new() } else { format!(" (asked for: {})", self.steps.join(", ")) };
         // A run waits out a short silence and doesn't end (matrix/silence.rs checks that).
-        let then = if self.harm == Harm::Silence { "each run went on" } else { "each resumed by the same command" };
+        let then = if self.fault == Fault::Silence { "each run went on" } else { "each resumed by the same command" };
         print(&format!(
             "proof: {what}: {} times, {then} to the same end\n{}  {of} of {of} places{only}\n",
             self.count, self.table
@@ -146,13 +146,13 @@ mod tests {
         Announced { step: step.to_owned(), action: action.to_owned(), node: node.map(str::to_owned) }
     }
 
-    fn tally(harm: Harm, steps: &[String]) -> Tally<'_> {
-        Tally::new(harm, steps, ["node1", "node2"])
+    fn tally(fault: Fault, steps: &[String]) -> Tally<'_> {
+        Tally::new(fault, steps, ["node1", "node2"])
     }
 
     #[test]
     fn each_machine_is_cut_whoever_is_at_work() {
-        let mut tally = tally(Harm::Power, &[]);
+        let mut tally = tally(Fault::Power, &[]);
         let open = [announced("mount", "1-mount", Some("node2"))];
         tally.learn(&open);
         assert_eq!(tally.places.len(), 2);
@@ -171,7 +171,7 @@ mod tests {
     #[test]
     fn the_fencing_shot_is_a_place_of_its_own_and_other_steps_are_left_alone() {
         let steps = ["boot".to_owned()];
-        let mut tally = tally(Harm::KillSteps, &steps);
+        let mut tally = tally(Fault::KillSteps, &steps);
         let open = [announced("vms", "1-cib", None), announced("boot", "14-fencing-shot", None)];
         tally.learn(&open);
         tally.learn(&[announced("boot", "5-file", Some("node1"))]);
@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn two_actions_at_once_are_both_hit_by_one_kill() {
-        let mut tally = tally(Harm::KillActions, &[]);
+        let mut tally = tally(Fault::KillActions, &[]);
         let open = ["node1", "node2"].map(|node| announced("hosts", "1-host-names", Some(node)));
         tally.learn(&open);
         tally.done(&open, None);

@@ -1,6 +1,17 @@
 //! The whole rehearsal on two User-Mode Linux machines: the real install from fresh machines to the end, and its proofs.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
 
+mod by_hand;
+mod disks;
+mod drilled;
+mod faults;
+mod guests;
+mod imported;
+mod matrix;
+mod mixed_up;
+mod on_node;
+mod undone;
+
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
@@ -49,7 +60,7 @@ fn two_fresh_machines_become_a_pair_though_the_installer_is_killed() {
     ];
     let proofs =
         [&[FRESH, KILLED, "2 of 2 places", NO_SECRET][..], &A_MIRROR_FOR_EACH_VM, &A_PAIR, &outages, &TO_THE_END[2..]];
-    rehearse(&["--harm", "kill-steps", "--harm-in", "drbd-resource,vms"], &proofs.concat());
+    rehearse(&["--fault", "kill-steps", "--fault-in", "drbd-resource,vms"], &proofs.concat());
 }
 
 #[test]
@@ -58,22 +69,12 @@ fn the_tutorials_own_design_moves_a_guest_live() {
     rehearse(&["--layout", "ocfs2", "--no-outage"], &proofs.concat());
 }
 
-#[test]
-#[ignore = "minutes more; `make matrix` runs it"]
-fn killed_in_each_step_it_goes_on_and_it_can_be_taken_back() {
-    let undone = ["proof: undo killed in each step, between intent and result", "proof: undo took back"];
-    let (before, after) = TO_THE_END.split_at(2);
-    let proofs = [&[FRESH, KILLED, NO_SECRET][..], &ONE_MIRROR_FOR_ALL, &A_PAIR, before, &undone, after];
-    let options = ["--layout", "ocfs2", "--preinstalled", "--harm", "kill-steps", "--in-use", "--undo"];
-    rehearse(&options, &proofs.concat());
-}
-
 fn rehearse(more: &[&str], proofs: &[&str]) {
     let _alone = MACHINES.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     // Its progress goes to this test's own stderr: a run of minutes should show where it is.
-    let output = Command::new(env!("CARGO_BIN_EXE_hapair"))
-        .args(["rehearse", "--engine", "uml"])
-        .args(more)
+    let output = Command::new(std::env::current_exe().unwrap())
+        .args(["--ignored", "--nocapture", "--exact", "matrix::driver"])
+        .env(matrix::OPTIONS, [&["--engine", "uml"], more].concat().join("\n"))
         .stdin(Stdio::null())
         .stderr(Stdio::inherit())
         .output()

@@ -3,12 +3,12 @@
 
 use anyhow::{Context as _, Result, bail};
 
-use super::program::Program;
-use super::proof::{self, Stage};
-use crate::answers::Layout;
-use crate::node::{At, Cmd};
-use crate::pair::lvm::GROUP;
-use crate::plan::variables::vm_disk;
+use hapair::lab::program::Program;
+use hapair::lab::proof::{self, Stage};
+use hapair::answers::Layout;
+use hapair::node::{At, Cmd};
+use hapair::pair::lvm::GROUP;
+use hapair::plan::variables::vm_disk;
 
 const NAME: &str = "imported";
 const MIB: usize = 24;
@@ -115,7 +115,7 @@ head -c 8M "$disk" | sha256sum
         }
     }
     let how = if mirrored { "; both were rolled back to a snapshot" } else { "" };
-    Ok(format!("{from} with two disks, {} and 8 MiB{how}", crate::pair::device::bytes(image.len() as u64)))
+    Ok(format!("{from} with two disks, {} and 8 MiB{how}", hapair::pair::device::bytes(image.len() as u64)))
 }
 
 fn sha256(bytes: &[u8]) -> String {

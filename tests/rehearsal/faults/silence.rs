@@ -6,22 +6,22 @@ use anyhow::{Result, bail};
 
 use super::watch::Watch;
 use super::{both_back, end, wait};
-use crate::exit;
-use crate::lab::machines::Machine;
-use crate::lab::options::Harm;
-use crate::lab::proof::Stage;
+use hapair::exit;
+use hapair::lab::machines::Machine;
+use crate::faults::Fault;
+use hapair::lab::proof::Stage;
 
 /// Short enough to wait out: TCP sends lost data again.
 const SHORT: u64 = 5;
 /// Too long for any installer to wait out.
 const LONG: u64 = 300;
 
-/// How long the silence lasts; `None` for any other harm.
-pub(super) fn seconds(harm: Harm) -> Option<u64> {
-    match harm {
-        Harm::Silence => Some(SHORT),
-        Harm::LongSilence => Some(LONG),
-        Harm::KillSteps | Harm::KillActions | Harm::Power => None,
+/// How long the silence lasts; `None` for any other fault.
+pub(super) fn seconds(fault: Fault) -> Option<u64> {
+    match fault {
+        Fault::Silence => Some(SHORT),
+        Fault::LongSilence => Some(LONG),
+        Fault::KillSteps | Fault::KillActions | Fault::Power => None,
     }
 }
 
@@ -107,6 +107,6 @@ mod tests {
         assert_eq!(told.as_deref(), Some("node2: cannot be reached"));
         let other = unreachable(Some(i32::from(exit::STEP_FAILED)), &mut watch).unwrap_err().to_string();
         assert!(other.contains("node2: cannot be reached"), "{other}");
-        assert!(seconds(Harm::Power).is_none() && seconds(Harm::LongSilence) > seconds(Harm::Silence));
+        assert!(seconds(Fault::Power).is_none() && seconds(Fault::LongSilence) > seconds(Fault::Silence));
     }
 }

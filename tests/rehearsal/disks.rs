@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
 
-use super::proof::{self, Stage, Tick};
-use super::wait::Wait;
-use crate::node::{At, Cmd};
-use crate::plan::variables::mirror;
+use hapair::lab::proof::{self, Stage, Tick};
+use hapair::lab::wait::Wait;
+use hapair::node::{At, Cmd};
+use hapair::plan::variables::mirror;
 
 /// Name of the snapshot.
 const LABEL: &str = "rehearsed";

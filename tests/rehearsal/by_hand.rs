@@ -6,13 +6,13 @@ use std::fmt::Write as _;
 
 use anyhow::{Context, Result, bail};
 
-use super::{command, proof, write_private};
-use crate::answers::written;
-use crate::command::{plan, print, say};
-use crate::judge::status::Standing;
-use crate::node::{At, Cmd, quote};
-use crate::plan::action::partition::MAKE_IT;
-use crate::run::setup::{Places, Setup};
+use hapair::lab::{command, proof, write_private};
+use hapair::answers::written;
+use hapair::command::{plan, print, say};
+use hapair::judge::status::Standing;
+use hapair::node::{At, Cmd, quote};
+use hapair::plan::action::partition::MAKE_IT;
+use hapair::run::setup::{Places, Setup};
 
 /// The steps that replace the keys, in the order that `status` gives.
 const STEPS: [&str; 2] = ["drbd-resource", "messaging"];
@@ -25,7 +25,7 @@ pub(super) fn build(stage: &proof::Stage<'_>) -> Result<()> {
     let folder = &stage.setup.state;
     let answers = folder.join("by-hand.yaml");
     write_private(&answers, &written::text(&stage.setup.answers)?)?;
-    let login = stage.lab.login(super::Machine::First);
+    let login = stage.lab.login(hapair::lab::machines::Machine::First);
     let config = folder.join("ssh-config");
     let lines = format!(
         "IdentityFile {}\nUserKnownHostsFile {}\nLogLevel ERROR\n",
@@ -35,7 +35,7 @@ pub(super) fn build(stage: &proof::Stage<'_>) -> Result<()> {
     std::fs::write(&config, lines).context("writing the ssh configuration")?;
     let lab = Some(stage.lab.hypervisor());
     let places = Places { ssh_config: Some(config), identity: None, lab, ..stage.setup.places.clone() };
-    let setup = Setup::load(&answers, places, crate::answers::load::Secrets::Leave)?;
+    let setup = Setup::load(&answers, places, hapair::answers::load::Secrets::Leave)?;
     let script = plan::text(&setup, &plan::Options { step: None, offline: true, format: plan::Format::Sh })?;
     let typed = with_input(&setup, &with_printed_keys(&script)?)?;
     say("building the pair by hand, with the printed script");

@@ -1,0 +1,72 @@
+//! What a rehearsal does on its machines. The project's own tests put faults and further proofs in these places.
+
+use std::path::PathBuf;
+use std::time::Instant;
+
+use anyhow::Result;
+
+use super::Options;
+use super::absence::{self, Absence};
+use super::guest_proof::GuestProof;
+use super::proof::{self, Stage};
+use super::times::Times;
+use crate::answers::Layout;
+
+/// The parts of a rehearsal between the check of the fresh machines and the second install.
+pub trait Scenario {
+    /// The hapair that is rehearsed, if it is not the program that runs now.
+    fn program(&self) -> Option<PathBuf> {
+        None
+    }
+
+    /// Installs the pair, and returns the exit code.
+    fn install(&self, stage: &mut Stage<'_>, times: &mut Times) -> Result<u8>;
+
+    /// Runs the proofs on the installed pair; the first that fails is the error.
+    fn prove(&self, stage: &mut Stage<'_>, times: &mut Times) -> Result<()>;
+}
+
+/// `hapair rehearse` itself.
+impl Scenario for Options {
+    fn install(&self, stage: &mut Stage<'_>, _: &mut Times) -> Result<u8> {
+        Ok(stage.hapair.run(self.install_command(), stage.cancel)?.code)
+    }
+
+    fn prove(&self, stage: &mut Stage<'_>, times: &mut Times) -> Result<()> {
+        let mut guest = health_and_move(stage, times)?;
+        outages(stage, &mut guest, &absence::wanted(&[], &stage.setup.answers, None), times)
+    }
+}
+
+/// Proves mirror, cluster and fencing, and moves the first VM there and back. Returns that guest, for the proofs that follow.
+pub fn health_and_move(stage: &mut Stage<'_>, times: &mut Times) -> Result<GuestProof> {
+    let began = Instant::now();
+    proof::prove_mirror(stage.setup, stage.pair)?;
+    proof::prove_mount(stage.setup, stage.pair)?;
+    if stage.setup.answers.storage.layout == Layout::DrbdPerVm {
+        proof::prove_equal_copies(stage)?;
+    }
+    proof::prove_cluster(stage)?;
+    proof::prove_fencing(stage)?;
+    times.add("proof: mirror, mount, cluster", began);
+    let mut guest = GuestProof::new(stage)?;
+    if let Some(vm) = stage.setup.answers.vms.first() {
+        let began = Instant::now();
+        guest.through(stage, "two moves", Some(false), |stage| proof::prove_move(stage, &vm.name))?;
+        times.add("proof: move, there and back", began);
+    }
+    Ok(guest)
+}
+
+/// Loses a node in each of these ways, and then the power of both.
+pub fn outages(stage: &mut Stage<'_>, guest: &mut GuestProof, absences: &[Absence], times: &mut Times) -> Result<()> {
+    for absence in absences {
+        let began = Instant::now();
+        guest.through(stage, "the loss of its node", absence.restarts_guest(), |stage| absence.prove(stage))?;
+        times.add(&format!("proof: {}", absence.title()), began);
+    }
+    let began = Instant::now();
+    guest.through(stage, "the power cut of both nodes", Some(true), proof::prove_power_cut)?;
+    times.add("proof: power cut of both", began);
+    Ok(())
+}
