@@ -38,7 +38,12 @@ fn current(name: &str, page: &str) {
 
 const INTRODUCTION: &str = "# The steps
 
-Everything an install does, in order. This page follows the tutorial *Heartbeat2 Xen cluster with drbd8 and OCFS2*, with its mistakes repaired,
+The steps of an install, in order, for the tutorial's own design: Xen on OCFS2 (`layout: ocfs2`). The recommended layout,
+[a mirror for each VM](storage.md#a-mirror-for-each-vm), goes through the same steps, but creates a thin pool and one DRBD resource per VM,
+and leaves out `o2cb`, `drbd-promote`, `mkfs` and `mount`. `hapair plan --offline --format sh` prints its commands, for example with
+[tests/examples/per-vm.yaml](../tests/examples/per-vm.yaml).
+
+This page follows the tutorial *Heartbeat2 Xen cluster with drbd8 and OCFS2*, with its mistakes repaired,
 on Ubuntu 7.10 and on Debian 12 side by side. Generated from `steps/`, `templates/` and `steps/platform/` by `make docs`; the files and
 commands come from two answers files, [tests/examples/tutorial.yaml](../tests/examples/tutorial.yaml) (Debian 12, fencing by
 IPMI) and [tests/examples/ubuntu-7.10.yaml](../tests/examples/ubuntu-7.10.yaml) (fencing by SSH, as in the tutorial).
