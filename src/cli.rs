@@ -254,15 +254,12 @@ pub enum Command {
     ///
     /// Tests one failure after another on a running pair, and repairs the pair after each. Asks for confirmation first.
     Drill {
-        /// The answers file
+        /// How to run it
         #[command(flatten)]
-        answers: AnswersArg,
+        args: OperationArgs,
         /// Run only this part; can be repeated
         #[arg(long, value_name = "NAME", value_enum)]
         only: Vec<Part>,
-        /// Output format
-        #[arg(long, value_enum, default_value = "text")]
-        format: Format,
         /// Write an HTML report with a timeline for each part
         #[arg(long, value_name = "FILE.html")]
         report: Option<PathBuf>,
@@ -274,21 +271,15 @@ pub enum Command {
     ///
     /// Undoes the steps in reverse order. First shows what will be removed and what stays, and asks for confirmation.
     Undo {
-        /// The answers file
+        /// How to run it
         #[command(flatten)]
-        answers: AnswersArg,
+        args: OperationArgs,
         /// Undo only this step and all later ones
         #[arg(long, value_name = "ID")]
         until: Option<String>,
-        /// Show what would be done, and change nothing
-        #[arg(long)]
-        dry_run: bool,
         /// Confirm without a prompt: the name of the cluster
         #[arg(long, value_name = "CLUSTER")]
         confirm: Option<String>,
-        /// Output format
-        #[arg(long, value_enum, default_value = "text")]
-        format: Format,
     },
     /// Run a real install on two throw-away machines
     ///

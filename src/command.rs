@@ -22,11 +22,6 @@ pub mod vm;
 
 use std::io::Write as _;
 
-use crate::node::Pair;
-use crate::run::cancel::Cancel;
-use crate::run::log::Log;
-use crate::run::session::Session;
-use crate::run::setup::Setup;
 use crate::screen::report::words::{harmless, harmless_json};
 
 /// Prints a command's output to stdout, for people. Control characters in text from a node can't move the cursor.
@@ -68,15 +63,6 @@ fn print_exactly(text: &str) -> anyhow::Result<()> {
 /// Prints a message for the user to stderr. A closed stderr is no reason to stop.
 pub fn say(text: &str) {
     let _ = writeln!(std::io::stderr(), "{}", harmless(text));
-}
-
-/// A session that may change the pair. What there is to tell before the run begins is said on stderr.
-fn open<'a>(setup: &'a Setup, pair: Pair, log: &Log, cancel: &Cancel) -> anyhow::Result<Session<'a>> {
-    let tell = |text: String| {
-        say(&text);
-        Ok(())
-    };
-    Ok(Session::to_change(setup, pair, &log.lines, cancel, &tell)?.0)
 }
 
 /// The command line as it was typed, for the user to repeat; `--answers` is added if it was not given.

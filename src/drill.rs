@@ -8,6 +8,8 @@ pub mod guest;
 pub mod hand;
 pub mod ledger;
 pub mod means;
+pub mod migration;
+pub mod mirror;
 pub mod order;
 pub mod page;
 pub mod run;

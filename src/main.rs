@@ -139,25 +139,16 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let (request, confirm) = case.request();
             operate(&answers, &args, confirm, |how| command::recover::run(&setup, &request, how))
         }
-        Command::Drill { answers, only, format, report, confirm } => {
-            let cancel = Cancel::listen()?;
-            let answers = needed(answers.answers, "drill")?;
+        Command::Drill { args, only, report, confirm } => {
+            let answers = needed(args.answers.clone(), "drill")?;
             let setup = load(&answers, places)?;
-            let hand = std::cell::RefCell::new(Nobody);
-            let options = command::drill::Options {
-                only: &only,
-                report,
-                confirm,
-                format,
-                cancel: &cancel,
-                resume: typed(&answers),
-                ground: None,
-                hand: &hand,
-            };
-            command::drill::run(&setup, &options)
+            operate(&answers, &args, confirm, |how| {
+                let hand = &std::cell::RefCell::new(Nobody);
+                let options = command::drill::Options { only: &only, report, run: how.clone(), ground: None, hand };
+                command::drill::run(&setup, &options)
+            })
         }
-        Command::Undo { answers, until, dry_run, confirm, format } => {
-            let args = OperationArgs { answers: answers.answers, format, dry_run };
+        Command::Undo { args, until, confirm } => {
             let answers = needed(args.answers.clone(), "undo")?;
             let setup = load(&answers, places)?;
             operate(&answers, &args, confirm, |how| command::undo::run(&setup, until.as_deref(), how))

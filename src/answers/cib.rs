@@ -19,6 +19,13 @@ pub struct Cib {
     pub failure_stickiness: Score,
 }
 
+impl Cib {
+    /// Whether a VM goes back to the node that it prefers, which has the score 100.
+    pub fn fails_back(&self) -> bool {
+        self.stickiness.parse::<i64>().is_ok_and(|score| score < 100)
+    }
+}
+
 impl Reader<'_> {
     pub(super) fn cib(&mut self, file: &Section<'_>) -> Option<Cib> {
         let section = self.section(file, "cib");

@@ -7,15 +7,16 @@ use std::time::Instant;
 
 use anyhow::Result;
 
+use super::operation::{self, Consent, Runner};
 use super::status::Drift;
 use crate::answers::Layout;
-use crate::command::consent;
 use crate::drill::guest::{self, mirrored::Counter};
 use crate::drill::hand::Hand;
 use crate::drill::means::Means;
 use crate::drill::page::{self, Head};
 use crate::drill::run::{Drill, Stop, mends};
-use crate::drill::stage::{Ground, Mirror};
+use crate::drill::mirror::Mirror;
+use crate::drill::stage::Ground;
 use crate::drill::unfinished::Unfinished;
 use crate::drill::watch::Watch;
 use crate::exit;
@@ -23,15 +24,14 @@ use crate::judge::status::Standing;
 use crate::node::{At, Pair};
 use crate::pair::facts::Facts;
 use crate::run::atomic;
-use crate::run::cancel::Cancel;
-use crate::run::engine::{Ended, Engine};
+use crate::run::engine::Ended;
 use crate::run::event::{Event, StepName};
 use crate::run::failure::{Failure, refused, unreachable};
 use crate::run::log::Log;
 use crate::run::outcome::part::asked;
 use crate::run::outcome::{Outcome, Part, Verdict};
 use crate::run::setup::Setup;
-use crate::screen::report;
+use crate::screen::report::Format;
 
 /// What to do, and how to show it.
 pub struct Options<'a> {
@@ -39,14 +39,8 @@ pub struct Options<'a> {
     pub only: &'a [Part],
     /// Where to write the report page.
     pub report: Option<PathBuf>,
-    /// The cluster's name, as consent.
-    pub confirm: Option<String>,
-    /// Output format.
-    pub format: report::Format,
-    /// Ctrl-C.
-    pub cancel: &'a Cancel,
-    /// The command that continues an interrupted drill.
-    pub resume: String,
+    /// The options that all operations have.
+    pub run: operation::Options<'a>,
     /// What kind of machines these are, if they are not the user's own.
     pub ground: Option<String>,
     /// Who works on the machines directly.
@@ -60,16 +54,16 @@ pub struct Options<'a> {
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     check_report_path(options.report.as_deref())?;
     check_observer(setup)?;
-    let log = Log::begin(setup, "drill")?;
-    on(setup, setup.connect(true)?, &log, options)
+    on(setup, &|| setup.connect(!options.run.dry_run), options)
 }
 
-/// The same, on a pair that is already connected.
+/// The same, over the connections that `connect` makes.
 ///
 /// # Errors
 /// As [`run`].
-pub fn on(setup: &Setup, pair: Pair, log: &Log, options: &Options<'_>) -> Result<u8> {
-    let session = super::open(setup, pair, log, options.cancel)?;
+pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'_>) -> Result<u8> {
+    let runner = Runner::begin(setup, "drill", &options.run)?;
+    let (session, _) = runner.survey_on(connect()?)?;
     let (pair, survey) = (&session.pair, &session.survey);
     if survey.platform.messaging != "corosync" {
         let what =
@@ -91,17 +85,22 @@ pub fn on(setup: &Setup, pair: Pair, log: &Log, options: &Options<'_>) -> Result
     } else {
         Means::once_mended(&setup.answers, &standing)
     };
-    super::say(&announcement(setup, &standing, &means, &mirrors, &parts, &kept, &*options.hand.borrow()));
     let harms = kept.running.is_some() || parts.iter().any(|part| means.refuse(*part).is_none());
-    if harms {
-        let cluster = &setup.answers.cluster;
-        let question =
-            format!("The drill interrupts the VMs of {cluster} repeatedly. Type the cluster's name to start");
-        if !consent::given(cluster, options.confirm.as_deref(), &question, "nothing was done")? {
+    let preview = announcement(setup, &standing, &means, &mirrors, &parts, &kept, &*options.hand.borrow());
+    if !options.run.dry_run {
+        super::say(&preview);
+        let consequences = format!("The drill interrupts the VMs of {} repeatedly.", setup.answers.cluster);
+        if harms && !runner.confirm(&Consent::cluster(setup, &consequences))? {
             return Ok(exit::USAGE);
         }
     }
-    log.show_on(report::choose_here(options.format));
+    let Some(log) = runner.show() else {
+        match options.run.format {
+            Format::Text => super::print(&preview)?,
+            Format::Json => super::print_json(&format!("{:#}\n", serde_json::json!({"preview": preview})))?,
+        }
+        return Ok(exit::DONE);
+    };
     let emit = |event: &Event| log.say(event);
     emit(&started(setup, &parts))?;
     for (at, facts) in At::BOTH.into_iter().zip(&survey.facts) {
@@ -111,7 +110,7 @@ pub fn on(setup: &Setup, pair: Pair, log: &Log, options: &Options<'_>) -> Result
     let claim = session.claim(log);
     let watch = Watch::new(&setup.answers, pair);
     let start = counter.as_ref().map(|own| {
-        move || match Engine::new(pair, log.sink(), options.cancel, options.resume.clone()).run(&own.plan, None) {
+        || match runner.engine(pair, log).run(&own.plan, None) {
             Ok(Ended::Done { .. }) => Ok(()),
             Ok(Ended::Interrupted | Ended::Rebooting) => Err(Stop::Interrupted),
             Err(failure) => Err(Stop::Failed(failure)),
@@ -124,12 +123,12 @@ pub fn on(setup: &Setup, pair: Pair, log: &Log, options: &Options<'_>) -> Result
         means,
         mirrors,
         counter: start.as_ref().map(|start| start as &dyn Fn() -> Result<(), Stop>),
-        cancel: options.cancel,
+        cancel: options.run.cancel,
         watch: &watch,
         emit: &emit,
         hand: options.hand,
     };
-    let ended = claim.during(options.cancel, || {
+    let ended = claim.during(options.run.cancel, || {
         claim.take()?;
         watch.during(|| work(&mut drill, &parts, &mut kept, harms))
     })?;
@@ -197,11 +196,11 @@ fn finish(
         Err(Stop::Interrupted) => {
             let step = parts.iter().find(|part| !kept.outcomes.iter().any(|outcome| outcome.part == **part));
             let step = step.map_or_else(|| "drill".to_owned(), ToString::to_string);
-            log.say(&Event::Interrupted { step, resume: options.resume.clone() })?;
+            log.say(&Event::Interrupted { step, resume: options.run.resume.clone() })?;
             Some(exit::INTERRUPTED)
         }
         Err(Stop::Failed(mut failure)) => {
-            failure.resume.get_or_insert_with(|| options.resume.clone());
+            failure.resume.get_or_insert_with(|| options.run.resume.clone());
             log.say(&Event::Failed((*failure).clone()))?;
             Some(failure.exit)
         }
@@ -307,6 +306,9 @@ fn announcement(
         for stage in ground.stages(*part, &means.bmcs).into_iter().map(|stage| stage.with(hand)) {
             for plug in stage.plugs {
                 text.push_str(&format!("  {plug}\n"));
+            }
+            for migration in stage.migrations {
+                text.push_str(&format!("  {}\n", migration.typed(answers)));
             }
             for order in stage.orders {
                 text.push_str(&format!("  {}: {}\n", answers.nodes[order.at].name, order.typed));

@@ -157,7 +157,12 @@ impl<'a> Runner<'a> {
 
     /// A session with the survey of both nodes, and notes about the install.
     pub(super) fn survey(&self) -> Result<(Session<'a>, Vec<String>)> {
-        let (setup, pair) = (self.setup, self.setup.connect(self.log.is_some())?);
+        self.survey_on(self.setup.connect(self.log.is_some())?)
+    }
+
+    /// The same over these connections.
+    pub(super) fn survey_on(&self, pair: Pair) -> Result<(Session<'a>, Vec<String>)> {
+        let setup = self.setup;
         if let Some(log) = &self.log {
             return Session::to_change(setup, pair, &log.lines, self.options.cancel, &|text| self.note(text));
         }
@@ -182,9 +187,20 @@ impl<'a> Runner<'a> {
         Session::live(self.setup, connect(self.setup, self.log.is_some())?, needs, cancel, &|text| self.note(text))
     }
 
+    /// Whether the user consents: by the option, or at a prompt. A refusal has been reported by then.
+    pub(super) fn confirm(&self, consent: &Consent<'_>) -> Result<bool> {
+        consent::by_name(consent.whose, consent.name, self.options.confirm.as_deref(), &consent.question)
+    }
+
+    /// The engine for this run.
+    pub(super) fn engine<'b>(&'b self, pair: &'b Pair, log: &'b Log) -> Engine<'b> {
+        let engine = Engine::new(pair, log.sink(), self.options.cancel, self.options.resume.clone());
+        Engine { local: self.setup.local(), ..engine }
+    }
+
     /// Runs an operation, or shows it in a dry run, and returns the exit code. The failure of a step has been shown by then.
     pub(super) fn execute<S>(&self, session: &Session<'_, S>, mut operation: Operation<'_>) -> Result<u8> {
-        let Options { confirm, format, cancel, resume, .. } = self.options;
+        let Options { confirm, format, .. } = self.options;
         if let Some(preview) = &operation.preview {
             say(preview);
         }
@@ -193,13 +209,13 @@ impl<'a> Runner<'a> {
             return dry_run::show(session, &operation, *format);
         };
         let mut began = self.began;
-        if let Some(Consent { name, whose, question, replan }) = operation.consent {
-            if !consent::by_name(whose, name, confirm.as_deref(), &question, "nothing was changed")? {
+        if let Some(consent) = operation.consent {
+            if !self.confirm(&consent)? {
                 return Ok(exit::USAGE);
             }
             // The time at the prompt does not count.
             began = Instant::now();
-            if let Some(replan) = replan.filter(|_| confirm.is_none()) {
+            if let Some(replan) = consent.replan.filter(|_| confirm.is_none()) {
                 operation.plan = replan()?;
             }
         }
@@ -215,8 +231,7 @@ impl<'a> Runner<'a> {
             log.keep_note(preview)?;
         }
         call(operation.preflight)?;
-        let mut engine = Engine::new(&session.pair, log.sink(), cancel, resume.clone());
-        engine.local = self.setup.local();
+        let mut engine = self.engine(&session.pair, log);
         engine.continuation = operation.continuation;
         match session.run(log, engine, &operation.plan)? {
             Ok(Ended::Interrupted | Ended::Rebooting) => Ok(exit::INTERRUPTED),

@@ -18,7 +18,8 @@ use super::hand::Hand;
 use super::ledger::{Loss, OnDisk};
 use super::means::Means;
 use super::order::Order;
-use super::stage::{Ground, Mirror, Stage, Until, read_device};
+use super::mirror::Mirror;
+use super::stage::{Ground, Stage, Until, read_device};
 use super::unfinished::Unfinished;
 use super::watch::{Now, Watch, drbd_state, mount_state};
 use crate::change::{Change, Risk};
@@ -284,7 +285,8 @@ impl Drill<'_> {
             let stage = self.stages(part, &now)?.swap_remove(index).with(&*self.hand.borrow());
             let serving = serving(&now)?;
             let typed = stage.orders.iter().map(|order| order.typed.clone());
-            let faults: Vec<String> = stage.plugs.iter().map(ToString::to_string).chain(typed).collect();
+            let moves = stage.migrations.iter().map(|migration| migration.typed(&self.setup.answers));
+            let faults: Vec<String> = stage.plugs.iter().map(ToString::to_string).chain(moves).chain(typed).collect();
             (self.emit)(&Event::ActionStarting {
                 step: part.id().to_owned(),
                 action: format!("{}-harm", index + 1),
@@ -299,6 +301,13 @@ impl Drill<'_> {
             if !stage.plugs.is_empty() {
                 fault_at.get_or_insert(self.watch.time());
                 self.pull(stage.plugs, &mut commands)?;
+            }
+            for migration in &stage.migrations {
+                fault_at.get_or_insert(self.watch.time());
+                if let Some(failure) = self.migrate(migration, &mut commands)? {
+                    seen.push(failure);
+                    break 'stages;
+                }
             }
             for order in &stage.orders {
                 commands.push(Done { node: self.name(order.at), command: order.typed.clone() });

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use super::guest;
 use super::hand::{Hand, Plug};
+use super::migration::Migration;
+use super::mirror::Mirror;
 use super::order::Order;
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::node::{At, Cmd};
@@ -76,31 +78,13 @@ pub enum Until {
     Stands(f64),
 }
 
-/// A DRBD resource of the pair.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mirror {
-    /// Its name, as `drbdadm` takes it.
-    pub resource: String,
-    /// TCP port, the same on both nodes.
-    pub port: u16,
-    /// Minor number of its device.
-    pub minor: u32,
-}
-
-impl Mirror {
-    /// The one that all VMs share.
-    #[must_use]
-    pub fn shared(answers: &Answers) -> Self {
-        let storage = &answers.storage;
-        Self { resource: storage.resource.clone(), port: storage.port, minor: crate::pair::drbd::MINOR }
-    }
-}
-
 /// A stage of a part.
 #[derive(Debug, Clone)]
 pub struct Stage {
     /// The commands, in order.
     pub orders: Vec<Order>,
+    /// The moves, one after the other.
+    pub migrations: Vec<Migration>,
     /// The plugs that a hand at the machines pulls instead, in order; empty where only commands can do it.
     pub plugs: &'static [Plug],
     /// What to wait for afterwards.
@@ -141,17 +125,16 @@ impl Ground<'_> {
     #[must_use]
     pub fn stages(&self, part: Part, bmcs: &[String]) -> Vec<Stage> {
         let at = self.serving;
-        let pulled = |orders: Vec<Order>, plugs, until| Stage { orders, plugs, until };
+        let pulled = |orders: Vec<Order>, plugs, until| Stage { orders, migrations: Vec::new(), plugs, until };
         let stage = |orders, until| pulled(orders, &[], until);
         let answered = Until::Answered { least: 45.0, most: 480.0 };
         match part {
             Part::Migrate => {
                 // Each VM moves away from its own node: one that runs on the other node proves just as much by its move.
-                let away = self.each(|id, from| ban(from.peer(), id, self.name(from)));
-                let mut back =
-                    self.each(|id, _| Order::plain(at, Cmd::write(["crm_resource", "--clear", "--resource", id])));
-                back.extend(self.each(|id, to| ban(to, id, self.name(to.peer()))));
-                vec![stage(away, Until::Swapped), stage(back, Until::Back)]
+                let away = self.each(|id, from| Migration { id: id.to_owned(), to: from.peer() });
+                let back = self.each(|id, to| Migration { id: id.to_owned(), to });
+                let moves = |migrations, until| Stage { migrations, ..stage(Vec::new(), until) };
+                vec![moves(away, Until::Swapped), moves(back, Until::Back)]
             }
             Part::Standby => {
                 let name = self.name(at);
@@ -199,8 +182,8 @@ impl Ground<'_> {
         }
     }
 
-    /// Makes an order for the counter and for each running VM; `make` gets its id and its node.
-    fn each(&self, make: impl Fn(&str, At) -> Order) -> Vec<Order> {
+    /// Makes something for the counter and for each running VM; `make` gets its id and its node.
+    fn each<T>(&self, make: impl Fn(&str, At) -> T) -> Vec<T> {
         let vms = self.vms.iter().map(|(id, at)| (id.as_str(), *at));
         std::iter::once((guest::ID, self.serving)).chain(vms).map(|(id, at)| make(id, at)).collect()
     }
@@ -287,12 +270,6 @@ done";
     }
 }
 
-fn ban(on: At, id: &str, from: &str) -> Order {
-    // Banned from its node, not called to the other one: with a stickiness of INFINITY a resource ignores that another node is preferred.
-    let words = ["crm_resource", "--ban", "--resource", id, "--node", from, "--lifetime", "PT30M"];
-    Order::plain(on, Cmd::write(words))
-}
-
 fn sysrq(at: At, key: &str) -> Order {
     Order::new(at, format!("echo {key} >/proc/sysrq-trigger"), Cmd::write_sh(END, [key]))
 }
@@ -334,7 +311,7 @@ mod tests {
 
     #[test]
     fn a_fault_is_never_marked_as_a_read() {
-        for part in Part::all() {
+        for part in Part::all().into_iter().filter(|part| *part != Part::Migrate) {
             let orders = orders(part);
             assert!(!orders.is_empty(), "{part}");
             assert!(orders.iter().all(|order| order.cmd.effect == Effect::Write && !order.typed.is_empty()), "{part}");
@@ -357,17 +334,13 @@ mod tests {
     }
 
     #[test]
-    fn a_move_takes_every_vm_along_and_its_constraints_expire() {
-        let orders = orders(Part::Migrate);
-        let typed: Vec<&str> = orders.iter().map(|order| order.typed.as_str()).collect();
-        assert!(typed.iter().filter(|line| line.contains("--ban")).all(|line| line.contains("--lifetime PT30M")));
-        assert_eq!(typed.iter().filter(|line| line.contains("--ban")).count(), 4, "{typed:?}");
-        assert_eq!(typed.iter().filter(|line| line.contains("--clear")).count(), 2, "{typed:?}");
-        // The counter is on node1 and the VM on node2: each leaves its own node first, and the other one later.
-        let ends = ["node1", "node2", "", "", "node2", "node1"];
-        for (line, end) in typed.iter().zip(ends).filter(|(_, end)| !end.is_empty()) {
-            assert!(line.contains(&format!("--node {end}")), "{typed:?}");
-        }
+    fn a_move_takes_every_vm_away_from_its_own_node_and_back() {
+        let answers = answers();
+        let vms = [("vm01".to_owned(), At::Second)];
+        let stages = Ground { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }.stages(Part::Migrate, &[]);
+        let typed: Vec<String> = stages.iter().flat_map(|stage| &stage.migrations).map(|it| it.typed(&answers)).collect();
+        let moves = ["hapair-drill node2", "vm01 node1", "hapair-drill node1", "vm01 node2"];
+        assert_eq!(typed, moves.map(|words| format!("hapair vm move {words}")));
     }
 
     #[test]

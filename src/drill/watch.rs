@@ -229,15 +229,15 @@ impl<'a> Watch<'a> {
 
     fn look(&self, at: At) {
         let mut reads = node::reads(self.answers);
-        reads.push(Cmd::read(["cat", "/proc/sys/kernel/random/boot_id"]));
+        reads.push(("boot-id", Cmd::read(["cat", "/proc/sys/kernel/random/boot_id"])));
         let limit = if self.answers.emulated() { READ_EMULATED } else { READ };
-        let reads: Vec<Cmd> = reads.into_iter().map(|read| read.timeout(limit)).collect();
+        let reads: Vec<_> = reads.into_iter().map(|(name, read)| (name, read.timeout(limit))).collect();
         while !self.stopped() {
             let time = self.time();
-            let (looked, boot_id) = match self.pair.at(at).read_all(&reads) {
-                Ok(mut outputs) => {
-                    let boot_id = outputs.pop().filter(crate::node::Output::ok).map(|output| output.line());
-                    (NodeStatus::parse(self.answers, &outputs), boot_id)
+            let (looked, boot_id) = match self.pair.at(at).read_named(reads.clone()) {
+                Ok(outputs) => {
+                    let boot_id = &outputs["boot-id"];
+                    (Ok(NodeStatus::parse(self.answers, &outputs)), boot_id.ok().then(|| boot_id.line()))
                 }
                 Err(lost) => (Err(lost), None),
             };
@@ -266,10 +266,9 @@ impl<'a> Watch<'a> {
             (looked, _) => looked.clone(),
         };
         let standing = Standing::judge(self.answers, [current(first), current(second)]);
-        // The older sample counts: both nodes must have answered since the last trouble.
-        let oldest = first.at.min(second.at);
         if standing.troubles.is_empty() {
-            seen.healthy_since.get_or_insert(oldest.max(0.0));
+            // Not from when the reads began: one may have hung through a whole reboot.
+            seen.healthy_since.get_or_insert(time);
         } else {
             seen.healthy_since = None;
         }

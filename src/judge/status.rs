@@ -174,10 +174,11 @@ impl Standing {
     /// `extra` is read in the same round trip; its output is empty for a node that can't be reached.
     #[must_use]
     pub fn quick_look(answers: &Answers, pair: &Pair, extra: Option<&Cmd>) -> (Self, [Output; 2]) {
-        let reads: Vec<Cmd> = node::reads(answers).into_iter().chain(extra.cloned()).collect();
-        let mut replies = At::both(|at| pair.at(at).read_all(&reads));
-        let extras = replies.each_mut().map(|reply| extra.and_then(|_| reply.as_mut().ok()?.pop()).unwrap_or_default());
-        (Self::judge(answers, replies.map(|reply| NodeStatus::parse(answers, &reply?))), extras)
+        let mut reads = node::reads(answers);
+        reads.extend(extra.map(|read| ("extra", read.clone())));
+        let replies = At::both(|at| pair.at(at).read_named(reads.clone()));
+        let extras = replies.each_ref().map(|reply| reply.as_ref().map(|it| it["extra"].clone()).unwrap_or_default());
+        (Self::judge(answers, replies.map(|reply| Ok(NodeStatus::parse(answers, &reply?)))), extras)
     }
 
     /// [`Standing::view`] with the node that it is from.

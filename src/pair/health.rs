@@ -1,45 +1,88 @@
-//! Whether a node is healthy: checked before its peer is touched.
+//! What counts as healthy. `status`, the drill, the operations and the steps of the install all judge by this.
 
+use serde::Serialize;
+
+use crate::node::named::{Outputs, Reads};
 use crate::node::{Cmd, Output};
-use crate::pair::cluster::ClusterView;
-use crate::pair::drbd;
+use crate::pair::cluster::{ClusterView, NOT_CONNECTED};
+use crate::pair::drbd::{self, Device};
+
+/// Why the cluster does not answer on a fresh machine.
+pub const NOT_INSTALLED: &str = "Pacemaker is not installed";
+
+/// A mounted file system.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Mount {
+    /// The device that is mounted.
+    pub device: String,
+    /// `ocfs2`.
+    pub kind: String,
+    /// It is read-only: OCFS2 switches to that after an error.
+    pub read_only: bool,
+}
+
+impl Mount {
+    /// The last mount on a folder, from `/proc/mounts` (fstab(5): blanks in names are `\040`).
+    pub fn find(mounts: &str, folder: &str) -> Option<Self> {
+    mounts.lines().rev().find_map(|line| {
+        let words: Vec<&str> = line.split(' ').collect();
+        let [device, place, kind, options, ..] = words.as_slice() else { return None };
+        (place.replace("\\040", " ") == folder).then(|| Mount {
+            device: (*device).to_owned(),
+            kind: (*kind).to_owned(),
+            read_only: options.split(',').any(|option| option == "ro"),
+        })
+    })
+}
+
+    /// Whether VMs can run from it.
+    pub fn usable(&self) -> bool {
+        self.kind == "ocfs2" && !self.read_only
+    }
+}
+
+/// The cluster from the output of crm_mon, or why it does not answer.
+pub fn cluster_view(output: &Output) -> Result<ClusterView, String> {
+    match output.code {
+        0 => ClusterView::parse(&output.text()),
+        127 => Err(NOT_INSTALLED.to_owned()),
+        NOT_CONNECTED => Err("Pacemaker is not running".to_owned()),
+        _ => Err(output.errors().lines().last().unwrap_or("crm_mon printed no error").trim().to_owned()),
+    }
+}
+
+/// A mirror's connection and disks in words, unless it is connected and has two good copies.
+pub fn degraded(device: &Device) -> Option<String> {
+    (!device.whole()).then(|| format!("{} and {}/{}", device.connection, device.disk, device.peer_disk))
+}
 
 /// Prints `/proc/drbd`, and then the minor numbers of the VMs' own mirrors, if they have any.
 const MIRRORS: &str = r"cat /proc/drbd 2>/dev/null
 sed -n 's/.* minor \([0-9]*\);.*/own=\1/p' /etc/drbd.d/vm-*.res 2>/dev/null || :";
 
-/// The reads for [`judge`].
-pub fn reads() -> Vec<Cmd> {
-    vec![
-        Cmd::read_sh(MIRRORS, [] as [&str; 0]),
-        Cmd::read_sh(
-            "pidof corosync pacemakerd >/dev/null 2>&1 || exit 7; crm_mon -1 --output-as=xml",
-            [] as [&str; 0],
-        ),
-    ]
+/// The reads for [`node_ready`].
+pub fn reads() -> Reads {
+    let cluster = "pidof corosync pacemakerd >/dev/null 2>&1 || exit 7; crm_mon -1 --output-as=xml";
+    vec![("drbd", Cmd::read_sh(MIRRORS, [""; 0])), ("cluster", Cmd::read_sh(cluster, [""; 0]))]
 }
 
-/// Whether a node is healthy.
+/// Whether everything that a node has so far is healthy, so that an install may go on to its peer.
 ///
 /// # Errors
 /// What is missing, in words.
-pub fn judge(outputs: &[Output]) -> Result<(), String> {
-    let [drbd, cluster] = outputs else { return Err("its state was not read".to_owned()) };
+pub fn node_ready(outputs: &Outputs) -> Result<(), String> {
     // Only our own mirrors count: we don't wait for other DRBD resources on the node.
-    let text = drbd.text();
+    let text = outputs["drbd"].text();
     let mirrors = text.lines().filter_map(|line| line.strip_prefix("own=")?.parse().ok());
     let devices = drbd::proc(&text);
-    for device in std::iter::once(drbd::MINOR).chain(mirrors).filter_map(|minor| devices.minor(minor)) {
-        if !device.whole() {
-            return Err(format!("DRBD is {} and {}/{}", device.connection, device.disk, device.peer_disk));
-        }
+    if let Some(state) = std::iter::once(drbd::MINOR).chain(mirrors).find_map(|minor| degraded(devices.minor(minor)?)) {
+        return Err(format!("DRBD is {state}"));
     }
-    if cluster.code == 7 {
+    if outputs["cluster"].code == 7 {
         return Ok(());
     }
-    let view =
-        ClusterView::parse(&cluster.text()).map_err(|error| format!("the cluster does not answer yet: {error}"))?;
-    match view.nodes.iter().find(|node| !node.online || node.unclean || node.pending) {
+    let view = cluster_view(&outputs["cluster"]).map_err(|error| format!("the cluster does not answer yet: {error}"))?;
+    match view.nodes.iter().find(|node| !node.is_ready()) {
         Some(node) => Err(format!("the cluster does not see {} online yet", node.name)),
         None => Ok(()),
     }
@@ -54,7 +97,7 @@ mod tests {
 
     fn judged(drbd: &str) -> Result<(), String> {
         let alone = Output { code: 7, ..Output::default() };
-        judge(&[Output { stdout: drbd.into(), ..Output::default() }, alone])
+        node_ready(&[("drbd", Output { stdout: drbd.into(), ..Output::default() }), ("cluster", alone)].into_iter().collect())
     }
 
     #[test]

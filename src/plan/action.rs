@@ -62,6 +62,7 @@ use serde::{Deserialize, Serialize};
 
 use self::undoing::Undoing;
 use crate::change::Change;
+use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Output};
 use crate::pair::refusal::{Refusal, RefusalKind};
 
@@ -225,8 +226,12 @@ impl<'a> Seen<'a> {
 
     /// Output number `index` of a node; an empty one with exit code -1 if the node was not queried.
     pub fn get(&self, at: At, index: usize) -> &'a Output {
-        const NOT_ASKED: &Output = &Output { code: -1, stdout: Vec::new(), stderr: Vec::new() };
-        self.outputs[at].get(index).unwrap_or(NOT_ASKED)
+        self.outputs[at].get(index).unwrap_or(Output::NOT_ASKED)
+    }
+
+    /// The outputs of a node by the names of these reads, which are those of the action.
+    pub fn named(&self, at: At, reads: &Reads) -> Outputs {
+        reads.iter().map(|(name, _)| *name).zip(self.outputs[at].iter().cloned()).collect()
     }
 
     /// The first node on which read number `index` succeeded, with its output.

@@ -89,6 +89,11 @@ pub struct VmState<'a> {
     pub disks: Option<Disks>,
 }
 
+/// The move of a resource that runs on `host`.
+pub fn move_invocation(vm: &str, nodes: [&str; 2], host: At, to: At) -> Invocation {
+    Invocation::new("vm-move", json!({"vm": vm, "node": nodes[to], "host": nodes[host], "peer": nodes[to.peer()]}))
+}
+
 fn refuse<T>(what: impl Into<String>, next: impl Into<String>) -> Result<T, Refusal> {
     Err(Refusal::new(RefusalKind::Preflight, what, next))
 }
@@ -164,7 +169,7 @@ impl VmState<'_> {
     }
 
     fn move_to(&self, to: At) -> Result<Invocation, Refusal> {
-        let (name, target) = (self.name, self.nodes[to]);
+        let name = self.name;
         let Some(host) = self.runs_on() else {
             return refuse(format!("{name} is not running"), format!("hapair vm start {name}"));
         };
@@ -172,7 +177,7 @@ impl VmState<'_> {
         self.refuse_unavailable(to)?;
         self.refuse_full_pool("moved")?;
         self.refuse_unreachable_storage(to)?;
-        Ok(Invocation::new("vm-move", json!({"node": target, "host": self.nodes[host], "peer": self.nodes[to.peer()]})))
+        Ok(move_invocation(name, self.nodes, host, to))
     }
 
     /// Refuses a node on which the cluster would not run the VM.

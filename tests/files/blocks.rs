@@ -16,9 +16,10 @@ pub(crate) struct Block {
 }
 
 impl Block {
-    /// The test that is said to run it.
+    /// The test that is said to run it with success, or only to see that hapair understands it.
     pub(crate) fn test(&self) -> Option<&str> {
-        self.before.strip_prefix("<!-- run by: ")?.strip_suffix(" -->")
+        let label = ["<!-- run by: ", "<!-- parsed by: "].iter().find_map(|label| self.before.strip_prefix(label));
+        label?.strip_suffix(" -->")
     }
 }
 

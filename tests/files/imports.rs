@@ -1,7 +1,7 @@
-//! No files of `src/` import each other in a circle, and none imports from a room further up: each can be read and understood after
+//! No files of `src/` import each other in a circle, and none imports from a layer further up: each can be read and understood after
 //! those that it names.
 //!
-//! A module and the modules inside it count as one where they name each other.
+//! A module and the modules inside it may name each other. But what they import counts for the module as a whole.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -9,8 +9,8 @@ use std::path::Path;
 /// A file of `src/` as its path in the crate: `["plan", "action", "file"]`.
 type Module = Vec<String>;
 
-/// The rooms from the keyboard to the node's disk. What is in none of them is a small leaf that everybody may use.
-const ROOMS: [&str; 11] =
+/// The layers from the keyboard to the node's disk. What is in none of them is a small leaf that everybody may use.
+const LAYERS: [&str; 11] =
     ["cli", "lab", "command", "drill", "screen", "judge", "run", "plan", "pair", "node", "answers"];
 
 /// For each file the others that it names.
@@ -27,11 +27,11 @@ fn imports() -> BTreeMap<String, BTreeSet<String>> {
 }
 
 #[test]
-fn no_file_imports_from_a_room_further_up() {
-    // Leaves lie under the last room.
+fn no_file_imports_from_a_layer_further_up() {
+    // Leaves lie under the last layer.
     let floor = |module: &str| {
-        let room = module.split("::").next().unwrap_or(module);
-        ROOMS.iter().position(|name| *name == room).unwrap_or(ROOMS.len())
+        let layer = module.split("::").next().unwrap_or(module);
+        LAYERS.iter().position(|name| *name == layer).unwrap_or(LAYERS.len())
     };
     let mut wrong = Vec::new();
     for (module, others) in imports() {
@@ -39,13 +39,35 @@ fn no_file_imports_from_a_room_further_up() {
             others.iter().filter(|other| floor(other) < floor(&module)).map(|other| format!("{module} -> {other}")),
         );
     }
-    assert!(wrong.is_empty(), "these import from a room further up: {wrong:#?}");
+    assert!(wrong.is_empty(), "these import from a layer further up: {wrong:#?}");
 }
 
 #[test]
 fn no_files_import_each_other_in_a_circle() {
-    let mut imports = imports();
+    let imports = imports();
     assert!(imports["run::engine"].contains("plan") && imports["plan::action::file::whole"].contains("node"));
+    let circles = circles(imports);
+    assert!(circles.is_empty(), "these import each other in a circle: {circles:#?}");
+}
+
+#[test]
+fn a_circle_through_an_inner_module_is_seen() {
+    let edges = [("drill::guest::mirrored", "drill::stage"), ("drill::stage", "drill::guest"), ("drill::run", "drill::stage")];
+    let imports = edges.map(|(from, to)| (from.to_owned(), BTreeSet::from([to.to_owned()])));
+    assert_eq!(circles(imports.into()).keys().collect::<Vec<_>>(), ["drill::guest", "drill::stage"]);
+}
+
+/// The modules that are on a circle, with what they import there.
+fn circles(files: BTreeMap<String, BTreeSet<String>>) -> BTreeMap<String, BTreeSet<String>> {
+    // An import is one between the two siblings in which its ends lie.
+    let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for (from, others) in files {
+        for to in others {
+            let depth = from.split("::").zip(to.split("::")).take_while(|(one, other)| one == other).count() + 1;
+            let sibling = |path: &str| path.split("::").take(depth).collect::<Vec<_>>().join("::");
+            imports.entry(sibling(&from)).or_default().insert(sibling(&to));
+        }
+    }
     // Whoever imports nothing that is left is on no circle, and neither is whoever nobody imports.
     loop {
         let imported: BTreeSet<String> = imports.values().flatten().cloned().collect();
@@ -56,10 +78,9 @@ fn no_files_import_each_other_in_a_circle() {
             others.retain(|other| left.contains(other));
         }
         if imports.len() == before {
-            break;
+            return imports;
         }
     }
-    assert!(imports.is_empty(), "these files import each other in a circle: {imports:#?}");
 }
 
 /// The files of a folder without their tests and comments.

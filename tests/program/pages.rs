@@ -18,10 +18,11 @@ hapair() {
 mail() { cat >/dev/null; }
 "#;
 
-/// The blocks of a page that name this file.
-fn blocks(page: &str) -> Vec<&str> {
-    let parts = page.split("<!-- run by: tests/program/pages.rs -->\n```sh\n").skip(1);
-    parts.map(|part| part.split("```").next().unwrap()).collect()
+/// The blocks of a page that name this file, and whether each has to succeed: `run by`, and not only `parsed by`.
+fn blocks(page: &str) -> Vec<(&str, bool)> {
+    const LABEL: &str = " by: tests/program/pages.rs -->\n```sh\n";
+    let block = |at: usize| page[at + LABEL.len()..].split("```").next().unwrap();
+    page.match_indices(LABEL).map(|(at, _)| (block(at), page[..at].ends_with("<!-- run"))).collect()
 }
 
 /// Types the commands of a page, which has its own pair, and returns how many there were.
@@ -36,7 +37,7 @@ fn typed(page: &Path) -> usize {
     let here = tempfile::tempdir().unwrap();
     fs::copy(place.join("web.yaml"), here.path().join("hapair.yaml")).unwrap();
     let mut count = 0;
-    for block in blocks {
+    for (block, succeeds) in blocks {
         let output = Command::new("sh")
             .args(["-c", &format!("{SHELL}{block}")])
             .current_dir(here.path())
@@ -54,6 +55,7 @@ fn typed(page: &Path) -> usize {
         fs::remove_file(place.join("codes")).unwrap();
         for line in codes.lines() {
             count += 1;
+            assert!(!succeeds || line.starts_with("0 "), "{}: {line}\n{said}", page.display());
             // `undo` has nobody to ask for consent, and says so.
             let usage = line.starts_with("2 ") && !line.starts_with("2 undo");
             assert!(!usage && !line.starts_with("3 "), "{}: {line}\n{said}", page.display());
@@ -75,12 +77,11 @@ fn the_commands_of_the_manual_are_understood() {
 }
 
 #[test]
-fn the_smallest_answers_file_is_complete() {
-    let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/examples/smallest.yaml");
-    let output = Command::new(env!("CARGO_BIN_EXE_hapair"))
-        .args(["plan", "--offline", "--answers"])
-        .arg(answers)
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{output:?}");
+fn the_short_examples_are_complete() {
+    for name in ["smallest", "per-vm"] {
+        let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/examples/{name}.yaml"));
+        let mut plan = Command::new(env!("CARGO_BIN_EXE_hapair"));
+        let output = plan.args(["plan", "--offline", "--answers"]).arg(answers).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
 }

@@ -6,9 +6,9 @@ use serde::Serialize;
 use crate::answers::{Answers, Layout};
 use crate::command::steps::columns;
 use crate::command::{print, print_json, say};
-use crate::judge::status::node::cluster_view;
 use crate::node::{At, Cmd, Lost, Output, Pair};
 use crate::pair::cluster::CRM_MON;
+use crate::pair::health::cluster_view;
 use crate::pair::lvm::{GROUP, Lvm, Volume};
 use crate::run::failure::{Failure, unreachable};
 use crate::run::setup::Setup;
@@ -56,18 +56,17 @@ pub fn run(setup: &Setup, format: Format) -> Result<()> {
 }
 
 pub(in crate::command) fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failure> {
-    let mut reads = vec![Cmd::read(CRM_MON)];
+    let mut reads = vec![("cluster", Cmd::read(CRM_MON))];
     if answers.storage.layout == Layout::DrbdPerVm {
-        reads.push(Cmd::read(["lvs", "--noheadings", "-o", "lv_name", GROUP]));
+        reads.push(("volumes", Cmd::read(["lvs", "--noheadings", "-o", "lv_name", GROUP])));
     }
     let (mut views, mut pools, mut down) = (Vec::new(), Vec::new(), Vec::new());
-    for (node, reply) in answers.names().into_iter().zip(At::both(|at| pair.at(at).read_all(&reads))) {
-        match reply.as_deref() {
-            Ok([cluster, volumes @ ..]) => {
-                views.push(cluster_view(cluster));
-                pools.extend(volumes.first().map(|names| (node, pool(names))));
+    for (node, reply) in answers.names().into_iter().zip(At::both(|at| pair.at(at).read_named(reads.clone()))) {
+        match &reply {
+            Ok(outputs) => {
+                views.push(cluster_view(&outputs["cluster"]));
+                pools.extend(outputs.get("volumes").map(|names| (node, pool(names))));
             }
-            Ok([]) => {}
             Err(Lost::Unreachable(_) | Lost::Dropped(_)) if down.is_empty() => down.push(node),
             Err(lost) => return Err(unreachable(node, lost)),
         }

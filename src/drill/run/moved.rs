@@ -1,8 +1,29 @@
-//! How VMs got from one node to the other, according to the cluster's history.
+//! Moves VMs, and tells how they got from one node to the other, according to the cluster's history.
 
+use super::super::migration::Migration;
 use super::super::watch::Now;
+use super::{Drill, Stop};
 use crate::answers::Answers;
 use crate::node::At;
+use crate::run::engine::Ended;
+use crate::run::event::Event;
+use crate::run::outcome::Done;
+
+impl Drill<'_> {
+    /// Carries out a move and adds it to `commands`. Returns why it has failed, if it has.
+    pub(super) fn migrate(&self, migration: &Migration, commands: &mut Vec<Done>) -> Result<Option<String>, Stop> {
+        let (node, command) = (self.name(migration.to.peer()), migration.typed(&self.setup.answers));
+        commands.push(Done { node: node.clone(), command: command.clone() });
+        (self.emit)(&Event::Command { node, command: command.clone() })?;
+        match migration.run(self.setup, self.pair, self.cancel)? {
+            Ok(Ended::Done { .. }) => Ok(None),
+            Ok(Ended::Interrupted | Ended::Rebooting) => Err(Stop::Interrupted),
+            Err(failure) => {
+                Ok(Some(format!("this command failed: {command}: {} {}", failure.what, failure.stderr.join(" "))))
+            }
+        }
+    }
+}
 
 /// A VM that has changed nodes.
 #[derive(Debug, PartialEq, Eq)]

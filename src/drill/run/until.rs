@@ -7,7 +7,7 @@ use super::super::stage::Until;
 use super::super::watch::Now;
 use super::moved::{self, Move};
 use super::{Drill, HEALTHY, Stop, serving};
-use crate::answers::Answers;
+use crate::answers::{Answers, Vm};
 use crate::node::At;
 use crate::run::outcome::Part;
 
@@ -130,11 +130,15 @@ impl Drill<'_> {
     ) -> Result<Vec<Move>, Stop> {
         let answers = &self.setup.answers;
         let counter = goal(serving(before)?);
-        let vms: Vec<(&str, At)> = answers
-            .vms
-            .iter()
-            .filter_map(|vm| Some((vm.name.as_str(), goal(before.host(answers, &vm.name)?))))
-            .collect();
+        let placed = answers.vms.iter().filter_map(|vm| Some((vm, goal(before.host(answers, &vm.name)?))));
+        // After a move, unlike during a standby, nothing keeps a VM from going back to the node that it prefers.
+        let leaves = |vm: &Vm, at: At| {
+            part == Part::Migrate
+                && answers.cib.fails_back()
+                && vm.prefer.as_deref() == Some(answers.names()[at.peer()])
+        };
+        let vms: Vec<(&str, At)> =
+            placed.filter(|(vm, at)| !leaves(vm, *at)).map(|(vm, at)| (vm.name.as_str(), at)).collect();
         let gone = self.wait(part.id(), what, LEAVE, |now| {
             let serves = now.acknowledged.is_some_and(|(_, at)| at == counter) && now.serves();
             let there = |id: &str, at: At| now.host(answers, id) == Some(at);

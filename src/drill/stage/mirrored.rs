@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{CUT, Ground, Stage, Until, ban, timer};
+use super::{CUT, Ground, Stage, Until, timer};
 use crate::drill::guest;
 use crate::drill::order::Order;
 use crate::node::{At, Cmd};
@@ -43,7 +43,7 @@ impl Ground<'_> {
                 let typed = format!("echo b >/proc/sysrq-trigger, once the migration reaches the phase `{phase}`");
                 let mut orders = vec![Order::new(victim, typed, wait.timeout(Duration::from_secs(320)))];
                 orders.extend(going.iter().map(|id| ban(victim.peer(), id, self.name(from))));
-                Stage { orders, plugs: &[], until: Until::Booted(victim) }
+                Stage { orders, migrations: Vec::new(), plugs: &[], until: Until::Booted(victim) }
             })
             .collect()
     }
@@ -61,8 +61,15 @@ impl Ground<'_> {
         });
         // Filling writes all free space, which takes a while: until it is done, the timer has to be a long one.
         let orders = [back(2 * FILLS), fill, back(CUT)].into_iter().flatten().collect();
-        Stage { orders, plugs: &[], until: Until::Stands(FULL) }
+        Stage { orders, migrations: Vec::new(), plugs: &[], until: Until::Stands(FULL) }
     }
+}
+
+/// Only begins a move: `hapair vm move` would wait for its end, which the power cut is there to prevent.
+fn ban(on: At, id: &str, from: &str) -> Order {
+    // Banned from its node, not called to the other one: with a stickiness of INFINITY a resource ignores that another node is preferred.
+    let words = ["crm_resource", "--ban", "--resource", id, "--node", from, "--lifetime", "PT30M"];
+    Order::plain(on, Cmd::write(words))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Nodes that don't take part in the cluster as they should, and how to fix that.
 
 use super::Seen;
-use super::node::NOT_INSTALLED;
+use crate::pair::health::NOT_INSTALLED;
 use super::trouble::Trouble;
 use crate::answers::{Answers, FencingMethod, Layout};
 use crate::pair::cluster::ClusterView;

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
-
 use super::corosync::{self, Link};
 use super::guest::{self, Guests};
 use super::handler::{self, Handler};
@@ -11,18 +9,17 @@ use super::memory::{self, Memory};
 use super::pool::{self, Room};
 use super::replicas::{self, Replicas};
 use crate::answers::{Answers, Layout};
-use crate::node::{At, Cmd, Lost, Output, Pair};
+use crate::node::named::{Outputs, Reads};
+use crate::node::{At, Cmd, Lost, Pair};
 use crate::pair::cluster::scheduler::Forecast;
-use crate::pair::cluster::{ClusterView, NOT_CONNECTED};
+use crate::pair::cluster::ClusterView;
+use crate::pair::health::{self, Mount};
 use crate::pair::drbd;
 use crate::pair::fencing;
 use crate::plan::secrets;
 
 /// crm_mon with the last result of each action, which [`crate::pair::cluster::CRM_MON`] leaves out.
 const CRM_MON: [&str; 5] = ["crm_mon", "-1", "--inactive", "--timing-details", "--output-as=xml"];
-
-/// Why the cluster does not answer on a fresh machine.
-pub(super) const NOT_INSTALLED: &str = "Pacemaker is not installed";
 
 /// The units that any pair may depend on. A unit that is not installed does no harm here, since it can't fail.
 /// `drbd.service` is missing because hapair disables it.
@@ -87,40 +84,17 @@ pub struct NodeStatus {
     pub notes: BTreeMap<String, String>,
 }
 
-/// A mounted file system.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Mount {
-    /// The device that is mounted.
-    pub device: String,
-    /// `ocfs2`.
-    pub kind: String,
-    /// It is read-only: OCFS2 switches to that after an error.
-    pub read_only: bool,
-}
-
 impl NodeStatus {
     /// Queries a node in one round trip: [`reads`], and also the scheduler and the hypervisor, which take too long for a drill's polling.
     ///
     /// # Errors
     /// Why it can't be reached.
     pub fn look(answers: &Answers, pair: &Pair, at: At) -> Result<Self, Lost> {
-        let kind = answers.hypervisor.kind;
         let mut all = reads(answers);
-        let basic = all.len();
-        all.push(Cmd::read_sh(include_str!("notes.sh"), [""; 0]));
-        let has_vms = !answers.vms.is_empty();
-        all.extend(has_vms.then(|| Forecast::read(answers.names()[at.peer()])));
-        all.extend(guest::read(kind));
-        let outputs = pair.at(at).read_all(&all)?;
-        let mut node = Self::parse(answers, outputs.get(..basic).unwrap_or_default())?;
-        let mut rest = outputs.iter().skip(basic);
-        let notes = rest.next().map(Output::text).unwrap_or_default();
-        let notes = notes.lines().filter_map(|line| line.split_once(' '));
-        node.notes = notes.map(|(name, text)| (name.to_owned(), text.to_owned())).collect();
-        if has_vms {
-            node.forecast = rest.next().map(Forecast::parse);
-        }
-        node.guests = rest.next().map(|output| guest::parse(kind, output));
+        all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
+        all.extend((!answers.vms.is_empty()).then(|| ("forecast", Forecast::read(answers.names()[at.peer()]))));
+        all.extend(guest::read(answers.hypervisor.kind).map(|read| ("guests", read)));
+        let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
         if answers.hypervisor.tcg() {
             node.hypervisor = "qemu".to_owned();
         }
@@ -137,39 +111,17 @@ impl NodeStatus {
         self.notes.get(&format!("split-brain-{resource}")).map(String::as_str)
     }
 
-    /// Parses the outputs of [`reads`].
-    ///
-    /// # Errors
-    /// If the number of outputs is wrong.
-    pub fn parse(answers: &Answers, outputs: &[Output]) -> Result<Self, Lost> {
-        let [
-            drbd,
-            mounts,
-            cluster,
-            links,
-            hypervisor,
-            load,
-            memory,
-            kept,
-            cib,
-            failed,
-            sbd,
-            handler,
-            printed,
-            of_layout @ ..,
-        ] = outputs
-        else {
-            return Err(Lost::Dropped("it returned an unexpected number of outputs".to_owned()));
-        };
-        let kept = fencing::parse(kept);
-        let replicas = replicas::parse(answers, drbd);
-        Ok(Self {
-            fencing_configuration: Some(cib)
-                .filter(|cib| cib.ok())
-                .and_then(|cib| fencing::hash(&cib.text(), &kept.install).ok()),
-            fencing_by_sbd: fencing::by_sbd(&cib.text()),
-            sbd: fencing::sbd::parse(sbd),
-            fencing_objects: fencing::object::objects(&cib.text()).unwrap_or_default(),
+    /// Parses the outputs of [`reads`], and of what [`NodeStatus::look`] adds to them.
+    pub fn parse(answers: &Answers, outputs: &Outputs) -> Self {
+        let kept = fencing::parse(&outputs["fencing"]);
+        let replicas = replicas::parse(answers, &outputs["drbd"]);
+        let (cib, notes) = (outputs["cib"].text(), outputs["notes"].text());
+        let notes = notes.lines().filter_map(|line| line.split_once(' '));
+        Self {
+            fencing_configuration: outputs["cib"].ok().then(|| fencing::hash(&cib, &kept.install).ok()).flatten(),
+            fencing_by_sbd: fencing::by_sbd(&cib),
+            sbd: fencing::sbd::parse(&outputs["sbd"]),
+            fencing_objects: fencing::object::objects(&cib).unwrap_or_default(),
             fencing: kept,
             vm_devices: if answers.storage.layout == Layout::DrbdPerVm {
                 replicas::devices(&replicas)
@@ -177,74 +129,48 @@ impl NodeStatus {
                 Vec::new()
             },
             replicas,
-            forecast: None,
-            guests: None,
-            notes: BTreeMap::new(),
-            pool: of_layout.first().and_then(pool::parse),
-            drbd: drbd::view(drbd, &answers.storage.resource, 0),
-            mount: mount(&mounts.text(), &answers.storage.mount),
-            cluster: cluster_view(cluster),
-            links: corosync::links(&links.text()),
-            hypervisor: hypervisor.line(),
-            load: load.line().split_whitespace().take(3).collect::<Vec<_>>().join(" "),
-            memory: memory::parse(&memory.text()),
-            failed_units: failed_units(&failed.text()),
-            handler: Handler::parse(&handler.text()),
-            printed_keys: printed.text().lines().map(str::to_owned).collect(),
-        })
+            forecast: outputs.get("forecast").map(Forecast::parse),
+            guests: outputs.get("guests").map(|output| guest::parse(answers.hypervisor.kind, output)),
+            notes: notes.map(|(name, text)| (name.to_owned(), text.to_owned())).collect(),
+            pool: outputs.get("pool").and_then(pool::parse),
+            drbd: drbd::view(&outputs["drbd"], &answers.storage.resource, 0),
+            mount: Mount::find(&outputs["mounts"].text(), &answers.storage.mount),
+            cluster: health::cluster_view(&outputs["cluster"]),
+            links: corosync::links(&outputs["links"].text()),
+            hypervisor: outputs["hypervisor"].line(),
+            load: outputs["load"].line().split_whitespace().take(3).collect::<Vec<_>>().join(" "),
+            memory: memory::parse(&outputs["memory"].text()),
+            failed_units: failed_units(&outputs["failed-units"].text()),
+            handler: Handler::parse(&outputs["handler"].text()),
+            printed_keys: outputs["printed-keys"].text().lines().map(str::to_owned).collect(),
+        }
     }
 }
 
 /// The quick queries to a node; they take one round trip.
 #[must_use]
-pub fn reads(answers: &Answers) -> Vec<Cmd> {
-    let of_layout = (answers.storage.layout == Layout::DrbdPerVm).then(pool::read);
-    let all = [
-        replicas::read(answers),
-        Cmd::read(["cat", "/proc/mounts"]),
-        Cmd::read(CRM_MON),
-        corosync::read(),
-        Cmd::read_sh(HYPERVISOR, [] as [&str; 0]),
-        Cmd::read(["cat", "/proc/loadavg"]),
-        memory::read(),
-        fencing::look(),
-        Cmd::read(["cibadmin", "-Q", "-o", "configuration"]),
-        Cmd::read(
-            ["systemctl", "list-units", "--all", "--state=failed", "--plain", "--no-legend", "--"]
-                .into_iter()
-                .chain(UNITS),
-        ),
-        fencing::sbd::look(),
-        handler::read(),
-        secrets::printed_read(),
+pub fn reads(answers: &Answers) -> Reads {
+    let failed = ["systemctl", "list-units", "--all", "--state=failed", "--plain", "--no-legend", "--"];
+    let mut reads = vec![
+        ("drbd", replicas::read(answers)),
+        ("mounts", Cmd::read(["cat", "/proc/mounts"])),
+        ("cluster", Cmd::read(CRM_MON)),
+        ("links", corosync::read()),
+        ("hypervisor", Cmd::read_sh(HYPERVISOR, [] as [&str; 0])),
+        ("load", Cmd::read(["cat", "/proc/loadavg"])),
+        ("memory", memory::read()),
+        ("fencing", fencing::look()),
+        ("cib", Cmd::read(["cibadmin", "-Q", "-o", "configuration"])),
+        ("failed-units", Cmd::read(failed.into_iter().chain(UNITS))),
+        ("sbd", fencing::sbd::look()),
+        ("handler", handler::read()),
+        ("printed-keys", secrets::printed_read()),
     ];
-    all.into_iter().chain(of_layout).collect()
+    reads.extend((answers.storage.layout == Layout::DrbdPerVm).then(|| ("pool", pool::read())));
+    reads
 }
 
 /// Names from `systemctl list-units --plain --no-legend` (systemctl(1)): the first word of each line. Without systemd: none.
 fn failed_units(list: &str) -> Vec<String> {
     list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
-}
-
-/// The last mount on a folder, from `/proc/mounts` (fstab(5): blanks in names are `\040`).
-fn mount(mounts: &str, folder: &str) -> Option<Mount> {
-    mounts.lines().rev().find_map(|line| {
-        let words: Vec<&str> = line.split(' ').collect();
-        let [device, place, kind, options, ..] = words.as_slice() else { return None };
-        (place.replace("\\040", " ") == folder).then(|| Mount {
-            device: (*device).to_owned(),
-            kind: (*kind).to_owned(),
-            read_only: options.split(',').any(|option| option == "ro"),
-        })
-    })
-}
-
-/// The cluster from the output of crm_mon, or why it does not answer.
-pub(crate) fn cluster_view(output: &Output) -> Result<ClusterView, String> {
-    match output.code {
-        0 => ClusterView::parse(&output.text()),
-        127 => Err(NOT_INSTALLED.to_owned()),
-        NOT_CONNECTED => Err("Pacemaker is not running".to_owned()),
-        _ => Err(output.errors().lines().last().unwrap_or("crm_mon printed no error").trim().to_owned()),
-    }
 }

@@ -36,12 +36,25 @@ pub(crate) fn proved(cib: &str) -> String {
     format!("boot x\nuptime 1\nnow n\ninstall i1\n{}{}", of("node1", "node2"), of("node2", "node1"))
 }
 
+/// A healthy node, but for these outputs.
+pub(crate) fn node_with(answers: &Answers, changed: &[(&'static str, &str)]) -> NodeStatus {
+    let proofs = proved(CIB);
+    let usual = [
+        ("drbd", GOOD),
+        ("mounts", MOUNTS),
+        ("hypervisor", "xen\n"),
+        ("load", "0.10 0.20 0.30 1/99 1\n"),
+        ("memory", MEMORY),
+        ("fencing", &proofs),
+        ("cib", CIB),
+        ("sbd", ""),
+    ];
+    let outputs = usual.iter().chain(changed).map(|(name, text)| (*name, output(text))).collect();
+    NodeStatus { cluster: Ok(view()), ..NodeStatus::parse(answers, &outputs) }
+}
+
 pub(crate) fn node(drbd: &str, mounts: &str) -> NodeStatus {
-    let outputs = [drbd, mounts, "", "", "xen\n", "0.10 0.20 0.30 1/99 1\n", MEMORY, &proved(CIB), CIB, "", "", "", ""]
-        .map(output);
-    let mut node = NodeStatus::parse(&answers(), &outputs).unwrap();
-    node.cluster = Ok(view());
-    node
+    node_with(&answers(), &[("drbd", drbd), ("mounts", mounts)])
 }
 
 /// A healthy pair with its VM on the first node.
@@ -369,9 +382,7 @@ fn vms_that_do_not_fit_on_the_other_node_are_a_trouble() {
 #[test]
 fn a_failed_unit_is_reported_without_a_command_that_restarts_it() {
     let list = "corosync.service loaded failed failed Corosync Cluster Engine\nhapair-o2net.service loaded failed failed No answer\n";
-    let outputs = [GOOD, MOUNTS, "", "", "xen\n", "0 0 0\n", MEMORY, &proved(CIB), CIB, list, "", "", ""].map(output);
-    let mut sick = NodeStatus::parse(&answers(), &outputs).unwrap();
-    sick.cluster = Ok(view());
+    let sick = node_with(&answers(), &[("failed-units", list)]);
     let standing = standing([Ok(sick), Ok(node(GOOD, MOUNTS))]);
     assert_eq!(names(&standing), ["unit-failed", "unit-failed"]);
     let commands: Vec<&str> =

@@ -150,7 +150,10 @@ fn user_and_password_are_tried_and_each_failure_has_its_own_message() {
     use crate::pair::fencing::login::{Login, judge, read};
     const ADDRESS: &str = "127.0.0.77";
     // Only root can use that port.
-    if std::net::UdpSocket::bind((ADDRESS, PORT)).is_err() {
+    if let Err(error) = std::net::UdpSocket::bind((ADDRESS, PORT)) {
+        assert!(!rustix::process::geteuid().is_root(), "{ADDRESS}:{PORT}: {error}");
+        // Past the harness, which would hide it.
+        crate::command::say("skipped: user_and_password_are_tried needs root for the BMC's port");
         return;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -83,19 +83,15 @@ mod tests {
     use std::path::PathBuf;
 
     #[test]
+    #[cfg_attr(not(target_arch = "x86_64"), ignore = "needs an assembler for x86")]
     fn the_binary_matches_its_source() {
         let folder = tempfile::tempdir().unwrap();
         let source = folder.path().join("probe.s");
         std::fs::write(&source, include_str!("probe.s")).unwrap();
         let script =
             "as --32 -o probe.o probe.s && ld -m elf_i386 -e 0 -Ttext 0x7c00 --oformat binary -o probe.bin probe.o";
-        let Ok(output) = duct::cmd!("sh", "-c", script).dir(folder.path()).stderr_capture().unchecked().run() else {
-            return;
-        };
-        // A host without an assembler, or with one for another processor, has nothing to compare with.
-        if output.status.success() {
-            assert_eq!(std::fs::read(folder.path().join("probe.bin")).unwrap(), SECTOR);
-        }
+        duct::cmd!("sh", "-c", script).dir(folder.path()).run().expect("binutils, which the linker of Rust needs too");
+        assert_eq!(std::fs::read(folder.path().join("probe.bin")).unwrap(), SECTOR);
     }
 
     #[test]

@@ -10,7 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::given::flag;
 use super::wait::views;
 use super::{Order, Seen, State, join_ban};
+use crate::node::named::Reads;
 use crate::node::{At, Cmd};
+use crate::pair::health::Mount;
 use crate::pair::cluster::{CRM_MON, ClusterView, NOT_CONNECTED, ResourceView};
 use crate::pair::drbd;
 use crate::pair::fencing::{Configuration, Fields, Kept, Proof, by_sbd, hash, is_of, lines, look, parse, sbd};
@@ -111,28 +113,19 @@ impl Trial {
     /// order was rebooted, or Pacemaker has stopped on the intended victim because it was told that the node had been fenced.
     fn wrong(&self, victim: At, seen: &Seen<'_>) -> Option<Refusal> {
         let by = victim.peer();
-        let kept = At::BOTH.map(|at| parse(seen.get(at, 0)));
+        let outputs = At::BOTH.map(|at| seen.named(at, &probes()));
+        let kept = outputs.each_ref().map(|node| parse(&node["fencing"]));
         let attempt = kept[by].attempts.get(&self.victim)?;
         self.mixed_up(victim, &kept, attempt).or_else(|| {
-            let configuration = hash(&seen.get(by, 4).text(), &kept[by].install).ok()?;
+            let configuration = hash(&outputs[by]["cib"].text(), &kept[by].install).ok()?;
             attempt.get("configuration").filter(|kept| is_of(kept, &configuration))?;
-            self.ran_on(victim, &kept, attempt, &last_success(&seen.get(by, 5).text(), &self.victim))
+            self.ran_on(victim, &kept, attempt, &last_success(&outputs[by]["history"].text(), &self.victim))
         })
     }
 
     /// The reads of each node; [`Trial::observe`] expects them from index 0 on.
     pub fn reads(&self) -> Vec<Cmd> {
-        vec![
-            look(),
-            Cmd::read(CRM_MON),
-            Cmd::read(["cat", "/proc/drbd"]),
-            Cmd::read(["cat", "/proc/mounts"]),
-            Cmd::read(["cibadmin", "-Q", "-o", "configuration"]),
-            // The whole history: without `--verbose` it is meant to print the last success, but has been seen to print an older one
-            // (stonith_admin 2.1.5, with three events for one node). Of all nodes, so that one look answers for both victims.
-            Cmd::read(["stonith_admin", "--history", "*", "--verbose", "--output-as=xml"]),
-            sbd::look(),
-        ]
+        probes().into_iter().map(|(_, read)| read).collect()
     }
 
     /// Like [`Trial::observe`], but if something else was switched off, that is the state.
@@ -151,8 +144,9 @@ impl Trial {
     pub fn observe(&self, seen: &Seen<'_>) -> Result<Observation<'_>, State> {
         let victim = self.at()?;
         let by = victim.peer();
-        let kept = At::BOTH.map(|at| parse(seen.get(at, 0)));
-        let cib = seen.get(by, 4);
+        let outputs = At::BOTH.map(|at| seen.named(at, &probes()));
+        let kept = outputs.each_ref().map(|node| parse(&node["fencing"]));
+        let cib = &outputs[by]["cib"];
         if !cib.ok() {
             return Err(State::Unknown(match cib.code {
                 127 => "Pacemaker is not installed yet".to_owned(),
@@ -163,7 +157,7 @@ impl Trial {
         let (xml, salt) = (cib.text(), &kept[by].install);
         let cib = hash(&xml, salt).map_err(State::Unknown)?;
         let views = views(seen, 1)?;
-        let told = At::BOTH.map(|at| sbd::parse(seen.get(at, 6)));
+        let told = At::BOTH.map(|at| sbd::parse(&outputs[at]["sbd"]));
         let parts = by_sbd(&xml).then(|| told.each_ref().map(|sbd| sbd.as_ref().map_err(Clone::clone)));
         let names = self.nodes.each_ref().map(String::as_str);
         // A configuration that can't be read is no reason to switch a node off again, and no proof either.
@@ -171,20 +165,31 @@ impl Trial {
         Ok(Observation {
             views,
             drbd: At::BOTH.map(|at| {
-                let text = seen.get(at, 2).text();
+                let text = outputs[at]["drbd"].text();
                 if self.mount.is_empty() { all_devices(&text) } else { roles(&text) }
             }),
-            mounted: At::BOTH.map(|at| {
-                let text = seen.get(at, 3).text();
-                text.lines().any(|line| line.split(' ').nth(1) == Some(self.mount.as_str()))
-            }),
-            fenced: last_success(&seen.get(by, 5).text(), &self.victim),
+            mounted: outputs.each_ref().map(|node| Mount::find(&node["mounts"].text(), &self.mount).is_some()),
+            fenced: last_success(&outputs[by]["history"].text(), &self.victim),
             trial: self,
             victim,
             kept,
             configuration,
         })
     }
+}
+
+fn probes() -> Reads {
+        vec![
+("fencing", look()),
+("cluster", Cmd::read(CRM_MON)),
+("drbd", Cmd::read(["cat", "/proc/drbd"])),
+("mounts", Cmd::read(["cat", "/proc/mounts"])),
+("cib", Cmd::read(["cibadmin", "-Q", "-o", "configuration"])),
+            // The whole history: without `--verbose` it is meant to print the last success, but has been seen to print an older one
+            // (stonith_admin 2.1.5, with three events for one node). Of all nodes, so that one look answers for both victims.
+("history", Cmd::read(["stonith_admin", "--history", "*", "--verbose", "--output-as=xml"])),
+("sbd", sbd::look()),
+        ]
 }
 
 /// The roles as one word, preceded by the connection and the disks unless those are as they should be.

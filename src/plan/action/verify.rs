@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 use super::given::{limit, number, words};
 use super::wait::{views, waiting};
 use super::{Act, Seen, Settle, State, fencing_device};
+use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd};
+use crate::pair::health::{self, Mount};
 use crate::pair::cluster::{CRM_MON, ClusterView};
 use crate::pair::drbd::{self, Device};
 use crate::plan::unique;
@@ -64,63 +66,53 @@ impl Verify {
         }
     }
 
+    fn probes(&self) -> Reads {
+        vec![
+            ("cluster", Cmd::read(CRM_MON)),
+            ("drbd", Cmd::read(["cat", "/proc/drbd"])),
+            ("mounts", Cmd::read(["cat", "/proc/mounts"])),
+            ("guests", self.guests()),
+        ]
+    }
+
     /// Checks each VM's own mirror: it must be healthy, and writable on one node at most.
-    fn own_mirrors(&self, seen: &Seen<'_>) -> Vec<Missing> {
-        let mut missing = Vec::new();
-        for at in At::BOTH {
-            let (name, proc) = (&self.nodes[at], drbd::proc(&seen.get(at, 1).text()));
-            for pair in self.mirrors.chunks_exact(2) {
-                let vm = &pair[0];
-                let Some(device) = pair[1].parse().ok().and_then(|minor| proc.minor(minor)) else {
-                    missing.push(Missing::yet(format!("the mirror of {vm} is not up on {name}")));
-                    continue;
-                };
-                if !device.whole() {
-                    let what = format!(
-                        "the mirror of {vm} is {} and {}/{} on {name}",
-                        device.connection, device.disk, device.peer_disk
-                    );
-                    let for_good = device.connection == "StandAlone" || device.disk == "Diskless";
-                    missing.push(Missing { what, for_good });
-                } else if is_primary_on_both(device) {
-                    missing.push(Missing::yet(format!("both nodes may write to the disk of {vm}")));
-                }
+    fn own_mirrors(&self, name: &str, outputs: &Outputs) -> Vec<Missing> {
+        let proc = drbd::proc(&outputs["drbd"].text());
+        let check = |pair: &[String]| {
+            let vm = &pair[0];
+            let Some(device) = pair[1].parse().ok().and_then(|minor| proc.minor(minor)) else {
+                return Some(Missing::yet(format!("the mirror of {vm} is not up on {name}")));
+            };
+            if let Some(state) = health::degraded(device) {
+                let what = format!("the mirror of {vm} is {state} on {name}");
+                return Some(Missing { what, for_good: device.needs_repair() });
             }
-        }
-        missing
+            is_primary_on_both(device).then(|| Missing::yet(format!("both nodes may write to the disk of {vm}")))
+        };
+        self.mirrors.chunks_exact(2).filter_map(check).collect()
     }
 
-    fn storage(&self, seen: &Seen<'_>) -> Vec<Missing> {
+    fn storage(&self, name: &str, outputs: &Outputs) -> Vec<Missing> {
         if self.mount.is_empty() {
-            return self.own_mirrors(seen);
+            return self.own_mirrors(name, outputs);
         }
         let mut missing = Vec::new();
-        for at in At::BOTH {
-            let name = &self.nodes[at];
-            match drbd::proc(&seen.get(at, 1).text()).minor(self.minor) {
-                None => missing.push(Missing::yet(format!("DRBD's device {} is not up on {name}", self.minor))),
-                Some(device) if !device.connected() => missing.push(Missing {
-                    what: format!("DRBD is {} on {name}", device.connection),
-                    for_good: device.connection == "StandAlone",
-                }),
-                Some(device) if device.whole() && is_primary_on_both(device) => {}
-                Some(Device { role, peer_role, disk, peer_disk, .. }) => missing.push(Missing {
-                    what: format!("DRBD is {role}/{peer_role} and {disk}/{peer_disk} on {name}"),
-                    for_good: disk == "Diskless" || peer_disk == "Diskless",
-                }),
+        match drbd::proc(&outputs["drbd"].text()).minor(self.minor) {
+            None => missing.push(Missing::yet(format!("DRBD's device {} is not up on {name}", self.minor))),
+            Some(device) if device.whole() && is_primary_on_both(device) => {}
+            Some(device @ Device { connection, role, peer_role, disk, peer_disk, .. }) => {
+                let connected = format!("{role}/{peer_role} and {disk}/{peer_disk}");
+                let state = if device.connected() { &connected } else { connection };
+                missing.push(Missing { what: format!("DRBD is {state} on {name}"), for_good: device.needs_repair() });
             }
-            let mounted = seen.get(at, 2).text().lines().any(|line| {
-                let fields: Vec<&str> = line.split(' ').collect();
-                matches!(fields[..], [_, path, "ocfs2", options, ..] if path == self.mount && options.starts_with("rw"))
-            });
-            if !mounted {
-                missing.push(Missing::yet(format!("{} is not mounted read-write on {name}", self.mount)));
-            }
+        }
+        if !Mount::find(&outputs["mounts"].text(), &self.mount).is_some_and(|mount| mount.usable()) {
+            missing.push(Missing::yet(format!("{} is not mounted read-write on {name}", self.mount)));
         }
         missing
     }
 
-    fn vms(&self, view: &ClusterView, seen: &Seen<'_>) -> Vec<Missing> {
+    fn vms(&self, view: &ClusterView, outputs: &[Outputs; 2]) -> Vec<Missing> {
         let mut missing = Vec::new();
         for vm in &self.vms {
             let Some(resource) = view.resources.iter().find(|resource| resource.id == *vm) else {
@@ -129,7 +121,7 @@ impl Verify {
             };
             let here: Vec<&str> = At::BOTH
                 .into_iter()
-                .filter(|at| runs(&seen.get(*at, 3).text(), vm))
+                .filter(|at| runs(&outputs[*at]["guests"].text(), vm))
                 .map(|at| self.nodes[at].as_str())
                 .collect();
             match here.as_slice() {
@@ -168,7 +160,7 @@ impl Act for Verify {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![Cmd::read(CRM_MON), Cmd::read(["cat", "/proc/drbd"]), Cmd::read(["cat", "/proc/mounts"]), self.guests()]
+        self.probes().into_iter().map(|(_, read)| read).collect()
     }
 
     fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
@@ -176,12 +168,14 @@ impl Act for Verify {
             Ok(views) => views,
             Err(state) => return state,
         };
-        let mut missing = self.storage(seen);
+        let outputs = At::BOTH.map(|at| seen.named(at, &self.probes()));
+        let mut missing: Vec<Missing> =
+ At::BOTH.into_iter().flat_map(|at| self.storage(&self.nodes[at], &outputs[at])).collect();
         let view = &views[0];
         let members = views.iter().flat_map(|view| view.missing_membership(&self.nodes));
         let resources = view.missing_resources(&[]).into_iter().chain(fencing_device::missing(view, &[]));
         missing.extend(members.chain(resources).map(Missing::yet));
-        missing.extend(self.vms(view, seen));
+        missing.extend(self.vms(view, &outputs));
         let given_up = missing.iter().any(|missing| missing.for_good);
         let mut missing = unique(missing.into_iter().map(|missing| missing.what));
         if missing.is_empty() {

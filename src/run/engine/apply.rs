@@ -308,8 +308,8 @@ impl Engine<'_> {
         let node = self.pair.at(at);
         let began = Instant::now();
         loop {
-            let missing = match node.read_all(&health::reads()) {
-                Ok(outputs) => match health::judge(&outputs) {
+            let missing = match node.read_named(health::reads()) {
+                Ok(outputs) => match health::node_ready(&outputs) {
                     Ok(()) => return Ok(()),
                     Err(missing) => missing,
                 },

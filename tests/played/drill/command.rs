@@ -12,7 +12,6 @@ use hapair::drill::hand::Nobody;
 use hapair::drill::unfinished::Unfinished;
 use hapair::plan::secrets::Secrets;
 use hapair::run::failure::Failure;
-use hapair::run::log::Log;
 use hapair::run::outcome::{Outcome, Part};
 use hapair::screen::report::Format;
 use serde_json::Value;
@@ -61,15 +60,17 @@ fn child_that_drills() {
     let options = Options {
         only: if resumed { &[Part::Power] } else { &[Part::BothLinks, Part::Standby] },
         report: None,
-        confirm,
-        format: Format::Json,
-        cancel: &stage.cancel,
-        resume: "hapair drill --answers pair.yaml".to_owned(),
+        run: hapair::command::operation::Options {
+            dry_run: scene == "dry run",
+            confirm,
+            format: Format::Json,
+            cancel: &stage.cancel,
+            resume: "hapair drill --answers pair.yaml".to_owned(),
+        },
         ground: None,
         hand: &hand,
     };
-    let log = Log::begin(setup, "drill").unwrap();
-    let code = on(setup, stage.pair.clone(), &log, &options).unwrap_or_else(|error| {
+    let code = on(setup, &|| Ok(stage.pair.clone()), &options).unwrap_or_else(|error| {
         eprintln!("{error}");
         error.downcast_ref::<Failure>().unwrap().exit
     });
@@ -157,4 +158,11 @@ fn a_skipped_part_is_exit_1_and_the_last_line_says_what_each_part_gave() {
     assert_eq!((last["event"].as_str(), last["passed"].as_bool()), (Some("drill-done"), Some(false)), "{last}");
     let words = |part: &str, result: &str| (part.to_owned(), result.to_owned());
     assert_eq!(results, [words("standby", "passed"), words("both-links", "skipped")]);
+}
+
+#[test]
+fn a_dry_run_shows_the_faults_and_causes_none() {
+    let (code, out, err) = drill("dry run");
+    assert_eq!(code, 0, "{err}");
+    assert!(out.contains("crm_standby -v on") && err.contains("written: 0"), "{out}\n{err}");
 }

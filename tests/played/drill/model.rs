@@ -10,7 +10,7 @@ use hapair::answers::load::{Secrets, text};
 use hapair::drill::hand::{Hand, Nobody, Plug};
 use hapair::drill::means::Means;
 use hapair::drill::run::Drill;
-use hapair::drill::stage::Mirror;
+use hapair::drill::mirror::Mirror;
 use hapair::drill::watch::Watch;
 use hapair::node::scripted::{Scripted, fails, says};
 use hapair::node::{Cmd, Effect, Lost, Node, Output, Pair};
@@ -224,6 +224,18 @@ impl Model {
             self.written.push(format!("node{}: {}", node + 1, short(cmd)));
         }
         Ok(match words.as_slice() {
+            ["sh", _, _, _, id, _, from] if script.ends_with("apply \"$@\"") => {
+                let ban = if *id == "vm01" { &mut self.vm_banned } else { &mut self.banned };
+                *ban = Some(usize::from(*from == "node2"));
+                self.go_on();
+                (self.banned, self.vm_banned) = (None, None);
+                says("")
+            }
+            ["sh", _, _, _, id, to, _] if script.ends_with("check \"$@\"") => {
+                let host = if *id == "vm01" { self.vm_host } else { self.host };
+                if *to == format!("node{}", host + 1) { says("") } else { fails(1, "") }
+            }
+            ["sh", ..] if script.ends_with("progress \"$@\"") => says(""),
             ["crm_mon", ..] => says(self.crm_mon()),
             ["sh", ..] if script.contains("crm_simulate") => {
                 says(format!("Revised Cluster Status:\n * vm01 (ocf:heartbeat:Xen): Started node{}\n", node + 1))
@@ -236,11 +248,6 @@ impl Model {
                 self.standby = Some(node);
                 says("")
             }
-            ["crm_resource", "--ban", "--resource", id, "--node", from, "--lifetime", _] => {
-                let ban = if *id == "vm01" { &mut self.vm_banned } else { &mut self.banned };
-                *ban = Some(usize::from(*from == "node2"));
-                says("")
-            }
             ["crm_resource", "--cleanup"] => {
                 self.device_down = false;
                 says("")
@@ -251,10 +258,6 @@ impl Model {
             }
             ["sh", ..] if script.contains("cibadmin -D --xpath \"//rsc_location[@id='drbd-fence-by-handler-") => {
                 self.forbidden = false;
-                says("")
-            }
-            ["crm_resource", "--clear", "--resource", id] => {
-                *(if *id == "vm01" { &mut self.vm_banned } else { &mut self.banned }) = None;
                 says("")
             }
             ["cibadmin", "-M", ..] => {
@@ -333,8 +336,6 @@ fn short(cmd: &Cmd) -> String {
         ("remove.sh", "remove the counter"),
         ("chmod 755", "agent"),
         ("crm_standby -v on", "standby"),
-        ("crm_resource --ban", "ban"),
-        ("crm_resource --clear", "clear"),
         ("cibadmin -M", "start the counter"),
         ("xl destroy", "kill the VM"),
         ("= StandIn", "kill the counter"),

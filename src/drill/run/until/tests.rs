@@ -41,10 +41,10 @@ fn view(role: &str, on: Option<&str>, unclean: Option<&str>, history: &[(&str, &
 /// The pair as each node sees it, 100 s after the beginning. The counter's last write was acknowledged `silence` seconds ago.
 fn now(views: [ClusterView; 2], silence: f64) -> Now {
     let answers = answers();
-    let outputs = vec![Output::default(); reads(&answers).len()];
+    let outputs = reads(&answers).into_iter().map(|(name, _)| (name, Output::default())).collect();
     let nodes = views.map(|view| {
         let cluster = Ok(view);
-        Ok(NodeStatus { cluster, ..NodeStatus::parse(&answers, &outputs).unwrap() })
+        Ok(NodeStatus { cluster, ..NodeStatus::parse(&answers, &outputs) })
     });
     Now {
         at: 100.0,

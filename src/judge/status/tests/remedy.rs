@@ -71,11 +71,7 @@ fn fencing_left_over_from_an_earlier_method_is_reported_with_the_commands_that_r
     use crate::pair::fencing::object::tests::{SSH, cib};
     let with = |cib: &str| {
         let look = || {
-            let outputs =
-                [GOOD, MOUNTS, "", "", "xen\n", "0 0 0\n", MEMORY, &proved(cib), cib, "", "", "", ""].map(output);
-            let mut node = NodeStatus::parse(&answers(), &outputs).unwrap();
-            node.cluster = Ok(view());
-            Ok(node)
+            Ok(super::node_with(&answers(), &[("fencing", &proved(cib)), ("cib", cib)]))
         };
         standing([look(), look()])
     };

@@ -27,10 +27,7 @@ fn looked(answers: &Answers, first: Option<&str>, second: Option<&str>) -> Stand
             .collect();
     let look = |sbd: Option<&str>| {
         let sbd = sbd.ok_or(Lost::Unreachable("off".into()))?;
-        let outputs = [GOOD, MOUNTS, "", "", "xen\n", "0 0 0\n", MEMORY, &kept, &cib, "", sbd, "", ""].map(output);
-        let mut node = NodeStatus::parse(answers, &outputs).unwrap();
-        node.cluster = Ok(view());
-        Ok(node)
+        Ok(super::node_with(answers, &[("fencing", &kept), ("cib", &cib), ("sbd", sbd)]))
     };
     Standing::judge(answers, [look(first), look(second)])
 }

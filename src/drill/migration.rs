@@ -1,0 +1,51 @@
+//! A move in a drill. It is the operation behind `hapair vm move`, so the drill measures what users run.
+
+use std::sync::Mutex;
+
+use anyhow::Result;
+
+use crate::answers::Answers;
+use crate::node::{At, Pair};
+use crate::plan::operation::Library;
+use crate::plan::vm::move_invocation;
+use crate::run::cancel::Cancel;
+use crate::run::engine::{Ended, Engine};
+use crate::run::event::{Event, Sink};
+use crate::run::failure::Failure;
+use crate::run::setup::Setup;
+
+/// A move of the counter or of a VM.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Migration {
+    /// Id of its resource.
+    pub id: String,
+    /// Where it goes.
+    pub to: At,
+}
+
+/// The drill reports a move as one command of its own step.
+struct Discard;
+
+impl Sink for Discard {
+    fn event(&mut self, _: &Event) -> Result<()> {
+        Ok(())
+    }
+}
+
+impl Migration {
+    /// The command that does the same.
+    pub fn typed(&self, answers: &Answers) -> String {
+        format!("hapair vm move {} {}", self.id, answers.names()[self.to])
+    }
+
+    /// Moves it, and waits until it has arrived. The inner error is that of the engine.
+    ///
+    /// # Errors
+    /// When the operation's file can't be rendered.
+    pub fn run(&self, setup: &Setup, pair: &Pair, cancel: &Cancel) -> Result<Result<Ended, Box<Failure>>> {
+        let nodes = setup.answers.names();
+        let invocation = move_invocation(&self.id, nodes, self.to.peer(), self.to);
+        let rendered = Library::load(setup.places.steps_dir.as_deref())?.render(&invocation, &setup.templates, nodes)?;
+        Ok(Engine::new(pair, &Mutex::new(Discard), cancel, String::new()).run(&rendered.plan, None))
+    }
+}
