@@ -1,0 +1,276 @@
+//! The domain of an existing guest, with the pair's disks, network and firmware.
+
+use anyhow::{Context as _, Result};
+use serde_json::{Value, json};
+use tera::{Context, Tera};
+use xot::Node;
+
+use super::tree::Tree;
+use crate::pair::guest::taken::Place;
+
+/// The same disks and network cards as in hapair's own domains.
+const DISK: &str = include_str!("../../../../../templates/kvm/disk.xml.tera");
+const INTERFACE: &str = include_str!("../../../../../templates/kvm/interface.xml.tera");
+
+pub(in crate::pair::guest) fn adapt(text: &str, place: &Place<'_>) -> Result<String, String> {
+    edited(text, place).map_err(|error| format!("it is not a libvirt domain: {error:#}"))
+}
+
+fn edited(text: &str, place: &Place<'_>) -> Result<String> {
+    // Without the declaration, which may name another encoding.
+    let root = roxmltree::Document::parse(text)?.root_element().range();
+    let mut tree = Tree::default();
+    let domain = tree.element(&text[root])?;
+    let (memory, vcpus) = (place.memory_mib.to_string(), place.vcpus.to_string());
+    let mut values =
+        vec![("name", &[][..], place.name), ("memory", &[("unit", "MiB")], &memory), ("vcpu", &[], &vcpus)];
+    if tree.child(domain, "uuid").is_none() && !place.uuid.is_empty() {
+        values.push(("uuid", &[], place.uuid));
+    }
+    for (name, attributes, text) in values {
+        let element = tree.leaf(name, attributes, text)?;
+        tree.put(domain, element)?;
+    }
+    tree.prune(domain, &["currentMemory", "maxMemory", "vcpus"])?;
+    // A topology has to match the number of CPUs.
+    tree.remove(tree.child(domain, "cpu").and_then(|cpu| tree.child(cpu, "topology")))?;
+    if place.tcg {
+        emulate(&mut tree, domain)?;
+    }
+    if let Some(os) = tree.child(domain, "os") {
+        firmware(&mut tree, os, place)?;
+    }
+    let devices = tree.child(domain, "devices").context("it has no <devices>")?;
+    // Another distribution has its emulator elsewhere; libvirt knows where it is.
+    tree.prune(devices, &["emulator"])?;
+    disks(&mut tree, devices, place)?;
+    let cards = place.interfaces.iter().map(|(bridge, mac)| json!({"card": {"bridge": bridge, "mac": mac}}));
+    let old = tree.children(devices, &["interface"]);
+    renew(&mut tree, devices, old, INTERFACE, cards.collect(), &["mac", "source", "target", "alias"], "model")?;
+    Ok(format!("{}\n", tree.text(domain)?.trim_end()))
+}
+
+/// Makes it a domain that QEMU emulates, without what only KVM offers.
+fn emulate(tree: &mut Tree, domain: Node) -> Result<()> {
+    tree.set(domain, "type", "qemu");
+    let inside = |parent, names| tree.child(domain, parent).map(|parent| tree.children(parent, names));
+    let mut gone = inside("features", &["hyperv", "kvm"]).unwrap_or_default();
+    let timers = inside("clock", &["timer"]).into_iter().flatten();
+    gone.extend(timers.filter(|timer| matches!(tree.get(*timer, "name"), Some("hypervclock" | "kvmclock"))));
+    let cpu = tree.child(domain, "cpu");
+    gone.extend(cpu.filter(|cpu| tree.get(*cpu, "mode").is_some_and(|mode| mode.starts_with("host-"))));
+    Ok(tree.remove(gone)?)
+}
+
+/// Replaces `<os>`: machine type, firmware and variables are the pair's.
+fn firmware(tree: &mut Tree, old: Node, place: &Place<'_>) -> Result<()> {
+    let Some(kind) = tree.child(old, "type") else { return Ok(()) };
+    let arch = tree.get(kind, "arch").unwrap_or("x86_64").to_owned();
+    let machine = machine_type(tree.get(kind, "machine").unwrap_or("pc"), place.machine_version);
+    let mut parts = vec![tree.leaf("type", &[("arch", &arch), ("machine", &machine)], "hvm")?];
+    let mut gone = vec!["type", "nvram", "firmware"];
+    if let Some((code, template, variables)) = place.uefi {
+        let secure = tree.child(old, "loader").is_some_and(|loader| tree.get(loader, "secure") == Some("yes"));
+        let code = if secure { code.replace(".fd", ".secboot.fd") } else { code.to_owned() };
+        let loader = tree.leaf("loader", &[("readonly", "yes"), ("type", "pflash")], &code)?;
+        if secure {
+            tree.set(loader, "secure", "yes");
+        }
+        let nvram = if place.block {
+            let (nvram, source) =
+                (tree.leaf("nvram", &[("type", "block")], "")?, tree.leaf("source", &[("dev", variables)], "")?);
+            tree.append(nvram, source)?;
+            nvram
+        } else {
+            tree.leaf("nvram", &[("template", template)], variables)?
+        };
+        parts.extend([loader, nvram]);
+        gone.push("loader");
+    }
+    let os = tree.leaf("os", &[], "")?;
+    parts.into_iter().try_for_each(|part| tree.append(os, part))?;
+    Ok(tree.inherit(old, os, &gone)?)
+}
+
+fn machine_type(given: &str, version: &str) -> String {
+    // A machine type of another distribution is unknown to this QEMU.
+    let foreign =
+        ["rhel", "ubuntu", "bionic", "focal", "jammy", "noble", "xenial"].iter().any(|name| given.contains(name));
+    let machine = match foreign {
+        false => given,
+        true if given.contains("q35") => "q35",
+        true => "pc",
+    };
+    match machine {
+        "q35" if !version.is_empty() => format!("pc-q35-{version}"),
+        "pc" if !version.is_empty() => format!("pc-i440fx-{version}"),
+        _ => machine.to_owned(),
+    }
+}
+
+fn disks(tree: &mut Tree, devices: Node, place: &Place<'_>) -> Result<()> {
+    let drives = tree.children(devices, &["disk"]);
+    let target = |drive: &Node| tree.get(tree.child(*drive, "target")?, "dev");
+    let taken: Vec<&str> = drives.iter().filter_map(target).collect();
+    let (old, removable): (Vec<Node>, Vec<Node>) =
+        drives.iter().partition(|drive| matches!(tree.get(**drive, "device"), None | Some("disk")));
+    // The disks that it had keep their names; those that were added since get free ones.
+    let free = ('a'..='z').filter(|letter| !taken.contains(&format!("vd{letter}").as_str()));
+    let letters = old.iter().map(|_| 'a').chain(free);
+    let storage = json!({"layout": if place.block { "drbd-per-vm" } else { "ocfs2" }});
+    let volume = |(path, letter)| json!({"storage": storage, "volume": {"path": path, "letter": letter}});
+    let volumes = place.disks.iter().zip(letters).map(volume).collect();
+    // A CD is on one node only.
+    removable.into_iter().try_for_each(|drive| tree.prune(drive, &["source"]))?;
+    let gone = ["driver", "source", "backingStore", "mirror", "alias", "auth", "encryption"];
+    renew(tree, devices, old, DISK, volumes, &gone, "target")
+}
+
+/// Renders a device for each of `values`, in the place of the `old` ones, from which they keep all that isn't `gone`. The element
+/// `default` is only for devices that the guest did not have.
+fn renew(
+    tree: &mut Tree,
+    devices: Node,
+    old: Vec<Node>,
+    template: &str,
+    values: Vec<Value>,
+    gone: &[&str],
+    default: &str,
+) -> Result<()> {
+    let mut old = old.into_iter();
+    for variables in values {
+        let new = tree.element(&Tera::new().render_str(template, &Context::from_serialize(&variables)?, true)?)?;
+        match old.next() {
+            Some(old) => {
+                tree.prune(new, &[default])?;
+                tree.inherit(old, new, gone)?;
+            }
+            None => tree.append(devices, new)?,
+        }
+    }
+    Ok(tree.remove(old)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::describe;
+    use super::*;
+
+    const GUEST: &str = r"<?xml version='1.0'?>
+<domain type='kvm' id='3'>
+  <name>dc01</name>
+  <uuid>c0ffee00-0000-4000-8000-000000000002</uuid>
+  <memory unit='KiB'>4194304</memory>
+  <currentMemory unit='KiB'>2097152</currentMemory>
+  <vcpu placement='static' current='1'>2</vcpu>
+  <os firmware='efi'>
+    <type arch='x86_64' machine='pc-q35-rhel9.2.0'>hvm</type>
+    <loader readonly='yes' type='pflash'>/usr/share/edk2/ovmf/OVMF_CODE.fd</loader>
+    <nvram>/var/lib/libvirt/qemu/nvram/dc01_VARS.fd</nvram>
+    <boot dev='hd'/>
+  </os>
+  <clock offset='localtime'/>
+  <devices>
+    <emulator>/usr/libexec/qemu-kvm</emulator>
+    <disk type='file' device='disk'>
+      <driver name='qemu' type='qcow2'/>
+      <source file='/srv/dc01.qcow2' index='2'/>
+      <backingStore/>
+      <target dev='sda' bus='sata'/>
+    </disk>
+    <disk type='file' device='cdrom'><source file='/srv/a.iso'/><target dev='sdb' bus='sata'/></disk>
+    <interface type='network'>
+      <mac address='52:54:00:AA:00:01'/>
+      <source network='default' bridge='virbr0'/>
+      <target dev='vnet3'/>
+      <model type='e1000e'/>
+    </interface>
+    <video><model type='qxl'/></video>
+  </devices>
+</domain>
+";
+
+    fn place<'a>(disks: &'a [&'a str], interfaces: &'a [(&'a str, &'a str)]) -> Place<'a> {
+        let uefi = Some(("/usr/share/OVMF/OVMF_CODE_4M.fd", "/usr/share/OVMF/OVMF_VARS_4M.fd", "/dev/drbd16001"));
+        Place {
+            name: "dc",
+            memory_mib: 8192,
+            vcpus: 4,
+            disks,
+            block: true,
+            interfaces,
+            uuid: "",
+            machine_version: "",
+            tcg: false,
+            uefi,
+        }
+    }
+
+    #[test]
+    fn a_guest_of_libvirt_is_described() {
+        let found = describe(GUEST).expect("a guest");
+        assert_eq!(found.disks, ["/srv/dc01.qcow2"]);
+        assert_eq!((found.memory_mib, found.vcpus, found.uefi), (Some(4096), Some(2), true));
+        assert_eq!(found.uefi_variables.as_deref(), Some("/var/lib/libvirt/qemu/nvram/dc01_VARS.fd"));
+        assert_eq!(found.interfaces, [(None, Some("52:54:00:aa:00:01".to_owned()))]);
+        let far = GUEST.replace("<source file='/srv/dc01.qcow2' index='2'/>", "<source protocol='rbd' name='a'/>");
+        assert!(describe(&far).is_err_and(|why| why.starts_with("its disk sda is not a local file")));
+    }
+
+    #[test]
+    fn it_gets_only_the_identity_that_it_lacks() {
+        let place = Place { uuid: "derived", machine_version: "7.2", ..place(&["/dev/drbd1"], &[]) };
+        let own = adapt(&GUEST.replace("rhel9.2.0", "5.2"), &place).expect("a domain");
+        assert!(own.contains("\"pc-q35-5.2\"") && !own.contains("derived"), "{own}");
+        let bare = adapt(&GUEST.replace("uuid>", "title>"), &place).expect("a domain");
+        assert!(bare.contains("\"pc-q35-7.2\"") && bare.contains("<uuid>derived</uuid>"), "{bare}");
+    }
+
+    #[test]
+    fn an_emulated_guest_loses_what_needs_kvm() {
+        let kvm =
+            "<cpu mode='host-passthrough'><topology cores='2'/></cpu><features><acpi/><hyperv/></features><clock ";
+        let place = Place { tcg: true, ..place(&["/dev/drbd1"], &[]) };
+        let text = adapt(&GUEST.replace("<clock ", kvm), &place).expect("a domain");
+        assert!(text.starts_with("<domain type=\"qemu\" "), "{text}");
+        assert!(text.contains("<acpi/>") && !text.contains("hyperv") && !text.contains("<cpu"), "{text}");
+    }
+
+    #[test]
+    fn the_pair_gives_it_disks_and_network_and_keeps_the_rest() {
+        let text =
+            adapt(GUEST, &place(&["/dev/drbd1", "/dev/drbd1001"], &[("br0", "52:54:00:aa:00:01")])).expect("a domain");
+        let again = describe(&text).expect("a domain");
+        assert_eq!(again.disks, ["/dev/drbd1", "/dev/drbd1001"]);
+        assert_eq!((again.memory_mib, again.vcpus), (Some(8192), Some(4)));
+        assert_eq!(again.interfaces, [(Some("br0".to_owned()), Some("52:54:00:aa:00:01".to_owned()))]);
+        for part in [
+            "\n  <name>dc</name>\n",
+            "<uuid>c0ffee00-",
+            "machine=\"q35\"",
+            "<target dev=\"sda\" bus=\"sata\"/>",
+            "<target dev=\"vda\" bus=\"virtio\"/>",
+            "<model type=\"e1000e\"/>",
+            "<model type=\"qxl\"/>",
+            "<clock offset=\"localtime\"/>",
+            "<nvram type=\"block\">\n      <source dev=\"/dev/drbd16001\"/>",
+        ] {
+            assert!(text.contains(part), "{part}\n{text}");
+        }
+        for gone in ["qcow2", "a.iso", "qemu-kvm", "vnet3", "currentMemory", "rhel"] {
+            assert!(!text.contains(gone), "{gone}\n{text}");
+        }
+        let without = adapt(GUEST, &place(&["/dev/drbd1"], &[])).expect("a domain");
+        assert!(!without.contains("<interface"), "{without}");
+    }
+
+    #[test]
+    fn text_stays_text_and_other_namespaces_stay_as_they_are() {
+        let note = "<metadata><my:a xmlns:my='urn:my' my:b='1 &amp; 2'>x &lt; y</my:a></metadata><clock ";
+        let text = adapt(&GUEST.replace("<clock ", note), &place(&["/srv/a&\"b"], &[("b<r", "52:54:00:aa:00:01")]));
+        let text = text.expect("a domain");
+        assert!(text.contains(r#"<my:a xmlns:my="urn:my" my:b="1 &amp; 2">x &lt; y</my:a>"#), "{text}");
+        let again = describe(&text).expect("a domain");
+        assert_eq!((again.disks[0].as_str(), again.interfaces[0].0.as_deref()), ("/srv/a&\"b", Some("b<r")));
+    }
+}
