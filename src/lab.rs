@@ -124,7 +124,14 @@ fn outside(args: &Options, answers: &Answers, places: &Places) -> Result<u8> {
     u8::try_from(code).context("the exit code of the rehearsal")
 }
 
-fn rehearse(args: &Options, scenario: &dyn Scenario, engine: Engine, answers: Answers, places: Places, scratch: &Path) -> Result<u8> {
+fn rehearse(
+    args: &Options,
+    scenario: &dyn Scenario,
+    engine: Engine,
+    answers: Answers,
+    places: Places,
+    scratch: &Path,
+) -> Result<u8> {
     let began = Instant::now();
     let rest = scratch.to_owned();
     // The machines always end with this process, but their disks are files that have to be removed.
@@ -196,7 +203,15 @@ fn rehearse(args: &Options, scenario: &dyn Scenario, engine: Engine, answers: An
     }
 }
 
-fn on_machines(args: &Options, scenario: &dyn Scenario, lab: &mut dyn Lab, setup: &Setup, hapair: &Program, cancel: &Cancel, began: Instant) -> Result<u8> {
+fn on_machines(
+    args: &Options,
+    scenario: &dyn Scenario,
+    lab: &mut dyn Lab,
+    setup: &Setup,
+    hapair: &Program,
+    cancel: &Cancel,
+    began: Instant,
+) -> Result<u8> {
     if cancel.requested() {
         bail!(Interrupted);
     }

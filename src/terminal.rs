@@ -1,12 +1,14 @@
 //! The terminal on stderr: its size, and its original state, so that any exit path can restore it.
 
 use std::io::{self, IsTerminal as _};
+use std::os::fd::{AsFd as _, OwnedFd};
 use std::sync::OnceLock;
 
 use console::Term;
 use rustix::termios::{OptionalActions, Termios, tcsetattr};
 
-static BEFORE: OnceLock<Termios> = OnceLock::new();
+/// With the terminal itself: standard input is another one while the wizard asks.
+static BEFORE: OnceLock<(Termios, Option<OwnedFd>)> = OnceLock::new();
 
 /// Whether it is a terminal that can move its cursor. One whose `TERM` is `dumb` or not set can't.
 pub fn can_draw() -> bool {
@@ -22,18 +24,18 @@ pub fn size() -> (usize, usize) {
 
 /// The original modes. The first call saves `now` as these.
 pub fn before(now: Termios) -> &'static Termios {
-    BEFORE.get_or_init(|| now)
+    &BEFORE.get_or_init(|| (now, io::stdin().as_fd().try_clone_to_owned().ok())).0
 }
 
 /// The original modes, if any were saved.
 pub fn known() -> Option<&'static Termios> {
-    BEFORE.get()
+    BEFORE.get().map(|(modes, _)| modes)
 }
 
 /// Restores the terminal's modes and shows the cursor.
 pub fn restore() {
-    if let Some(before) = known() {
-        let _ = tcsetattr(io::stdin(), OptionalActions::Now, before);
+    if let Some((before, Some(terminal))) = BEFORE.get() {
+        let _ = tcsetattr(terminal, OptionalActions::Now, before);
     }
     let _ = Term::stderr().show_cursor();
 }

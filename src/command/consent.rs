@@ -37,7 +37,9 @@ pub fn by_name(whose: &str, name: &str, confirm: Option<&str>, question: &str) -
         return Ok(false);
     }
     if !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
-        super::say(&format!("hapair: there is no terminal to ask on; consent with --confirm {name}; nothing was changed"));
+        super::say(&format!(
+            "hapair: there is no terminal to ask on; consent with --confirm {name}; nothing was changed"
+        ));
         return Ok(false);
     }
     super::say(&format!("{question}:"));

@@ -45,7 +45,8 @@ impl Migration {
     pub fn run(&self, setup: &Setup, pair: &Pair, cancel: &Cancel) -> Result<Result<Ended, Box<Failure>>> {
         let nodes = setup.answers.names();
         let invocation = move_invocation(&self.id, nodes, self.to.peer(), self.to);
-        let rendered = Library::load(setup.places.steps_dir.as_deref())?.render(&invocation, &setup.templates, nodes)?;
+        let rendered =
+            Library::load(setup.places.steps_dir.as_deref())?.render(&invocation, &setup.templates, nodes)?;
         Ok(Engine::new(pair, &Mutex::new(Discard), cancel, String::new()).run(&rendered.plan, None))
     }
 }

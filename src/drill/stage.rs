@@ -337,8 +337,10 @@ mod tests {
     fn a_move_takes_every_vm_away_from_its_own_node_and_back() {
         let answers = answers();
         let vms = [("vm01".to_owned(), At::Second)];
-        let stages = Ground { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }.stages(Part::Migrate, &[]);
-        let typed: Vec<String> = stages.iter().flat_map(|stage| &stage.migrations).map(|it| it.typed(&answers)).collect();
+        let stages =
+            Ground { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }.stages(Part::Migrate, &[]);
+        let typed: Vec<String> =
+            stages.iter().flat_map(|stage| &stage.migrations).map(|it| it.typed(&answers)).collect();
         let moves = ["hapair-drill node2", "vm01 node1", "hapair-drill node1", "vm01 node2"];
         assert_eq!(typed, moves.map(|words| format!("hapair vm move {words}")));
     }

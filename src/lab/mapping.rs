@@ -270,7 +270,7 @@ mod tests {
             let fencing =
                 Fencing { method: asked, accept_unsafe_ssh: false, accept_unsafe_softdog: false, skip_proof: false };
             let (mapped, lines) = onto(Answers { fencing, ..tutorial() }, &ground);
-            assert!(mapped.refusals(true).is_empty());
+            assert!(mapped.refusals().is_empty());
             (mapped.fencing.method, lines.join("\n"))
         };
         let FencingMethod::Ipmi { nodes } = method(tutorial().fencing.method).0 else { panic!("not ipmi") };

@@ -24,16 +24,16 @@ pub struct Mount {
 impl Mount {
     /// The last mount on a folder, from `/proc/mounts` (fstab(5): blanks in names are `\040`).
     pub fn find(mounts: &str, folder: &str) -> Option<Self> {
-    mounts.lines().rev().find_map(|line| {
-        let words: Vec<&str> = line.split(' ').collect();
-        let [device, place, kind, options, ..] = words.as_slice() else { return None };
-        (place.replace("\\040", " ") == folder).then(|| Mount {
-            device: (*device).to_owned(),
-            kind: (*kind).to_owned(),
-            read_only: options.split(',').any(|option| option == "ro"),
+        mounts.lines().rev().find_map(|line| {
+            let words: Vec<&str> = line.split(' ').collect();
+            let [device, place, kind, options, ..] = words.as_slice() else { return None };
+            (place.replace("\\040", " ") == folder).then(|| Mount {
+                device: (*device).to_owned(),
+                kind: (*kind).to_owned(),
+                read_only: options.split(',').any(|option| option == "ro"),
+            })
         })
-    })
-}
+    }
 
     /// Whether VMs can run from it.
     pub fn usable(&self) -> bool {
@@ -81,7 +81,8 @@ pub fn node_ready(outputs: &Outputs) -> Result<(), String> {
     if outputs["cluster"].code == 7 {
         return Ok(());
     }
-    let view = cluster_view(&outputs["cluster"]).map_err(|error| format!("the cluster does not answer yet: {error}"))?;
+    let view =
+        cluster_view(&outputs["cluster"]).map_err(|error| format!("the cluster does not answer yet: {error}"))?;
     match view.nodes.iter().find(|node| !node.is_ready()) {
         Some(node) => Err(format!("the cluster does not see {} online yet", node.name)),
         None => Ok(()),
@@ -97,7 +98,9 @@ mod tests {
 
     fn judged(drbd: &str) -> Result<(), String> {
         let alone = Output { code: 7, ..Output::default() };
-        node_ready(&[("drbd", Output { stdout: drbd.into(), ..Output::default() }), ("cluster", alone)].into_iter().collect())
+        node_ready(
+            &[("drbd", Output { stdout: drbd.into(), ..Output::default() }), ("cluster", alone)].into_iter().collect(),
+        )
     }
 
     #[test]

@@ -3,9 +3,9 @@
 //! The reporter is chosen once, at the start. It never fails: a run must not stop halfway because its output can't be shown. The
 //! journal keeps everything that matters.
 
+mod bars;
 pub mod drilled;
 mod frame;
-mod gauge;
 pub mod json;
 mod lines;
 mod model;

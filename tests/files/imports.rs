@@ -52,7 +52,8 @@ fn no_files_import_each_other_in_a_circle() {
 
 #[test]
 fn a_circle_through_an_inner_module_is_seen() {
-    let edges = [("drill::guest::mirrored", "drill::stage"), ("drill::stage", "drill::guest"), ("drill::run", "drill::stage")];
+    let edges =
+        [("drill::guest::mirrored", "drill::stage"), ("drill::stage", "drill::guest"), ("drill::run", "drill::stage")];
     let imports = edges.map(|(from, to)| (from.to_owned(), BTreeSet::from([to.to_owned()])));
     assert_eq!(circles(imports.into()).keys().collect::<Vec<_>>(), ["drill::guest", "drill::stage"]);
 }

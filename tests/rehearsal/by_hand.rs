@@ -6,10 +6,10 @@ use std::fmt::Write as _;
 
 use anyhow::{Context, Result, bail};
 
-use hapair::lab::{command, proof, write_private};
 use hapair::answers::written;
 use hapair::command::{plan, print, say};
 use hapair::judge::status::Standing;
+use hapair::lab::{command, proof, write_private};
 use hapair::node::{At, Cmd, quote};
 use hapair::plan::action::partition::MAKE_IT;
 use hapair::run::setup::{Places, Setup};

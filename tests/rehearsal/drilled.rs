@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 
-use hapair::lab::machines::{Lab, Link, Machine};
-use hapair::lab::proof::Stage;
 use hapair::command::{drill, operation, say};
 use hapair::drill::Part;
 use hapair::drill::hand::{Hand, Plug};
+use hapair::lab::machines::{Lab, Link, Machine};
+use hapair::lab::proof::Stage;
 use hapair::run::setup::Setup;
 use hapair::screen::report::Format;
 

@@ -19,11 +19,11 @@ use anyhow::{Context, Result, bail};
 
 use self::tally::Tally;
 use self::watch::Watch;
+use hapair::command::say;
+use hapair::exit;
 use hapair::lab::machines::Machine;
 use hapair::lab::proof::Stage;
 use hapair::lab::wait::{Interrupted, Wait};
-use hapair::command::say;
-use hapair::exit;
 
 /// What is injected into an install.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]

@@ -3,9 +3,9 @@
 
 use anyhow::{Context as _, Result, bail};
 
+use hapair::answers::Layout;
 use hapair::lab::program::Program;
 use hapair::lab::proof::{self, Stage};
-use hapair::answers::Layout;
 use hapair::node::{At, Cmd};
 use hapair::pair::lvm::GROUP;
 use hapair::plan::variables::vm_disk;

@@ -3,10 +3,10 @@
 
 use anyhow::{Result, bail};
 
-use hapair::lab::proof::{self, Stage};
 use hapair::answers::FencingMethod;
 use hapair::command::print;
 use hapair::exit;
+use hapair::lab::proof::{self, Stage};
 
 /// Runs an install with such answers: the fencing proof has to stop it with a clear message.
 ///

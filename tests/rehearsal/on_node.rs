@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
+use hapair::answers::{Reach, written};
+use hapair::command::print;
 use hapair::lab::proof::{self, Stage};
 use hapair::lab::wait::Wait;
 use hapair::lab::{command, write_private};
-use hapair::answers::{Reach, written};
-use hapair::command::print;
 use hapair::node::{At, Cmd};
 use hapair::run::continuation;
 use hapair::run::event::Event;

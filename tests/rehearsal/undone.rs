@@ -13,7 +13,10 @@ use crate::faults::{self, Fault};
 pub(super) fn prove(stage: &mut Stage<'_>, guest: &mut GuestProof, killed: bool) -> Result<()> {
     let storage = &stage.setup.answers.storage;
     let file = (storage.layout == Layout::Ocfs2).then(|| format!("{}/.kept-by-undo", storage.mount));
-    ensure!(file.is_some() || guest.is_real(), "without a shared mount, only a real guest can tell whether its data stayed");
+    ensure!(
+        file.is_some() || guest.is_real(),
+        "without a shared mount, only a real guest can tell whether its data stayed"
+    );
     if let Some(file) = &file {
         proof::exec(stage.pair, At::First, &Cmd::write_sh("echo kept >\"$1\" && sync", [file]))?;
     }

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::{ACKS, ID};
 use crate::answers::{Answers, Disk, HypervisorKind, Image, Vm, VmSource};
-use crate::drill::order::Order;
 use crate::drill::mirror::Mirror;
+use crate::drill::order::Order;
 use crate::node::{At, Cmd};
 use crate::pair::lvm::GROUP;
 use crate::plan::Plan;

@@ -1,10 +1,10 @@
 //! Nodes that don't take part in the cluster as they should, and how to fix that.
 
 use super::Seen;
-use crate::pair::health::NOT_INSTALLED;
 use super::trouble::Trouble;
 use crate::answers::{Answers, FencingMethod, Layout};
 use crate::pair::cluster::ClusterView;
+use crate::pair::health::NOT_INSTALLED;
 
 /// Risk of a command that overrides the cluster's safety checks.
 const SEEN: &str = "run it only if you have SEEN that the other node is off (its power, not its network): if it is still \

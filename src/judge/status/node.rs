@@ -11,11 +11,11 @@ use super::replicas::{self, Replicas};
 use crate::answers::{Answers, Layout};
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Lost, Pair};
-use crate::pair::cluster::scheduler::Forecast;
 use crate::pair::cluster::ClusterView;
-use crate::pair::health::{self, Mount};
+use crate::pair::cluster::scheduler::Forecast;
 use crate::pair::drbd;
 use crate::pair::fencing;
+use crate::pair::health::{self, Mount};
 use crate::plan::secrets;
 
 /// crm_mon with the last result of each action, which [`crate::pair::cluster::CRM_MON`] leaves out.

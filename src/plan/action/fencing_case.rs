@@ -12,10 +12,10 @@ use super::wait::views;
 use super::{Order, Seen, State, join_ban};
 use crate::node::named::Reads;
 use crate::node::{At, Cmd};
-use crate::pair::health::Mount;
 use crate::pair::cluster::{CRM_MON, ClusterView, NOT_CONNECTED, ResourceView};
 use crate::pair::drbd;
 use crate::pair::fencing::{Configuration, Fields, Kept, Proof, by_sbd, hash, is_of, lines, look, parse, sbd};
+use crate::pair::health::Mount;
 use crate::pair::refusal::Refusal;
 use crate::plan::unique;
 
@@ -179,17 +179,17 @@ impl Trial {
 }
 
 fn probes() -> Reads {
-        vec![
-("fencing", look()),
-("cluster", Cmd::read(CRM_MON)),
-("drbd", Cmd::read(["cat", "/proc/drbd"])),
-("mounts", Cmd::read(["cat", "/proc/mounts"])),
-("cib", Cmd::read(["cibadmin", "-Q", "-o", "configuration"])),
-            // The whole history: without `--verbose` it is meant to print the last success, but has been seen to print an older one
-            // (stonith_admin 2.1.5, with three events for one node). Of all nodes, so that one look answers for both victims.
-("history", Cmd::read(["stonith_admin", "--history", "*", "--verbose", "--output-as=xml"])),
-("sbd", sbd::look()),
-        ]
+    vec![
+        ("fencing", look()),
+        ("cluster", Cmd::read(CRM_MON)),
+        ("drbd", Cmd::read(["cat", "/proc/drbd"])),
+        ("mounts", Cmd::read(["cat", "/proc/mounts"])),
+        ("cib", Cmd::read(["cibadmin", "-Q", "-o", "configuration"])),
+        // The whole history: without `--verbose` it is meant to print the last success, but has been seen to print an older one
+        // (stonith_admin 2.1.5, with three events for one node). Of all nodes, so that one look answers for both victims.
+        ("history", Cmd::read(["stonith_admin", "--history", "*", "--verbose", "--output-as=xml"])),
+        ("sbd", sbd::look()),
+    ]
 }
 
 /// The roles as one word, preceded by the connection and the disks unless those are as they should be.

@@ -7,9 +7,9 @@ use super::wait::{views, waiting};
 use super::{Act, Seen, Settle, State, fencing_device};
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd};
-use crate::pair::health::{self, Mount};
 use crate::pair::cluster::{CRM_MON, ClusterView};
 use crate::pair::drbd::{self, Device};
+use crate::pair::health::{self, Mount};
 use crate::plan::unique;
 
 /// Prints the names of the stand-ins whose process is running, one per line.
@@ -170,7 +170,7 @@ impl Act for Verify {
         };
         let outputs = At::BOTH.map(|at| seen.named(at, &self.probes()));
         let mut missing: Vec<Missing> =
- At::BOTH.into_iter().flat_map(|at| self.storage(&self.nodes[at], &outputs[at])).collect();
+            At::BOTH.into_iter().flat_map(|at| self.storage(&self.nodes[at], &outputs[at])).collect();
         let view = &views[0];
         let members = views.iter().flat_map(|view| view.missing_membership(&self.nodes));
         let resources = view.missing_resources(&[]).into_iter().chain(fencing_device::missing(view, &[]));
@@ -256,10 +256,8 @@ mod tests {
                 hypervisor: "stand-in".to_owned(),
                 limit: limit(),
             };
-            let out = |text: &str| Output { stdout: text.into(), ..Output::default() };
-            let node = [out(""), out(line)];
-            let seen = Seen { outputs: [&node, &node], ..Seen::NOTHING };
-            verify.storage(&seen).into_iter().map(|missing| missing.what).collect::<Vec<_>>().join("; ")
+            let outputs = [("drbd", Output { stdout: line.into(), ..Output::default() })].into_iter().collect();
+            verify.storage("node1", &outputs).into_iter().map(|missing| missing.what).collect::<Vec<_>>().join("; ")
         };
         assert_eq!(found(" 3: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----\n"), "");
         assert!(

@@ -3,7 +3,7 @@
 use console::{measure_text_width, truncate_str};
 
 use crate::change::{Progress, Risk};
-use crate::screen::report::gauge::gauge;
+use crate::screen::report::bars::Row;
 use crate::screen::report::model::{Doing, Lane, Mark, Model, Said, Step};
 use crate::screen::report::style::{Style, Tone, columns};
 use crate::screen::report::words;
@@ -34,13 +34,13 @@ fn mark(model: &Model, mark: Mark, style: Style) -> (Tone, String) {
 }
 
 /// The part that is redrawn all the time, below the permanent output: the running step, both nodes, and the remaining steps.
-pub(super) fn frame(model: &Model, width: usize, height: usize, style: Style) -> Vec<String> {
+pub(super) fn frame(model: &Model, width: usize, height: usize, style: Style) -> Vec<Row> {
     let width = columns(width);
     // One row less: the cursor is below the last line.
     let rows = height.saturating_sub(1).max(1);
-    let mut lines = Vec::new();
+    let mut lines: Vec<Row> = Vec::new();
     if let Some(step) = model.step() {
-        lines.push(step_row(model, step, width, style));
+        lines.push(step_row(model, step, width, style).into());
     }
     lines.extend(lanes(model, width, style));
     if !model.active {
@@ -52,7 +52,7 @@ pub(super) fn frame(model: &Model, width: usize, height: usize, style: Style) ->
         let room = rows.saturating_sub(lines.len() + footer).min(REMARKS);
         let from = step.remarks.len().saturating_sub(room);
         lines.extend(
-            step.remarks[from..].iter().map(|(tone, text)| style.line(*tone, &format!("       {text}"), width)),
+            step.remarks[from..].iter().map(|(tone, text)| style.line(*tone, &format!("       {text}"), width).into()),
         );
     }
     // The last finished steps should stay visible, too.
@@ -60,14 +60,14 @@ pub(super) fn frame(model: &Model, width: usize, height: usize, style: Style) ->
     let room = rows.saturating_sub(lines.len() + footer + over.min(OVER));
     let pending: Vec<&Step> = model.pending().collect();
     let shown = if pending.len() <= room { pending.len() } else { room.saturating_sub(1) };
-    lines.extend(pending[..shown].iter().map(|step| step_row(model, step, width, style)));
+    lines.extend(pending[..shown].iter().map(|step| step_row(model, step, width, style).into()));
     let hidden = pending.len() - shown;
     if hidden > 0 && room > 0 {
         let text = format!(" …     {}", words::count(hidden, "more step"));
-        lines.push(style.line(Tone::Faint, &text, width));
+        lines.push(style.line(Tone::Faint, &text, width).into());
     }
     if footer > 0 {
-        lines.push(footer_row(model, width, style));
+        lines.push(footer_row(model, width, style).into());
     }
     lines.truncate(rows);
     lines
@@ -103,7 +103,7 @@ fn footer_row(model: &Model, width: usize, style: Style) -> String {
 }
 
 /// One line for each node, or one for both while they do something together; a bar below where there is progress.
-fn lanes(model: &Model, width: usize, style: Style) -> Vec<String> {
+fn lanes(model: &Model, width: usize, style: Style) -> Vec<Row> {
     let idle = |lane: &Lane| lane.doing == Doing::Nothing;
     let all_idle = model.lanes.iter().all(idle);
     if all_idle && idle(&model.both) && model.step().is_none() {
@@ -144,17 +144,25 @@ fn lanes(model: &Model, width: usize, style: Style) -> Vec<String> {
             if let Some(over) = so_far.over {
                 text = format!("{text}: {over}");
             }
-            let bar = words::percent(&progress).map(|percent| gauge(percent, so_far.bar, style.unicode) + "  ");
-            let bar = bar.unwrap_or_default();
-            if !bar.is_empty() || !so_far.text.is_empty() {
-                let parts = [(Tone::Plain, blank.as_str()), (Tone::Good, &bar), (Tone::Plain, &so_far.text)];
-                below = Some(style.row(&parts, "", width));
-            }
+            below = match words::percent(&progress) {
+                Some(percent) => Some(gauge(&blank, percent, so_far.bar, &so_far.text, width, style)),
+                None if so_far.text.is_empty() => None,
+                None => Some(style.line(Tone::Plain, &format!("{blank}{}", so_far.text), width).into()),
+            };
         }
-        lines.push(style.row(&[(Tone::Faint, &label), (tone, &text)], &right, width));
+        lines.push(style.row(&[(Tone::Faint, &label), (tone, &text)], &right, width).into());
         lines.extend(below);
     }
     lines
+}
+
+fn gauge(indent: &str, percent: f64, cells: usize, text: &str, width: usize, style: Style) -> Row {
+    let indent = &indent[..indent.len().min(width - 1)];
+    let cells = cells.min(width - indent.len());
+    let painted = style.paint(Tone::Good, "|");
+    let (colour, reset) = painted.split_once('|').unwrap_or_default();
+    let text = style.line(Tone::Plain, &format!("  {text}"), width - indent.len() - cells);
+    Row { before: format!("{indent}{colour}"), gauge: Some((percent, cells)), after: format!("{reset}{text}") }
 }
 
 fn doing(lane: &Lane, style: Style) -> (Tone, String) {

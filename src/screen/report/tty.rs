@@ -3,7 +3,6 @@
 //! Finished steps are printed once and stay, so that you can scroll back and copy them. Only the last lines are redrawn,
 //! ten times a second while something changes. A thread does that, since a command may run for minutes without any event.
 
-use std::fmt::Write as _;
 use std::io::Write;
 use std::panic;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
@@ -14,9 +13,10 @@ use std::time::{Duration, Instant};
 use console::Term;
 
 use crate::run::event::{Event, Sink};
+use crate::screen::report::bars::Bars;
 use crate::screen::report::frame::{frame, stays};
 use crate::screen::report::model::Model;
-use crate::screen::report::style::{Style, rows};
+use crate::screen::report::style::Style;
 use crate::terminal;
 
 /// Time between two redraws.
@@ -34,15 +34,12 @@ pub struct Tty {
 }
 
 struct Screen {
-    out: Box<dyn Write + Send>,
+    bars: Bars,
     size: Size,
     style: Style,
     start: Instant,
     model: Model,
-    /// The lines on the screen that will be redrawn.
-    drawn: Vec<String>,
     drawn_at: Option<Instant>,
-    cursor_hidden: bool,
     /// Nothing is drawn until the next event.
     paused: bool,
 }
@@ -57,14 +54,12 @@ impl Tty {
 
     fn new(out: Box<dyn Write + Send>, size: Size, style: Style) -> Self {
         let screen = Arc::new(Mutex::new(Screen {
-            out,
+            bars: Bars::new(out, style),
             size,
             style,
             start: Instant::now(),
             model: Model::default(),
-            drawn: Vec::new(),
             drawn_at: None,
-            cursor_hidden: false,
             paused: false,
         }));
         let (stop, stopped) = channel();
@@ -124,7 +119,7 @@ impl Sink for Tty {
         }
         if over {
             // The process may exit without running destructors.
-            screen.show_cursor();
+            screen.pause();
         }
         Ok(())
     }
@@ -137,7 +132,7 @@ impl Drop for Tty {
             let _ = ticker.join();
         }
         // The last drawn lines stay: they show how far a run got that ended without a final event.
-        lock(&self.screen).show_cursor();
+        lock(&self.screen).bars.leave();
     }
 }
 
@@ -146,61 +141,14 @@ impl Screen {
     fn draw(&mut self, lines: &[String]) {
         self.model.now = self.start.elapsed();
         let (height, width) = (self.size)();
-        let frame = frame(&self.model, width, height, self.style);
-        if !lines.is_empty() || frame != self.drawn {
-            self.put(lines, frame, width);
-        }
-    }
-
-    /// Everything goes out in one write, so that a half-drawn screen is never seen, not even after a kill.
-    fn put(&mut self, lines: &[String], frame: Vec<String>, width: usize) {
-        // Synchronised output: terminals that support it show everything at once, others ignore it.
-        let mut text = "\x1b[?2026h".to_owned();
-        if !frame.is_empty() && !self.cursor_hidden {
-            text.push_str("\x1b[?25l");
-            self.cursor_hidden = true;
-        }
-        let rows = rows(&self.drawn, width);
-        text.push('\r');
-        if rows > 0 {
-            let _ = write!(text, "\x1b[{rows}A");
-        }
-        // Clear everything at once and not line by line: a line whose end was cleared may still count as a full one
-        // when the terminal rewraps.
-        text.push_str("\x1b[J");
-        for line in lines {
-            let _ = write!(text, "{line}\r\n");
-        }
-        // No automatic line breaks: a character that is wider than expected must not start a new row, since rows are counted.
-        text.push_str("\x1b[?7l");
-        for line in &frame {
-            let _ = write!(text, "{line}\r\n");
-        }
-        text.push_str("\x1b[?7h\x1b[?2026l");
-        self.drawn = frame;
+        self.bars.draw(lines, frame(&self.model, width, height, self.style), (height, width));
         self.drawn_at = Some(Instant::now());
-        self.write(&text);
     }
 
-    /// Removes the changing part, so that something else can write to the terminal.
+    /// Removes the changing part and shows the cursor, so that something else can write to the terminal.
     fn pause(&mut self) {
         self.paused = true;
-        if !self.drawn.is_empty() {
-            self.put(&[], Vec::new(), (self.size)().1);
-        }
-        self.show_cursor();
-    }
-
-    fn show_cursor(&mut self) {
-        if self.cursor_hidden {
-            self.cursor_hidden = false;
-            self.write("\x1b[?25h");
-        }
-    }
-
-    /// Ignores errors: a closed terminal is no reason to stop a run.
-    fn write(&mut self, text: &str) {
-        let _ = self.out.write_all(text.as_bytes()).and_then(|()| self.out.flush());
+        self.bars.draw(&[], Vec::new(), (self.size)());
     }
 }
 
@@ -215,38 +163,12 @@ mod tests {
     use crate::run::event::StepName;
     use crate::run::failure::Failure;
 
-    /// What an endless screen shows after all that output, and whether the cursor is visible.
+    /// What a large screen shows after all that output, and whether the cursor is visible.
     fn seen(bytes: &[u8]) -> (String, bool) {
-        let text = std::str::from_utf8(bytes).unwrap();
-        let (mut lines, mut row, mut cursor) = (vec![String::new()], 0, true);
-        let mut rest = text.chars();
-        while let Some(character) = rest.next() {
-            match character {
-                '\r' => {}
-                '\n' => {
-                    row += 1;
-                    lines.resize(lines.len().max(row + 1), String::new());
-                }
-                '\u{1b}' => {
-                    let mut control = String::new();
-                    while !control.ends_with(|c: char| c.is_ascii_alphabetic()) {
-                        control.push(rest.next().unwrap());
-                    }
-                    match control.as_str() {
-                        "[J" => {
-                            lines.truncate(row);
-                            lines.push(String::new());
-                        }
-                        "[?25l" => cursor = false,
-                        "[?25h" => cursor = true,
-                        "[?7l" | "[?7h" | "[?2026l" | "[?2026h" => {}
-                        up => row -= up[1..].strip_suffix('A').unwrap().parse::<usize>().unwrap(),
-                    }
-                }
-                character => lines[row].push(character),
-            }
-        }
-        (lines.join("\n"), cursor)
+        let size = std::num::NonZeroU16::new(100).unwrap();
+        let mut terminal = vt100::Parser::new(size, size, 0);
+        terminal.process(bytes);
+        (terminal.screen().contents() + "\n", !terminal.screen().hide_cursor())
     }
 
     const PLAIN: Style = Style { colour: false, unicode: true };
@@ -363,7 +285,7 @@ mod tests {
         drop(tty);
         let most = start.elapsed().as_millis() / (TICK / 2).as_millis() * 2 + 4;
         let written = kept.text();
-        let drawn = written.matches("\u{1b}[J").count();
+        let drawn = written.matches("\u{1b}[?2026h").count();
         assert!(u128::try_from(drawn).unwrap() <= most, "{drawn} drawings, at most {most}");
     }
 

@@ -6,9 +6,9 @@ use anyhow::{Result, bail};
 
 use super::watch::Watch;
 use super::{both_back, end, wait};
+use crate::faults::Fault;
 use hapair::exit;
 use hapair::lab::machines::Machine;
-use crate::faults::Fault;
 use hapair::lab::proof::Stage;
 
 /// Short enough to wait out: TCP sends lost data again.

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use anyhow::{Result, bail};
 
 use super::watch::Announced;
+use crate::faults::Fault;
 use hapair::command::{print, say};
 use hapair::lab::machines::Machine;
-use crate::faults::Fault;
 
 /// Where a fault is injected.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -70,9 +70,7 @@ fn fencing_left_over_from_an_earlier_method_is_reported_with_the_commands_that_r
     const IPMI: &str = r#"<primitive id="fence-node1" class="stonith" type="external/ipmi"/><primitive id="fence-node2" class="stonith" type="external/ipmi"/>"#;
     use crate::pair::fencing::object::tests::{SSH, cib};
     let with = |cib: &str| {
-        let look = || {
-            Ok(super::node_with(&answers(), &[("fencing", &proved(cib)), ("cib", cib)]))
-        };
+        let look = || Ok(super::node_with(&answers(), &[("fencing", &proved(cib)), ("cib", cib)]));
         standing([look(), look()])
     };
     let counter = r#"<primitive id="hapair-drill" class="ocf" provider="hapair" type="StandIn"/>"#;

@@ -9,6 +9,13 @@ const PLAIN: Style = Style { colour: false, unicode: true };
 const ASCII: Style = Style { colour: false, unicode: false };
 const COLOUR: Style = Style { colour: true, unicode: true };
 
+/// The rows as indicatif draws them.
+fn frame(model: &Model, width: usize, height: usize, style: Style) -> Vec<String> {
+    let mut bars = crate::screen::report::bars::Bars::new(Box::new(std::io::sink()), style);
+    bars.draw(&[], super::frame(model, width, height, style), (height, width));
+    bars.lines()
+}
+
 /// A run that gets its events from a test, and its permanent output.
 struct Run {
     model: Model,

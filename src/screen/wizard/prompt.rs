@@ -1,0 +1,97 @@
+//! A question's prompt, by dialoguer: a selection, a line of text or a password.
+
+use std::io;
+
+use console::{Term, measure_text_width};
+use dialoguer::{Input, Password, Select};
+
+use super::keys::{self, End, Mode};
+use super::question::{Choice, Kind, Take};
+use crate::screen::report::style::{Style, columns, rows};
+use crate::screen::theme::{INDENT, Theme};
+use crate::terminal;
+
+/// What the user has entered at a question so far.
+#[derive(Debug, Default)]
+pub(super) struct Entry {
+    /// The selected index in the list.
+    pub(super) at: usize,
+    /// The typed text; at a list, the first letters of a choice.
+    pub(super) text: String,
+    /// What is wrong with it.
+    pub(super) wrong: Option<String>,
+}
+
+/// Asks once, in `room` rows. Returns what ended it, and how many rows dialoguer has left on the screen: it counts neither those of a
+/// text that is longer than the window, nor those that a narrower window has added.
+pub(super) fn ask(kind: &Kind, entry: &mut Entry, room: usize, style: Style) -> io::Result<(End, usize)> {
+    let (term, theme) = (Term::stderr(), Theme::new(style));
+    let width = || terminal::size().1;
+    match kind {
+        Kind::Choose { choices, .. } => {
+            let theme = Theme::list(style, columns(width()), choices.iter().map(label).collect());
+            let tallest = (0..choices.len()).map(|index| theme.choice(index, true).len()).max().unwrap_or(1);
+            let paged = choices.len() + tallest - 1 > room;
+            let page = if paged { room.saturating_sub(tallest).max(1) } else { choices.len() };
+            let select = Select::with_theme(&theme).items(0..choices.len()).default(entry.at).max_length(page);
+            let select = if paged { select.with_prompt("") } else { select };
+            let (at, end) = keys::during(Mode::Select, || select.report(false).interact_on(&term))?;
+            if at != entry.at {
+                *entry = Entry { at, ..Entry::default() };
+            }
+            let drawn = theme.drawn(page);
+            Ok((end, rows(&drawn, width()) - drawn.len()))
+        }
+        Kind::Text { .. } => {
+            let input = Input::<String>::with_theme(&theme).with_initial_text(&entry.text).allow_empty(true);
+            let (text, end) = keys::during(Mode::Input, || input.report(false).interact_text_on(&term))?;
+            entry.text = text;
+            Ok((end, (INDENT + measure_text_width(&entry.text) - 1) / width()))
+        }
+        Kind::Secret { .. } => {
+            let password = Password::with_theme(&theme).allow_empty_password(true).report(false);
+            let (text, end) = keys::during(Mode::Password, || password.interact_on(&term))?;
+            entry.text = text;
+            Ok((end, 0))
+        }
+    }
+}
+
+fn label(choice: &Choice) -> (String, bool) {
+    match &choice.take {
+        Take::Values(_) => (choice.label.clone(), true),
+        Take::Not(why) => (format!("{} ({why})", choice.label), false),
+    }
+}
+
+impl Entry {
+    /// Handles a key that dialoguer doesn't know.
+    pub(super) fn key(&mut self, kind: &Kind, key: char) {
+        match (key, kind) {
+            // Ctrl-U and Ctrl-W as in a shell.
+            ('\x15', _) => self.text.clear(),
+            ('\x17', _) => self.text.truncate(self.text.trim_end().rfind(' ').map_or(0, |space| space + 1)),
+            ('\x08' | '\x7f', _) => drop(self.text.pop()),
+            ('\t', Kind::Text { default: Some(default), .. }) if self.text.is_empty() => self.text.clone_from(default),
+            _ if key.is_control() => {}
+            _ => self.text.push(key),
+        }
+        self.wrong = None;
+        if let Kind::Choose { choices, .. } = kind
+            && !self.text.is_empty()
+        {
+            let typed = self.text.to_lowercase();
+            match choices.iter().position(|choice| choice.label.to_lowercase().starts_with(&typed)) {
+                Some(at) => self.at = at,
+                None => self.wrong = Some(self.nothing_begins()),
+            }
+        }
+    }
+
+    pub(super) fn nothing_begins(&self) -> String {
+        format!(
+            "Nothing in this list begins with `{}`. Move with Up and Down, or delete what you typed with Backspace.",
+            self.text
+        )
+    }
+}
