@@ -15,8 +15,8 @@ use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use crate::command::plan;
 use crate::drill::Part;
 use crate::lab;
-use crate::run::setup::Places;
-use crate::screen::report::Format;
+use crate::run::setup::GlobalOptions;
+use crate::ui::report::Format;
 
 /// The version, with the commit that it was built from, if known.
 pub const VERSION: &str = env!("HAPAIR_VERSION");
@@ -52,7 +52,7 @@ pub struct Cli {
     pub install: InstallArgs,
     /// Files and folders.
     #[command(flatten)]
-    pub places: Places,
+    pub places: GlobalOptions,
 }
 
 /// The answers file of a command that needs one; see [`crate::command::answers_file`].

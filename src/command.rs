@@ -22,7 +22,7 @@ pub mod vm;
 
 use std::io::Write as _;
 
-use crate::screen::report::words::{harmless, harmless_json};
+use crate::ui::report::words::{harmless, harmless_json};
 
 /// Prints a command's output to stdout, for people. Control characters in text from a node can't move the cursor.
 ///

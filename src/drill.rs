@@ -1,13 +1,13 @@
 //! `hapair drill`: causes faults on a running pair on purpose, and measures what they cost.
 //!
-//! Faults are caused by commands on the nodes or, in a rehearsal, by a [`hand`] at the machines. Their cost is measured from here:
+//! Faults are caused by commands on the nodes or, in a rehearsal, by a fault [`injector`] at the machines. Their cost is measured from here:
 //! a counter ([`guest`]) writes ten times a second, its acknowledgements arrive over the network ([`watch`], [`ledger`]), and
 //! afterwards its data is read from disk.
 
+pub mod capabilities;
 pub mod guest;
-pub mod hand;
+pub mod injector;
 pub mod ledger;
-pub mod means;
 pub mod migration;
 pub mod mirror;
 pub mod order;

@@ -20,10 +20,10 @@ pub mod rootfs;
 mod saved;
 pub mod scenario;
 pub mod shared_disk;
+mod spec;
 pub mod times;
 pub mod uml;
 pub mod wait;
-mod wish;
 
 pub use options::Options;
 
@@ -42,7 +42,7 @@ use crate::command::{plan, print, say};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
 use crate::run::cancel::Cancel;
-use crate::run::setup::{Places, Setup};
+use crate::run::setup::{GlobalOptions, Setup};
 use crate::run::state;
 use machines::{Lab, Machine};
 use mapping::Ground;
@@ -51,9 +51,9 @@ use process_lists::ProcessLists;
 use program::Program;
 use proof::Stage;
 use scenario::Scenario;
+use spec::{cache_folder, spec};
 use times::Times;
 use wait::{Interrupted, Wait};
-use wish::{cache_folder, wish};
 
 /// How long a machine may stay off while we wait for it to come up.
 const OFF_AT_MOST: Duration = Duration::from_secs(120);
@@ -64,7 +64,7 @@ const SCRATCH: &str = "HAPAIR_SCRATCH";
 ///
 /// # Errors
 /// When the machines can't be created.
-pub fn run(args: &Options, places: Places, scenario: &dyn Scenario) -> Result<u8> {
+pub fn run(args: &Options, places: GlobalOptions, scenario: &dyn Scenario) -> Result<u8> {
     if let Some(folder) = &args.save {
         saved::check_target(folder)?;
     }
@@ -112,10 +112,10 @@ fn engine(args: &Options) -> Result<Engine> {
 }
 
 /// Does everything that needs the network, then runs this program again in its own namespace.
-fn outside(args: &Options, answers: &Answers, places: &Places) -> Result<u8> {
+fn outside(args: &Options, answers: &Answers, places: &GlobalOptions) -> Result<u8> {
     let (scratch, _lock) = cache::run_folder(&cache_folder()?)?;
-    let wish = wish(args, Engine::Uml, answers, places, &scratch)?;
-    uml::prepare(&wish, &|text| say(text))?;
+    let spec = spec(args, Engine::Uml, answers, places, &scratch)?;
+    uml::prepare(&spec, &|text| say(text))?;
     let words: Vec<OsString> = std::env::args_os().skip(1).collect();
     let code = uml::enter_namespace(&words, &[(SCRATCH, scratch.as_os_str())])?;
     if !args.keep {
@@ -129,19 +129,19 @@ fn rehearse(
     scenario: &dyn Scenario,
     engine: Engine,
     answers: Answers,
-    places: Places,
+    places: GlobalOptions,
     scratch: &Path,
 ) -> Result<u8> {
     let began = Instant::now();
     let rest = scratch.to_owned();
     // The machines always end with this process, but their disks are files that have to be removed.
     let cancel = Cancel::listen_and(move || drop(cache::remove(&rest)))?;
-    let wish = wish(args, engine, &answers, &places, scratch)?;
+    let spec = spec(args, engine, &answers, &places, scratch)?;
     let tell = |text: &str| say(text);
     let mut lab: Box<dyn Lab> = if engine == Engine::Qemu {
-        Box::new(qemu::new(&wish, &qemu::Options { qemu: args.qemu.clone() }, &tell)?)
+        Box::new(qemu::new(&spec, &qemu::Options { qemu: args.qemu.clone() }, &tell)?)
     } else {
-        Box::new(uml::new(&wish, &tell)?)
+        Box::new(uml::new(&spec, &tell)?)
     };
     let ground = Ground {
         device: lab.data_device(),
@@ -165,7 +165,7 @@ fn rehearse(
             Reach::Ssh { user: "root".to_owned(), host: login.host, port: Some(login.port) };
     }
     let login = lab.login(Machine::First);
-    let places = Places {
+    let places = GlobalOptions {
         state_dir: Some(scratch.join("state")),
         identity: Some(login.key.clone()),
         ssh_config: None,

@@ -17,5 +17,5 @@ pub mod pair;
 pub mod plan;
 pub mod random;
 pub mod run;
-pub mod screen;
 pub mod terminal;
+pub mod ui;

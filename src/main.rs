@@ -8,7 +8,7 @@ use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
 use hapair::command::ask::{self, Then};
 use hapair::command::operation::Options;
 use hapair::command::{self, install, say, typed};
-use hapair::drill::hand::Nobody;
+use hapair::drill::injector::Nobody;
 use hapair::exit;
 use hapair::exit::WrongUsage;
 use hapair::lab;
@@ -16,8 +16,8 @@ use hapair::plan::step::Catalog;
 use hapair::run::cancel::Cancel;
 use hapair::run::failure::Failure;
 use hapair::run::lock;
-use hapair::run::setup::{Places, Setup};
-use hapair::screen::report::Format;
+use hapair::run::setup::{GlobalOptions, Setup};
+use hapair::ui::report::Format;
 
 fn main() -> ExitCode {
     let cli = cli::parse();
@@ -175,7 +175,7 @@ fn needed(given: Option<PathBuf>, command: &str) -> Result<PathBuf, WrongUsage> 
 }
 
 /// Reads an answers file for a command that queries the nodes.
-fn load(answers: &std::path::Path, places: Places) -> anyhow::Result<Setup> {
+fn load(answers: &std::path::Path, places: GlobalOptions) -> anyhow::Result<Setup> {
     let mut setup = Setup::load(answers, places, Secrets::Resolve)?;
     setup.measure()?;
     Ok(setup)
@@ -184,7 +184,12 @@ fn load(answers: &std::path::Path, places: Places) -> anyhow::Result<Setup> {
 /// Reads an answers file for work on a running pair. Neither the BMCs' passwords nor the VMs' images are needed, and in an emergency they
 /// may not be at hand. `ignore` may name the command's own `checks`, and those of the preflight, so that a script can pass the same
 /// options to every command.
-fn load_live(answers: &std::path::Path, places: Places, ignore: Vec<String>, checks: &[&str]) -> anyhow::Result<Setup> {
+fn load_live(
+    answers: &std::path::Path,
+    places: GlobalOptions,
+    ignore: Vec<String>,
+    checks: &[&str],
+) -> anyhow::Result<Setup> {
     let unknown = |name: &&String| !checks.contains(&name.as_str()) && may_ignore(std::slice::from_ref(*name)).is_err();
     if let Some(name) = ignore.iter().find(unknown) {
         return Err(
@@ -208,7 +213,7 @@ fn operate(
 /// Runs the whole install or a single step, which may run the steps that it needs first.
 fn install(
     answers: &std::path::Path,
-    places: Places,
+    places: GlobalOptions,
     args: RunArgs,
     continue_after_reboot: bool,
     step: Option<(String, bool)>,

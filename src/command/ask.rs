@@ -13,16 +13,16 @@ use crate::exit;
 use crate::plan::step::Catalog;
 use crate::run::atomic;
 use crate::run::cancel::Cancel;
-use crate::run::setup::{Places, Setup};
-use crate::screen::report;
-use crate::screen::report::style::Tone;
-use crate::screen::wizard::Wizard;
-use crate::screen::wizard::asker::Asker;
-use crate::screen::wizard::draft::Draft;
-use crate::screen::wizard::machines::{Machines, Real};
-use crate::screen::wizard::question::{Check, Choice, Kind, Question};
-use crate::screen::wizard::terminal::{Terminal, here};
+use crate::run::setup::{GlobalOptions, Setup};
 use crate::terminal;
+use crate::ui::report;
+use crate::ui::report::style::Tone;
+use crate::ui::wizard::Wizard;
+use crate::ui::wizard::asker::Asker;
+use crate::ui::wizard::draft::Draft;
+use crate::ui::wizard::machines::{Machines, Real};
+use crate::ui::wizard::question::{Check, Choice, Kind, Question};
+use crate::ui::wizard::terminal::{Terminal, here};
 
 /// What to do with the answers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub enum Then {
 ///
 /// # Errors
 /// When the file can't be read or written, is wrong, or names a machine that can't be reached.
-pub fn run(file: Option<&Path>, places: &Places, then: &Then) -> Result<u8> {
+pub fn run(file: Option<&Path>, places: &GlobalOptions, then: &Then) -> Result<u8> {
     let draft = begin(file)?;
     if !here() {
         if *then == Then::Save && draft.load().is_ok() {
@@ -54,7 +54,7 @@ pub fn run(file: Option<&Path>, places: &Places, then: &Then) -> Result<u8> {
     let mut terminal = Terminal::new();
     let mut machines = Real::new(places.clone())?;
     match wizard(&mut terminal, &mut machines, file, draft, places, then, &cancel) {
-        Err(error) if error.is::<crate::screen::wizard::asker::Interrupted>() => {
+        Err(error) if error.is::<crate::ui::wizard::asker::Interrupted>() => {
             terminal::restore();
             say("hapair: cancelled; nothing was changed");
             Ok(exit::INTERRUPTED)
@@ -104,13 +104,13 @@ fn missing(draft: &Draft, file: Option<&Path>) -> String {
 /// The wizard with any asker and any machines.
 ///
 /// # Errors
-/// As [`run`]; [`crate::screen::wizard::asker::Interrupted`].
+/// As [`run`]; [`crate::ui::wizard::asker::Interrupted`].
 pub fn wizard(
     asker: &mut dyn Asker,
     machines: &mut dyn Machines,
     file: Option<&Path>,
     draft: Draft,
-    places: &Places,
+    places: &GlobalOptions,
     then: &Then,
     cancel: &Cancel,
 ) -> Result<u8> {
@@ -169,7 +169,7 @@ pub fn wizard(
 }
 
 /// Saves the answers, and says how to install with them.
-fn only_save(wizard: &mut Wizard<'_>, file: &Path, places: &Places) -> Result<u8> {
+fn only_save(wizard: &mut Wizard<'_>, file: &Path, places: &GlobalOptions) -> Result<u8> {
     save(&wizard.draft, file)?;
     wizard.asker().say(Tone::Good, &format!("The answers are in {}, readable by you only.", file.display()));
     wizard.asker().say(Tone::Plain, &format!("To install: {}", places.command("install", file)));
@@ -261,7 +261,7 @@ fn save(draft: &Draft, file: &Path) -> Result<()> {
 }
 
 /// Installs, like `hapair install --answers FILE`. `told`: warnings that the user has already seen.
-fn go(file: &Path, places: &Places, ignore: &[String], told: Vec<String>, cancel: &Cancel) -> Result<u8> {
+fn go(file: &Path, places: &GlobalOptions, ignore: &[String], told: Vec<String>, cancel: &Cancel) -> Result<u8> {
     // The install needs an ordinary terminal, like any other command.
     terminal::restore();
     let mut setup = Setup::load(file, places.clone(), Secrets::Resolve)?;

@@ -4,8 +4,8 @@ use anyhow::{Context as _, Result};
 use console::Term;
 use dialoguer::Input;
 
-use crate::screen::report::style::Style;
-use crate::screen::theme::Theme;
+use crate::ui::report::style::Style;
+use crate::ui::theme::Theme;
 
 /// Whether an install may go on without the proof of the fencing. The option has already asked for that; on a terminal the user
 /// is asked again and has to type the cluster's name a second time. Without a terminal, the option alone decides.

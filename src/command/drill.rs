@@ -10,17 +10,17 @@ use anyhow::Result;
 use super::operation::{self, Consent, Runner};
 use super::status::Drift;
 use crate::answers::Layout;
+use crate::drill::capabilities::Capabilities;
 use crate::drill::guest::{self, mirrored::Counter};
-use crate::drill::hand::Hand;
-use crate::drill::means::Means;
+use crate::drill::injector::FaultInjector;
 use crate::drill::mirror::Mirror;
 use crate::drill::page::{self, Head};
 use crate::drill::run::{Drill, Stop, mends};
-use crate::drill::stage::Ground;
+use crate::drill::stage::ScenarioContext;
 use crate::drill::unfinished::Unfinished;
 use crate::drill::watch::Watch;
 use crate::exit;
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::node::{At, Pair};
 use crate::pair::facts::Facts;
 use crate::run::atomic;
@@ -31,7 +31,7 @@ use crate::run::log::Log;
 use crate::run::outcome::part::asked;
 use crate::run::outcome::{Outcome, Part, Verdict};
 use crate::run::setup::Setup;
-use crate::screen::report::Format;
+use crate::ui::report::Format;
 
 /// What to do, and how to show it.
 pub struct Options<'a> {
@@ -44,7 +44,7 @@ pub struct Options<'a> {
     /// What kind of machines these are, if they are not the user's own.
     pub ground: Option<String>,
     /// Who works on the machines directly.
-    pub hand: &'a RefCell<dyn Hand + 'a>,
+    pub hand: &'a RefCell<dyn FaultInjector + 'a>,
 }
 
 /// Runs it and returns the exit code: 0 if every requested part has passed.
@@ -77,16 +77,16 @@ pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'
     let mirrors = counter.as_ref().map_or_else(|| vec![Mirror::shared(&setup.answers)], |own| own.mirrors.clone());
     // What could not be done before may be possible now.
     kept.outcomes.retain(|outcome| parts.contains(&outcome.part) && !matches!(outcome.verdict, Verdict::Skipped(_)));
-    let standing = Standing::look(&setup.answers, pair);
+    let status = ClusterStatus::look(&setup.answers, pair);
     // An unfinished part is undone before the pair is judged; until then, the answers say what the pair can do.
-    let means = if kept.running.is_none() {
-        check_healthy(setup, pair, &standing)?;
-        Means::new(&setup.answers, &standing)
+    let capabilities = if kept.running.is_none() {
+        check_healthy(setup, pair, &status)?;
+        Capabilities::new(&setup.answers, &status)
     } else {
-        Means::once_mended(&setup.answers, &standing)
+        Capabilities::once_mended(&setup.answers, &status)
     };
-    let harms = kept.running.is_some() || parts.iter().any(|part| means.refuse(*part).is_none());
-    let preview = announcement(setup, &standing, &means, &mirrors, &parts, &kept, &*options.hand.borrow());
+    let harms = kept.running.is_some() || parts.iter().any(|part| capabilities.refuse(*part).is_none());
+    let preview = announcement(setup, &status, &capabilities, &mirrors, &parts, &kept, &*options.hand.borrow());
     if !options.run.dry_run {
         super::say(&preview);
         let consequences = format!("The drill interrupts the VMs of {} repeatedly.", setup.answers.cluster);
@@ -120,7 +120,7 @@ pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'
         setup,
         platform: &survey.platform,
         pair,
-        means,
+        capabilities,
         mirrors,
         counter: start.as_ref().map(|start| start as &dyn Fn() -> Result<(), Stop>),
         cancel: options.run.cancel,
@@ -139,7 +139,7 @@ pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'
         let head = Head {
             began: kept.began,
             nodes: setup.names().into_iter().zip(&survey.facts).map(node).collect(),
-            fencing: standing.fencing.method.to_owned(),
+            fencing: status.fencing.method.to_owned(),
             ground: options.ground.clone(),
         };
         page::write(setup, &head, &kept.outcomes, path)?;
@@ -178,7 +178,7 @@ fn undo_earlier(drill: &mut Drill<'_>, kept: &mut Unfinished) -> Result<(), Stop
         return Ok(());
     }
     drill.restore(kept)?;
-    Ok(check_healthy(drill.setup, drill.pair, &Standing::look(&drill.setup.answers, drill.pair))?)
+    Ok(check_healthy(drill.setup, drill.pair, &ClusterStatus::look(&drill.setup.answers, drill.pair))?)
 }
 
 /// Reports the end of a drill that began at this time, and returns the exit code.
@@ -245,16 +245,16 @@ fn check_observer(setup: &Setup) -> Result<()> {
 }
 
 /// Applies the same criteria as `hapair status`: a drill never touches a pair that is not healthy.
-fn check_healthy(setup: &Setup, pair: &Pair, standing: &Standing) -> Result<(), Failure> {
-    for (at, node) in At::BOTH.into_iter().zip(&standing.nodes) {
+fn check_healthy(setup: &Setup, pair: &Pair, status: &ClusterStatus) -> Result<(), Failure> {
+    for (at, node) in At::BOTH.into_iter().zip(&status.nodes) {
         if let Err(why) = node {
             return Err(unreachable(&pair.at(at).name, why));
         }
     }
-    if !standing.troubles.is_empty() {
-        let what: Vec<&str> = standing.troubles.iter().map(|trouble| trouble.what.as_str()).collect();
+    if !status.troubles.is_empty() {
+        let what: Vec<&str> = status.troubles.iter().map(|trouble| trouble.what.as_str()).collect();
         let what = format!("the pair is not healthy, and a drill would make it worse: {}", what.join("; "));
-        return Err(refused(None, what, &format!("hapair status; {}", mends(&standing.troubles))));
+        return Err(refused(None, what, &format!("hapair status; {}", mends(&status.troubles))));
     }
     if let Drift::Found(found) = Drift::look(setup, pair)
         && !found.is_empty()
@@ -268,12 +268,12 @@ fn check_healthy(setup: &Setup, pair: &Pair, standing: &Standing) -> Result<(), 
 /// What will be done, shown before the user is asked to consent.
 fn announcement(
     setup: &Setup,
-    standing: &Standing,
-    means: &Means,
+    status: &ClusterStatus,
+    capabilities: &Capabilities,
     mirrors: &[Mirror],
     parts: &[Part],
     kept: &Unfinished,
-    hand: &dyn Hand,
+    hand: &dyn FaultInjector,
 ) -> String {
     let answers = &setup.answers;
     let mut text = format!(
@@ -291,19 +291,19 @@ fn announcement(
     }
     let of = |name: &String| At::BOTH.into_iter().find(|at| answers.nodes[*at].name == *name);
     let vms: Vec<(String, At)> =
-        standing.vms.iter().filter_map(|vm| Some((vm.name.clone(), of(vm.node.as_ref()?)?))).collect();
-    let ground = Ground { answers, serving: At::First, vms: &vms, mirrors };
+        status.vms.iter().filter_map(|vm| Some((vm.name.clone(), of(vm.node.as_ref()?)?))).collect();
+    let ground = ScenarioContext { answers, serving: At::First, vms: &vms, mirrors };
     for part in parts {
         text.push_str(&format!("{part}: {}\n", part.title()));
         if kept.outcomes.iter().any(|outcome| outcome.part == *part) {
             text.push_str("  already measured\n");
             continue;
         }
-        if let Some(why) = means.refuse(*part) {
+        if let Some(why) = capabilities.refuse(*part) {
             text.push_str(&format!("  skipped: {why}\n"));
             continue;
         }
-        for stage in ground.stages(*part, &means.bmcs).into_iter().map(|stage| stage.with(hand)) {
+        for stage in ground.stages(*part, &capabilities.bmcs).into_iter().map(|stage| stage.with(hand)) {
             for plug in stage.plugs {
                 text.push_str(&format!("  {plug}\n"));
             }
@@ -315,7 +315,7 @@ fn announcement(
             }
         }
         text.push_str(&format!("  then: {}\n", part.restored()));
-        if *part == Part::Migrate && !means.live {
+        if *part == Part::Migrate && !capabilities.live {
             text.push_str("  not live: the VMs are stopped and started again\n");
         }
     }

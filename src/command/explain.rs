@@ -160,10 +160,10 @@ fn indented(text: &str) -> String {
 mod tests {
     use super::*;
     use crate::lab::mapping;
-    use crate::run::setup::Places;
+    use crate::run::setup::GlobalOptions;
 
     fn setup() -> Setup {
-        Setup::new(mapping::tutorial(), Places::default()).expect("a setup")
+        Setup::new(mapping::tutorial(), GlobalOptions::default()).expect("a setup")
     }
 
     #[test]

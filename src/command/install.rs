@@ -248,11 +248,11 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::run::setup::Places;
+    use crate::run::setup::GlobalOptions;
 
     #[test]
     fn the_end_names_what_was_built_and_what_to_do_next() {
-        let places = Places { state_dir: Some("/s".into()), ..Places::default() };
+        let places = GlobalOptions { state_dir: Some("/s".into()), ..GlobalOptions::default() };
         let load = |name: &str| {
             let file = Path::new("tests/examples").join(name);
             Setup::load(&file, places.clone(), crate::answers::load::Secrets::Leave).expect(name)

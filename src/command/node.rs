@@ -5,7 +5,7 @@ use serde_json::json;
 
 use super::operation::{Connect, Operation, Options, Runner, node_named};
 use crate::answers::{Answers, Layout, Start};
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
@@ -61,14 +61,13 @@ pub(super) fn run_on(
     }
     let runner = Runner::begin(setup, &format!("node {verb} {name}"), options)?;
     let session = runner.live(connect, needs)?;
-    let standing = Standing::look(&setup.answers, &session.pair);
-    standing.nodes[at].as_ref().map_err(|lost| unreachable(name, lost))?;
-    let view =
-        standing.view.as_ref().ok_or_else(|| refusal("the cluster does not answer on either node".to_owned()))?;
+    let status = ClusterStatus::look(&setup.answers, &session.pair);
+    status.nodes[at].as_ref().map_err(|lost| unreachable(name, lost))?;
+    let view = status.view.as_ref().ok_or_else(|| refusal("the cluster does not answer on either node".to_owned()))?;
     if view.maintenance || view.node(name).is_some_and(|node| node.maintenance) {
         return Err(refusal("in maintenance mode the cluster neither starts nor moves anything".to_owned()).into());
     }
-    let mut checks = Preconditions { setup, standing: &standing, view, at, name, peer, ignored: Vec::new() };
+    let mut checks = Preconditions { setup, status: &status, view, at, name, peer, ignored: Vec::new() };
     let vms = if request == NodeOperation::Resume { Vec::new() } else { checks.drain()? };
     let minors = if request == NodeOperation::Drain { None } else { checks.resync()? };
     let first = mirrors_in_standby(&setup.answers);
@@ -97,7 +96,7 @@ fn refusal(what: String) -> Failure {
 
 struct Preconditions<'a> {
     setup: &'a Setup,
-    standing: &'a Standing,
+    status: &'a ClusterStatus,
     view: &'a ClusterView,
     at: At,
     name: &'a str,
@@ -118,13 +117,13 @@ impl<'a> Preconditions<'a> {
 
     /// The pair's own mirrors.
     fn mirrors(&self) -> impl Iterator<Item = &'a Mirror> + use<'a> {
-        self.standing.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty())
+        self.status.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty())
     }
 
     /// Checks that the peer can do the work alone, and returns the VMs that must then run there.
     fn drain(&mut self) -> Result<Vec<&'a str>, Failure> {
-        let Self { setup, standing, view, at, name, peer, .. } = *self;
-        let other = standing.nodes[at.peer()].as_ref().map_err(|lost| unreachable(peer, lost))?;
+        let Self { setup, status, view, at, name, peer, .. } = *self;
+        let other = status.nodes[at.peer()].as_ref().map_err(|lost| unreachable(peer, lost))?;
         let missing = view.missing_membership(&setup.names());
         if !missing.is_empty() {
             return Err(refusal(missing.join("; ")));
@@ -148,14 +147,14 @@ impl<'a> Preconditions<'a> {
                 return Err(refusal(format!("{} is not writable on {peer}", setup.answers.storage.mount)));
             }
         }
-        let here = || standing.vms.iter().filter(|vm| vm.node.as_deref() == Some(name) && !vm.to_stop);
-        let full = standing.troubles.iter().find(|trouble| trouble.name == "pool-full");
+        let here = || status.vms.iter().filter(|vm| vm.node.as_deref() == Some(name) && !vm.to_stop);
+        let full = status.troubles.iter().find(|trouble| trouble.name == "pool-full");
         if let Some(full) = full.filter(|_| here().next().is_some()) {
             return Err(refusal(full.what.clone()));
         }
         let bound = here().filter_map(|vm| Some(format!("{} can't move to {peer}: {}", vm.name, vm.bound.as_ref()?)));
         self.require(LIVE_MIGRATION, &bound.collect::<Vec<_>>(), "such a VM is restarted or stays off")?;
-        let short = standing.troubles.iter().filter(|it| it.name == MEMORY_SHORT && it.node.as_deref() == Some(peer));
+        let short = status.troubles.iter().filter(|it| it.name == MEMORY_SHORT && it.node.as_deref() == Some(peer));
         self.require(MEMORY_SHORT, &short.map(|it| it.what.clone()).collect::<Vec<_>>(), "a VM may stay off")?;
         Ok(here().filter(|vm| vm.bound.is_none()).map(|vm| vm.name.as_str()).collect())
     }
@@ -165,7 +164,7 @@ impl<'a> Preconditions<'a> {
         let source = self.at.peer();
         let stopped = !mirrors_in_standby(&self.setup.answers)
             && self.view.node(self.peer).is_none_or(|node| node.standby || !node.online);
-        if self.standing.nodes[source].is_err() || stopped {
+        if self.status.nodes[source].is_err() || stopped {
             return Ok(None);
         }
         let broken = self.mirrors().filter_map(|mirror| {

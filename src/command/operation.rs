@@ -22,7 +22,7 @@ use crate::run::log::Log;
 use crate::run::record::Install;
 use crate::run::session::{Needs, Session};
 use crate::run::setup::Setup;
-use crate::screen::report::{self, Format};
+use crate::ui::report::{self, Format};
 
 /// The options that all operations have.
 #[derive(Clone)]

@@ -10,7 +10,7 @@ use anyhow::Result;
 use super::operation::{Connect, Consent, Operation, Options, Runner, node_named};
 use crate::answers::Answers;
 use crate::exit;
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::plan::operation::run_id;
 use crate::plan::{Plan, PlannedStep};
@@ -70,11 +70,11 @@ fn run_on(setup: &Setup, request: &Request, options: &Options<'_>, connect: Conn
     let session = runner.live(connect, needs)?;
     let (pair, gone) = (&session.pair, session.absent);
     let propose = || {
-        let standing = Standing::look(answers, pair);
-        require_control(&standing, answers, gone)?;
+        let status = ClusterStatus::look(answers, pair);
+        require_control(&status, answers, gone)?;
         match request {
-            Request::Alone { .. } => alone::propose(answers, &standing, pair.at(at), at),
-            Request::SplitBrain { vm, .. } => split_brain::propose(answers, &standing, vm.as_deref(), at),
+            Request::Alone { .. } => alone::propose(answers, &status, pair.at(at), at),
+            Request::SplitBrain { vm, .. } => split_brain::propose(answers, &status, vm.as_deref(), at),
         }
     };
     let proposal = RefCell::new(propose()?);
@@ -105,11 +105,11 @@ fn run_on(setup: &Setup, request: &Request, options: &Options<'_>, connect: Conn
 }
 
 /// Both recoveries leave it to the cluster to stop and start VMs.
-fn require_control(standing: &Standing, answers: &Answers, gone: Option<At>) -> Result<(), Failure> {
+fn require_control(status: &ClusterStatus, answers: &Answers, gone: Option<At>) -> Result<(), Failure> {
     for at in At::BOTH.into_iter().filter(|at| gone != Some(*at)) {
         let name = answers.names()[at];
-        standing.nodes[at].as_ref().map_err(|lost| unreachable(name, lost))?;
-        let view = standing.view.as_ref();
+        status.nodes[at].as_ref().map_err(|lost| unreachable(name, lost))?;
+        let view = status.view.as_ref();
         if view.is_some_and(|view| view.maintenance || view.node(name).is_some_and(|node| node.maintenance)) {
             let what = "in maintenance mode the cluster neither stops nor starts VMs".to_owned();
             return Err(refused(Some(name), what, "end it first: `hapair status` shows the command"));

@@ -222,12 +222,12 @@ fn comment(text: &mut String, words: &str) {
 mod tests {
     use super::*;
     use crate::command::plan::{Format, Options, text};
-    use crate::run::setup::Places;
+    use crate::run::setup::GlobalOptions;
 
     #[test]
     fn nothing_pasted_is_read_as_an_answer() {
         let file = Path::new("tests/examples/tutorial.yaml");
-        let setup = Setup::load(file, Places::default(), Values::Leave).expect("a setup");
+        let setup = Setup::load(file, GlobalOptions::default(), Values::Leave).expect("a setup");
         let options = Options { step: None, offline: true, format: Format::Sh };
         let script = text(&setup, &options).expect("a script");
         let asking: Vec<&str> = script.split("\n# === ").filter(|part| part.contains("\ndecide ")).collect();
@@ -242,7 +242,7 @@ mod tests {
 
     #[test]
     fn a_password_that_is_not_shown_is_mentioned() {
-        let setup = Setup::load(Path::new("tests/answers/good/existing.yaml"), Places::default(), Values::Leave)
+        let setup = Setup::load(Path::new("tests/answers/good/existing.yaml"), GlobalOptions::default(), Values::Leave)
             .expect("a setup");
         let script = text(&setup, &Options { step: None, offline: true, format: Format::Sh }).expect("a script");
         let (before, _) = script.split_once("passwd='********'").expect("the guest's screen has a password");
@@ -251,8 +251,8 @@ mod tests {
 
     #[test]
     fn the_script_waits_for_a_node_only_after_switching_it_off() {
-        let setup =
-            Setup::load(Path::new("tests/examples/tutorial.yaml"), Places::default(), Values::Leave).expect("a setup");
+        let setup = Setup::load(Path::new("tests/examples/tutorial.yaml"), GlobalOptions::default(), Values::Leave)
+            .expect("a setup");
         let script = text(&setup, &Options { step: None, offline: true, format: Format::Sh }).expect("a script");
         let (mut off, mut back) = (0, 0);
         for line in script.lines().filter(|line| line.starts_with("on ") || line.starts_with("wait_for ")) {

@@ -12,7 +12,7 @@ use console::Term;
 
 use crate::command::{print, print_json};
 use crate::exit;
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::judge::status::trouble::PAIR_OPTIONS;
 use crate::node::{Pair, quote};
 use crate::run::setup::Setup;
@@ -36,7 +36,7 @@ pub struct Shown<'a> {
     /// Answers, steps and templates.
     pub setup: &'a Setup,
     /// The state of the pair.
-    pub standing: Standing,
+    pub status: ClusterStatus,
     /// What differs from the answers.
     pub drift: Drift,
     /// The last result of each step.
@@ -46,9 +46,9 @@ pub struct Shown<'a> {
 impl Shown<'_> {
     /// 0 healthy, 1 degraded, 5 no node answers.
     fn code(&self) -> u8 {
-        if self.standing.unreachable() {
+        if self.status.unreachable() {
             exit::UNREACHABLE
-        } else if self.standing.troubles.is_empty() && self.drift.is_none() {
+        } else if self.status.troubles.is_empty() && self.drift.is_none() {
             exit::DONE
         } else {
             exit::STEP_FAILED
@@ -71,7 +71,7 @@ pub fn run(setup: &Setup, options: Options) -> Result<u8> {
     loop {
         let pair = connected.take().map_or_else(|| setup.connect_what_answers(), Ok)?;
         let shown = look(setup, &pair, options)?;
-        if shown.standing.nodes.iter().all(Result::is_ok) {
+        if shown.status.nodes.iter().all(Result::is_ok) {
             connected = Some(pair);
         }
         if term.is_term() && !options.json {
@@ -84,23 +84,23 @@ pub fn run(setup: &Setup, options: Options) -> Result<u8> {
 }
 
 fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>> {
-    let mut standing = Standing::look(&setup.answers, pair);
-    complete_advice(setup, &mut standing, options.json);
+    let mut status = ClusterStatus::look(&setup.answers, pair);
+    complete_advice(setup, &mut status, options.json);
     // Drift needs both nodes, and with one of them down there is something more urgent.
     let drift = if options.health_only {
         Drift::NotLooked("--health".to_owned())
-    } else if standing.nodes.iter().all(Result::is_ok) {
+    } else if status.nodes.iter().all(Result::is_ok) {
         Drift::look(setup, pair)
     } else {
         Drift::NotLooked("a node can't be reached".to_owned())
     };
-    Ok(Shown { setup, standing, drift, checkpoints: checkpoints::all(setup)? })
+    Ok(Shown { setup, status, drift, checkpoints: checkpoints::all(setup)? })
 }
 
 /// Makes hapair's own commands runnable as they stand. A person is asked for the confirmation; a program has no terminal for that.
-fn complete_advice(setup: &Setup, standing: &mut Standing, for_a_program: bool) {
+fn complete_advice(setup: &Setup, status: &mut ClusterStatus, for_a_program: bool) {
     let options = setup.file.as_deref().map(|file| quote::line(&setup.places.options(file)));
-    for mend in standing.troubles.iter_mut().flat_map(|trouble| &mut trouble.mend) {
+    for mend in status.troubles.iter_mut().flat_map(|trouble| &mut trouble.mend) {
         if let Some(options) = &options {
             mend.command = mend.command.replace(PAIR_OPTIONS, options);
         }

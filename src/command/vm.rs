@@ -10,7 +10,7 @@ use super::operation::{Connect, Edit, Operation, Options, Runner};
 use crate::answers::{HypervisorKind, Layout, Vm};
 use crate::command::answers_file;
 use crate::exit::WrongUsage;
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::drbd::VOLUMES;
 use crate::pair::lvm::{self, Lvm};
@@ -94,16 +94,16 @@ fn no_cluster(why: Option<&String>) -> Failure {
 fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<VmState<'a>, Failure> {
     let (answers, nodes) = (&session.setup.answers, session.setup.answers.names());
     let per_vm = answers.storage.layout == Layout::DrbdPerVm;
-    let (standing, pools) = Standing::quick_look(answers, &session.pair, per_vm.then(|| lvm::look("")).as_ref());
+    let (status, pools) = ClusterStatus::quick_look(answers, &session.pair, per_vm.then(|| lvm::look("")).as_ref());
     for at in At::BOTH.into_iter().filter(|at| session.absent != Some(*at)) {
-        standing.nodes[at].as_ref().map_err(|lost| unreachable(nodes[at], lost))?;
+        status.nodes[at].as_ref().map_err(|lost| unreachable(nodes[at], lost))?;
     }
-    let Some((cluster_node, view)) = standing.cluster() else {
-        return Err(no_cluster(standing.nodes.iter().flatten().find_map(|node| node.cluster.as_ref().err())));
+    let Some((cluster_node, view)) = status.cluster() else {
+        return Err(no_cluster(status.nodes.iter().flatten().find_map(|node| node.cluster.as_ref().err())));
     };
     let own = answers.vms.iter().find(|vm| vm.name == name);
     let volumes = own.map(|vm| volumes(answers, vm)).unwrap_or_default();
-    let resource = standing.mirrors.iter().find(|found| found.resource == mirror(name));
+    let resource = status.mirrors.iter().find(|found| found.resource == mirror(name));
     let device = |at: At, number: u32| resource?.on(at)?.volumes.iter().find(|it| it.number == number)?.device.clone();
     let drbd = At::BOTH.map(|at| volumes.iter().map(|number| device(at, *number)).collect::<Vec<_>>());
     let minor = drbd.iter().flatten().flatten().find_map(|device| device.minor).unwrap_or(0) % VOLUMES;

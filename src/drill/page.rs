@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use crate::run::atomic;
 use crate::run::outcome::{Moment, Outcome, Verdict};
 use crate::run::setup::Setup;
-use crate::screen::report::drilled::precise;
-use crate::screen::report::words::duration;
+use crate::ui::report::drilled::precise;
+use crate::ui::report::words::duration;
 
 /// Width of the picture, in its own units.
 const WIDTH: f64 = 1000.0;

@@ -13,13 +13,13 @@ pub use mend::mends;
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
 
+use super::capabilities::Capabilities;
 use super::guest;
-use super::hand::Hand;
+use super::injector::FaultInjector;
 use super::ledger::{Loss, OnDisk};
-use super::means::Means;
 use super::mirror::Mirror;
 use super::order::Order;
-use super::stage::{Ground, Stage, Until, read_device};
+use super::stage::{ScenarioContext, Stage, Until, read_device};
 use super::unfinished::Unfinished;
 use super::watch::{Now, Watch, drbd_state, mount_state};
 use crate::change::{Change, Risk};
@@ -77,7 +77,7 @@ pub struct Drill<'a> {
     /// The connections to its nodes.
     pub pair: &'a Pair,
     /// What the pair is equipped with.
-    pub means: Means,
+    pub capabilities: Capabilities,
     /// The pair's mirrors, the counter's last.
     pub mirrors: Vec<Mirror>,
     /// Creates and starts the counter, where that takes more than [`guest::start`].
@@ -89,7 +89,7 @@ pub struct Drill<'a> {
     /// Receives the events.
     pub emit: &'a dyn Fn(&Event) -> anyhow::Result<()>,
     /// The hand at the machines themselves, if there is one.
-    pub hand: &'a RefCell<dyn Hand + 'a>,
+    pub hand: &'a RefCell<dyn FaultInjector + 'a>,
 }
 
 impl Drill<'_> {
@@ -98,7 +98,7 @@ impl Drill<'_> {
     /// # Errors
     /// Why the drill ended early. The results so far are in `kept`.
     pub fn all(&self, parts: &[Part], kept: &mut Unfinished) -> Result<(), Stop> {
-        if parts.iter().any(|part| self.means.refuse(*part).is_none()) {
+        if parts.iter().any(|part| self.capabilities.refuse(*part).is_none()) {
             self.guest()?;
         }
         for (index, part) in parts.iter().copied().enumerate() {
@@ -112,7 +112,7 @@ impl Drill<'_> {
                 of: parts.len(),
                 takes: None,
             })?;
-            if let Some(why) = self.means.refuse(part) {
+            if let Some(why) = self.capabilities.refuse(part) {
                 (self.emit)(&Event::StepSkipped { step: part.id().to_owned(), why: why.clone() })?;
                 kept.add(Outcome::skipped(part, &why));
                 kept.keep(&self.setup.state)?;
@@ -151,8 +151,8 @@ impl Drill<'_> {
         self.mend(part, false)?;
         kept.running = None;
         kept.keep(&self.setup.state)?;
-        if let Some(standing) = self.watch.now().standing {
-            self.means = Means::new(&self.setup.answers, &standing);
+        if let Some(status) = self.watch.now().status {
+            self.capabilities = Capabilities::new(&self.setup.answers, &status);
         }
         Ok(())
     }
@@ -265,7 +265,7 @@ impl Drill<'_> {
         let known = fencings(&before);
         let count = self.stages(part, &before)?.len();
         self.watch.forget();
-        if part.may_end_a_node() && !self.means.mirrored {
+        if part.may_end_a_node() && !self.capabilities.mirrored {
             self.run(&read_device(target.peer()))?;
         }
         let what = "a few seconds of normal operation";
@@ -370,7 +370,7 @@ impl Drill<'_> {
                 .collect(),
             fenced: fencings(&after).into_iter().filter(|fencing| !known.contains(fencing)).collect(),
             drbd: self.each(&after, |node| drbd_state(node).0, "DRBD"),
-            ocfs2: if self.means.mirrored {
+            ocfs2: if self.capabilities.mirrored {
                 Vec::new()
             } else {
                 self.each(&after, |node| mount_state(node).0, &self.setup.answers.storage.mount)
@@ -379,7 +379,7 @@ impl Drill<'_> {
             story: self.watch.story(start, zero),
         };
         let nodes = [target, target.peer()].map(|at| self.name(at));
-        seen.extend(amiss::find(&outcome, &nodes, &self.means));
+        seen.extend(amiss::find(&outcome, &nodes, &self.capabilities));
         Ok(outcome.judged(seen))
     }
 
@@ -388,17 +388,17 @@ impl Drill<'_> {
         let answers = &self.setup.answers;
         let vms: Vec<(String, At)> =
             answers.vms.iter().filter_map(|vm| now.host(answers, &vm.name).map(|at| (vm.name.clone(), at))).collect();
-        Ok(self.ground(serving, &vms).stages(part, &self.means.bmcs))
+        Ok(self.ground(serving, &vms).stages(part, &self.capabilities.bmcs))
     }
 
-    fn ground<'b>(&'b self, serving: At, vms: &'b [(String, At)]) -> Ground<'b> {
-        Ground { answers: &self.setup.answers, serving, vms, mirrors: &self.mirrors }
+    fn ground<'b>(&'b self, serving: At, vms: &'b [(String, At)]) -> ScenarioContext<'b> {
+        ScenarioContext { answers: &self.setup.answers, serving, vms, mirrors: &self.mirrors }
     }
 
     /// The node on which the counter's data can be read. If it has its own mirror, that is only the node that runs it.
     fn reader(&self) -> At {
         let runs = self.watch.now().acknowledged.map(|(_, at)| at);
-        runs.filter(|_| self.means.mirrored).unwrap_or(At::First)
+        runs.filter(|_| self.capabilities.mirrored).unwrap_or(At::First)
     }
 
     fn on_disk(&self) -> Result<OnDisk, Stop> {
@@ -418,10 +418,10 @@ impl Drill<'_> {
         say: impl Fn(&crate::judge::status::node::NodeStatus) -> String,
         what: &str,
     ) -> Vec<String> {
-        let Some(standing) = &now.standing else { return Vec::new() };
+        let Some(status) = &now.status else { return Vec::new() };
         At::BOTH
             .into_iter()
-            .zip(&standing.nodes)
+            .zip(&status.nodes)
             .map(|(at, node)| {
                 let state = node.as_ref().map_or_else(ToString::to_string, &say);
                 format!("{what} on {}: {state}", self.name(at))

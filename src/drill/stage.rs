@@ -5,7 +5,7 @@ mod mirrored;
 use std::time::Duration;
 
 use super::guest;
-use super::hand::{Hand, Plug};
+use super::injector::{FaultInjector, Plug};
 use super::migration::Migration;
 use super::mirror::Mirror;
 use super::order::Order;
@@ -94,7 +94,7 @@ pub struct Stage {
 impl Stage {
     /// The stage as it is done with this hand: if it pulls plugs, that replaces the commands.
     #[must_use]
-    pub fn with(self, hand: &dyn Hand) -> Self {
+    pub fn with(self, hand: &dyn FaultInjector) -> Self {
         if hand.pulls() && !self.plugs.is_empty() {
             Self { orders: Vec::new(), ..self }
         } else {
@@ -105,7 +105,7 @@ impl Stage {
 
 /// What the orders are made from.
 #[derive(Debug, Clone, Copy)]
-pub struct Ground<'a> {
+pub struct ScenarioContext<'a> {
     /// Names, addresses, the resource.
     pub answers: &'a Answers,
     /// The node that runs the counter.
@@ -116,7 +116,7 @@ pub struct Ground<'a> {
     pub mirrors: &'a [Mirror],
 }
 
-impl Ground<'_> {
+impl ScenarioContext<'_> {
     fn name(&self, at: At) -> &str {
         &self.answers.nodes[at].name
     }
@@ -304,14 +304,14 @@ mod tests {
         let answers = answers();
         let vms = [(answers.vms[0].name.clone(), At::Second)];
         let mirrors = [Mirror::shared(&answers)];
-        let ground = Ground { answers: &answers, serving: At::First, vms: &vms, mirrors: &mirrors };
+        let ground = ScenarioContext { answers: &answers, serving: At::First, vms: &vms, mirrors: &mirrors };
         let bmcs = ["192.0.2.201".to_owned(), "192.0.2.202".to_owned()];
         ground.stages(part, &bmcs).into_iter().flat_map(|stage| stage.orders).collect()
     }
 
     #[test]
     fn a_fault_is_never_marked_as_a_read() {
-        for part in Part::all().into_iter().filter(|part| *part != Part::Migrate) {
+        for part in Part::all().filter(|part| *part != Part::Migrate) {
             let orders = orders(part);
             assert!(!orders.is_empty(), "{part}");
             assert!(orders.iter().all(|order| order.cmd.effect == Effect::Write && !order.typed.is_empty()), "{part}");
@@ -337,8 +337,8 @@ mod tests {
     fn a_move_takes_every_vm_away_from_its_own_node_and_back() {
         let answers = answers();
         let vms = [("vm01".to_owned(), At::Second)];
-        let stages =
-            Ground { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }.stages(Part::Migrate, &[]);
+        let stages = ScenarioContext { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }
+            .stages(Part::Migrate, &[]);
         let typed: Vec<String> =
             stages.iter().flat_map(|stage| &stage.migrations).map(|it| it.typed(&answers)).collect();
         let moves = ["hapair-drill node2", "vm01 node1", "hapair-drill node1", "vm01 node2"];
@@ -355,7 +355,7 @@ mod tests {
             (HypervisorKind::StandIn, "kill -KILL $(cat /run/hapair/StandIn-vm01.pid), the process of vm01"),
         ] {
             answers.hypervisor.kind = kind;
-            let ground = Ground { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] };
+            let ground = ScenarioContext { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] };
             let stages = ground.stages(Part::Kill, &[]);
             assert_eq!(stages.len(), 3);
             assert!(matches!(stages[0].until, Until::Restarted { .. }));
@@ -376,7 +376,7 @@ mod tests {
     #[test]
     fn links_are_restored_on_both_nodes_without_asking_the_cluster() {
         let answers = answers();
-        let ground = Ground { answers: &answers, serving: At::First, vms: &[], mirrors: &[] };
+        let ground = ScenarioContext { answers: &answers, serving: At::First, vms: &[], mirrors: &[] };
         let tc = |order: &Order| order.cmd.argv[2].contains("tc qdisc del");
         assert_eq!(ground.links().iter().map(tc).collect::<Vec<_>>(), [true, true]);
         assert!(!ground.mend().iter().any(tc));

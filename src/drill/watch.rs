@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use super::guest;
 use super::ledger::Ledger;
 use crate::answers::{Answers, Layout};
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::judge::status::node::{self, NodeStatus};
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::pair::cluster::ClusterView;
@@ -32,14 +32,14 @@ pub struct Watch<'a> {
     pair: &'a Pair,
     began: Instant,
     stop: AtomicBool,
-    seen: Mutex<Seen>,
+    seen: Mutex<Observations>,
 }
 
 #[derive(Default)]
-struct Seen {
+struct Observations {
     ledger: Ledger,
     nodes: [Option<Sample>; 2],
-    standing: Option<Standing>,
+    status: Option<ClusterStatus>,
     healthy_since: Option<f64>,
     noticed: BTreeSet<&'static str>,
     story: Vec<Moment>,
@@ -71,7 +71,7 @@ pub struct Now {
     /// Which nodes answer, as far as is known: a busy node is queried less often.
     pub answers: [bool; 2],
     /// The state of the pair; `None` until both nodes have been queried.
-    pub standing: Option<Standing>,
+    pub status: Option<ClusterStatus>,
     /// Since when both nodes have shown no trouble.
     pub healthy_since: Option<f64>,
     /// The boot id of each node, if known.
@@ -90,22 +90,22 @@ impl Now {
     /// The current troubles, one line each.
     #[must_use]
     pub fn troubles(&self) -> Vec<String> {
-        match &self.standing {
+        match &self.status {
             None => vec!["not every node has answered yet".to_owned()],
-            Some(standing) => standing.troubles.iter().map(|trouble| trouble.what.clone()).collect(),
+            Some(status) => status.troubles.iter().map(|trouble| trouble.what.clone()).collect(),
         }
     }
 
     /// Whether there is a trouble of this name.
     #[must_use]
     pub fn has(&self, name: &str) -> bool {
-        self.standing.iter().flat_map(|standing| &standing.troubles).any(|trouble| trouble.name == name)
+        self.status.iter().flat_map(|status| &status.troubles).any(|trouble| trouble.name == name)
     }
 
     /// The cluster's own view, if there is one.
     #[must_use]
     pub fn view(&self) -> Option<&ClusterView> {
-        self.standing.as_ref()?.view.as_ref()
+        self.status.as_ref()?.view.as_ref()
     }
 
     /// The node that runs a resource; `None` unless exactly one does.
@@ -119,7 +119,7 @@ impl Now {
     /// Whether a node itself reports that it runs a resource, whatever its peer reports.
     #[must_use]
     pub fn says_to_run(&self, at: At, answers: &Answers, id: &str) -> bool {
-        let node = self.standing.as_ref().and_then(|standing| standing.nodes[at].as_ref().ok());
+        let node = self.status.as_ref().and_then(|status| status.nodes[at].as_ref().ok());
         let view = node.and_then(|node| node.cluster.as_ref().ok());
         let name = &answers.nodes[at].name;
         view.is_some_and(|view| view.resources.iter().any(|one| one.id == id && one.nodes.contains(name)))
@@ -152,7 +152,7 @@ impl<'a> Watch<'a> {
         self.began.elapsed().as_secs_f64()
     }
 
-    fn seen(&self) -> MutexGuard<'_, Seen> {
+    fn seen(&self) -> MutexGuard<'_, Observations> {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -171,7 +171,7 @@ impl<'a> Watch<'a> {
             at,
             heard: answered.map(|node| node.map(|node| node.at)),
             answers: answered.map(|node| node.is_some_and(|node| node.stale(at).is_none())),
-            standing: seen.standing.clone(),
+            status: seen.status.clone(),
             healthy_since: seen.healthy_since.filter(|_| fresh),
             boot_ids: seen.nodes.each_ref().map(|node| node.as_ref().and_then(|node| node.boot_id.clone())),
             acknowledged: seen.ledger.last(),
@@ -265,21 +265,21 @@ impl<'a> Watch<'a> {
             (Ok(_), Some(age)) => Err(Lost::Unreachable(format!("no answer for {age:.0} s"))),
             (looked, _) => looked.clone(),
         };
-        let standing = Standing::judge(self.answers, [current(first), current(second)]);
-        if standing.troubles.is_empty() {
+        let status = ClusterStatus::judge(self.answers, [current(first), current(second)]);
+        if status.troubles.is_empty() {
             // Not from when the reads began: one may have hung through a whole reboot.
             seen.healthy_since.get_or_insert(time);
         } else {
             seen.healthy_since = None;
         }
-        seen.noticed.extend(standing.troubles.iter().map(|trouble| trouble.name));
-        for (lane, state, good) in lanes(self.answers, &standing) {
+        seen.noticed.extend(status.troubles.iter().map(|trouble| trouble.name));
+        for (lane, state, good) in lanes(self.answers, &status) {
             let last = seen.story.iter().rev().find(|moment| moment.lane == lane);
             if last.is_none_or(|last| (&last.state, last.good) != (&state, good)) {
                 seen.story.push(Moment { at: time, lane, state, good });
             }
         }
-        seen.standing = Some(standing);
+        seen.status = Some(status);
     }
 }
 
@@ -292,11 +292,11 @@ impl Drop for End<'_> {
 }
 
 /// The current state of the pair as lanes of the picture: the lane's name, its state, and whether that is good.
-fn lanes(answers: &Answers, standing: &Standing) -> Vec<(String, String, bool)> {
+fn lanes(answers: &Answers, status: &ClusterStatus) -> Vec<(String, String, bool)> {
     let mut lanes = Vec::new();
-    for (answer, node) in answers.nodes.iter().zip(&standing.nodes) {
+    for (answer, node) in answers.nodes.iter().zip(&status.nodes) {
         let name = &answer.name;
-        let word = standing.view.as_ref().and_then(|view| view.node(name)).map_or("unknown", |node| node.word());
+        let word = status.view.as_ref().and_then(|view| view.node(name)).map_or("unknown", |node| node.word());
         let state = if node.is_ok() { word.to_owned() } else { format!("{word}, does not answer") };
         lanes.push((name.clone(), state, word == "online" && node.is_ok()));
         let mut add = |lane: String, state: fn(&NodeStatus) -> (String, bool)| {
@@ -310,7 +310,7 @@ fn lanes(answers: &Answers, standing: &Standing) -> Vec<(String, String, bool)> 
             add(format!("{} on {name}", answers.storage.mount), mount_state);
         }
     }
-    for vm in &standing.vms {
+    for vm in &status.vms {
         let state = vm.node.clone().unwrap_or_else(|| vm.role.to_lowercase());
         lanes.push((vm.name.clone(), state, vm.node.is_some()));
     }

@@ -35,7 +35,7 @@ use vm::VmStatus;
 
 /// The state of the whole pair.
 #[derive(Debug, Clone)]
-pub struct Standing {
+pub struct ClusterStatus {
     /// What each node reports, or why it can't be reached.
     pub nodes: [Result<NodeStatus, Lost>; 2],
     /// The cluster as seen by a node that has quorum, or by any node if neither has.
@@ -87,7 +87,7 @@ pub struct Device {
 
 /// What the checks look at.
 #[derive(Clone, Copy)]
-struct Seen<'a> {
+struct CheckContext<'a> {
     answers: &'a Answers,
     /// The names of the nodes.
     names: [&'a str; 2],
@@ -97,7 +97,7 @@ struct Seen<'a> {
     mirrors: &'a [Mirror],
 }
 
-impl<'a> Seen<'a> {
+impl<'a> CheckContext<'a> {
     /// What a node reports; `None` if it can't be reached.
     fn node(&self, at: At) -> Option<&'a NodeStatus> {
         self.nodes[at].as_ref().ok()
@@ -163,14 +163,14 @@ impl<'a> Seen<'a> {
     }
 }
 
-impl Standing {
+impl ClusterStatus {
     /// Queries both nodes in parallel, with one round trip each.
     #[must_use]
     pub fn look(answers: &Answers, pair: &Pair) -> Self {
         Self::judge(answers, At::both(|at| NodeStatus::look(answers, pair, at)))
     }
 
-    /// Like [`Standing::look`], without asking the scheduler or the hypervisor, which may hang on the very VM that is to be stopped.
+    /// Like [`ClusterStatus::look`], without asking the scheduler or the hypervisor, which may hang on the very VM that is to be stopped.
     /// `extra` is read in the same round trip; its output is empty for a node that can't be reached.
     #[must_use]
     pub fn quick_look(answers: &Answers, pair: &Pair, extra: Option<&Cmd>) -> (Self, [Output; 2]) {
@@ -181,7 +181,7 @@ impl Standing {
         (Self::judge(answers, replies.map(|reply| Ok(NodeStatus::parse(answers, &reply?)))), extras)
     }
 
-    /// [`Standing::view`] with the node that it is from.
+    /// [`ClusterStatus::view`] with the node that it is from.
     pub fn cluster(&self) -> Option<(At, &ClusterView)> {
         best_view(&self.nodes)
     }
@@ -193,7 +193,7 @@ impl Standing {
         let placed = vm::all(answers, view.as_ref(), &nodes);
         let mirrors = replicas::mirrors(answers, nodes.each_ref().map(|node| Some(&node.as_ref().ok()?.replicas)));
         let names = answers.names();
-        let seen = Seen { answers, names, nodes: &nodes, view: view.as_ref(), vms: &placed, mirrors: &mirrors };
+        let seen = CheckContext { answers, names, nodes: &nodes, view: view.as_ref(), vms: &placed, mirrors: &mirrors };
         let judged = |vm: &VmStatus| VmStatus { bound: placement::migration_obstacle(seen, vm), ..vm.clone() };
         let vms = placed.iter().map(judged).collect();
         let proved = proof::all(seen);
@@ -233,7 +233,7 @@ impl Standing {
 }
 
 /// Pacemaker's tools only work where the cluster runs.
-fn name_the_working_node(seen: Seen<'_>, troubles: &mut [Trouble]) {
+fn name_the_working_node(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
     let running: Vec<_> = seen.reached().filter(|(_, node)| node.cluster.is_ok()).collect();
     let [(name, _)] = running[..] else { return };
     for mend in troubles.iter_mut().flat_map(|trouble| &mut trouble.mend).filter(|mend| mend.on == "either node") {

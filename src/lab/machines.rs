@@ -54,7 +54,7 @@ pub struct Login {
 
 /// Specification of the two machines.
 #[derive(Debug, Clone)]
-pub struct Wish {
+pub struct MachineSpec {
     /// Host names, as `uname -n` will say.
     pub names: [String; 2],
     /// Debian release: `bookworm` or `trixie`.
@@ -105,7 +105,7 @@ pub trait LabDisks {
     /// Replaces a machine that is off by a fresh one with the same name, addresses and BMC, and a new host key.
     fn replace_machine(&self, machine: Machine) -> Result<()>;
 
-    /// Copies the disks and keys of both machines, which are off, into a folder: see [`Wish::saved`].
+    /// Copies the disks and keys of both machines, which are off, into a folder: see [`MachineSpec::saved`].
     fn save(&self, folder: &Path) -> Result<()>;
 }
 
@@ -180,7 +180,7 @@ pub trait Lab: Send {
         Ok(())
     }
 
-    /// The shared disk and the watchdogs; `None` if the [`Wish`] didn't ask for them.
+    /// The shared disk and the watchdogs; `None` if the [`MachineSpec`] didn't ask for them.
     fn sbd(&self) -> Option<Sbd>;
 
     /// Cuts the power of a machine's BMC, so that it no longer answers, or restores it. The machine itself keeps running.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 
 use crate::answers::Layout;
-use crate::screen::report::Format;
+use crate::ui::report::Format;
 
 /// Kind of throw-away machines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

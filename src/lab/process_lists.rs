@@ -34,7 +34,7 @@ const IPMITOOL: &str = "ipmitool";
 
 /// What the scans of a node have found.
 #[derive(Debug, Default)]
-struct Seen {
+struct Sightings {
     looks: u64,
     /// The processes that had a secret among their arguments.
     programs: BTreeSet<Program>,
@@ -55,7 +55,7 @@ impl Program {
     }
 }
 
-impl Seen {
+impl Sightings {
     fn take(&mut self, text: &str) {
         for line in text.lines() {
             match line.split_once(' ') {
@@ -76,7 +76,7 @@ pub struct ProcessLists {
     names: [String; 2],
     /// The fence agent that exposes its password, if the answers use one.
     agent: Option<String>,
-    seen: [Arc<Mutex<Seen>>; 2],
+    seen: [Arc<Mutex<Sightings>>; 2],
     ended: Arc<AtomicBool>,
     threads: Vec<JoinHandle<()>>,
 }
@@ -93,7 +93,7 @@ impl ProcessLists {
         let seen = [Arc::default(), Arc::default()];
         let mut threads = Vec::new();
         for at in At::BOTH {
-            let (node, seen): (Node, Arc<Mutex<Seen>>) = (pair.at(at).clone(), Arc::clone(&seen[at]));
+            let (node, seen): (Node, Arc<Mutex<Sightings>>) = (pair.at(at).clone(), Arc::clone(&seen[at]));
             let (ended, state) = (Arc::clone(&ended), setup.state.clone());
             let passwords = bmcs.each_ref().map(|bmc| bmc.password.reveal().to_owned());
             let scan = move || {
@@ -206,7 +206,7 @@ mod tests {
         if let Some(seconds) = cmd.argv.last_mut() {
             "2".clone_into(seconds);
         }
-        let mut seen = Seen::default();
+        let mut seen = Sightings::default();
         seen.take(&node.exec(&cmd).unwrap().text());
         assert!(seen.looks > 0 && seen.programs.is_empty(), "{seen:?}");
         let mut careless =
@@ -222,11 +222,11 @@ mod tests {
 
     #[test]
     fn ipmitool_may_show_a_password_only_where_the_agent_calls_it() {
-        let mut seen = Seen::default();
+        let mut seen = Sightings::default();
         seen.take("seen /usr/bin/ipmitool fence_ipmilan\nseen ipmitool \nlooks 3\n");
         assert!(seen.programs.iter().all(|program| program.is_agents(Some("fence_ipmilan"))), "{seen:?}");
         assert!(!seen.programs.iter().any(|program| program.is_agents(None)));
-        let mut other = Seen::default();
+        let mut other = Sightings::default();
         other.take("seen /usr/bin/ipmitool ipmi\nseen drbdsetup fence_ipmilan\n");
         assert!(!other.programs.iter().any(|program| program.is_agents(Some("fence_ipmilan"))), "{other:?}");
     }

@@ -20,7 +20,7 @@ use crate::run::cancel::Cancel;
 use crate::run::event::Event;
 use crate::run::failure::Failure;
 use crate::run::journal::{Journal, Line};
-use crate::run::setup::{Places, Setup};
+use crate::run::setup::{GlobalOptions, Setup};
 
 /// This program's own file, for starting it again.
 ///
@@ -47,7 +47,7 @@ pub struct Program {
     file: Option<PathBuf>,
     /// Its answers file.
     pub answers: PathBuf,
-    places: Places,
+    places: GlobalOptions,
     state: PathBuf,
     cluster: String,
 }
@@ -90,7 +90,7 @@ impl Program {
     pub fn new(file: Option<PathBuf>, setup: &Setup, lab: LabProfile) -> Result<Self> {
         let answers = setup.state.join("answers.yaml");
         write_private(&answers, &written::text(&setup.answers)?)?;
-        let places = Places { lab: Some(lab), ..setup.places.clone() };
+        let places = GlobalOptions { lab: Some(lab), ..setup.places.clone() };
         Ok(Self { file, answers, places, state: setup.state.clone(), cluster: setup.answers.cluster.clone() })
     }
 

@@ -10,7 +10,7 @@ use super::until_up;
 use super::wait::{Interrupted, Wait};
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::command::{print, say};
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::cluster::{CRM_MON, ClusterView};
 use crate::pair::drbd;
@@ -217,9 +217,9 @@ pub(super) fn prove_fencing(stage: &Stage<'_>) -> Result<()> {
     let [first, second] = kept;
     let (first, second) = (first?, second?);
     // `hapair status` compares them with the current fencing configuration.
-    let standing = Standing::look(&stage.setup.answers, stage.pair);
+    let status = ClusterStatus::look(&stage.setup.answers, stage.pair);
     if let Some(trouble) =
-        standing.troubles.iter().find(|trouble| ["fencing-not-proved", "fencing-untold"].contains(&trouble.name))
+        status.troubles.iter().find(|trouble| ["fencing-not-proved", "fencing-untold"].contains(&trouble.name))
     {
         bail!("`hapair status` reports: {}", trouble.what);
     }

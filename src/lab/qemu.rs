@@ -32,11 +32,11 @@ use self::management::FarEnd;
 use self::serve::Server;
 use super::bmc::{self, Bmc, Chassis as _};
 use super::cache;
-use super::machines::{Lab, Link, Login, Machine, Sbd, Wish};
+use super::machines::{Lab, Link, Login, Machine, MachineSpec, Sbd};
 use crate::answers::{self, HypervisorKind, LabProfile};
 use crate::random;
 
-/// Options of this engine in addition to the [`Wish`].
+/// Options of this engine in addition to the [`MachineSpec`].
 #[derive(Debug, Clone, Default)]
 pub struct Options {
     /// Emulator to use instead of the one in PATH (`--qemu`).
@@ -68,7 +68,7 @@ pub struct Qemu {
 ///
 /// # Errors
 /// When a program is missing, a download fails, or there isn't enough space.
-pub fn new(wish: &Wish, options: &Options, say: &dyn Fn(&str)) -> Result<Qemu> {
+pub fn new(spec: &MachineSpec, options: &Options, say: &dyn Fn(&str)) -> Result<Qemu> {
     if let Some(text) = missing(options.qemu.as_deref()) {
         bail!(text);
     }
@@ -78,13 +78,13 @@ pub fn new(wish: &Wish, options: &Options, say: &dyn Fn(&str)) -> Result<Qemu> {
         emulator.version,
         if emulator.kvm { "with KVM" } else { "emulates the machines: KVM doesn't work here" }
     ));
-    if wish.hypervisor == HypervisorKind::Kvm && emulator.bug == Bug::Unknown {
+    if spec.hypervisor == HypervisorKind::Kvm && emulator.bug == Bug::Unknown {
         bail!("the machines couldn't run any KVM guest: {}; use --engine uml", emulator.no_guests());
     }
     enough_memory()?;
     let clock = if emulator.kvm { None } else { Some(Clock::start()?) };
-    let base = disk::base(wish, say)?;
-    let folder = wish.scratch.join("qemu");
+    let base = disk::base(spec, say)?;
+    let folder = spec.scratch.join("qemu");
     fs::create_dir_all(&folder).with_context(|| format!("create {}", folder.display()))?;
     let (sockets, short) = sockets(&folder)?;
     let server = Server::start(&base.packages)?;
@@ -95,21 +95,21 @@ pub fn new(wish: &Wish, options: &Options, say: &dyn Fn(&str)) -> Result<Qemu> {
     let [ssh_first, ssh_second, bmc_first, bmc_second, cluster_first, cluster_second, second_first, second_second] =
         free_ports()?;
     let wires = [[cluster_first, cluster_second], [second_first, second_second]];
-    let shared = if wish.sbd { Some(disk::shared(&folder)?) } else { None };
+    let shared = if spec.sbd { Some(disk::shared(&folder)?) } else { None };
     let mut make = |machine: Machine| -> Result<Hardware> {
         let index = machine.index();
-        say(&format!("creating {}'s disk", wish.names[index]));
+        say(&format!("creating {}'s disk", spec.names[index]));
         let disk = folder.join(format!("disk-{}.raw", index + 1));
-        disk::copy(&base, &disk, wish)?;
+        disk::copy(&base, &disk, spec)?;
         let own = folder.join(format!("machine-{}", index + 1));
-        let public = identity::write(&own, &disk, wish, machine, &authorized)?;
+        let public = identity::write(&own, &disk, spec, machine, &authorized)?;
         let port = [ssh_first, ssh_second][index];
         let key: Vec<&str> = public.split_whitespace().take(2).collect();
         let _ = writeln!(known_hosts, "[{}]:{port} {}", Ipv4Addr::LOCALHOST, key.join(" "));
         let console = folder.join(format!("console-{}.log", index + 1));
         Ok(Hardware {
             machine,
-            name: wish.names[index].clone(),
+            name: spec.names[index].clone(),
             disk,
             shared: shared.clone(),
             console,
@@ -142,9 +142,9 @@ pub fn new(wish: &Wish, options: &Options, say: &dyn Fn(&str)) -> Result<Qemu> {
         _management: management,
         emulator,
         folder,
-        scratch: wish.scratch.clone(),
-        release: wish.release.clone(),
-        hypervisor: wish.hypervisor,
+        scratch: spec.scratch.clone(),
+        release: spec.release.clone(),
+        hypervisor: spec.hypervisor,
         _server: server,
         _sockets: short,
     })

@@ -33,7 +33,7 @@ use self::network::{Bridge, Network};
 use self::outlet::Outlet;
 use self::pulse::Pulse;
 use super::bmc::{self, Bmc, Chassis as _};
-use super::machines::{Lab, LabDisks, Link, Login, Machine, Sbd, Wish};
+use super::machines::{Lab, LabDisks, Link, Login, Machine, MachineSpec, Sbd};
 use super::{cache, command};
 use crate::answers::{self, HypervisorKind, LabProfile};
 
@@ -54,7 +54,7 @@ const DARK: Duration = Duration::from_secs(2);
 #[derive(Debug)]
 pub struct Uml {
     folder: PathBuf,
-    wish: Wish,
+    spec: MachineSpec,
     /// The root disk of a fresh machine.
     image: PathBuf,
     kernel_version: String,
@@ -78,26 +78,26 @@ pub struct Uml {
 ///
 /// # Errors
 /// When a program is missing, when a download fails or when the cache can't be written.
-pub fn prepare(wish: &Wish, say: &dyn Fn(&str)) -> Result<()> {
+pub fn prepare(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<()> {
     if let Some(text) = missing() {
         bail!(text);
     }
-    image::base(wish, say).map(drop)
+    image::base(spec, say).map(drop)
 }
 
 /// Creates the network and the disks; the machines are still off. Call it inside the namespace.
 ///
 /// # Errors
 /// When it's called outside, or when the disks or the network can't be created.
-pub fn new(wish: &Wish, say: &dyn Fn(&str)) -> Result<Uml> {
+pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
     if !inside() {
         bail!(
             "the machines must only be created inside their own namespace: otherwise they would change this system's network"
         );
     }
-    let Base { image, packages, kernel } = image::base(wish, say)?;
+    let Base { image, packages, kernel } = image::base(spec, say)?;
     let kernel_version = kernel.modules.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    if let Some(saved) = &wish.saved
+    if let Some(saved) = &spec.saved
         && !fs::read_to_string(saved.join(KERNEL_VERSION)).is_ok_and(|version| version == kernel_version)
     {
         bail!(
@@ -105,29 +105,29 @@ pub fn new(wish: &Wish, say: &dyn Fn(&str)) -> Result<Uml> {
             saved.display()
         );
     }
-    fs::create_dir_all(&wish.scratch).with_context(|| format!("create {}", wish.scratch.display()))?;
-    let folder = wish.scratch.join("uml");
-    in_memory(&folder, 2 * (MEMORY_MIB + wish.guests_mib + Disks::data_mib(wish)) + 256)?;
+    fs::create_dir_all(&spec.scratch).with_context(|| format!("create {}", spec.scratch.display()))?;
+    let folder = spec.scratch.join("uml");
+    in_memory(&folder, 2 * (MEMORY_MIB + spec.guests_mib + Disks::data_mib(spec)) + 256)?;
     say("creating the machines' network and disks");
     let tracer = tracer::library(&folder)?;
-    let network = Network::new(wish)?;
-    let keys = Keys::new(&folder, wish.saved.as_deref())?;
+    let network = Network::new(spec)?;
+    let keys = Keys::new(&folder, spec.saved.as_deref())?;
     keys.write_known_hosts(&network)?;
     let make = |machine: Machine| -> Result<(Disks, File)> {
         let seed = seed_folder(&folder, machine);
-        image::seed(&seed, wish, machine, &network, &keys)?;
-        Ok((Disks::new(&image, wish, machine, &folder)?, open(&seed)?))
+        image::seed(&seed, spec, machine, &network, &keys)?;
+        Ok((Disks::new(&image, spec, machine, &folder)?, open(&seed)?))
     };
     let files = [make(Machine::First)?, make(Machine::Second)?];
     let packages = open(&packages)?;
-    let shared = if wish.sbd { Some(image::shared(&folder)?) } else { None };
-    if let (Some(saved), Some(shared)) = (&wish.saved, &shared) {
+    let shared = if spec.sbd { Some(image::shared(&folder)?) } else { None };
+    if let (Some(saved), Some(shared)) = (&spec.saved, &shared) {
         disks::copy(saved.join(SHARED_DISK), path_of(shared))?;
     }
     let machines = Machine::BOTH.map(|machine| {
         let (disks, seed) = &files[machine.index()];
         let console = folder.join(format!("console-{}.log", machine.index() + 1));
-        let mut arguments = kernel_arguments(wish, machine, disks, seed, &packages);
+        let mut arguments = kernel_arguments(spec, machine, disks, seed, &packages);
         if let Some(shared) = &shared {
             // `c`: no lock, since the other machine uses it too.
             arguments.push(format!("ubdcct={}", path_of(shared)));
@@ -149,7 +149,7 @@ pub fn new(wish: &Wish, say: &dyn Fn(&str)) -> Result<Uml> {
         strips: [strip(Machine::First)?, strip(Machine::Second)?],
         outlets,
         machines,
-        wish: wish.clone(),
+        spec: spec.clone(),
         image,
         kernel_version,
         keys,
@@ -178,10 +178,10 @@ fn open(path: &Path) -> Result<File> {
     File::open(path).with_context(|| format!("open {}", path.display()))
 }
 
-fn kernel_arguments(wish: &Wish, machine: Machine, disks: &Disks, seed: &File, packages: &File) -> Vec<String> {
+fn kernel_arguments(spec: &MachineSpec, machine: Machine, disks: &Disks, seed: &File, packages: &File) -> Vec<String> {
     let index = machine.index();
     let mut arguments = vec![
-        format!("mem={}M", MEMORY_MIB + wish.guests_mib),
+        format!("mem={}M", MEMORY_MIB + spec.guests_mib),
         format!("umid=node{}", index + 1),
         // `t`: no discards. They are split into pieces of 32 KiB and done one after the other: mkfs.ocfs2 would need
         // minutes for them, and DRBD would lose its peer meanwhile. `c`: no locks. A machine that resets itself may
@@ -213,7 +213,7 @@ impl Uml {
     /// The disks of a machine that is off.
     fn idle_disks(&self, machine: Machine) -> Result<&Disks> {
         if self.machines[machine.index()].is_on() {
-            bail!("{} is running: switch it off first", self.wish.names[machine.index()]);
+            bail!("{} is running: switch it off first", self.spec.names[machine.index()]);
         }
         Ok(&self.files[machine.index()].0)
     }
@@ -225,7 +225,7 @@ impl LabDisks for Uml {
     }
 
     fn replace_data_disk(&self, machine: Machine) -> Result<()> {
-        self.idle_disks(machine)?.reset_data(&self.wish)
+        self.idle_disks(machine)?.reset_data(&self.spec)
     }
 
     fn replace_machine(&self, machine: Machine) -> Result<()> {
@@ -233,7 +233,7 @@ impl LabDisks for Uml {
         self.idle_disks(machine)?.reset_root(&self.image)?;
         self.keys.renew(machine)?;
         self.keys.write_known_hosts(&self.network)?;
-        image::seed(&seed_folder(&self.folder, machine), &self.wish, machine, &self.network, &self.keys)
+        image::seed(&seed_folder(&self.folder, machine), &self.spec, machine, &self.network, &self.keys)
     }
 
     fn save(&self, folder: &Path) -> Result<()> {
@@ -254,7 +254,7 @@ impl Lab for Uml {
     }
 
     fn hypervisor(&self) -> LabProfile {
-        if self.wish.hypervisor == HypervisorKind::StandIn { LabProfile::StandIn } else { LabProfile::Uml }
+        if self.spec.hypervisor == HypervisorKind::StandIn { LabProfile::StandIn } else { LabProfile::Uml }
     }
 
     fn limits(&self) -> Vec<String> {
@@ -353,6 +353,6 @@ impl Lab for Uml {
         network::remove()?;
         let path = self.folder.to_string_lossy();
         command::run("unmount the folder in memory", "umount", &["--lazy", &path])?;
-        cache::remove(&self.wish.scratch)
+        cache::remove(&self.spec.scratch)
     }
 }

@@ -205,7 +205,7 @@ pub enum Scope {
 
 /// The output of an action's reads, for each node in the order of [`Act::reads`].
 #[derive(Debug, Clone, Copy)]
-pub struct Seen<'a> {
+pub struct ProbeOutputs<'a> {
     /// Outputs of the first and the second node; empty for a node that was not queried. An action of [`Scope::Node`] finds only
     /// its own here.
     pub outputs: [&'a [Output]; 2],
@@ -213,12 +213,12 @@ pub struct Seen<'a> {
     pub memory: &'a Memory,
 }
 
-impl Seen<'static> {
+impl ProbeOutputs<'static> {
     /// No node was queried.
     pub const NOTHING: Self = Self { outputs: [&[], &[]], memory: &Memory::NOTHING };
 }
 
-impl<'a> Seen<'a> {
+impl<'a> ProbeOutputs<'a> {
     /// Whether the node was queried at all.
     pub fn asked(&self, at: At) -> bool {
         !self.outputs[at].is_empty()
@@ -363,7 +363,7 @@ impl ByHand {
     /// As [`Act::orders`].
     pub fn when(action: &dyn Act, at: At, outputs: [Vec<Output>; 2], told: Vec<Told>) -> Result<Self> {
         let [first, second] = outputs;
-        let seen = Seen { outputs: [&first, &second], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
         Ok(Self { orders: action.orders(at, &seen)?, told, decide: None })
     }
 }
@@ -410,14 +410,14 @@ pub trait Act {
 
     /// Determines the current state. Pure: the same outputs give the same state. `at` is the node of an action of
     /// [`Scope::Node`]; for [`Scope::Pair`] it is the first.
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State;
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State;
 
     /// The commands that make the missing changes, in order; called only after [`State::Drift`]. None for an action that only
     /// checks or waits.
     ///
     /// # Errors
     /// When the orders can't be derived from what was seen.
-    fn orders(&self, _at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(Vec::new())
     }
 
@@ -426,7 +426,7 @@ pub trait Act {
     /// # Errors
     /// When they can't be determined without querying a node.
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        Ok(ByHand { orders: self.orders(at, &Seen::NOTHING)?, ..ByHand::default() })
+        Ok(ByHand { orders: self.orders(at, &ProbeOutputs::NOTHING)?, ..ByHand::default() })
     }
 
     /// A cheap read of one node that fails as long as the end state ([`Act::settle`]) can't have been reached yet. It runs between two

@@ -23,8 +23,9 @@ use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
 use crate::plan::step::when::Choices;
 
-pub(crate) use vm::{UEFI_VOLUME, backing, mirror, vm_disk, vm_folder, vm_macs, volume_mib, volumes};
+pub(crate) use vm::{UEFI_VOLUME, backing, vm_folder, vm_macs, volume_mib, volumes};
 use vm::{image, mirrored, vm_variables};
+pub use vm::{mirror, vm_disk};
 
 /// Facts that were found on the nodes and stay the same for a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

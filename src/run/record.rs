@@ -13,7 +13,7 @@ use crate::node::{At, Cmd, Output};
 use crate::run::failure::{Failure, refused};
 
 pub use claim::Claim;
-pub use earlier::over;
+pub use earlier::wait_for_previous_run;
 pub use install::Install;
 
 /// Format of `record`.

@@ -84,7 +84,7 @@ impl<'a> Session<'a> {
     ) -> Result<(Self, Vec<String>)> {
         let mut survey = setup.survey(&pair, Depth::Whole)?;
         let (install, notes) = Install::settle(&setup.state, &setup.answers, &survey.records)?;
-        if record::over(&pair, &setup.answers.storage.resource, &survey.records, cancel, tell)? {
+        if record::wait_for_previous_run(&pair, &setup.answers.storage.resource, &survey.records, cancel, tell)? {
             // Those commands may have changed the nodes since the survey.
             survey = setup.survey(&pair, Depth::Whole)?;
         }
@@ -154,7 +154,7 @@ impl<'a> Session<'a, ()> {
         }
         let install = if let Some(cancel) = cancel {
             let (install, _) = Install::settle(&setup.state, answers, &records)?;
-            record::over(&pair, resource, &records, cancel, tell)?;
+            record::wait_for_previous_run(&pair, resource, &records, cancel, tell)?;
             install
         } else {
             Install::verified(&setup.state, answers, &records)?

@@ -33,7 +33,7 @@ use crate::run::{first_copy, state};
 /// Files and folders, according to the command line.
 #[derive(Debug, Clone, Default, clap::Args)]
 #[command(next_help_heading = "Files and folders")]
-pub struct Places {
+pub struct GlobalOptions {
     /// Folder for journals, secrets and host keys [default: $XDG_STATE_HOME/hapair]
     #[arg(long, global = true, hide_short_help = true, value_name = "DIR")]
     pub state_dir: Option<PathBuf>,
@@ -54,7 +54,7 @@ pub struct Places {
     pub lab: Option<LabProfile>,
 }
 
-impl Places {
+impl GlobalOptions {
     /// The command line of a hapair command, with these places and an answers file.
     pub fn command(&self, name: &str, answers: &Path) -> String {
         let words = std::iter::once("hapair").chain(name.split(' ')).map(str::to_owned);
@@ -118,7 +118,7 @@ pub struct Setup {
     /// The cluster's state folder; may not exist yet.
     pub state: PathBuf,
     /// Where things are.
-    pub places: Places,
+    pub places: GlobalOptions,
     /// Preflight checks to skip; see [`crate::judge::preflight::checks::may_ignore`].
     pub ignore: Vec<String>,
     /// Warnings that the user has just read on the wizard's last screen. An install records them in its journal, but does not show them
@@ -144,7 +144,7 @@ impl Setup {
     ///
     /// # Errors
     /// When any of them is invalid.
-    pub fn load(answers: &Path, places: Places, secrets: SecretValues) -> Result<Self> {
+    pub fn load(answers: &Path, places: GlobalOptions, secrets: SecretValues) -> Result<Self> {
         let mut loaded = load::file(answers, secrets)?;
         if secrets == SecretValues::Leave {
             hide_screen_passwords(&mut loaded.answers);
@@ -160,7 +160,7 @@ impl Setup {
     ///
     /// # Errors
     /// When a step or a template is invalid.
-    pub fn new(mut answers: Answers, places: Places) -> Result<Self> {
+    pub fn new(mut answers: Answers, places: GlobalOptions) -> Result<Self> {
         if let Some(machines) = places.lab {
             answers.rehearse_on(machines);
         }

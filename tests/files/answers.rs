@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use hapair::answers::fields::{FIELDS, Kind, Need};
 use hapair::answers::{Answers, FencingMethod, LoadError, Loaded, Problems, Secrets, fields, load, schema};
 use hapair::command::plan;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 /// What a good file is compared with; a struct, so that the order of keys is the types' own.
 #[derive(serde::Serialize)]
@@ -74,7 +74,7 @@ fn good_files_give_the_expected_plan() {
     let mut wrong = Vec::new();
     for path in yaml_files("good", 15) {
         let answers = read(&fs::read_to_string(&path).unwrap()).unwrap().answers;
-        let places = Places { state_dir: Some(state.path().to_owned()), ..Places::default() };
+        let places = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
         let setup = Setup::new(answers, places).unwrap();
         let options = plan::Options { step: None, offline: true, format: plan::Format::Text };
         let found = plan::text(&setup, &options).unwrap();
@@ -88,7 +88,7 @@ fn no_plan_shows_the_password_of_a_guests_screen() {
     let state = tempfile::tempdir().unwrap();
     let answers = read(&fs::read_to_string(folder("good").join("existing.yaml")).unwrap()).unwrap().answers;
     assert!(answers.vms[0].definition().unwrap().text.contains("hunter2"));
-    let places = Places { state_dir: Some(state.path().to_owned()), ..Places::default() };
+    let places = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
     let setup = Setup::new(answers, places).unwrap();
     let plan = |format| plan::text(&setup, &plan::Options { step: None, offline: true, format }).unwrap();
     for format in [plan::Format::Text, plan::Format::Json, plan::Format::Sh] {

@@ -11,9 +11,9 @@ use hapair::node::{At, Output};
 use hapair::pair::fencing::object;
 use hapair::plan::action::Action;
 use hapair::plan::action::cib::Cib;
-use hapair::plan::action::{Act as _, Memory, Seen, State};
+use hapair::plan::action::{Act as _, Memory, ProbeOutputs, State};
 use hapair::plan::secrets::Secrets;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::parsers::{self, Tree};
 
@@ -85,7 +85,7 @@ fn every_id_is_reserved() {
         "answers/good/kvm-per-vm",
     ]) {
         let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/{example}.yaml"));
-        let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+        let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
         let heartbeat = setup.answers.platform == "ubuntu-7.10";
         let loaded = if heartbeat {
             let (platform, found) = setup.offline().unwrap();
@@ -126,7 +126,7 @@ fn heartbeat_finds_a_password_with_an_apostrophe_again() {
     let ssh = "fencing: { method: ssh, accept_unsafe: ssh }";
     assert!(text.contains(ssh));
     fs::write(&answers, text.replace(ssh, FENCING)).unwrap();
-    let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
     let plan = setup.plan(&platform, &found, &Secrets::placeholders()).unwrap();
     for file in plan.files(At::First).into_iter().filter(|file| file.path.starts_with("/root/cluster/")) {
@@ -153,7 +153,7 @@ fn pacemaker_reads_the_whole_cib() {
     let tree = Tree::get();
     for example in METHODS.into_iter().chain(["examples/kvm", "answers/good/kvm-per-vm"]) {
         let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/{example}.yaml"));
-        let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+        let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("cib.xml"), whole(&setup)).unwrap();
         let (code, said) = parsers::command("xmllint", &["--noout", folder.path().join("cib.xml").to_str().unwrap()]);
@@ -168,7 +168,7 @@ fn the_fencing_that_is_looked_for_is_the_one_that_is_loaded() {
     let mut methods = Vec::new();
     for example in METHODS {
         let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/{example}.yaml"));
-        let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+        let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
         methods.push(setup.answers.fencing.method.name());
         let nodes = setup.answers.nodes.each_ref().map(|node| node.name.as_str());
         let mut wanted = object::ids(&setup.answers.fencing.method, nodes);
@@ -186,7 +186,7 @@ fn the_fencing_that_is_looked_for_is_the_one_that_is_loaded() {
 /// An answers file's fencing, as the plan loads it.
 fn fencing(example: &str) -> Cib {
     let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/{example}.yaml"));
-    let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
     let plan = setup.plan(&platform, &found, &Secrets::placeholders()).unwrap();
     let stonith = plan.steps.iter().find(|step| step.step.id == "stonith").unwrap();
@@ -211,7 +211,7 @@ fn a_bmc_is_asked_at_the_level_of_the_answers() {
 fn who_is_not_root_does_not_get_to_see_the_password_of_a_new_pair() {
     let tree = Tree::get();
     let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/examples/tutorial.yaml");
-    let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
     let plan = setup.plan(&platform, &found, &Secrets::placeholders()).unwrap();
     let closing = plan.steps.iter().flat_map(|step| &step.actions).find_map(|action| match action.any() {
@@ -246,7 +246,7 @@ fn who_is_not_root_does_not_get_to_see_the_password_of_a_new_pair() {
 fn a_device_that_became_another_one_keeps_nothing_of_the_one_before() {
     let tree = Tree::get();
     let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/examples/tutorial.yaml");
-    let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("cib.xml"), whole(&setup)).unwrap();
     let on = |line: &str| tree.run(folder.path(), "any", &[], &format!("export CIB_file=/files/cib.xml; {line}"));
@@ -261,7 +261,7 @@ fn a_device_that_became_another_one_keeps_nothing_of_the_one_before() {
         let orders = {
             let seen = [look()];
             let memory = Memory::default();
-            let seen = Seen { outputs: [&seen, &seen], memory: &memory };
+            let seen = ProbeOutputs { outputs: [&seen, &seen], memory: &memory };
             assert!(matches!(cib.judge(At::First, &seen), State::Drift(_)), "{example}");
             cib.orders(At::First, &seen).unwrap()
         };
@@ -281,7 +281,7 @@ fn a_device_that_became_another_one_keeps_nothing_of_the_one_before() {
         let kept = |name: &str| after[0].text().contains(&format!("name=\"{name}\""));
         assert_eq!((kept("passwd"), kept("identity_file")), (wanted.0 > 0, wanted.1 > 0), "{example}");
         let memory = Memory::default();
-        let seen = Seen { outputs: [&after, &after], memory: &memory };
+        let seen = ProbeOutputs { outputs: [&after, &after], memory: &memory };
         assert_eq!(cib.judge(At::First, &seen), State::Satisfied, "{example}");
         let (code, said) = on("crm_verify -V --xml-file /files/cib.xml");
         assert_eq!(code, 0, "{said}");
@@ -292,7 +292,7 @@ fn a_device_that_became_another_one_keeps_nothing_of_the_one_before() {
 fn a_survivor_outlives_the_fencing_of_its_peer() {
     for example in ["tutorial", "everything"] {
         let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/examples/{example}.yaml"));
-        let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+        let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
         let number = |text: &str, before: &str| -> u64 {
             let rest = &text[text.rfind(before).unwrap_or_else(|| panic!("no {before} in {text}")) + before.len()..];
             rest.chars().take_while(char::is_ascii_digit).collect::<String>().parse().unwrap()
@@ -325,7 +325,7 @@ fn a_survivor_outlives_the_fencing_of_its_peer() {
 fn a_node_that_comes_back_stops_nothing_on_the_other_one() {
     let tree = Tree::get();
     let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/examples/tutorial.yaml");
-    let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
     let status = include_str!("../cib/returning.xml");
     let cib = whole(&setup);
     let (before, _) = cib.split_once("<status>").unwrap();

@@ -13,7 +13,7 @@ use hapair::plan::platform::Platform;
 use hapair::plan::secrets::Secrets;
 use hapair::plan::step::{Step, Target};
 use hapair::plan::{Plan, PlannedStep};
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -22,7 +22,7 @@ fn root() -> &'static Path {
 /// The plan of an answers file, for a platform, without asking a node.
 fn plan(example: &str) -> (Plan, Platform) {
     let answers = root().join(format!("tests/examples/{example}.yaml"));
-    let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
     (setup.plan(&platform, &found, &Secrets::placeholders()).unwrap(), platform)
 }

@@ -7,7 +7,7 @@ use std::fs;
 use hapair::answers::load::Secrets;
 use hapair::command::render;
 use hapair::pair::drbd::word::{keywords, word};
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::parsers::Tree;
 
@@ -91,7 +91,7 @@ fencing: { method: ssh, accept_unsafe: ssh }
     let out = tempfile::tempdir().unwrap();
     let answers = out.path().join("answers.yaml");
     fs::write(&answers, ANSWERS).unwrap();
-    let setup = Setup::load(&answers, Places::default(), Secrets::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Secrets::Leave).unwrap();
     render::run(&setup, out.path()).unwrap();
     for node in &setup.answers.nodes {
         let line = "echo 'include \"/files/etc/drbd.d/*.res\";' >/tmp/drbd.conf && \

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use hapair::answers::load::Secrets;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::blocks::blocks;
 use crate::cib::whole;
@@ -24,7 +24,8 @@ crm_resource() {
 /// The CIB after each block that names this file, in the order of the page.
 fn after_each() -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let setup = Setup::load(&root.join("tests/examples/tutorial.yaml"), Places::default(), Secrets::Leave).unwrap();
+    let setup =
+        Setup::load(&root.join("tests/examples/tutorial.yaml"), GlobalOptions::default(), Secrets::Leave).unwrap();
     let folder = tempfile::tempdir().unwrap();
     let cib = folder.path().join("cib.xml");
     fs::write(&cib, whole(&setup)).unwrap();
@@ -58,7 +59,8 @@ fn the_cluster_is_as_the_manual_says_after_each_of_its_commands() {
 #[test]
 fn the_scripts_of_drain_and_resume_set_and_end_the_standby() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let setup = Setup::load(&root.join("tests/examples/tutorial.yaml"), Places::default(), Secrets::Leave).unwrap();
+    let setup =
+        Setup::load(&root.join("tests/examples/tutorial.yaml"), GlobalOptions::default(), Secrets::Leave).unwrap();
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("cib.xml"), whole(&setup)).unwrap();
     for name in ["standby.sh", "unstandby.sh"] {

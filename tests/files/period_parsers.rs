@@ -8,7 +8,7 @@ use std::path::Path;
 
 use hapair::answers::load::Secrets;
 use hapair::command::render;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::parsers::{self, Tree};
 
@@ -38,7 +38,7 @@ fn rendered() -> Vec<(Setup, tempfile::TempDir)> {
             let out = tempfile::tempdir().unwrap();
             let answers = out.path().join("answers.yaml");
             fs::write(&answers, text).unwrap();
-            let setup = Setup::load(&answers, Places::default(), Secrets::Leave).unwrap();
+            let setup = Setup::load(&answers, GlobalOptions::default(), Secrets::Leave).unwrap();
             assert!(render::run(&setup, out.path()).unwrap() > 0);
             (setup, out)
         })

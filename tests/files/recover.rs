@@ -11,7 +11,7 @@ use hapair::pair::cluster::scheduler::Forecast;
 use hapair::pair::drbd::mirror::Mirror;
 use hapair::plan::action::Action;
 use hapair::plan::recover::alone;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::cib::whole;
 use crate::parsers::Tree;
@@ -33,7 +33,7 @@ struct Cluster {
 impl Cluster {
     fn new(answers: &str) -> Self {
         let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join(answers);
-        let setup = Setup::load(&answers, Places::default(), Secrets::Leave).unwrap();
+        let setup = Setup::load(&answers, GlobalOptions::default(), Secrets::Leave).unwrap();
         let files = tempfile::tempdir().unwrap();
         fs::write(files.path().join("cib.xml"), whole(&setup)).unwrap();
         Self { setup, files }

@@ -6,11 +6,11 @@ use std::path::Path;
 use hapair::answers::load::Secrets;
 use hapair::node::At;
 use hapair::plan::variables::Found;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 fn titles(answers: &str, new_node: Option<At>) -> Vec<String> {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/answers/good/{answers}.yaml"));
-    let setup = Setup::load(&file, Places::default(), Secrets::Leave).unwrap();
+    let setup = Setup::load(&file, GlobalOptions::default(), Secrets::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
     let plan = setup.shown_plan(&platform, &Found { new_node, ..found }).unwrap();
     plan.steps.iter().flat_map(|step| &step.actions).map(|action| action.any().unwrap().title()).collect()

@@ -14,7 +14,7 @@ use hapair::answers::Layout;
 use hapair::answers::load::{self, Secrets};
 use hapair::node::At;
 use hapair::plan::secrets::Secrets as Keys;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 use tempfile::TempDir;
 
 use crate::parsers;
@@ -29,7 +29,7 @@ fn release() -> TempDir {
 }
 
 /// The files of both nodes, with the keys that the release showed.
-fn render(answers: &Path, places: Places) -> anyhow::Result<BTreeMap<PathBuf, Vec<u8>>> {
+fn render(answers: &Path, places: GlobalOptions) -> anyhow::Result<BTreeMap<PathBuf, Vec<u8>>> {
     let keys = Keys {
         drbd_shared_secret: "made-by-hapair-at-install".to_owned(),
         corosync_authkey_base64: STANDARD.encode("made by hapair at install, ".repeat(10)),
@@ -66,15 +66,15 @@ fn alone(name: &Path, content: &[u8]) -> TempDir {
     folder
 }
 
-fn own_steps(folder: &Path) -> Places {
-    Places { steps_dir: Some(folder.to_owned()), ..Places::default() }
+fn own_steps(folder: &Path) -> GlobalOptions {
+    GlobalOptions { steps_dir: Some(folder.to_owned()), ..GlobalOptions::default() }
 }
 
 #[test]
 fn its_steps_and_templates_give_the_same_files() {
     let release = release();
     let root = release.path();
-    let places = Places { templates_dir: Some(root.join("templates")), ..own_steps(&root.join("steps")) };
+    let places = GlobalOptions { templates_dir: Some(root.join("templates")), ..own_steps(&root.join("steps")) };
     let version = concat!("hapair ", env!("CARGO_PKG_VERSION"));
     for example in EXAMPLES {
         let now = render(&root.join(format!("tests/examples/{example}.yaml")), places.clone()).unwrap();
@@ -91,7 +91,7 @@ fn its_steps_and_templates_give_the_same_files() {
 fn its_steps_and_its_templates_each_work_with_the_built_in_rest() {
     let release = release();
     let steps = own_steps(&release.path().join("steps"));
-    let templates = Places { templates_dir: Some(release.path().join("templates")), ..Places::default() };
+    let templates = GlobalOptions { templates_dir: Some(release.path().join("templates")), ..GlobalOptions::default() };
     for answers in answers(release.path()) {
         for places in [&steps, &templates] {
             let rendered = render(&answers, places.clone());
@@ -106,7 +106,7 @@ fn a_copy_of_one_of_its_platforms_gets_the_keys_that_it_lacks() {
     let release = release();
     for name in ["tutorial", "debian-13", "kvm-per-vm", "ubuntu-7.10"] {
         let answers = release.path().join(format!("tests/answers/good/{name}.yaml"));
-        let built_in = render(&answers, Places::default()).unwrap();
+        let built_in = render(&answers, GlobalOptions::default()).unwrap();
         for (file, content) in files(&release.path().join("steps/platform")) {
             let own = alone(&Path::new("platform").join(&file), &content);
             let rendered = render(&answers, own_steps(own.path())).unwrap();

@@ -10,7 +10,7 @@ use hapair::command::render;
 use hapair::node::At;
 use hapair::plan::secrets::Secrets as Keys;
 use hapair::plan::variables::Found;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::parsers::{self, Tree};
 
@@ -22,7 +22,7 @@ fn root() -> &'static Path {
 
 fn rendered(example: &str) -> (Setup, tempfile::TempDir) {
     let answers = root().join(format!("tests/examples/{example}.yaml"));
-    let setup = Setup::load(&answers, Places::default(), Secrets::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Secrets::Leave).unwrap();
     let out = tempfile::tempdir().unwrap();
     assert!(render::run(&setup, out.path()).unwrap() > 0);
     (setup, out)
@@ -71,7 +71,7 @@ fn rendered_files_are_the_golden_ones() {
 fn the_port_of_the_peers_sshd_is_told_to_root() {
     const CONFIG: &str = "/etc/ssh/ssh_config.d/hapair.conf";
     let answers = root().join("tests/examples/tutorial.yaml");
-    let setup = Setup::load(&answers, Places::default(), Secrets::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Secrets::Leave).unwrap();
     let (platform, mut found) = setup.offline().unwrap();
     let files = |found: &Found| {
         let plan = setup.plan(&platform, found, &Keys::placeholders()).unwrap();
@@ -87,7 +87,7 @@ fn the_port_of_the_peers_sshd_is_told_to_root() {
 #[test]
 fn a_fast_link_gives_a_rate_that_drbd_takes() {
     let answers = root().join("tests/examples/tutorial.yaml");
-    let setup = Setup::load(&answers, Places::default(), Secrets::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Secrets::Leave).unwrap();
     let (platform, mut found) = setup.offline().unwrap();
     for (gigabits, most, least) in [(10, 1_220_703, 366_210), (40, 4_194_304, 1_464_843), (400, 4_194_304, 4_194_304)] {
         found.link_bytes_per_second = gigabits * 125_000_000;

@@ -10,12 +10,12 @@ use std::time::{Duration, Instant};
 
 use hapair::answers::Reach;
 use hapair::answers::load::Secrets as Values;
-use hapair::lab::machines::{Lab as _, Machine, Wish};
+use hapair::lab::machines::{Lab as _, Machine, MachineSpec};
 use hapair::lab::{cache, mapping, uml, until_up};
 use hapair::node::{At, Cmd, Pair};
 use hapair::plan::secrets::Secrets;
 use hapair::run::cancel::Cancel;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 use hapair::run::state;
 
 const NAME: &str = "heartbeat::heartbeat_takes_the_rendered_files_and_both_are_active";
@@ -29,8 +29,8 @@ fn folder() -> PathBuf {
     folder
 }
 
-fn wish(scratch: &Path) -> Wish {
-    Wish {
+fn spec(scratch: &Path) -> MachineSpec {
+    MachineSpec {
         names: ["node1".to_owned(), "node2".to_owned()],
         release: "bookworm".to_owned(),
         cluster: mapping::CLUSTER.map(|address| address.to_string()),
@@ -57,7 +57,7 @@ fn heartbeat_takes_the_rendered_files_and_both_are_active() {
         return inside(&scratch, &say);
     }
     let (scratch, _lock) = cache::run_folder(&folder()).unwrap();
-    uml::prepare(&wish(&scratch), &say).unwrap();
+    uml::prepare(&spec(&scratch), &say).unwrap();
     let words: Vec<OsString> = ["--ignored", "--exact", NAME, "--nocapture"].map(OsString::from).to_vec();
     let code = uml::enter_namespace(&words, &[(SCRATCH, scratch.as_os_str())]);
     let _ = cache::remove(&scratch);
@@ -65,7 +65,7 @@ fn heartbeat_takes_the_rendered_files_and_both_are_active() {
 }
 
 fn inside(scratch: &Path, say: &dyn Fn(&str)) {
-    let mut lab = uml::new(&wish(scratch), say).unwrap();
+    let mut lab = uml::new(&spec(scratch), say).unwrap();
     let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/examples/ubuntu-7.10.yaml");
     let mut answers = hapair::answers::load::file(&answers, Values::Leave).unwrap().answers;
     for machine in Machine::BOTH {
@@ -76,8 +76,11 @@ fn inside(scratch: &Path, say: &dyn Fn(&str)) {
         node.second_address = Some(mapping::SECOND[machine.index()]);
     }
     let login = lab.login(Machine::First);
-    let places =
-        Places { state_dir: Some(scratch.join("state")), identity: Some(login.key.clone()), ..Places::default() };
+    let places = GlobalOptions {
+        state_dir: Some(scratch.join("state")),
+        identity: Some(login.key.clone()),
+        ..GlobalOptions::default()
+    };
     let setup = Setup::new(answers, places).unwrap();
     state::make(&setup.state).unwrap();
     std::fs::copy(&login.known_hosts, setup.state.join("known_hosts")).unwrap();

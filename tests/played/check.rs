@@ -12,7 +12,7 @@ use hapair::command::check::{self, Checked};
 use hapair::node::scripted::{Scripted, fails, says};
 use hapair::node::{Cmd, Node, Output, Pair, ReadOnly};
 use hapair::run::record::Install;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 const ANSWERS: &str = "\
 cluster: pair
@@ -103,7 +103,7 @@ fn free_device() -> String {
 fn setup(answers: &str, state: &Path, ignore: &[&str]) -> Setup {
     let loaded =
         load::text(answers, Path::new("answers.yaml"), Path::new("/nonexistent"), &|_| None, Secrets::Leave).unwrap();
-    let places = Places { state_dir: Some(state.to_owned()), ..Places::default() };
+    let places = GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() };
     let mut setup = Setup::new(loaded.answers, places).unwrap();
     setup.ignore = ignore.iter().map(|name| (*name).to_owned()).collect();
     setup

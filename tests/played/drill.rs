@@ -11,7 +11,7 @@ use hapair::drill::run::Stop;
 use hapair::drill::unfinished::Unfinished;
 use hapair::run::event::Event;
 use hapair::run::outcome::{Part, Verdict};
-use hapair::screen::report::drilled;
+use hapair::ui::report::drilled;
 
 use model::Stage;
 
@@ -57,7 +57,7 @@ fn a_move_goes_there_and_back() {
 fn a_vm_that_could_move_live_and_was_stopped_instead_has_not_passed() {
     let moved = |live: bool| {
         let mut stage = Stage::new();
-        stage.means.live = true;
+        stage.capabilities.live = true;
         stage.model.lock().unwrap().live = live;
         let mut kept = Unfinished::new();
         stage.drill(|drill| drill.all(&[Part::Migrate], &mut kept)).unwrap();
@@ -114,16 +114,16 @@ fn what_a_killed_drill_left_is_taken_back_before_anything_else() {
 fn what_a_pair_can_do_is_judged_when_a_killed_drill_is_taken_back() {
     let mut stage = Stage::new();
     let down = Err("no fencing device runs on node1".to_owned());
-    (stage.means.fencing, stage.means.fencing_apart) = (down.clone(), down);
+    (stage.capabilities.fencing, stage.capabilities.fencing_apart) = (down.clone(), down);
     stage.model.lock().unwrap().device_down = true;
     let mut kept = Unfinished { running: Some(Part::Panic), ..Unfinished::new() };
-    let means = stage.drill(|drill| {
-        assert!(drill.means.refuse(Part::Power).is_some());
+    let capabilities = stage.drill(|drill| {
+        assert!(drill.capabilities.refuse(Part::Power).is_some());
         drill.restore(&mut kept).unwrap();
-        drill.means.clone()
+        drill.capabilities.clone()
     });
-    assert_eq!((means.fencing, means.fencing_apart), (Ok(()), Ok(())));
-    assert_eq!(means.bmcs, ["10.9.0.1", "10.9.0.2"]);
+    assert_eq!((capabilities.fencing, capabilities.fencing_apart), (Ok(()), Ok(())));
+    assert_eq!(capabilities.bmcs, ["10.9.0.1", "10.9.0.2"]);
 }
 
 #[test]

@@ -17,7 +17,7 @@ use hapair::run::engine::{Ended, Engine};
 use hapair::run::event::{Event, Sink};
 use hapair::run::failure::Failure;
 use hapair::run::journal::Journal;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 use similar::{ChangeTag, TextDiff};
 use stage::{Stage, Wire};
 
@@ -27,7 +27,7 @@ fn root() -> &'static Path {
 
 fn plan() -> Plan {
     let answers = root().join("tests/examples/ubuntu-7.10.yaml");
-    let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
     setup.plan(&platform, &found, &Secrets::placeholders()).unwrap()
 }
@@ -214,7 +214,7 @@ fn the_printed_script_builds_the_pair_that_an_install_builds() {
 
     // Its keys are its own, and the next install takes them over and has nothing to do.
     let answers = root().join("tests/examples/ubuntu-7.10.yaml");
-    let setup = Setup::load(&answers, Places::default(), Values::Leave).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
     let (secrets, taken) = Secrets::of_pair(typed.state.path(), &typed.pair, &platform).unwrap();
     assert_eq!(taken.len(), 2, "{taken:?}");

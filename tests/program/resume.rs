@@ -17,7 +17,7 @@ use hapair::run::cancel::Cancel;
 use hapair::run::engine::{Ended, Engine};
 use hapair::run::event::{Event, Sink};
 use hapair::run::journal::{self, Journal};
-use hapair::screen::report;
+use hapair::ui::report;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 
 use crate::sshd::until;

@@ -19,10 +19,10 @@ use std::process::Command;
 
 use hapair::command::ask::{self, Then};
 use hapair::run::cancel::Cancel;
-use hapair::run::setup::Places;
-use hapair::screen::wizard::draft::Draft;
-use hapair::screen::wizard::terminal::Terminal;
+use hapair::run::setup::GlobalOptions;
 use hapair::terminal;
+use hapair::ui::wizard::draft::Draft;
+use hapair::ui::wizard::terminal::Terminal;
 use toys::Toys;
 
 use crate::screen::Screen;
@@ -37,13 +37,13 @@ fn the_wizard_with_toys() {
     let draft = Draft::new(text, PathBuf::from("."));
     let set = |name: &str| std::env::var_os(name).is_some();
     let mut toys = Toys { odd: set("ODD_TOYS"), in_the_way: set("TOYS_IN_THE_WAY"), ..Toys::default() };
-    let places = Places { state_dir: Some(PathBuf::from("state")), ..Places::default() };
+    let places = GlobalOptions { state_dir: Some(PathBuf::from("state")), ..GlobalOptions::default() };
     let then = if set("TOYS_INSTALL") { Then::Install { ignore: Vec::new() } } else { Then::Save };
     let mut terminal = Terminal::new();
     let result = ask::wizard(&mut terminal, &mut toys, file, draft, &places, &then, &cancel);
     let code = match result {
         Ok(code) => i32::from(code),
-        Err(error) if error.is::<hapair::screen::wizard::asker::Interrupted>() => 130,
+        Err(error) if error.is::<hapair::ui::wizard::asker::Interrupted>() => 130,
         Err(error) => {
             terminal::restore();
             eprintln!("the wizard ended: {error:#}");

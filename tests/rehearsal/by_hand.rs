@@ -8,11 +8,11 @@ use anyhow::{Context, Result, bail};
 
 use hapair::answers::written;
 use hapair::command::{plan, print, say};
-use hapair::judge::status::Standing;
+use hapair::judge::status::ClusterStatus;
 use hapair::lab::{command, proof, write_private};
 use hapair::node::{At, Cmd, quote};
 use hapair::plan::action::partition::MAKE_IT;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 /// The steps that replace the keys, in the order that `status` gives.
 const STEPS: [&str; 2] = ["drbd-resource", "messaging"];
@@ -34,7 +34,7 @@ pub(super) fn build(stage: &proof::Stage<'_>) -> Result<()> {
     );
     std::fs::write(&config, lines).context("writing the ssh configuration")?;
     let lab = Some(stage.lab.hypervisor());
-    let places = Places { ssh_config: Some(config), identity: None, lab, ..stage.setup.places.clone() };
+    let places = GlobalOptions { ssh_config: Some(config), identity: None, lab, ..stage.setup.places.clone() };
     let setup = Setup::load(&answers, places, hapair::answers::load::Secrets::Leave)?;
     let script = plan::text(&setup, &plan::Options { step: None, offline: true, format: plan::Format::Sh })?;
     let typed = with_input(&setup, &with_printed_keys(&script)?)?;
@@ -88,8 +88,8 @@ fn with_printed_keys(script: &str) -> Result<String> {
 /// `status` reports the printed keys, the steps that it names replace them, and the VM keeps running.
 fn renew_keys(stage: &proof::Stage<'_>) -> Result<()> {
     let told = || {
-        let standing = Standing::look(&stage.setup.answers, stage.pair);
-        standing.troubles.into_iter().filter(|trouble| trouble.name == "printed-key").collect::<Vec<_>>()
+        let status = ClusterStatus::look(&stage.setup.answers, stage.pair);
+        status.troubles.into_iter().filter(|trouble| trouble.name == "printed-key").collect::<Vec<_>>()
     };
     let before = told();
     if before.len() != 2 {

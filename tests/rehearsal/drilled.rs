@@ -7,11 +7,11 @@ use anyhow::{Result, ensure};
 
 use hapair::command::{drill, operation, say};
 use hapair::drill::Part;
-use hapair::drill::hand::{Hand, Plug};
+use hapair::drill::injector::{FaultInjector, Plug};
 use hapair::lab::machines::{Lab, Link, Machine};
 use hapair::lab::proof::Stage;
 use hapair::run::setup::Setup;
-use hapair::screen::report::Format;
+use hapair::ui::report::Format;
 
 /// Pulls cables and plugs for the drill: at the bridges, the BMCs and the power strips.
 struct AtTheMachines<'a> {
@@ -19,7 +19,7 @@ struct AtTheMachines<'a> {
     setup: &'a Setup,
 }
 
-impl Hand for AtTheMachines<'_> {
+impl FaultInjector for AtTheMachines<'_> {
     fn pulls(&self) -> bool {
         true
     }

@@ -15,7 +15,7 @@ use hapair::lab::scenario::{self, Scenario};
 use hapair::lab::times::Times;
 use hapair::lab::{self, Options};
 use hapair::plan::step::Catalog;
-use hapair::run::setup::Places;
+use hapair::run::setup::GlobalOptions;
 
 use crate::faults::{self, Fault};
 use crate::{by_hand, disks, drilled, guests, imported, mixed_up, on_node, undone};
@@ -66,7 +66,7 @@ struct Matrix {
     #[arg(long, value_name = "FILE.html")]
     drill_report: Option<PathBuf>,
     #[command(flatten)]
-    places: Places,
+    places: GlobalOptions,
 }
 
 /// The built hapair, or a copy of it beside which a build may go on.
@@ -84,7 +84,7 @@ fn driver() -> Result<()> {
     }
     // The images of `--in-use` hold test patterns and no system.
     let lab = matrix.in_use.then_some(LabProfile::StandIn).or(matrix.places.lab);
-    let code = lab::run(&matrix.lab, Places { lab, ..matrix.places.clone() }, &matrix).unwrap_or_else(|error| {
+    let code = lab::run(&matrix.lab, GlobalOptions { lab, ..matrix.places.clone() }, &matrix).unwrap_or_else(|error| {
         say(&format!("{error:#}"));
         exit::STEP_FAILED
     });

@@ -14,7 +14,7 @@ use hapair::node::{At, Cmd};
 use hapair::run::continuation;
 use hapair::run::event::Event;
 use hapair::run::journal::{Journal, Line};
-use hapair::run::setup::Places;
+use hapair::run::setup::GlobalOptions;
 
 /// Folder for its files on that machine.
 const FOLDER: &str = "/root/pair";
@@ -90,11 +90,11 @@ fn copy_files(stage: &Stage<'_>, scratch: &Path) -> Result<String> {
     let file = format!("{FOLDER}/answers.yaml");
     put(&file, "600", written::text(&answers)?.as_bytes())?;
 
-    let places = Places {
+    let places = GlobalOptions {
         state_dir: Some(Path::new(FOLDER).join(STATE)),
         identity: Some(identity.into()),
         lab: Some(stage.lab.hypervisor()),
-        ..Places::default()
+        ..GlobalOptions::default()
     };
     let line = places.command("install", Path::new(&file)).replacen("hapair", PROGRAM, 1);
     let line = format!("{line} --continue-after-reboot");

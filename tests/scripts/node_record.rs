@@ -380,14 +380,19 @@ fn child_that_waits_for_an_order() {
         let tell_and_end = |text: String| tell(text).and_then(|()| Ok(fs::write(&waited_for, "")?));
         let interrupted = hapair::run::cancel::Cancel::default();
         interrupted.request();
-        let error = record::over(&pair, "r0", &found, &interrupted, &tell).unwrap_err();
+        let error = record::wait_for_previous_run(&pair, "r0", &found, &interrupted, &tell).unwrap_err();
         assert_eq!(error.downcast::<hapair::run::failure::Failure>().unwrap().exit, hapair::exit::INTERRUPTED);
         assert!(!done.exists());
-        assert!(record::over(&pair, "r0", &found, &hapair::run::cancel::Cancel::default(), &tell_and_end).unwrap());
+        assert!(
+            record::wait_for_previous_run(&pair, "r0", &found, &hapair::run::cancel::Cancel::default(), &tell_and_end)
+                .unwrap()
+        );
         assert!(done.exists(), "it was not waited for");
         assert!(said.lock().unwrap()[0].contains("are still running on"), "{said:?}");
     });
     let nothing = [record::NodeRecord::default(), record::NodeRecord::default()];
     let quiet = |text: String| panic!("{text}");
-    assert!(!record::over(&pair, "r0", &nothing, &hapair::run::cancel::Cancel::default(), &quiet).unwrap());
+    assert!(
+        !record::wait_for_previous_run(&pair, "r0", &nothing, &hapair::run::cancel::Cancel::default(), &quiet).unwrap()
+    );
 }

@@ -12,7 +12,7 @@ use hapair::plan::action::file::before::{self, NOT_MOUNTED};
 use hapair::plan::action::shared_file::SharedFile;
 use hapair::plan::action::undoing::{Known, Undoing};
 use hapair::plan::action::vm_config::VmConfig;
-use hapair::plan::action::{Act, Memory, Seen, State};
+use hapair::plan::action::{Act, Memory, ProbeOutputs, State};
 
 use crate::namespace;
 
@@ -71,7 +71,7 @@ impl Node {
     fn install(&self, action: &dyn Act) -> Option<String> {
         let (first, second) = (self.outputs(action, At::First), self.outputs(action, At::Second));
         let memory = Memory::default();
-        let seen = Seen { outputs: [&first, &second], memory: &memory };
+        let seen = ProbeOutputs { outputs: [&first, &second], memory: &memory };
         let diff = match action.judge(At::First, &seen) {
             State::Satisfied => return None,
             State::Drift(change) => change.diff,
@@ -83,7 +83,10 @@ impl Node {
             assert!(out.status.success(), "{}", String::from_utf8_lossy(&out.stderr));
         }
         let (first, second) = (self.outputs(action, At::First), self.outputs(action, At::Second));
-        assert_eq!(action.judge(At::First, &Seen { outputs: [&first, &second], memory: &memory }), State::Satisfied);
+        assert_eq!(
+            action.judge(At::First, &ProbeOutputs { outputs: [&first, &second], memory: &memory }),
+            State::Satisfied
+        );
         Some(diff.unwrap_or_default())
     }
 
@@ -170,7 +173,8 @@ fn what_hapair_alone_made_stays_and_is_hapairs_still() {
 fn without_the_mount_nothing_is_written_and_nothing_put_back() {
     let mut node = Node::new();
     let shared = node.shared("one\n");
-    let order = &shared.orders(At::First, &Seen { outputs: [&[], &[]], memory: &Memory::default() }).unwrap()[0];
+    let order =
+        &shared.orders(At::First, &ProbeOutputs { outputs: [&[], &[]], memory: &Memory::default() }).unwrap()[0];
     node.mounted = false;
     fs::remove_dir(node.folder.path().join("mnt/vm01")).unwrap();
     let out = node.run(&order.cmd);
@@ -230,8 +234,9 @@ fn cut_off_at_any_line_that_changes_something_it_goes_on_and_is_put_back() {
                 fs::write(node.path(), theirs).unwrap();
             }
             let shared = node.shared("one\n");
-            let order =
-                &shared.orders(At::First, &Seen { outputs: [&[], &[]], memory: &Memory::default() }).unwrap()[0];
+            let order = &shared
+                .orders(At::First, &ProbeOutputs { outputs: [&[], &[]], memory: &Memory::default() })
+                .unwrap()[0];
             assert_eq!(node.run(&cut(&order.cmd, at)).status.code(), Some(99), "{at}");
             let text = fs::read_to_string(node.path()).ok();
             assert!(text.as_deref() == theirs || text.as_deref() == Some("one\n"), "{at}: {text:?}");

@@ -9,7 +9,7 @@ pub(super) fn parse(source: &str, slips: &[Slip]) -> Option<Tree> {
     let typed: Vec<char> = source.chars().collect();
     let (text, origins) = mended(&typed, &edits?);
     let mut tree = tree::parse(&text);
-    let places = Places { typed: &typed, origins: &origins };
+    let places = GlobalOptions { typed: &typed, origins: &origins };
     if let Some(root) = &mut tree.root {
         places.node(root);
     }
@@ -36,12 +36,12 @@ fn mended(typed: &[char], edits: &[&Edit]) -> (String, Vec<usize>) {
     (text, origins)
 }
 
-struct Places<'a> {
+struct GlobalOptions<'a> {
     typed: &'a [char],
     origins: &'a [usize],
 }
 
-impl Places<'_> {
+impl GlobalOptions<'_> {
     fn at(&self, at: &mut At) {
         let origin = |index: usize| self.origins.get(index).copied().unwrap_or(self.typed.len());
         (at.start, at.end) = (origin(at.start), origin(at.end));

@@ -10,7 +10,7 @@ use crate::exit;
 use crate::pair::refusal::RefusalKind;
 use crate::plan::action::State;
 use crate::run::session::Session;
-use crate::screen::report::Format;
+use crate::ui::report::Format;
 
 /// Prints what would be done. Returns the exit code with which the run would be refused, or 0.
 pub(super) fn show<S>(session: &Session<'_, S>, operation: &Operation<'_>, format: Format) -> Result<u8> {

@@ -14,7 +14,7 @@ use crate::node::scripted::{Scripted, fails, says};
 use crate::node::{Effect, Lost, Node, Output};
 use crate::plan::vm::VmOperation;
 use crate::run::failure::Failure;
-use crate::run::setup::Places;
+use crate::run::setup::GlobalOptions;
 
 const NAMES: [&str; 2] = ["node1", "node2"];
 
@@ -108,7 +108,7 @@ impl Rig {
         if cluster.ocfs2 {
             (answers.storage.layout, answers.storage.start) = (Layout::Ocfs2, crate::answers::Start::Cluster);
         }
-        let places = Places { state_dir: Some(folder.path().into()), ..Places::default() };
+        let places = GlobalOptions { state_dir: Some(folder.path().into()), ..GlobalOptions::default() };
         let cluster = Arc::new(Mutex::new(cluster));
         let nodes = At::BOTH.map(|at| {
             let cluster = cluster.clone();
@@ -242,8 +242,9 @@ fn a_file_in_the_steps_folder_replaces_the_built_in_one() {
     let folder = rig.folder.path().join("operations");
     std::fs::create_dir(&folder).unwrap();
     std::fs::write(folder.join("vm-stop.yaml"), "{usage: u, title: t, why: w, actions: [include: vm-stop]}").unwrap();
-    rig.setup = Setup::new(answers(), Places { steps_dir: Some(rig.folder.path().into()), ..rig.setup.places.clone() })
-        .unwrap();
+    rig.setup =
+        Setup::new(answers(), GlobalOptions { steps_dir: Some(rig.folder.path().into()), ..rig.setup.places.clone() })
+            .unwrap();
     let error = format!("{:#}", rig.vm(&VmOperation::Stop).unwrap_err());
     assert_eq!(error, "steps/operations/vm-stop.yaml: operations include each other in a circle");
 }

@@ -83,12 +83,12 @@ mod tests {
     use crate::command::plan::Format;
     use crate::command::plan::{Options, text};
     use crate::lab::mapping;
-    use crate::run::setup::{Places, Setup};
+    use crate::run::setup::{GlobalOptions, Setup};
 
     fn plan(step: Option<&str>) -> String {
         let mut answers = mapping::tutorial();
         answers.nodes[1].erase = Some("S1".to_owned());
-        let setup = Setup::new(answers, Places::default()).expect("a setup");
+        let setup = Setup::new(answers, GlobalOptions::default()).expect("a setup");
         let options = Options { step: step.map(str::to_owned), offline: true, format: Format::Text };
         text(&setup, &options).expect("a plan")
     }

@@ -2,29 +2,29 @@
 
 use super::Proposal;
 use crate::answers::Answers;
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::node::{At, Lost, Node};
 use crate::pair::drbd::mirror::Mirror;
 use crate::plan::recover::alone;
 use crate::run::failure::{Failure, refused, unreachable};
 
 /// The recovery of `survivor`, which is the node `at`.
-pub(super) fn propose(answers: &Answers, standing: &Standing, survivor: &Node, at: At) -> Result<Proposal, Failure> {
+pub(super) fn propose(answers: &Answers, status: &ClusterStatus, survivor: &Node, at: At) -> Result<Proposal, Failure> {
     let (name, gone) = (answers.names()[at], answers.names()[at.peer()]);
-    if let Some(sign) = sign_of_life(standing, gone, at.peer()) {
+    if let Some(sign) = sign_of_life(status, gone, at.peer()) {
         let next = format!("follow `hapair status` to bring {gone} back into the pair, or switch it off first");
         return Err(refused(None, format!("{gone} is not gone: {sign}"), &next));
     }
-    if standing.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
+    if status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
         let what = format!("{name} is in standby, so it would run nothing");
         return Err(refused(None, what, &format!("on {name}: crm_standby -D -N {name}")));
     }
-    let mirrors: Vec<_> = standing.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty()).collect();
+    let mirrors: Vec<_> = status.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty()).collect();
     let reads: Vec<_> = mirrors.iter().map(|mirror| alone::objection(mirror, name)).collect();
     let objections = survivor.read_all(&reads).map_err(|lost| unreachable(name, &lost))?;
     let (mut usable, mut left_out) = (Vec::new(), Vec::new());
     for (mirror, output) in mirrors.into_iter().zip(objections) {
-        let discarded = standing.nodes.iter().flatten().any(|node| node.recovery_keeps(&mirror.resource) == Some(gone));
+        let discarded = status.nodes.iter().flatten().any(|node| node.recovery_keeps(&mirror.resource) == Some(gone));
         let why = match output.line() {
             _ if discarded => "the losing side of a split brain".to_owned(),
             _ if mirror.on(at).is_none_or(|replica| replica.volumes.is_empty()) => "missing".to_owned(),
@@ -59,11 +59,11 @@ pub(super) fn propose(answers: &Answers, standing: &Standing, survivor: &Node, a
     })
 }
 
-fn sign_of_life(standing: &Standing, name: &str, at: At) -> Option<String> {
-    let member = standing.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.online);
-    let sign = match &standing.nodes[at] {
+fn sign_of_life(status: &ClusterStatus, name: &str, at: At) -> Option<String> {
+    let member = status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.online);
+    let sign = match &status.nodes[at] {
         Ok(_) => "it answers over SSH",
-        Err(Lost::Unreachable(_)) if standing.mirrors.iter().any(Mirror::connected) => "DRBD is connected to it",
+        Err(Lost::Unreachable(_)) if status.mirrors.iter().any(Mirror::connected) => "DRBD is connected to it",
         Err(Lost::Unreachable(_)) if member => "it is a member of the cluster",
         Err(Lost::Unreachable(_)) => return None,
         Err(other) => return Some(format!("a machine answers at its address, and {other}")),

@@ -3,7 +3,7 @@
 use super::Proposal;
 use crate::answers::{Answers, Layout, Start};
 use crate::exit::WrongUsage;
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::pair::drbd::mirror::{Mirror, Replica, Volume};
 use crate::plan::recover::split_brain::Recovery;
@@ -26,13 +26,18 @@ pub(super) fn check_vm(answers: &Answers, vm: Option<&str>) -> Result<(), WrongU
 }
 
 /// The recovery of one VM's mirror, or of all that need it.
-pub(super) fn propose(answers: &Answers, standing: &Standing, vm: Option<&str>, keep: At) -> Result<Proposal, Failure> {
+pub(super) fn propose(
+    answers: &Answers,
+    status: &ClusterStatus,
+    vm: Option<&str>,
+    keep: At,
+) -> Result<Proposal, Failure> {
     let (kept, lost) = (answers.names()[keep], answers.names()[keep.peer()]);
     let wanted = |mirror: &&Mirror| vm.is_none_or(|vm| mirror.vms.iter().any(|name| name == vm));
     let mut proposal = Proposal::default();
-    for mirror in standing.mirrors.iter().filter(wanted) {
+    for mirror in status.mirrors.iter().filter(wanted) {
         let resource = &mirror.resource;
-        match standing.nodes.iter().flatten().find_map(|node| node.recovery_keeps(resource)) {
+        match status.nodes.iter().flatten().find_map(|node| node.recovery_keeps(resource)) {
             // As long as both copies are whole, the user may still choose the other one.
             _ if mirror.split_brain() => {
                 proposal.preview.push(format!("{resource}: since the split, {}.", mirror.changes(answers.names())));
@@ -46,8 +51,8 @@ pub(super) fn propose(answers: &Answers, standing: &Standing, vm: Option<&str>, 
             }
             None => continue,
         }
-        check_copies(answers, standing, mirror, keep)?;
-        let recovery = Recovery { answers, mirror, keep, view: standing.view.as_ref() };
+        check_copies(answers, status, mirror, keep)?;
+        let recovery = Recovery { answers, mirror, keep, view: status.view.as_ref() };
         let snapshot = recovery.snapshot_label().map(|label| format!("stays there as the snapshot {label}"));
         if !mirror.connected() {
             let fate = match &snapshot {
@@ -69,15 +74,15 @@ pub(super) fn propose(answers: &Answers, standing: &Standing, vm: Option<&str>, 
         let what = vm.map_or("no mirror has a split brain".to_owned(), |vm| format!("{vm} has no split brain"));
         return Err(refused(None, what, "nothing was changed; `hapair status` shows the state of the pair"));
     }
-    check_cluster(answers, standing)?;
+    check_cluster(answers, status)?;
     Ok(proposal)
 }
 
-fn check_copies(answers: &Answers, standing: &Standing, mirror: &Mirror, keep: At) -> Result<(), Failure> {
+fn check_copies(answers: &Answers, status: &ClusterStatus, mirror: &Mirror, keep: At) -> Result<(), Failure> {
     let (resource, loser) = (&mirror.resource, keep.peer());
     let (kept, lost) = (answers.names()[keep], answers.names()[loser]);
     let disk = mirror.on(keep).map_or("not up", Replica::disk);
-    let pool = standing.nodes[loser].as_ref().ok().and_then(|node| node.pool);
+    let pool = status.nodes[loser].as_ref().ok().and_then(|node| node.pool);
     let what = if !["UpToDate", "Consistent", "Outdated"].contains(&disk) {
         format!("{kept}'s copy of {resource} is {disk}, so it can't be kept")
     } else if mirror.on(loser).is_some_and(|replica| replica.volumes.iter().any(Volume::diskless)) {
@@ -91,9 +96,9 @@ fn check_copies(answers: &Answers, standing: &Standing, mirror: &Mirror, keep: A
 }
 
 /// One cluster has to be in charge of whatever uses the copies.
-fn check_cluster(answers: &Answers, standing: &Standing) -> Result<(), Failure> {
-    let running = |at: &At| standing.nodes[*at].as_ref().is_ok_and(|node| node.cluster.is_ok());
-    let what = match &standing.view {
+fn check_cluster(answers: &Answers, status: &ClusterStatus) -> Result<(), Failure> {
+    let running = |at: &At| status.nodes[*at].as_ref().is_ok_and(|node| node.cluster.is_ok());
+    let what = match &status.view {
         // A boot script that has found the split brain keeps Pacemaker from starting.
         None if answers.storage.layout == Layout::Ocfs2 && answers.storage.start == Start::Script => return Ok(()),
         None => "the cluster is not running",

@@ -8,8 +8,8 @@ use crate::node::scripted::{Scripted, fails, says};
 use crate::node::{Cmd, Effect, Lost, Node, Pair};
 use crate::plan::PlannedAction;
 use crate::run::cancel::Cancel;
-use crate::run::setup::Places;
-use crate::screen::report;
+use crate::run::setup::GlobalOptions;
+use crate::ui::report;
 
 /// The function of a recovery that a command calls.
 fn function(cmd: &Cmd) -> Option<&str> {
@@ -48,7 +48,9 @@ fn writes(node: &Scripted) -> Vec<Cmd> {
 
 fn recover_alone(nodes: &[Arc<Scripted>; 2], name: &str, confirm: &str) -> Result<u8> {
     let state = tempfile::tempdir().unwrap();
-    let setup = Setup::new(answers(), Places { state_dir: Some(state.path().into()), ..Places::default() }).unwrap();
+    let setup =
+        Setup::new(answers(), GlobalOptions { state_dir: Some(state.path().into()), ..GlobalOptions::default() })
+            .unwrap();
     let options = Options {
         dry_run: false,
         confirm: Some(confirm.into()),
@@ -155,7 +157,7 @@ fn a_shared_file_system_is_unmounted_by_whatever_mounted_it() {
         answers.storage.start = start;
         let state = "version: 8.4.11\n 0: cs:StandAlone ro:Primary/Unknown ds:UpToDate/DUnknown C\n oos:8";
         let nodes = ["A1", "B1"].map(|id| Ok(shared::node(&format!("{state}\n=== gi\n{id}:10:0:0\n"), shared::MOUNTS)));
-        split_brain::propose(&answers, &Standing::judge(&answers, nodes), None, At::Second).unwrap()
+        split_brain::propose(&answers, &ClusterStatus::judge(&answers, nodes), None, At::Second).unwrap()
     };
     let (stop, discard) = ("node2 stop_vm hapair-recover-stop-vm01 vm01", "node1 discard r0");
     let ban = "node2 ban hapair-recover-ban-drbd-r0-clone drbd-r0-clone node1 Promoted";

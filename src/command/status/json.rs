@@ -11,21 +11,21 @@ use crate::pair::drbd::mirror::Mirror;
 
 /// One object.
 pub(super) fn render(shown: &Shown<'_>) -> Value {
-    let standing = &shown.standing;
+    let status = &shown.status;
     let answers = &shown.setup.answers;
     let nodes: Vec<Value> =
-        answers.nodes.iter().zip(&standing.nodes).map(|(answer, node)| of_node(&answer.name, node)).collect();
+        answers.nodes.iter().zip(&status.nodes).map(|(answer, node)| of_node(&answer.name, node)).collect();
     json!({
         "cluster": answers.cluster,
         "healthy": shown.code() == crate::exit::DONE,
         "nodes": nodes,
-        "pacemaker": standing.view.as_ref().map(of_view),
-        "vms": standing.vms,
-        "mirrors": standing.mirrors.iter().map(|mirror| of_mirror(mirror, answers.names())).collect::<Vec<_>>(),
-        "fencing": standing.fencing,
-        "losses": standing.losses,
+        "pacemaker": status.view.as_ref().map(of_view),
+        "vms": status.vms,
+        "mirrors": status.mirrors.iter().map(|mirror| of_mirror(mirror, answers.names())).collect::<Vec<_>>(),
+        "fencing": status.fencing,
+        "losses": status.losses,
         "drift": shown.drift,
-        "troubles": standing.troubles,
+        "troubles": status.troubles,
         "checkpoints": shown.checkpoints,
     })
 }

@@ -5,17 +5,17 @@ use crate::judge::status::node::NodeStatus;
 use crate::judge::status::tests::{CIB, GOOD, MOUNTS, answers, node, proved, view};
 use crate::node::scripted::{Scripted, says};
 use crate::node::{Cmd, Lost, Node, ReadOnly};
-use crate::run::setup::Places;
+use crate::run::setup::GlobalOptions;
 
 const EVERYTHING: Options = Options { json: false, watch: None, health_only: false };
 
 fn setup(state: &std::path::Path) -> Setup {
-    Setup::new(answers(), Places { state_dir: Some(state.to_owned()), ..Places::default() }).unwrap()
+    Setup::new(answers(), GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() }).unwrap()
 }
 
 fn shown(setup: &Setup, nodes: [Result<NodeStatus, Lost>; 2], drift: Drift) -> Shown<'_> {
-    let standing = Standing::judge(&setup.answers, nodes);
-    Shown { setup, standing, drift, checkpoints: checkpoints::all(setup).unwrap() }
+    let status = ClusterStatus::judge(&setup.answers, nodes);
+    Shown { setup, status, drift, checkpoints: checkpoints::all(setup).unwrap() }
 }
 
 fn sound() -> NodeStatus {
@@ -174,9 +174,9 @@ fn hapairs_own_commands_are_shown_complete_and_only_a_program_gets_the_confirmat
     use crate::judge::status::tests::per_vm::{self, Machine};
     let setup = Setup { file: Some("my pair.yaml".into()), ..setup("/state".as_ref()) };
     let command = |for_a_program| {
-        let mut standing = per_vm::look(&per_vm::answers(), Machine::split([8, 8]).map(Some), &view());
-        complete_advice(&setup, &mut standing, for_a_program);
-        standing.troubles[0].mend[0].command.clone()
+        let mut status = per_vm::look(&per_vm::answers(), Machine::split([8, 8]).map(Some), &view());
+        complete_advice(&setup, &mut status, for_a_program);
+        status.troubles[0].mend[0].command.clone()
     };
     assert_eq!(
         command(false),

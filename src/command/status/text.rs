@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use super::{Drift, Shown};
 use crate::answers::Layout;
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::judge::status::guest::GuestState;
 use crate::judge::status::loss::Loss;
 use crate::judge::status::node::NodeStatus;
@@ -17,28 +17,28 @@ const DIFFERENCES: usize = 6;
 
 /// The whole screen.
 pub(super) fn render(shown: &Shown<'_>) -> String {
-    let standing = &shown.standing;
+    let status = &shown.status;
     let mut text = format!("{}\n\n", headline(shown));
     text.push_str(&table(shown));
-    if !standing.vms.is_empty() {
+    if !status.vms.is_empty() {
         text.push_str("\nVMs\n");
-        for vm in &standing.vms {
+        for vm in &status.vms {
             let _ = writeln!(text, "  {:14} {}", vm.name, of_vm(vm));
         }
     }
     text.push_str(&fencing(shown));
     text.push('\n');
-    let [first, second] = &standing.losses;
+    let [first, second] = &status.losses;
     for (loss, other) in [(first, second), (second, first)] {
         let _ = writeln!(text, "{}", of_loss(loss, other));
     }
     text.push_str(&drift(&shown.drift));
     text.push_str(&checkpoints(shown));
-    if !standing.troubles.is_empty() {
+    if !status.troubles.is_empty() {
         text.push_str("\nProblems:\n");
-        for (number, trouble) in standing.causes().enumerate() {
+        for (number, trouble) in status.causes().enumerate() {
             text.push_str(&of_trouble(number + 1, trouble));
-            text.push_str(&following(standing, trouble));
+            text.push_str(&following(status, trouble));
         }
     }
     text
@@ -46,9 +46,9 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
 
 fn headline(shown: &Shown<'_>) -> String {
     let cluster = &shown.setup.answers.cluster;
-    let standing = &shown.standing;
-    match standing.causes().count() {
-        _ if standing.unreachable() => format!("{cluster}: neither node can be reached"),
+    let status = &shown.status;
+    match status.causes().count() {
+        _ if status.unreachable() => format!("{cluster}: neither node can be reached"),
         0 if shown.drift.is_none() => format!("{cluster}: healthy"),
         0 => format!("{cluster}: works, but differs from the answers"),
         1 => format!("{cluster}: degraded, 1 problem"),
@@ -65,7 +65,7 @@ fn table(shown: &Shown<'_>) -> String {
         let _ = writeln!(text, "{}", line.trim_end());
     };
     row("", shown.setup.names());
-    let nodes = &shown.standing.nodes;
+    let nodes = &shown.status.nodes;
     let each = |say: &dyn Fn(&NodeStatus) -> String| {
         nodes.each_ref().map(|node| node.as_ref().map_or_else(|_| "?".to_owned(), say))
     };
@@ -73,7 +73,7 @@ fn table(shown: &Shown<'_>) -> String {
         "cluster",
         [0, 1].map(|index| {
             let name = &answers.nodes[index].name;
-            let Some(view) = &shown.standing.view else {
+            let Some(view) = &shown.status.view else {
                 return match &nodes[index] {
                     Ok(node) => node.cluster.as_ref().err().cloned().unwrap_or_default(),
                     Err(_) => "can't be reached".to_owned(),
@@ -119,7 +119,7 @@ fn table(shown: &Shown<'_>) -> String {
         );
     } else {
         let whole = |node: &NodeStatus| node.replicas.values().filter(|replica| replica.all(Device::whole)).count();
-        row("mirrors", each(&|node| format!("{} of {} healthy", whole(node), shown.standing.mirrors.len())));
+        row("mirrors", each(&|node| format!("{} of {} healthy", whole(node), shown.status.mirrors.len())));
         row("pool", each(&|node| node.pool.map_or("?".to_owned(), |room| format!("{} % full", room.data))));
     }
     row("hypervisor", each(&|node| node.hypervisor.clone()));
@@ -160,7 +160,7 @@ fn of_vm(vm: &VmStatus) -> String {
 }
 
 fn fencing(shown: &Shown<'_>) -> String {
-    let fencing = &shown.standing.fencing;
+    let fencing = &shown.status.fencing;
     let state = match fencing.enabled {
         Some(true) => "on",
         Some(false) => "OFF",
@@ -253,10 +253,10 @@ fn of_trouble(number: usize, trouble: &Trouble) -> String {
 }
 
 /// The troubles that go away with their cause: they are listed, but need no repair of their own.
-fn following(standing: &Standing, cause: &Trouble) -> String {
+fn following(status: &ClusterStatus, cause: &Trouble) -> String {
     let cause = Some(cause.as_cause());
     let follows = |trouble: &&Trouble| trouble.because == cause;
-    let all: Vec<String> = standing
+    let all: Vec<String> = status
         .troubles
         .iter()
         .filter(follows)

@@ -12,7 +12,7 @@ use crate::pair::health::cluster_view;
 use crate::pair::lvm::{GROUP, Lvm, Volume};
 use crate::run::failure::{Failure, unreachable};
 use crate::run::setup::Setup;
-use crate::screen::report::Format;
+use crate::ui::report::Format;
 
 #[derive(Debug, Serialize)]
 pub(in crate::command) struct Listing<'a> {

@@ -103,7 +103,7 @@ mod tests {
     use super::*;
     use crate::answers::load::{Secrets as Values, text};
     use crate::pair::facts::Facts;
-    use crate::run::setup::Places;
+    use crate::run::setup::GlobalOptions;
 
     #[test]
     fn the_counter_gets_a_mirror_that_no_vm_uses() {
@@ -111,7 +111,7 @@ mod tests {
         let here = std::path::Path::new("pair.yaml");
         let answers = text(file, here, here, &|_| None, Values::Leave).unwrap().answers;
         let folder = tempfile::tempdir().unwrap();
-        let places = Places { state_dir: Some(folder.path().into()), ..Places::default() };
+        let places = GlobalOptions { state_dir: Some(folder.path().into()), ..GlobalOptions::default() };
         let setup = Setup::new(answers, places).unwrap();
         let (platform, mut found) = setup.offline().unwrap();
         found.drbd_minors = [("vm-web", 1), ("vm-db", 4)].map(|(name, minor)| (name.to_owned(), minor)).into();

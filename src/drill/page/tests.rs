@@ -1,13 +1,13 @@
 use super::*;
 use crate::answers::load::{Secrets, text};
 use crate::run::outcome::{Done, Part, Pause};
-use crate::run::setup::Places;
+use crate::run::setup::GlobalOptions;
 
 fn setup() -> Setup {
     let file = include_str!("../../../tests/examples/tutorial.yaml");
     let here = Path::new("pair.yaml");
     let answers = text(file, here, here, &|_| None, Secrets::Leave).unwrap().answers;
-    Setup::new(answers, Places { state_dir: Some("/nowhere".into()), ..Places::default() }).unwrap()
+    Setup::new(answers, GlobalOptions { state_dir: Some("/nowhere".into()), ..GlobalOptions::default() }).unwrap()
 }
 
 fn head() -> Head {

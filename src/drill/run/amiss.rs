@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::drill::means::Means;
+use crate::drill::capabilities::Capabilities;
 use crate::run::outcome::{Moment, Outcome, Part};
 
 /// Everything that is not as it must be, one sentence each. `nodes`: the one with the fault, then its peer.
-pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], means: &Means) -> Vec<String> {
+pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], capabilities: &Capabilities) -> Vec<String> {
     let mut seen = Vec::new();
     let booted = &outcome.booted;
     // `move-power` cuts the power of one node after the other.
@@ -25,9 +25,9 @@ pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], means: &Means) -> Vec
     }
     let quiet = match outcome.part {
         Part::Migrate | Part::Standby | Part::DiskError | Part::PoolFull => true,
-        Part::ClusterLink => means.second_link,
+        Part::ClusterLink => capabilities.second_link,
         // The nodes still hear each other: it is enough to keep the VM from running where the outdated copy is.
-        Part::ReplicationLink => means.mirrored,
+        Part::ReplicationLink => capabilities.mirrored,
         _ => false,
     };
     if quiet {
@@ -37,7 +37,7 @@ pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], means: &Means) -> Vec
     if quiet || outcome.part == Part::Halt {
         seen.extend(outcome.fenced.iter().map(|fenced| format!("a node was fenced for no reason: {fenced}")));
     }
-    let apart = outcome.part == Part::BothLinks || (outcome.part == Part::ClusterLink && !means.second_link);
+    let apart = outcome.part == Part::BothLinks || (outcome.part == Part::ClusterLink && !capabilities.second_link);
     if apart && booted.is_empty() {
         seen.push("no node was fenced although they could not see each other".to_owned());
     }
@@ -80,7 +80,7 @@ pub(super) fn unnoticed(part: Part, noticed: &BTreeSet<&'static str>, held: f64)
 mod tests {
     use super::*;
 
-    const MEANS: Means = Means {
+    const MEANS: Capabilities = Capabilities {
         fencing: Ok(()),
         fencing_apart: Ok(()),
         bmcs: Vec::new(),
@@ -197,7 +197,7 @@ mod tests {
         let outcome = Outcome { booted: vec!["node2".to_owned()], ..Outcome::skipped(Part::ReplicationLink, "") };
         let nodes = ["node1".to_owned(), "node2".to_owned()];
         assert_eq!(find(&outcome, &nodes, &MEANS), [""; 0]);
-        let seen = find(&outcome, &nodes, &Means { mirrored: true, ..MEANS });
+        let seen = find(&outcome, &nodes, &Capabilities { mirrored: true, ..MEANS });
         assert_eq!(seen, ["node2 rebooted for no reason"]);
     }
 

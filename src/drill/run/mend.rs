@@ -32,7 +32,7 @@ impl Drill<'_> {
             if fresh && steady && (now.serves() || !serving) {
                 return Some(now.clone());
             }
-            let troubles: &[Trouble] = now.standing.as_ref().map_or(&[], |standing| &standing.troubles);
+            let troubles: &[Trouble] = now.status.as_ref().map_or(&[], |status| &status.troubles);
             // When the cluster forgets a failure, it also starts the resource again (a fencing device) that it had given up on.
             let past = |name| MEMORIES.contains(&name) || name == "resource-down";
             let memories = troubles.iter().any(|trouble| MEMORIES.contains(&trouble.name))
@@ -140,7 +140,7 @@ impl Drill<'_> {
     pub(super) fn not_healthy(&self, part: Part) -> Failure {
         let now = self.watch.now();
         let what = format!("the pair has not become healthy again: {}", now.troubles().join("; "));
-        let mends = now.standing.map(|standing| mends(&standing.troubles)).unwrap_or_default();
+        let mends = now.status.map(|status| mends(&status.troubles)).unwrap_or_default();
         let next = format!("`hapair status` explains how to repair it: {mends}");
         Failure { step: Some(part.id().to_owned()), ..failed(None, what, &next) }
     }

@@ -1,6 +1,6 @@
 //! Faults caused by a hand at the machines.
 
-use super::super::hand::Plug;
+use super::super::injector::Plug;
 use super::{Drill, Stop};
 use crate::run::outcome::Done;
 

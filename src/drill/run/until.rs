@@ -153,7 +153,7 @@ impl Drill<'_> {
 
     /// How VMs have moved, in words. Where they can migrate live, anything else is reported as a failure.
     fn moved(&self, moves: &[Move], seen: &mut Vec<String>) -> Vec<String> {
-        if self.means.live {
+        if self.capabilities.live {
             seen.extend(moves.iter().filter_map(Move::amiss));
         }
         moves.iter().map(Move::words).collect()
@@ -174,7 +174,7 @@ fn continues(now: &Now) -> bool {
 /// Whether a killed VM runs again: it must have been started since, so its start time has to differ from the one known `before`.
 fn restarted(answers: &Answers, before: &Now, now: &Now, vm: &str) -> bool {
     let since = |now: &Now| {
-        let vms = now.standing.iter().flat_map(|standing| &standing.vms);
+        let vms = now.status.iter().flat_map(|status| &status.vms);
         vms.filter(|seen| seen.name == vm).find_map(|seen| seen.since.clone())
     };
     let resource = now.view().and_then(|view| view.resources.iter().find(|resource| resource.id == vm));

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{CUT, Ground, Stage, Until, timer};
+use super::{CUT, ScenarioContext, Stage, Until, timer};
 use crate::drill::guest;
 use crate::drill::order::Order;
 use crate::node::{At, Cmd};
@@ -28,7 +28,7 @@ const PHASES: [(&str, bool); 6] = [
     ("arrived", false),
 ];
 
-impl Ground<'_> {
+impl ScenarioContext<'_> {
     /// Moves the counter and all VMs on its node, and cuts the power of one of the two nodes on the way.
     pub(super) fn power_cuts_in_a_move(&self) -> Vec<Stage> {
         let from = self.serving;
@@ -81,7 +81,8 @@ mod tests {
     fn power_is_cut_where_the_phase_is_seen_and_the_other_node_starts_the_migration() {
         let answers = answers();
         let vms = [("vm01".to_owned(), At::First), ("vm02".to_owned(), At::Second)];
-        let stages = Ground { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }.power_cuts_in_a_move();
+        let stages =
+            ScenarioContext { answers: &answers, serving: At::First, vms: &vms, mirrors: &[] }.power_cuts_in_a_move();
         for (stage, victim) in stages.iter().zip([At::First, At::Second, At::First, At::Second, At::First, At::Second])
         {
             assert_eq!(stage.until, Until::Booted(victim));

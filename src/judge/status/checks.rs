@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::node::NodeStatus;
 use super::trouble::Trouble;
 use super::vm::VmStatus;
-use super::{Seen, member, mirror, pool};
+use super::{CheckContext, member, mirror, pool};
 use crate::answers::{Answers, Layout, Start};
 use crate::node::Lost;
 use crate::pair::cluster::{ClusterView, ResourceView};
@@ -15,7 +15,7 @@ const NEW_KEY: &str = "none for the VMs, which keep running: both nodes get new 
                        maintenance mode and takes nothing over";
 
 /// Everything that is wrong; empty if the pair is healthy.
-pub(super) fn all(seen: Seen<'_>) -> Vec<Trouble> {
+pub(super) fn all(seen: CheckContext<'_>) -> Vec<Trouble> {
     let mut found = Vec::new();
     for (name, node) in seen.names.into_iter().zip(seen.nodes) {
         match node {
@@ -62,7 +62,7 @@ fn unreachable(name: &str, why: &Lost) -> Trouble {
     }
 }
 
-fn check_node(seen: Seen<'_>, name: &str, node: &NodeStatus, found: &mut Vec<Trouble>) {
+fn check_node(seen: CheckContext<'_>, name: &str, node: &NodeStatus, found: &mut Vec<Trouble>) {
     let answers = seen.answers;
     for link in node.links.iter().filter(|link| !link.is_up()) {
         let what = format!("{name} can't reach its peer over link {} ({}): {}", link.number, link.address, link.state);
@@ -119,7 +119,7 @@ fn read_only(answers: &Answers, name: &str) -> Trouble {
         )
 }
 
-fn not_mounted(seen: Seen<'_>, name: &str) -> Trouble {
+fn not_mounted(seen: CheckContext<'_>, name: &str) -> Trouble {
     let answers = seen.answers;
     let what = format!("{} is not mounted on {name}", answers.storage.mount);
     if answers.storage.start == Start::Cluster {
@@ -157,7 +157,7 @@ fn check_maintenance(view: &ClusterView, found: &mut Vec<Trouble>) {
     }
 }
 
-fn check_fencing(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
+fn check_fencing(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
     if !view.fencing_enabled {
         found.push(
             Trouble::new("fencing-off", None, "fencing is switched off: a VM could run on both nodes at once").mend(
@@ -190,7 +190,7 @@ fn check_fencing(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
 }
 
 /// Finds constraints that DRBD's fence handler set while a peer's data was outdated, and that outlived the resynchronisation.
-fn check_handler_bans(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
+fn check_handler_bans(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
     let copies_equal = |id: &str| match seen.mirrors.iter().find(|mirror| mirror.handler_ban() == id) {
         Some(mirror) => mirror.healthy(),
         None => !seen.mirrors.is_empty() && seen.mirrors.iter().all(Mirror::healthy),

@@ -1,6 +1,6 @@
 //! Troubles that are caused by another one and disappear with it: an inactive node takes its side of everything down with it.
 
-use super::Seen;
+use super::CheckContext;
 use super::trouble::{Cause, Trouble};
 use super::vm::ban;
 use crate::answers::{Answers, Layout, Start};
@@ -8,7 +8,7 @@ use crate::node::At;
 use crate::pair::cluster::{ClusterView, ResourceView};
 
 /// Marks each trouble that is caused by another one with the root cause.
-pub(super) fn mark(seen: Seen<'_>, troubles: &mut [Trouble]) {
+pub(super) fn mark(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
     mark_inactive_nodes(seen, troubles);
     for index in 0..troubles.len() {
         let effect = &troubles[index];
@@ -23,7 +23,7 @@ pub(super) fn mark(seen: Seen<'_>, troubles: &mut [Trouble]) {
 }
 
 /// Whether `effect` can't be repaired, or needs no repair of its own, as long as `cause` lasts.
-fn leads_to(seen: Seen<'_>, cause: &Trouble, effect: &Trouble) -> bool {
+fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
     let same_resource = cause.resource == effect.resource;
     let same_node = cause.node == effect.node;
     let fencing = |id: &String| seen.view.is_some_and(|view| view.fencing_devices().any(|device| device.id == *id));
@@ -53,7 +53,7 @@ fn cluster_runs_storage(answers: &Answers) -> bool {
     answers.storage.layout == Layout::Ocfs2 && answers.storage.start == Start::Cluster
 }
 
-fn mark_inactive_nodes(seen: Seen<'_>, troubles: &mut [Trouble]) {
+fn mark_inactive_nodes(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
     let Some(view) = seen.view else { return };
     for at in At::BOTH {
         let away = Away {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::Seen;
+use super::CheckContext;
 use super::trouble::Trouble;
 use crate::answers::HypervisorKind;
 use crate::node::{Cmd, Output};
@@ -102,7 +102,7 @@ fn libvirt_block(block: &str) -> Option<(String, GuestState)> {
 }
 
 /// Hypervisors that don't answer, guests that don't run, and guests that did not shut down.
-pub(super) fn troubles(seen: Seen<'_>) -> Vec<Trouble> {
+pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let xen = seen.answers.hypervisor.kind == HypervisorKind::Xen;
     let mut found = Vec::new();
     for (name, node) in seen.reached() {

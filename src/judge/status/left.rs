@@ -1,6 +1,6 @@
 //! Fencing devices and levels in the CIB that are not in the answers file: left over from an earlier method, or added by hand.
 
-use super::Seen;
+use super::CheckContext;
 use super::trouble::Trouble;
 use crate::pair::fencing::object::{beside, ids};
 
@@ -9,7 +9,7 @@ const RISK: &str = "the cluster can no longer use it; the remaining fencing has 
                     switches each node off once";
 
 /// One trouble for each of them, with the commands that remove it.
-pub(super) fn troubles(seen: Seen<'_>) -> Vec<Trouble> {
+pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let wanted = ids(&seen.answers.fencing.method, seen.names);
     let known = seen.reached().find(|(_, node)| !node.fencing_objects.is_empty());
     let Some((_, node)) = known else { return Vec::new() };

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::trouble::Trouble;
-use super::{Seen, placement};
+use super::{CheckContext, placement};
 use crate::answers::{FencingMethod, HypervisorKind, Layout};
 use crate::node::At;
 
@@ -23,7 +23,7 @@ pub struct Loss {
 }
 
 /// Works out the consequences of losing a node.
-pub(super) fn judge(seen: Seen<'_>, lost: At) -> Loss {
+pub(super) fn judge(seen: CheckContext<'_>, lost: At) -> Loss {
     let gone = seen.names[lost];
     let offline = || seen.view.is_some_and(|view| view.node(gone).is_none_or(|node| !node.online));
     let (here, left) = (seen.vms_on(gone), seen.names[lost.peer()]);
@@ -58,7 +58,7 @@ pub(super) fn judge(seen: Seen<'_>, lost: At) -> Loss {
 }
 
 /// What stands in the way of all VMs alike.
-fn common_obstacles(seen: Seen<'_>, lost: At) -> Vec<String> {
+fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
     let (answers, gone, left) = (seen.answers, seen.names[lost], seen.names[lost.peer()]);
     let Some(survivor) = seen.node(lost.peer()) else { return vec![format!("{left} can't be reached")] };
     let Some(view) = seen.view else { return vec!["the cluster is not running".to_owned()] };
@@ -102,7 +102,7 @@ fn common_obstacles(seen: Seen<'_>, lost: At) -> Vec<String> {
 }
 
 /// If the peer of a node has too little free memory for its VMs: what they need, as far as known, and what is free, in MiB.
-fn memory_short(seen: Seen<'_>, lost: At) -> Option<(u64, u64)> {
+fn memory_short(seen: CheckContext<'_>, lost: At) -> Option<(u64, u64)> {
     let needed = seen.vms_on(seen.names[lost]).iter().filter_map(|vm| vm.memory_mib).sum();
     let free = seen.node(lost.peer())?.memory?.free_mib;
     (needed > free).then_some((needed, free))
@@ -110,7 +110,7 @@ fn memory_short(seen: Seen<'_>, lost: At) -> Option<(u64, u64)> {
 
 /// Reports each node without enough free memory for the VMs of its peer: if the peer is lost, they can't all start. The
 /// stand-ins of a rehearsal need no memory.
-pub(super) fn troubles(seen: Seen<'_>) -> Vec<Trouble> {
+pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     if seen.answers.hypervisor.kind == HypervisorKind::StandIn {
         return Vec::new();
     }
@@ -118,7 +118,7 @@ pub(super) fn troubles(seen: Seen<'_>) -> Vec<Trouble> {
     short.map(|(lost, memory)| more_memory(seen, lost, memory)).collect()
 }
 
-fn more_memory(seen: Seen<'_>, lost: At, (needed, free): (u64, u64)) -> Trouble {
+fn more_memory(seen: CheckContext<'_>, lost: At, (needed, free): (u64, u64)) -> Trouble {
     let (gone, left) = (seen.names[lost], seen.names[lost.peer()]);
     let names: Vec<&str> = seen.vms_on(gone).iter().map(|vm| vm.name.as_str()).collect();
     let what = format!(

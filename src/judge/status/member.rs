@@ -1,6 +1,6 @@
 //! Nodes that don't take part in the cluster as they should, and how to fix that.
 
-use super::Seen;
+use super::CheckContext;
 use super::trouble::Trouble;
 use crate::answers::{Answers, FencingMethod, Layout};
 use crate::pair::cluster::ClusterView;
@@ -20,7 +20,7 @@ pub(super) fn switch_on(trouble: Trouble, name: &str) -> Trouble {
 }
 
 /// Adds whatever brings a node back into the cluster.
-pub(super) fn rejoin(seen: Seen<'_>, trouble: Trouble, name: &str) -> Trouble {
+pub(super) fn rejoin(seen: CheckContext<'_>, trouble: Trouble, name: &str) -> Trouble {
     match seen.at(name).and_then(|at| seen.node(at)).map(|node| &node.cluster) {
         None => switch_on(trouble, name),
         Some(Err(why)) if why == NOT_INSTALLED => trouble.hapair("install", "none: it sets up what is missing"),
@@ -29,7 +29,7 @@ pub(super) fn rejoin(seen: Seen<'_>, trouble: Trouble, name: &str) -> Trouble {
 }
 
 /// Adds the command that lets a node go on without its peer, unless that command would refuse.
-pub(super) fn go_alone(seen: Seen<'_>, trouble: Trouble, name: &str) -> Trouble {
+pub(super) fn go_alone(seen: CheckContext<'_>, trouble: Trouble, name: &str) -> Trouble {
     let Some(at) = seen.at(name).filter(|at| seen.is_gone(at.peer())) else { return trouble };
     if !seen.mirrors.is_empty() && seen.mirrors.iter().all(|mirror| seen.known_old(mirror, at)) {
         return trouble;
@@ -38,7 +38,7 @@ pub(super) fn go_alone(seen: Seen<'_>, trouble: Trouble, name: &str) -> Trouble 
 }
 
 /// What is wrong with the nodes, as the cluster sees them.
-pub(super) fn all(seen: Seen<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
+pub(super) fn all(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
     for name in seen.names {
         let Some(node) = view.node(name) else {
             let what = format!("{name} is not known to the cluster");
@@ -96,7 +96,7 @@ fn unclean(answers: &Answers, name: &str, peer: &str) -> Trouble {
 }
 
 /// With `two_node` a single node has quorum, unless it has not seen its peer since it started.
-fn no_quorum(seen: Seen<'_>) -> Trouble {
+fn no_quorum(seen: CheckContext<'_>) -> Trouble {
     const LOOK: &str = "corosync-quorumtool -s; corosync-cfgtool -s";
     if seen.view.is_some_and(|view| view.dc.is_none()) {
         // Until then every node counts as unclean, which is no reason to fence one.

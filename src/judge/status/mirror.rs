@@ -1,7 +1,7 @@
 //! What is wrong with DRBD's mirrors, and how to fix it.
 
 use super::trouble::Trouble;
-use super::{Seen, member, split_brain};
+use super::{CheckContext, member, split_brain};
 use crate::answers::Start;
 use crate::node::At;
 use crate::pair::drbd::Device;
@@ -11,7 +11,7 @@ use crate::pair::lvm::GROUP;
 const NEW_DISK: &str = "none: it sets up a new, empty disk and copies the peer's data to it";
 
 /// Checks every mirror.
-pub(super) fn all(seen: Seen<'_>, found: &mut Vec<Trouble>) {
+pub(super) fn all(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
     for mirror in seen.mirrors {
         let split = split_brain::trouble(seen, mirror);
         let is_split = split.is_some();
@@ -31,7 +31,7 @@ pub(super) fn all(seen: Seen<'_>, found: &mut Vec<Trouble>) {
 }
 
 /// One trouble, however many volumes and nodes report the resync.
-fn resync(seen: Seen<'_>, mirror: &Mirror) -> Option<Trouble> {
+fn resync(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
     let syncing = |at| Some((at, mirror.on(at)?.devices().find(|device| device.syncing())?));
     let (at, device) = At::BOTH.into_iter().find_map(syncing)?;
     let source = device.connection == "SyncSource" || device.connection.ends_with('S');
@@ -54,7 +54,7 @@ fn resync(seen: Seen<'_>, mirror: &Mirror) -> Option<Trouble> {
 
 /// A mirror on one node.
 struct Side<'a> {
-    seen: Seen<'a>,
+    seen: CheckContext<'a>,
     mirror: &'a Mirror,
     replica: &'a Replica,
     at: At,

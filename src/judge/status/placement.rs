@@ -1,6 +1,6 @@
 //! Whether a VM could run on the other node: after a live migration, or after the loss of its own node.
 
-use super::Seen;
+use super::CheckContext;
 use super::guest::GuestState;
 use super::trouble::Trouble;
 use super::vm::{VmStatus, ban};
@@ -22,7 +22,7 @@ enum Veto<'a> {
 }
 
 impl<'a> Veto<'a> {
-    fn find(seen: Seen<'a>, vm: &str, target: At) -> Option<Self> {
+    fn find(seen: CheckContext<'a>, vm: &str, target: At) -> Option<Self> {
         let name = seen.names[target];
         if let Some(ban) = ban(seen.view?, vm, name).filter(|ban| ban.weight <= NEVER) {
             return Some(Self::Constraint(ban));
@@ -44,7 +44,7 @@ impl<'a> Veto<'a> {
 }
 
 /// What keeps any VM from working on a node that is in the cluster.
-pub(super) fn node_fault(seen: Seen<'_>, at: At) -> Option<String> {
+pub(super) fn node_fault(seen: CheckContext<'_>, at: At) -> Option<String> {
     let (name, node) = (seen.names[at], seen.node(at)?);
     if node.hypervisor_error().is_some() {
         return Some(format!("the hypervisor on {name} does not answer"));
@@ -56,7 +56,7 @@ pub(super) fn node_fault(seen: Seen<'_>, at: At) -> Option<String> {
 }
 
 /// Why a VM can't move live now; `None` if it can.
-pub(super) fn migration_obstacle(seen: Seen<'_>, vm: &VmStatus) -> Option<String> {
+pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Option<String> {
     let Some((view, source)) = seen.view.zip(seen.host(vm)) else { return Some("it is not running".to_owned()) };
     let (target, name) = (source.peer(), seen.names[source.peer()]);
     let resource = view.resources.iter().find(|resource| resource.id == vm.name)?;
@@ -99,7 +99,7 @@ fn allows_migration(device: &Device) -> bool {
 }
 
 /// What keeps this VM, as opposed to all VMs, from starting on the survivor.
-pub(super) fn failover_obstacles(seen: Seen<'_>, vm: &VmStatus, survivor: At) -> Vec<String> {
+pub(super) fn failover_obstacles(seen: CheckContext<'_>, vm: &VmStatus, survivor: At) -> Vec<String> {
     let name = seen.names[survivor];
     let copy = seen.mirror_of(&vm.name).and_then(|mirror| {
         let replica = mirror.on(survivor)?;
@@ -117,7 +117,7 @@ pub(super) fn failover_obstacles(seen: Seen<'_>, vm: &VmStatus, survivor: At) ->
 }
 
 /// Running VMs that the cluster would not take over, unless another check reports why.
-pub(super) fn troubles(seen: Seen<'_>) -> Vec<Trouble> {
+pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let Some(view) = seen.view.filter(|view| view.quorum && view.fencing_enabled) else { return Vec::new() };
     let down = view.down();
     let check = |vm: &VmStatus| {

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::Seen;
+use super::CheckContext;
 use super::trouble::Trouble;
 use crate::pair::fencing::{Configuration, Proof};
 
@@ -65,7 +65,7 @@ impl Proved {
 }
 
 /// The state for both nodes; empty if the cluster answers on neither of them, or is one without proofs (Heartbeat).
-pub(super) fn all(seen: Seen<'_>) -> Vec<Proved> {
+pub(super) fn all(seen: CheckContext<'_>) -> Vec<Proved> {
     let known = || seen.reached().map(|(_, node)| node);
     let Some((of, cib)) = known().find_map(|node| Some((node, node.fencing_configuration.as_ref()?))) else {
         return Vec::new();

@@ -2,7 +2,7 @@
 //! unread message. The cluster notices none of them: its fencing device answers from the node that it runs on, and reports the
 //! target as dead once the message has timed out, whether it was read or not (sbd(8)).
 
-use super::Seen;
+use super::CheckContext;
 use super::node::NodeStatus;
 use super::trouble::Trouble;
 use crate::answers::{Answers, FencingMethod};
@@ -17,7 +17,7 @@ const MUST_READ: &str = "if this node is fenced, it keeps running, but the other
                          same disks";
 
 /// What is wrong with SBD; nothing if the fencing does not use it.
-pub(super) fn troubles(seen: Seen<'_>) -> Vec<Trouble> {
+pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let mut found = Vec::new();
     if !seen.answers.fencing.method.uses_sbd() && !seen.reached().any(|(_, node)| node.fencing_by_sbd) {
         return found;
@@ -165,7 +165,7 @@ fn gone(name: &str, sbd: &Sbd, disk: &Disk) -> Trouble {
 }
 
 /// Reports a name that stands for a different disk on each node: messages written to one are not read from the other.
-fn two_disks(seen: Seen<'_>, found: &mut Vec<Trouble>) {
+fn two_disks(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
     let [Some(first), Some(second)] = At::BOTH.map(|at| sbd(seen, at)) else { return };
     for disk in &first.disks {
         let same = second.disks.iter().find(|other| other.path == disk.path);
@@ -186,12 +186,12 @@ fn two_disks(seen: Seen<'_>, found: &mut Vec<Trouble>) {
 }
 
 /// The state of SBD on a node, if it is known.
-fn sbd(seen: Seen<'_>, at: At) -> Option<&Sbd> {
+fn sbd(seen: CheckContext<'_>, at: At) -> Option<&Sbd> {
     seen.node(at)?.sbd.as_ref().ok()
 }
 
 /// Reports messages that should have been read, or that keep their node from starting.
-fn messages(seen: Seen<'_>, found: &mut Vec<Trouble>) {
+fn messages(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
     for at in At::BOTH {
         let name = seen.names[at];
         // It doesn't matter which node's view of the disk shows the message.

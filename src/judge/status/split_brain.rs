@@ -2,13 +2,13 @@
 
 use std::cmp::Reverse;
 
-use super::Seen;
+use super::CheckContext;
 use super::trouble::Trouble;
 use crate::node::At;
 use crate::pair::drbd::mirror::{Mirror, Replica};
 
 /// The trouble of a mirror that has a split brain, or whose recovery from one was interrupted.
-pub(super) fn trouble(seen: Seen<'_>, mirror: &Mirror) -> Option<Trouble> {
+pub(super) fn trouble(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
     let resource = &mirror.resource;
     let begun = seen.reached().find_map(|(_, node)| seen.at(node.recovery_keeps(resource)?));
     let (what, choices) = if let Some(keep) = begun {
@@ -39,7 +39,7 @@ pub(super) fn trouble(seen: Seen<'_>, mirror: &Mirror) -> Option<Trouble> {
 }
 
 /// The copy in use comes first, then the one that the cluster allows, then the one with more changes.
-fn likeliest_first(seen: Seen<'_>, mirror: &Mirror) -> Vec<At> {
+fn likeliest_first(seen: CheckContext<'_>, mirror: &Mirror) -> Vec<At> {
     let mut nodes = At::BOTH.to_vec();
     nodes.sort_by_key(|at| {
         let running = seen.vms_on(seen.names[*at]).iter().filter(|vm| mirror.vms.contains(&vm.name)).count();

@@ -82,11 +82,11 @@ pub(crate) fn view() -> ClusterView {
     }
 }
 
-fn standing(nodes: [Result<NodeStatus, Lost>; 2]) -> Standing {
-    Standing::judge(&answers(), nodes)
+fn status(nodes: [Result<NodeStatus, Lost>; 2]) -> ClusterStatus {
+    ClusterStatus::judge(&answers(), nodes)
 }
 
-fn with_view(change: impl Fn(&mut ClusterView)) -> Standing {
+fn with_view(change: impl Fn(&mut ClusterView)) -> ClusterStatus {
     let node = || {
         let mut node = node(GOOD, MOUNTS);
         let mut view = view();
@@ -94,21 +94,21 @@ fn with_view(change: impl Fn(&mut ClusterView)) -> Standing {
         node.cluster = Ok(view);
         Ok(node)
     };
-    standing([node(), node()])
+    status([node(), node()])
 }
 
-fn names(standing: &Standing) -> Vec<&'static str> {
-    standing.troubles.iter().map(|trouble| trouble.name).collect()
+fn names(status: &ClusterStatus) -> Vec<&'static str> {
+    status.troubles.iter().map(|trouble| trouble.name).collect()
 }
 
 #[test]
 fn a_healthy_pair_has_no_troubles_and_its_vm_can_move() {
-    let standing = standing([Ok(node(GOOD, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
-    assert_eq!(names(&standing), [""; 0]);
-    assert_eq!(standing.vms[0].node.as_deref(), Some("node1"));
-    assert_eq!(standing.vms[0].bound, None);
-    assert_eq!(standing.losses[0].taken_over, [answers().vms[0].name.clone()]);
-    assert_eq!(standing.losses[1].taken_over, [""; 0]);
+    let status = status([Ok(node(GOOD, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
+    assert_eq!(names(&status), [""; 0]);
+    assert_eq!(status.vms[0].node.as_deref(), Some("node1"));
+    assert_eq!(status.vms[0].bound, None);
+    assert_eq!(status.losses[0].taken_over, [answers().vms[0].name.clone()]);
+    assert_eq!(status.losses[1].taken_over, [""; 0]);
 }
 
 #[test]
@@ -120,9 +120,9 @@ fn every_drbd_state_has_its_own_name_and_its_own_remedy() {
         ("cs:Connected ro:Secondary/Primary ds:Outdated/UpToDate", "not-up-to-date", "drbdadm disconnect"),
     ] {
         let sick = node(&format!("version: 8.4.11 (api:1)\n 0: {state} C r-----\n    oos:4096\n"), MOUNTS);
-        let standing = standing([Ok(sick), Ok(node(GOOD, MOUNTS))]);
-        let trouble = standing.troubles.iter().find(|trouble| trouble.name == name);
-        let trouble = trouble.unwrap_or_else(|| panic!("{state}: {:?}", names(&standing)));
+        let status = status([Ok(sick), Ok(node(GOOD, MOUNTS))]);
+        let trouble = status.troubles.iter().find(|trouble| trouble.name == name);
+        let trouble = trouble.unwrap_or_else(|| panic!("{state}: {:?}", names(&status)));
         assert!(trouble.mend.iter().any(|mend| mend.command.contains(command)), "{trouble:?}");
         assert!(trouble.mend.iter().all(|mend| !mend.risk.is_empty()));
     }
@@ -132,9 +132,9 @@ fn every_drbd_state_has_its_own_name_and_its_own_remedy() {
 fn a_printed_key_is_reported_until_it_is_replaced() {
     let mut public = node(GOOD, MOUNTS);
     public.printed_keys = vec!["/etc/corosync/authkey".to_owned()];
-    let standing = standing([Ok(public), Ok(node(GOOD, MOUNTS))]);
-    assert_eq!(names(&standing), ["printed-key"]);
-    assert!(standing.troubles[0].what.contains("node1") && standing.troubles[0].what.contains("/etc/corosync/authkey"));
+    let status = status([Ok(public), Ok(node(GOOD, MOUNTS))]);
+    assert_eq!(names(&status), ["printed-key"]);
+    assert!(status.troubles[0].what.contains("node1") && status.troubles[0].what.contains("/etc/corosync/authkey"));
 }
 
 #[test]
@@ -146,23 +146,19 @@ fn a_split_brain_is_reported_once_with_its_cost() {
         Ok(node(&text, MOUNTS))
     };
     let history = "0000000000000010:0000000000000000";
-    let standing =
-        standing([apart(&format!("00000000000000A1:{history}")), apart(&format!("00000000000000B1:{history}"))]);
-    assert_eq!(names(&standing), ["split-brain"]);
-    let costs = standing.troubles[0]
-        .mend
-        .iter()
-        .find(|mend| mend.command.contains("recover split-brain --keep node1"))
-        .unwrap();
+    let status = status([apart(&format!("00000000000000A1:{history}")), apart(&format!("00000000000000B1:{history}"))]);
+    assert_eq!(names(&status), ["split-brain"]);
+    let costs =
+        status.troubles[0].mend.iter().find(|mend| mend.command.contains("recover split-brain --keep node1")).unwrap();
     assert!(costs.risk.contains("lost"));
 }
 
 #[test]
 fn a_resynchronisation_is_a_trouble_but_needs_no_command() {
     let text = "version: 8.4.11 (api:1)\n 0: cs:SyncTarget ro:Secondary/Primary ds:Inconsistent/UpToDate C r-----\n    oos:409600\n\t[>....] sync'ed: 8.7% (400/512)M\n\tfinish: 0:01:04 speed: 10,024 (9,876) K/sec\n";
-    let standing = standing([Ok(node(GOOD, MOUNTS)), Ok(node(text, MOUNTS))]);
-    assert_eq!(names(&standing), ["resync"]);
-    assert!(standing.losses[0].obstacles.iter().any(|why| why.contains("Inconsistent")), "{:?}", standing.losses);
+    let status = status([Ok(node(GOOD, MOUNTS)), Ok(node(text, MOUNTS))]);
+    assert_eq!(names(&status), ["resync"]);
+    assert!(status.losses[0].obstacles.iter().any(|why| why.contains("Inconsistent")), "{:?}", status.losses);
 }
 
 #[test]
@@ -172,13 +168,13 @@ fn with_one_node_lost_the_other_one_is_still_reported() {
     seen.nodes[1].online = false;
     seen.nodes[1].unclean = true;
     left.cluster = Ok(seen);
-    let standing = standing([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
-    assert!(names(&standing).starts_with(&["node-unreachable"]));
-    let unclean = standing.troubles.iter().find(|trouble| trouble.name == "node-unclean").unwrap();
+    let status = status([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
+    assert!(names(&status).starts_with(&["node-unreachable"]));
+    let unclean = status.troubles.iter().find(|trouble| trouble.name == "node-unclean").unwrap();
     let confirm = unclean.mend.iter().find(|mend| mend.command == "stonith_admin --confirm node2").unwrap();
     assert!(confirm.risk.contains("destroyed"));
-    assert!(standing.losses[1].lost_already);
-    assert_eq!(standing.vms[0].bound.as_deref(), Some("node2 is UNCLEAN (offline)"));
+    assert!(status.losses[1].lost_already);
+    assert_eq!(status.vms[0].bound.as_deref(), Some("node2 is UNCLEAN (offline)"));
 }
 
 /// The first node of a pair whose second node is inactive.
@@ -200,15 +196,15 @@ fn alone(change: impl Fn(&mut crate::pair::cluster::NodeView)) -> NodeStatus {
     left
 }
 
-fn causes(standing: &Standing) -> Vec<&'static str> {
-    standing.causes().map(|trouble| trouble.name).collect()
+fn causes(status: &ClusterStatus) -> Vec<&'static str> {
+    status.causes().map(|trouble| trouble.name).collect()
 }
 
 #[test]
 fn a_node_that_is_off_is_the_one_cause_of_everything_else() {
     let mut left = alone(|node| node.online = false);
     left.links = vec![corosync::Link { number: "0".into(), address: "10.0.0.1".into(), state: "disconnected".into() }];
-    let gone = standing([Ok(left.clone()), Err(Lost::Unreachable("no answer".into()))]);
+    let gone = status([Ok(left.clone()), Err(Lost::Unreachable("no answer".into()))]);
     assert_eq!(causes(&gone), ["node-unreachable"]);
     let cause = trouble::Cause { name: "node-unreachable", node: Some("node2".into()), resource: None };
     let follows = gone.troubles.iter().filter(|trouble| trouble.because.as_ref() == Some(&cause));
@@ -216,7 +212,7 @@ fn a_node_that_is_off_is_the_one_cause_of_everything_else() {
     assert_eq!(follows, ["link-down", "disconnected", "node-offline", "resource-down"]);
     // A node that only hapair can't reach is still active: it causes no other trouble.
     left.cluster = Ok(view());
-    let ours = standing([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
+    let ours = status([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
     assert_eq!(causes(&ours), ["link-down", "node-unreachable", "disconnected"]);
 }
 
@@ -228,13 +224,13 @@ fn a_node_in_standby_is_the_cause_of_everything_that_it_does_not_run() {
         empty.cluster = alone(|node| node.standby = true).cluster;
         empty
     };
-    let pair = standing([Ok(alone(|node| node.standby = true)), Ok(empty())]);
+    let pair = status([Ok(alone(|node| node.standby = true)), Ok(empty())]);
     assert_eq!(causes(&pair), ["node-standby"], "{:?}", names(&pair));
     assert!(names(&pair).contains(&"drbd-down") && names(&pair).contains(&"not-mounted"), "{:?}", names(&pair));
     // DRBD that a boot script started stays up in standby: if it is down, there is another reason.
     let mut answers = answers();
     answers.storage.start = crate::answers::Start::Script;
-    let script = Standing::judge(&answers, [Ok(alone(|node| node.standby = true)), Ok(empty())]);
+    let script = ClusterStatus::judge(&answers, [Ok(alone(|node| node.standby = true)), Ok(empty())]);
     assert!(causes(&script).contains(&"drbd-down"), "{:?}", causes(&script));
 }
 
@@ -243,7 +239,7 @@ fn a_node_that_boots_is_the_one_cause_of_mirrors_that_are_not_connected_yet() {
     let line = " 0: cs:StandAlone ro:Secondary/Unknown ds:UpToDate/DUnknown r-----\n";
     let mut boots = node(&format!("version: 8.4.11 (api:1)\n{line}"), "");
     boots.cluster = Err("Pacemaker does not run".to_owned());
-    let pair = standing([Ok(alone(|node| node.online = false)), Ok(boots)]);
+    let pair = status([Ok(alone(|node| node.online = false)), Ok(boots)]);
     assert_eq!(causes(&pair), ["node-offline"], "{:?}", names(&pair));
     assert!(names(&pair).contains(&"standalone"), "{:?}", names(&pair));
 }
@@ -252,14 +248,14 @@ fn a_node_that_boots_is_the_one_cause_of_mirrors_that_are_not_connected_yet() {
 fn the_view_of_the_side_with_quorum_counts() {
     let mut alone = node(GOOD, MOUNTS);
     alone.cluster = Ok(ClusterView { quorum: false, ..view() });
-    let standing = standing([Ok(alone), Ok(node(GOOD, MOUNTS))]);
-    assert!(standing.view.unwrap().quorum);
+    let status = status([Ok(alone), Ok(node(GOOD, MOUNTS))]);
+    assert!(status.view.unwrap().quorum);
 }
 
 #[test]
 fn what_an_administrator_left_behind_is_reported() {
     let vm = answers().vms[0].name.clone();
-    let standing = with_view(|view| {
+    let status = with_view(|view| {
         view.maintenance = true;
         view.nodes[1].standby = true;
         view.bans = vec![BanView {
@@ -269,7 +265,7 @@ fn what_an_administrator_left_behind_is_reported() {
             weight: -1_000_000,
         }];
     });
-    let names = names(&standing);
+    let names = names(&status);
     assert!(["maintenance", "node-standby", "ban-left"].iter().all(|name| names.contains(name)), "{names:?}");
 }
 
@@ -291,8 +287,8 @@ fn a_constraint_of_drbds_handler_is_reported_only_when_both_sides_are_good() {
     forbidden(&mut view);
     let mut alone = node(GOOD, MOUNTS);
     alone.cluster = Ok(view);
-    let standing = standing([Ok(alone), Err(Lost::Unreachable("off".into()))]);
-    assert!(!names(&standing).contains(&"drbd-fence-left"), "{:?}", standing.troubles);
+    let status = status([Ok(alone), Err(Lost::Unreachable("off".into()))]);
+    assert!(!names(&status).contains(&"drbd-fence-left"), "{:?}", status.troubles);
 }
 
 #[test]
@@ -312,18 +308,18 @@ fn failed_fencing_is_reported_until_a_later_one_succeeds() {
 fn too_little_memory_for_both_sets_of_vms_is_an_obstacle() {
     let mut small = node(GOOD, MOUNTS);
     small.memory = Some(memory::Memory { total_mib: 512, free_mib: 1 });
-    let standing = standing([Ok(node(GOOD, MOUNTS)), Ok(small)]);
-    assert!(standing.losses[0].obstacles.iter().any(|why| why.contains("memory")), "{:?}", standing.losses);
+    let status = status([Ok(node(GOOD, MOUNTS)), Ok(small)]);
+    assert!(status.losses[0].obstacles.iter().any(|why| why.contains("memory")), "{:?}", status.losses);
 }
 
 #[test]
 fn a_vm_with_unknown_memory_needs_is_reported() {
     let mut answers = answers();
     answers.vms[0].source = crate::answers::VmSource::Config { path: "/srv/vm.cfg".to_owned() };
-    let standing = Standing::judge(&answers, [Ok(node(GOOD, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
+    let status = ClusterStatus::judge(&answers, [Ok(node(GOOD, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
     let reported = format!("it is unknown how much memory {} needs", answers.vms[0].name);
-    assert!(standing.losses[0].obstacles.iter().any(|why| why.starts_with(&reported)), "{:?}", standing.losses);
-    assert!(!standing.losses[1].obstacles.iter().any(|why| why.contains("unknown")), "{:?}", standing.losses);
+    assert!(status.losses[0].obstacles.iter().any(|why| why.starts_with(&reported)), "{:?}", status.losses);
+    assert!(!status.losses[1].obstacles.iter().any(|why| why.contains("unknown")), "{:?}", status.losses);
 }
 
 #[test]
@@ -334,7 +330,7 @@ fn fencing_that_is_not_proved_in_its_current_configuration_is_a_trouble() {
             change(&mut node);
             Ok(node)
         };
-        standing([node(), node()])
+        status([node(), node()])
     };
     let sound = with(&|_| {});
     assert!(
@@ -356,7 +352,7 @@ fn fencing_that_is_not_proved_in_its_current_configuration_is_a_trouble() {
     assert!(skipped.troubles[1].what.contains("skipped on request on 2026-11-21"));
     assert_eq!(skipped.troubles[1].mend[0].command, "rm /var/lib/hapair/fencing.skipped");
     // A lost node has left a copy of its record on its peer.
-    let alone = standing([Ok(node(GOOD, MOUNTS)), Err(Lost::Unreachable("gone".to_owned()))]);
+    let alone = status([Ok(node(GOOD, MOUNTS)), Err(Lost::Unreachable("gone".to_owned()))]);
     assert!(alone.fencing.proved.iter().all(|one| one.state == proof::State::Proved));
 }
 
@@ -367,29 +363,29 @@ fn vms_that_do_not_fit_on_the_other_node_are_a_trouble() {
         node.memory = Some(memory::Memory { total_mib: 2048, free_mib: free });
         Ok(node)
     };
-    let needed = standing([small(0), small(0)]).vms[0].memory_mib.unwrap();
+    let needed = status([small(0), small(0)]).vms[0].memory_mib.unwrap();
     // Only the VMs of the peer count: the VM is on the first node.
-    assert_eq!(names(&standing([small(0), small(needed)])), [""; 0]);
-    let short = standing([small(0), small(needed - 1)]);
+    assert_eq!(names(&status([small(0), small(needed)])), [""; 0]);
+    let short = status([small(0), small(needed - 1)]);
     assert_eq!(names(&short), ["memory-short"]);
     let trouble = &short.troubles[0];
     assert!(trouble.node.as_deref() == Some("node2") && trouble.what.contains("if node1 is lost"), "{trouble:?}");
     let mut answers = answers();
     answers.hypervisor.kind = crate::answers::HypervisorKind::StandIn;
-    assert!(Standing::judge(&answers, [small(0), small(0)]).troubles.is_empty());
+    assert!(ClusterStatus::judge(&answers, [small(0), small(0)]).troubles.is_empty());
 }
 
 #[test]
 fn a_failed_unit_is_reported_without_a_command_that_restarts_it() {
     let list = "corosync.service loaded failed failed Corosync Cluster Engine\nhapair-o2net.service loaded failed failed No answer\n";
     let sick = node_with(&answers(), &[("failed-units", list)]);
-    let standing = standing([Ok(sick), Ok(node(GOOD, MOUNTS))]);
-    assert_eq!(names(&standing), ["unit-failed", "unit-failed"]);
+    let status = status([Ok(sick), Ok(node(GOOD, MOUNTS))]);
+    assert_eq!(names(&status), ["unit-failed", "unit-failed"]);
     let commands: Vec<&str> =
-        standing.troubles.iter().flat_map(|trouble| &trouble.mend).map(|mend| mend.command.as_str()).collect();
+        status.troubles.iter().flat_map(|trouble| &trouble.mend).map(|mend| mend.command.as_str()).collect();
     assert_eq!(commands.len(), 2);
     assert!(commands.iter().all(|command| command.starts_with("systemctl status ")), "{commands:?}");
-    assert!(standing.troubles.iter().all(|trouble| trouble.node.as_deref() == Some("node1")));
+    assert!(status.troubles.iter().all(|trouble| trouble.node.as_deref() == Some("node1")));
 }
 
 #[test]
@@ -402,20 +398,20 @@ fn the_last_monitor_of_a_device_is_the_one_where_it_runs() {
         interval_ms,
         changed: "Sun Nov 22 17:52:30 2026".into(),
     };
-    let standing = with_view(|view| {
+    let status = with_view(|view| {
         view.operations = vec![operation("node2", 60_000, "ok"), operation("node1", 0, "not running")];
     });
-    let device = standing.fencing.devices.iter().find(|device| device.id == "fence-node1").unwrap();
+    let device = status.fencing.devices.iter().find(|device| device.id == "fence-node1").unwrap();
     assert_eq!(device.monitor.as_deref(), Some("ok since Sun Nov 22 17:52:30 2026, every 60 s"));
 }
 
 #[test]
 fn an_unknown_host_key_of_one_node_does_not_hide_the_other_node() {
     let why = Lost::HostKey("it was changed".into());
-    let standing = standing([Ok(node(GOOD, MOUNTS)), Err(why)]);
-    assert!(!standing.unreachable());
-    assert_eq!(names(&standing), ["host-key"]);
-    assert_eq!(standing.vms[0].node.as_deref(), Some("node1"));
+    let status = status([Ok(node(GOOD, MOUNTS)), Err(why)]);
+    assert!(!status.unreachable());
+    assert_eq!(names(&status), ["host-key"]);
+    assert_eq!(status.vms[0].node.as_deref(), Some("node1"));
 }
 
 #[test]
@@ -424,6 +420,6 @@ fn levels_that_end_in_manual_fencing_show_the_command() {
     let method = answers.fencing.method.clone();
     answers.fencing.method =
         crate::answers::FencingMethod::Levels { methods: vec![method, crate::answers::FencingMethod::Manual] };
-    let standing = Standing::judge(&answers, [Ok(node(GOOD, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
-    assert!(standing.fencing.last_level.unwrap().contains("stonith_admin --confirm NODE"));
+    let status = ClusterStatus::judge(&answers, [Ok(node(GOOD, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
+    assert!(status.fencing.last_level.unwrap().contains("stonith_admin --confirm NODE"));
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 
-use super::super::machines::Wish;
+use super::super::machines::MachineSpec;
 use super::super::rootfs::{self, Hook};
 use super::super::{cache, command, repository};
 use super::emulator::found;
@@ -61,19 +61,19 @@ pub(super) fn shared(folder: &Path) -> Result<PathBuf> {
 }
 
 /// Finds the base in the cache, or builds it; that needs the network.
-pub(super) fn base(wish: &Wish, say: &dyn Fn(&str)) -> Result<Base> {
+pub(super) fn base(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Base> {
     let mut packages: Vec<&str> = rootfs::SERVER.iter().chain(MACHINE).copied().collect();
-    packages.extend(wish.preinstalled.iter().map(String::as_str));
+    packages.extend(spec.preinstalled.iter().map(String::as_str));
     let mut hooks = HOOKS.to_vec();
-    if !wish.preinstalled.is_empty() {
+    if !spec.preinstalled.is_empty() {
         hooks.push(rootfs::HELD);
     }
-    let tar = rootfs::tar(&wish.cache, &wish.release, &packages, &hooks, say)?;
-    let offered: Vec<&str> = wish.offered.iter().map(String::as_str).collect();
-    let packages = repository::folder(&wish.cache, &tar, &offered, say)?;
+    let tar = rootfs::tar(&spec.cache, &spec.release, &packages, &hooks, say)?;
+    let offered: Vec<&str> = spec.offered.iter().map(String::as_str).collect();
+    let packages = repository::folder(&spec.cache, &tar, &offered, say)?;
     let name = tar.file_name().unwrap_or_default().to_string_lossy();
     let layout = format!("{GAP_MIB} {ROOT_MIB} {SWAP_MIB} {SWAP_UUID} {FEATURES}");
-    let disk = cache::entry(&wish.cache, "qemu-disk", ".raw", &[&name, &layout, UNPACK], say, |path| {
+    let disk = cache::entry(&spec.cache, "qemu-disk", ".raw", &[&name, &layout, UNPACK], say, |path| {
         say("building a bootable disk: ext4, swap and GRUB (half a minute, once)");
         build(&tar, path)
     })?;
@@ -120,19 +120,19 @@ fn swap_header(folder: &Path) -> Result<Vec<u8>> {
 }
 
 /// Creates a machine's own disk: a copy of the base, with the partition for DRBD, or free space for it.
-pub(super) fn copy(base: &Base, disk: &Path, wish: &Wish) -> Result<()> {
+pub(super) fn copy(base: &Base, disk: &Path, spec: &MachineSpec) -> Result<()> {
     let (from, to) = (base.disk.to_string_lossy(), disk.to_string_lossy());
     command::run("copy the base disk", "cp", &["--sparse=always", "--reflink=auto", &from, &to])?;
     let file = OpenOptions::new().write(true).open(disk).with_context(|| format!("open {}", disk.display()))?;
     let data_start = GAP_MIB + ROOT_MIB + SWAP_MIB;
     // One extra MiB at the end, as real disks usually have: their size isn't a multiple of the partitions' sizes.
-    file.set_len((data_start + wish.data_mib + 1) * MIB).context("set the disk's size")?;
+    file.set_len((data_start + spec.data_mib + 1) * MIB).context("set the disk's size")?;
     let mut partitions = vec![
         Partition { active: true, kind: LINUX, start_mib: GAP_MIB, size_mib: ROOT_MIB },
         Partition { active: false, kind: SWAP, start_mib: GAP_MIB + ROOT_MIB, size_mib: SWAP_MIB },
     ];
-    if !wish.leave_free {
-        partitions.push(Partition { active: false, kind: LINUX, start_mib: data_start, size_mib: wish.data_mib });
+    if !spec.leave_free {
+        partitions.push(Partition { active: false, kind: LINUX, start_mib: data_start, size_mib: spec.data_mib });
     }
     file.write_all_at(&table(&partitions)?, CODE as u64).context("write the partition table")
 }

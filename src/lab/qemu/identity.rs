@@ -8,7 +8,7 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 
 use super::super::command;
-use super::super::machines::{Machine, Wish};
+use super::super::machines::{Machine, MachineSpec};
 use super::disk::{OFFSET, run_with_system_path};
 use super::hardware::REPOSITORY;
 use super::management;
@@ -16,9 +16,15 @@ use crate::answers::lab::MARKER;
 use crate::random;
 
 /// Creates a machine's SSH host key in `folder`, writes all of the machine's own files to its disk, and returns the public host key.
-pub(super) fn write(folder: &Path, disk: &Path, wish: &Wish, machine: Machine, authorized: &str) -> Result<String> {
+pub(super) fn write(
+    folder: &Path,
+    disk: &Path,
+    spec: &MachineSpec,
+    machine: Machine,
+    authorized: &str,
+) -> Result<String> {
     fs::create_dir_all(folder).with_context(|| format!("create {}", folder.display()))?;
-    let name = &wish.names[machine.index()];
+    let name = &spec.names[machine.index()];
     let host_key = folder.join("host_key");
     let public = key_pair(&host_key, &format!("root@{name}"))?;
     let mut files = vec![
@@ -26,12 +32,12 @@ pub(super) fn write(folder: &Path, disk: &Path, wish: &Wish, machine: Machine, a
         ("marker", MARKER, String::new()),
         ("hosts", "/etc/hosts", hosts(name)),
         ("machine-id", "/etc/machine-id", machine_id()?),
-        ("interfaces", "/etc/network/interfaces", interfaces(wish, machine)),
+        ("interfaces", "/etc/network/interfaces", interfaces(spec, machine)),
         ("sources.list", "/etc/apt/sources.list", format!("deb [trusted=yes] http://{REPOSITORY} ./\n")),
         ("authorized_keys", "/root/.ssh/authorized_keys", authorized.to_owned()),
         ("host_key.pub", "/etc/ssh/ssh_host_ed25519_key.pub", public.clone()),
     ];
-    if wish.sbd {
+    if spec.sbd {
         // An administrator of such a machine would load its driver in the same way. That a clean stop of SBD disarms
         // the watchdog is the kernel's default, and set here to be sure.
         let options = "options i6300esb nowayout=0\n".to_owned();
@@ -96,15 +102,15 @@ fn hosts(name: &str) -> String {
 }
 
 /// The cards are in slots 3, 4, 6 and 9 of the machine's bus, and are named after them.
-fn interfaces(wish: &Wish, machine: Machine) -> String {
+fn interfaces(spec: &MachineSpec, machine: Machine) -> String {
     let mut text = "source /etc/network/interfaces.d/*\n\nauto lo\niface lo inet loopback\n".to_owned();
     let index = machine.index();
     let management = management::address(machine).to_string();
     // QEMU's own network always has these addresses; without DHCP there is nothing to wait for at boot.
     for (card, address, more) in [
         ("ens3", "10.0.2.15", "    gateway 10.0.2.2\n"),
-        ("ens4", wish.cluster[index].as_str(), ""),
-        ("ens6", wish.second[index].as_str(), ""),
+        ("ens4", spec.cluster[index].as_str(), ""),
+        ("ens6", spec.second[index].as_str(), ""),
         ("ens9", management.as_str(), ""),
     ] {
         let _ = write!(text, "\nauto {card}\niface {card} inet static\n    address {address}/24\n{more}");
@@ -124,7 +130,7 @@ mod tests {
 
     #[test]
     fn each_machine_has_its_own_addresses() {
-        let wish = Wish {
+        let spec = MachineSpec {
             names: ["alpha".into(), "beta".into()],
             release: "bookworm".into(),
             cluster: ["10.77.0.1".into(), "10.77.0.2".into()],
@@ -140,7 +146,7 @@ mod tests {
             cache: PathBuf::new(),
             scratch: PathBuf::new(),
         };
-        let text = interfaces(&wish, Machine::Second);
+        let text = interfaces(&spec, Machine::Second);
         assert!(text.contains("auto ens4\niface ens4 inet static\n    address 10.77.0.2/24\n"), "{text}");
         assert!(text.contains("auto ens6\niface ens6 inet static\n    address 10.78.0.2/24\n"), "{text}");
         assert!(text.contains("auto ens9\niface ens9 inet static\n    address 198.18.77.2/24\n"), "{text}");

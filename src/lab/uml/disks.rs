@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 
 use super::image::path_of;
 use crate::lab::command;
-use crate::lab::machines::{Machine, Wish};
+use crate::lab::machines::{Machine, MachineSpec};
 
 /// Size of each of the two partitions before the one for DRBD, which is the third, as in the tutorial.
 const SMALL_MIB: u64 = 64;
@@ -22,22 +22,22 @@ pub(super) struct Disks {
 
 impl Disks {
     /// Size of a data disk in MiB: one more than the partitions need, since the first one starts after the first MiB.
-    pub(super) fn data_mib(wish: &Wish) -> u64 {
-        1 + 2 * SMALL_MIB + wish.data_mib + 1
+    pub(super) fn data_mib(spec: &MachineSpec) -> u64 {
+        1 + 2 * SMALL_MIB + spec.data_mib + 1
     }
 
     /// Creates the disks, new or from the saved pair. The data disk is in `memory`: each write that the peer has to
     /// confirm is a flush, and a busy disk on the host would hold up both machines for longer than DRBD waits.
-    pub(super) fn new(image: &Path, wish: &Wish, machine: Machine, memory: &Path) -> Result<Disks> {
+    pub(super) fn new(image: &Path, spec: &MachineSpec, machine: Machine, memory: &Path) -> Result<Disks> {
         let nameless = |folder: &Path| {
             tempfile::tempfile_in(folder).with_context(|| format!("create a disk in {}", folder.display()))
         };
-        let disks = Disks { root: nameless(&wish.scratch)?, data: nameless(memory)? };
-        if let Some(saved) = &wish.saved {
+        let disks = Disks { root: nameless(&spec.scratch)?, data: nameless(memory)? };
+        if let Some(saved) = &spec.saved {
             disks.named(machine).iter().try_for_each(|(name, disk)| copy(saved.join(name), disk))?;
         } else {
             disks.reset_root(image)?;
-            disks.reset_data(wish)?;
+            disks.reset_data(spec)?;
         }
         Ok(disks)
     }
@@ -48,12 +48,12 @@ impl Disks {
     }
 
     /// Makes the data disk a working one that has nothing but its partition table.
-    pub(super) fn reset_data(&self, wish: &Wish) -> Result<()> {
+    pub(super) fn reset_data(&self, spec: &MachineSpec) -> Result<()> {
         self.set_failed(false)?;
-        for size in [0, Self::data_mib(wish) << 20] {
+        for size in [0, Self::data_mib(spec) << 20] {
             self.data.set_len(size).context("set the size of a data disk")?;
         }
-        let table = partitions(wish);
+        let table = partitions(spec);
         command::run_with_input("partition a data disk", "sfdisk", &["--quiet", &self.data()], table.as_bytes())?;
         Ok(())
     }
@@ -92,8 +92,8 @@ pub(super) fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<()> {
 }
 
 /// The data disk's partition table, for sfdisk.
-fn partitions(wish: &Wish) -> String {
+fn partitions(spec: &MachineSpec) -> String {
     let small = format!("size={SMALL_MIB}MiB, type=83\n");
-    let third = if wish.leave_free { String::new() } else { format!("size={}MiB, type=83\n", wish.data_mib) };
+    let third = if spec.leave_free { String::new() } else { format!("size={}MiB, type=83\n", spec.data_mib) };
     format!("label: dos\n{small}{small}{third}")
 }

@@ -12,7 +12,7 @@ use super::kernel::Kernel;
 use super::keys::{Keys, public_key};
 use super::network::{Bridge, Network};
 use crate::answers::lab::MARKER;
-use crate::lab::machines::{Machine, Wish};
+use crate::lab::machines::{Machine, MachineSpec};
 use crate::lab::{cache, command, recorder, repository, rootfs};
 use crate::random;
 
@@ -41,27 +41,27 @@ pub(super) struct Base {
 }
 
 /// Builds what isn't in the cache yet.
-pub(super) fn base(wish: &Wish, say: &dyn Fn(&str)) -> Result<Base> {
+pub(super) fn base(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Base> {
     let mut include = rootfs::SERVER.to_vec();
-    include.extend(wish.preinstalled.iter().map(String::as_str));
-    let hooks: &[rootfs::Hook] = if wish.preinstalled.is_empty() { &[] } else { &[rootfs::HELD] };
-    let rootfs = rootfs::tar(&wish.cache, &wish.release, &include, hooks, say)?;
-    let offered: Vec<&str> = wish.offered.iter().map(String::as_str).collect();
-    let packages = repository::folder(&wish.cache, &rootfs, &offered, say)?;
-    let kernel = Kernel::get(&wish.cache, &wish.release, &rootfs, say)?;
+    include.extend(spec.preinstalled.iter().map(String::as_str));
+    let hooks: &[rootfs::Hook] = if spec.preinstalled.is_empty() { &[] } else { &[rootfs::HELD] };
+    let rootfs = rootfs::tar(&spec.cache, &spec.release, &include, hooks, say)?;
+    let offered: Vec<&str> = spec.offered.iter().map(String::as_str).collect();
+    let packages = repository::folder(&spec.cache, &rootfs, &offered, say)?;
+    let kernel = Kernel::get(&spec.cache, &spec.release, &rootfs, say)?;
     let modules = &kernel.modules;
     let tree = rootfs.file_name().unwrap_or_default().to_string_lossy();
     let parts = [&tree, modules.to_str().unwrap_or_default(), ROOT_SIZE, SCRIPT, INIT, RECORDER];
-    let image = cache::entry(&wish.cache, "uml", ".ext4", &parts, say, |path| {
+    let image = cache::entry(&spec.cache, "uml", ".ext4", &parts, say, |path| {
         say("creating the machines' root file system (once)");
         let work =
-            tempfile::Builder::new().prefix("uml-").tempdir_in(&wish.cache).context("create a folder in the cache")?;
+            tempfile::Builder::new().prefix("uml-").tempdir_in(&spec.cache).context("create a folder in the cache")?;
         let (script, init) = (work.path().join("image.sh"), work.path().join("init.sh"));
         fs::write(&script, SCRIPT).with_context(|| format!("write {}", script.display()))?;
         fs::write(&init, INIT).with_context(|| format!("write {}", init.display()))?;
         let recorder = work.path().join("recorder.sh");
         fs::write(&recorder, RECORDER).with_context(|| format!("write {}", recorder.display()))?;
-        let guest_kernel = repository::folder(&wish.cache, &rootfs, &[GUEST_KERNEL], say)?;
+        let guest_kernel = repository::folder(&spec.cache, &rootfs, &[GUEST_KERNEL], say)?;
         let tree = work.path().join("tree");
         let arguments = [&script, &rootfs, modules, &init, &tree, path, Path::new(ROOT_SIZE), &guest_kernel, &recorder]
             .map(Path::as_os_str);
@@ -92,9 +92,9 @@ pub(super) fn path_of(file: &File) -> String {
 }
 
 /// Writes the files that only this machine has to `<folder>/seed.tar`: its name, addresses and keys. Each machine needs its own `folder`.
-pub(super) fn seed(folder: &Path, wish: &Wish, machine: Machine, network: &Network, keys: &Keys) -> Result<()> {
+pub(super) fn seed(folder: &Path, spec: &MachineSpec, machine: Machine, network: &Network, keys: &Keys) -> Result<()> {
     let host_key = &keys.host(machine);
-    let name = &wish.names[machine.index()];
+    let name = &spec.names[machine.index()];
     let mut interfaces = "auto lo\niface lo inet loopback\n".to_owned();
     for (number, bridge) in Bridge::ALL.into_iter().enumerate() {
         if bridge == Bridge::Guests {
@@ -126,7 +126,7 @@ pub(super) fn seed(folder: &Path, wish: &Wish, machine: Machine, network: &Netwo
         ("etc/ssh/ssh_host_ed25519_key.pub", public, 0o644),
         ("root/.ssh/authorized_keys", public_key(&keys.login())?, 0o600),
     ];
-    if wish.sbd {
+    if spec.sbd {
         files.push(("etc/modules-load.d/watchdog.conf", "softdog\n".to_owned(), 0o644));
         // This kernel doesn't let a program disarm a watchdog unless it is told to: a clean stop of SBD would reset the machine.
         files.push(("etc/modprobe.d/watchdog.conf", "options softdog nowayout=0\n".to_owned(), 0o644));

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 
 use anyhow::{Result, bail};
 
-use crate::lab::machines::{Link, Machine, Wish};
+use crate::lab::machines::{Link, Machine, MachineSpec};
 use crate::lab::{command, recorder};
 
 /// Networks that the third bridge may use: reserved for test labs (RFC 2544), so they are hardly ever in use.
@@ -63,7 +63,7 @@ pub(super) struct Network {
 
 impl Network {
     /// Creates the bridges and the cables. Needs a network namespace in which we may do that.
-    pub(super) fn new(wish: &Wish) -> Result<Network> {
+    pub(super) fn new(spec: &MachineSpec) -> Result<Network> {
         let addresses =
             command::run("read the namespace's network configuration", "ip", &["-oneline", "addr", "show"])?;
         if addresses.lines().any(|line| line.split_whitespace().nth(1) != Some("lo")) {
@@ -72,7 +72,7 @@ impl Network {
             );
         }
         let network =
-            Network { management: free_network(wish)?, addresses: [wish.cluster.clone(), wish.second.clone()] };
+            Network { management: free_network(spec)?, addresses: [spec.cluster.clone(), spec.second.clone()] };
         // Pairs of virtual interfaces instead of taps, which need a device file that not every user may open.
         let mut batch = "link set lo up\n".to_owned();
         for bridge in Bridge::ALL {
@@ -152,8 +152,8 @@ fn ip(doing: &str, batch: &str) -> Result<()> {
     command::run_with_input(doing, "ip", &["-batch", "-"], batch.as_bytes()).map(drop)
 }
 
-fn free_network(wish: &Wish) -> Result<&'static str> {
-    let taken: Vec<&String> = wish.cluster.iter().chain(&wish.second).collect();
+fn free_network(spec: &MachineSpec) -> Result<&'static str> {
+    let taken: Vec<&String> = spec.cluster.iter().chain(&spec.second).collect();
     let free =
         MANAGEMENT.into_iter().find(|network| !taken.iter().any(|address| address.starts_with(&format!("{network}."))));
     let Some(free) = free else {
@@ -169,8 +169,8 @@ fn free_network(wish: &Wish) -> Result<&'static str> {
 mod tests {
     use super::*;
 
-    fn wish(cluster: [&str; 2], second: [&str; 2]) -> Wish {
-        Wish {
+    fn spec(cluster: [&str; 2], second: [&str; 2]) -> MachineSpec {
+        MachineSpec {
             names: ["node1".into(), "node2".into()],
             release: "bookworm".into(),
             cluster: cluster.map(Into::into),
@@ -190,9 +190,9 @@ mod tests {
 
     #[test]
     fn the_third_network_differs_from_those_of_the_pair() {
-        let usual = wish(["10.0.0.1", "10.0.0.2"], ["10.0.1.1", "10.0.1.2"]);
+        let usual = spec(["10.0.0.1", "10.0.0.2"], ["10.0.1.1", "10.0.1.2"]);
         assert_eq!(free_network(&usual).unwrap(), "198.18.77");
-        let odd = wish(["198.18.77.1", "198.18.77.2"], ["198.18.78.1", "198.18.78.2"]);
+        let odd = spec(["198.18.77.1", "198.18.77.2"], ["198.18.78.1", "198.18.78.2"]);
         assert_eq!(free_network(&odd).unwrap(), "198.18.79");
     }
 

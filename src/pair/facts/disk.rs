@@ -189,7 +189,7 @@ pub(super) fn parse(outputs: &[Output]) -> Blocks {
         }
         devices.entry(name).or_default().entry(key).or_default().push(value);
     }
-    let seen = Seen { lsblk: &lsblk, blkid: &blkid, by_id: &by_id, uses: &uses, devices: &devices };
+    let seen = DeviceTables { lsblk: &lsblk, blkid: &blkid, by_id: &by_id, uses: &uses, devices: &devices };
     let mut found = Blocks::default();
     for name in order {
         let keys = &devices[name];
@@ -222,7 +222,7 @@ fn device(name: &str) -> String {
     name.replace('!', "/")
 }
 
-struct Seen<'a> {
+struct DeviceTables<'a> {
     lsblk: &'a str,
     blkid: &'a str,
     by_id: &'a str,
@@ -230,7 +230,7 @@ struct Seen<'a> {
     devices: &'a BTreeMap<&'a str, Keys<'a>>,
 }
 
-impl Seen<'_> {
+impl DeviceTables<'_> {
     fn disk(&self, name: &str, keys: &Keys<'_>) -> Disk {
         let line = self.lsblk.lines().find(|line| value(line, "NAME") == device(name)).unwrap_or_default();
         let told = |key: &str| value(line, key).trim().to_owned();

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
 use super::undoing::Undoing;
-use super::{Act, Order, Seen, State};
+use super::{Act, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 use crate::pair::unfit;
 
@@ -135,7 +135,7 @@ impl Act for BootEntry {
         vec![menu_read(&self.loader), Cmd::read(unfit::SECURE_BOOT)]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         if unfit::has_secure_boot(seen.get(at, 1)) {
             return State::Refused(unfit::secure_boot());
         }
@@ -171,7 +171,7 @@ impl Act for BootEntry {
         Some("Xen stays installed and remains GRUB's default entry, as its package sets it up; to change that: apt-get purge xen-system-amd64.".to_owned())
     }
 
-    fn orders(&self, at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let cmd = if is_legacy(&self.loader) {
             Cmd::write_sh(legacy::SET, [LEGACY_MENU, &self.arguments])
         } else {
@@ -245,7 +245,7 @@ submenu 'Advanced options for Debian GNU/Linux (with Xen hypervisor)' $menuentry
     fn judge(menu: &str, secure: &str) -> State {
         let outputs = [menu, secure].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
         let action = BootEntry { arguments: "dom0_mem=1024M,max:1024M".to_owned(), loader: "grub".to_owned() };
-        action.judge(At::First, &Seen { outputs: [&outputs, &[]], ..Seen::NOTHING })
+        action.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

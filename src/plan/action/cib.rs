@@ -16,7 +16,7 @@ use self::compare::{Comparison, Replaced, compare, in_section};
 use super::command::{Command, script};
 use super::given::flag;
 use super::undoing::Undoing;
-use super::{Act, ByHand, Order, Scope, Seen, State, says};
+use super::{Act, ByHand, Order, ProbeOutputs, Scope, State, says};
 use crate::change::Change;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::NOT_CONNECTED;
@@ -120,7 +120,7 @@ impl Act for Cib {
         vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         if let Err(error) = self.objects() {
             return State::preflight(format!("{error:#}"), "fix the step or its template");
         }
@@ -194,7 +194,7 @@ exit 0"#;
         ByHand::when(self, at, [vec![says(NEW)], Vec::new()], Vec::new())
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let (at, live) = seen.first_ok(0).with_context(|| not_read(seen))?;
         let live = live.text();
         let found = self.compared(&live)?;
@@ -218,7 +218,7 @@ pub(super) fn ids(cib: &str, tag: &str) -> Vec<String> {
 }
 
 /// Why the CIB could not be read from any node.
-fn not_read(seen: &Seen<'_>) -> String {
+fn not_read(seen: &ProbeOutputs<'_>) -> String {
     let output = seen.get(At::First, 0);
     match output.code {
         127 => "Pacemaker is not installed yet".to_owned(),
@@ -265,7 +265,7 @@ mod tests {
 
     fn judge(cib: &Cib, first: Output, second: Output) -> (State, Result<Vec<Order>>) {
         let (first, second) = ([first], [second]);
-        let seen = Seen { outputs: [&first, &second], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
         (cib.judge(At::First, &seen), cib.orders(At::First, &seen))
     }
 

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::cib::Hold;
 use super::file::File;
 use super::file::whole::reads;
-use super::{Act, ByHand, Order, RenderedFile, Seen, State};
+use super::{Act, ByHand, Order, ProbeOutputs, RenderedFile, State};
 use crate::node::{At, Cmd};
 
 const RELOAD: &str = include_str!("cluster_key/reload.sh");
@@ -57,18 +57,18 @@ impl ClusterKey {
         self.file().files().pop().with_context(|| format!("{}: the step names no key", self.path))
     }
 
-    fn runs(at: At, seen: &Seen<'_>) -> bool {
+    fn runs(at: At, seen: &ProbeOutputs<'_>) -> bool {
         seen.get(at, 2).ok()
     }
 
     /// Whether the daemon runs while the file holds another key.
-    fn has_another(at: At, seen: &Seen<'_>, wanted: &RenderedFile) -> bool {
+    fn has_another(at: At, seen: &ProbeOutputs<'_>, wanted: &RenderedFile) -> bool {
         let file = seen.get(at, 1);
         Self::runs(at, seen) && file.ok() && file.stdout != wanted.content
     }
 
     /// A node where the cluster accepts commands, and whether an earlier run left it in maintenance mode.
-    fn cluster(seen: &Seen<'_>) -> Option<(At, bool)> {
+    fn cluster(seen: &ProbeOutputs<'_>) -> Option<(At, bool)> {
         seen.first_ok(3).map(|(at, cib)| (at, HOLD.is_in(&cib.text())))
     }
 }
@@ -83,7 +83,7 @@ impl Act for ClusterKey {
         vec![stat, content, Cmd::read(["pidof", &self.daemon]), Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let wanted = match self.wanted() {
             Ok(wanted) => wanted,
             Err(error) => return State::preflight(format!("{error:#}"), "fix the step"),
@@ -102,7 +102,7 @@ impl Act for ClusterKey {
         Ok(ByHand::default())
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let wanted = self.wanted()?;
         let cluster = Self::cluster(seen);
         let mut orders: Vec<Order> = cluster.iter().map(|(at, _)| Order::new(*at, HOLD.begin())).collect();
@@ -148,7 +148,7 @@ mod tests {
 
     fn todo(nodes: [Vec<Output>; 2]) -> (State, Vec<String>) {
         let (memory, [first, second]) = (Memory::default(), nodes);
-        let seen = Seen { outputs: [&first, &second], memory: &memory };
+        let seen = ProbeOutputs { outputs: [&first, &second], memory: &memory };
         let words = |order: &Order| {
             let argv = &order.cmd.argv;
             let what = match argv[2].as_str() {

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::given::number;
 use super::undoing::Undoing;
-use super::{Act, Order, Scope, Seen, Settle, State};
+use super::{Act, Order, ProbeOutputs, Scope, Settle, State};
 use crate::change::Progress;
 use crate::node::{At, Cmd, quote};
 use crate::pair::device::bytes;
@@ -115,7 +115,7 @@ impl Act for Command {
         vec![Cmd::read(self.unless.clone())]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         if let Err(error) = self.check() {
             return State::preflight(format!("{error:#}"), "fix the step");
         }
@@ -129,7 +129,7 @@ impl Act for Command {
         }
     }
 
-    fn orders(&self, at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         self.check()?;
         Ok(vec![Order::new(at, Cmd::write(self.run.clone()).timeout(Duration::from_secs(self.timeout)))])
     }
@@ -162,7 +162,7 @@ mod tests {
 
     fn judge(command: &Command, code: i32) -> State {
         let outputs = [Output { code, ..Output::default() }];
-        command.judge(At::First, &Seen { outputs: [&outputs, &[]], ..Seen::NOTHING })
+        command.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]
@@ -174,7 +174,7 @@ mod tests {
         assert_eq!(judge(&command, 0), State::Satisfied);
         assert_eq!(judge(&command, 1), State::drift("make a list of modules"));
         assert!(matches!(judge(&command, 127), State::Unknown(_)));
-        let seen = Seen { outputs: [&[], &[]], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&[], &[]], ..ProbeOutputs::NOTHING };
         let orders = command.orders(At::First, &seen).expect("orders");
         assert_eq!(orders[0].cmd, Cmd::write(["depmod", "-a"]).timeout(Duration::from_secs(60)));
         assert_eq!(command.settle(), None);

@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use crate::node::{At, Cmd};
-use crate::plan::action::{Act, Order, Seen, Settle, State};
+use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
 
 /// Each node has its own small file under the mount point, and both nodes read the same text from both files.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -35,7 +35,7 @@ printf '%s %s\n' "$2" "$word" >"$1/.hapair-$2.new" && mv "$1/.hapair-$2.new" "$1
 
 impl CrossRead {
     /// The content of the two files, as this node reads them.
-    fn said(at: At, seen: &Seen<'_>) -> [String; 2] {
+    fn said(at: At, seen: &ProbeOutputs<'_>) -> [String; 2] {
         let text = seen.get(at, 0).text();
         let mut lines = text.lines().map(str::to_owned);
         [lines.next().unwrap_or_default(), lines.next().unwrap_or_default()]
@@ -51,7 +51,7 @@ impl Act for CrossRead {
         vec![Cmd::read_sh(READ, [self.path.as_str(), &self.nodes[0], &self.nodes[1]])]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         for at in At::BOTH {
             if seen.get(at, 0).code == 7 {
                 return State::Unknown(format!("nothing is mounted at {} on {} yet", self.path, self.nodes[at]));
@@ -78,7 +78,7 @@ impl Act for CrossRead {
         State::Satisfied
     }
 
-    fn orders(&self, _at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(At::BOTH.map(|at| Order::new(at, Cmd::write_sh(WRITE, [&self.path, &self.nodes[at]]))).to_vec())
     }
 
@@ -97,7 +97,7 @@ mod tests {
         let action = CrossRead { nodes: ["node1".into(), "node2".into()], path: "/drbd0".into() };
         let out = |(s, code): (&str, i32)| [Output { stdout: s.into(), code, ..Output::default() }];
         let (a, b) = (out(first), out(second));
-        action.judge(At::First, &Seen { outputs: [&a, &b], ..Seen::NOTHING })
+        action.judge(At::First, &ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

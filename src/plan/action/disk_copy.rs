@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::disk_image::format;
 use super::given::number;
-use super::{Act, ByHand, Order, Seen, State, says};
+use super::{Act, ByHand, Order, ProbeOutputs, State, says};
 use crate::node::{At, Cmd};
 use crate::pair::device::bytes;
 use crate::pair::drbd::AS_PRIMARY;
@@ -40,7 +40,7 @@ pub struct DiskCopy {
 }
 
 impl DiskCopy {
-    fn source(&self, seen: &Seen<'_>) -> Result<File, State> {
+    fn source(&self, seen: &ProbeOutputs<'_>) -> Result<File, State> {
         let source = format::raw(seen.get(At::First, 1), &self.source)?;
         let disk = self.mib << 20;
         if source.bytes > disk {
@@ -69,7 +69,7 @@ impl Act for DiskCopy {
         reads
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let volumes = At::BOTH.map(|at| Lvm::parse(seen.get(at, 0)).volume(&self.backing).cloned());
         let made = volumes.iter().all(|volume| volume.as_ref().is_some_and(|volume| !volume.is_new()));
         if made && !volumes.iter().flatten().any(|volume| volume.tags.iter().any(|tag| tag == lvm::EMPTY)) {
@@ -94,7 +94,7 @@ impl Act for DiskCopy {
         ByHand::when(self, at, [vec![says(volume.as_str()), says(source)], vec![says(volume)]], Vec::new())
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let bytes = self.source(seen).map_or(0, |source| source.bytes).to_string();
         let fill = Cmd::write_sh(
             &format!("{AS_PRIMARY}{FILL}"),
@@ -122,7 +122,7 @@ mod tests {
             source: "/srv/web.img".into(),
         };
         let (first, second) = ([says(volume), says(source)], [says(volume)]);
-        copy.judge(At::First, &Seen { outputs: [&first, &second], ..Seen::NOTHING })
+        copy.judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::number;
 use super::shared_file::{mounted, not_mounted};
-use super::{Act, Order, Seen, State};
+use super::{Act, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 use crate::pair::image;
 
@@ -78,7 +78,7 @@ impl Act for DiskImage {
         reads
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let there = |at: At| seen.get(at, 1).line().strip_prefix("image ").map(str::to_owned);
         let mounted = not_mounted(seen, &self.guard);
         if mounted.is_none() {
@@ -118,7 +118,7 @@ impl Act for DiskImage {
         })
     }
 
-    fn orders(&self, _at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let args = [self.path.clone(), self.mib.to_string(), self.guard.clone(), self.source.clone()];
         // Copying a large image through DRBD takes a while.
         Ok(vec![Order::new(At::First, Cmd::write_sh(MAKE, args).timeout(Duration::from_secs(6 * 3600)))])
@@ -143,7 +143,7 @@ mod tests {
             [Output { code: mounted, ..Output::default() }, says.clone(), says]
         };
         let (first, second) = (out(first), out(second));
-        image.judge(At::First, &Seen { outputs: [&first, &second], ..Seen::NOTHING })
+        image.judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

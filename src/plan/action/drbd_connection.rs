@@ -9,7 +9,7 @@ use super::undoing::Undoing;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::MANAGED;
 use crate::pair::drbd::{self, View};
-use crate::plan::action::{Act, Order, Seen, Settle, State};
+use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
 
 /// Sees both nodes: their files must be identical, and a split brain can be recognised only by comparing the two.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -76,7 +76,7 @@ done
 
 impl DrbdConnection {
     /// The first file that is not the same on both nodes, in words.
-    fn mismatch(&self, seen: &Seen<'_>) -> Option<String> {
+    fn mismatch(&self, seen: &ProbeOutputs<'_>) -> Option<String> {
         let texts = At::BOTH.map(|at| seen.get(at, 1).text());
         self.files.iter().find_map(|file| {
             let sums = texts
@@ -97,7 +97,7 @@ impl DrbdConnection {
         })
     }
 
-    fn pending(at: At, seen: &Seen<'_>) -> bool {
+    fn pending(at: At, seen: &ProbeOutputs<'_>) -> bool {
         seen.get(at, 2).text().lines().any(|line| line.trim_start().starts_with("drbd"))
     }
 }
@@ -115,7 +115,7 @@ impl Act for DrbdConnection {
         ]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let views = views(seen, &self.resource, self.minor);
         if let Some(state) = trouble(&views, &self.resource, &self.nodes, &self.dialect) {
             return state;
@@ -152,7 +152,7 @@ impl Act for DrbdConnection {
         vec![script(title, r#"drbdadm down "$1""#, NONE, [&self.resource, &self.minor.to_string()])]
     }
 
-    fn orders(&self, _at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let args = [self.resource.clone(), self.minor.to_string()];
         Ok(Order::both(&Cmd::write_sh(&format!("{MANAGED}{ADJUST}"), args)).to_vec())
     }
@@ -172,7 +172,7 @@ impl Act for DrbdConnection {
 }
 
 /// A resource, as each node sees it; the outputs of [`drbd::look`] come first.
-pub(super) fn views(seen: &Seen<'_>, resource: &str, minor: u32) -> [View; 2] {
+pub(super) fn views(seen: &ProbeOutputs<'_>, resource: &str, minor: u32) -> [View; 2] {
     At::BOTH.map(|at| drbd::view(seen.get(at, 0), resource, minor))
 }
 
@@ -221,7 +221,7 @@ mod tests {
             vec![out(&proc), out(&format!("{}  /etc/drbd.d/r0.res\n", sums[i])), out(pending[i])]
         };
         let (a, b) = (node(0), node(1));
-        action().judge(At::First, &Seen { outputs: [&a, &b], ..Seen::NOTHING })
+        action().judge(At::First, &ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING })
     }
 
     const UP: &str = " 0: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n";

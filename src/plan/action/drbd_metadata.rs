@@ -8,7 +8,7 @@ use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::device::{self, Device, Evidence, Holds, Target};
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Act, ByHand, Order, Seen, State, Told, says};
+use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
 
 /// Metadata of a resource on both nodes' devices. Sees both nodes: if one has lost its record, the other still has it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -73,7 +73,7 @@ impl DrbdMetadata {
         self.erase[at].trim()
     }
 
-    fn judge_one(&self, at: At, seen: &Seen<'_>) -> Result<(Device, Todo), State> {
+    fn judge_one(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<(Device, Todo), State> {
         let devices = At::BOTH.map(|at| device::parse(&seen.get(at, 0).text()));
         let name = &self.nodes[at];
         let own = &devices[at];
@@ -97,7 +97,7 @@ impl DrbdMetadata {
         Ok((devices[at].clone(), todo))
     }
 
-    fn todo(&self, seen: &Seen<'_>) -> Result<[(Device, Todo); 2], State> {
+    fn todo(&self, seen: &ProbeOutputs<'_>) -> Result<[(Device, Todo); 2], State> {
         both(&self.nodes, At::BOTH.map(|at| self.judge_one(at, seen)))
     }
 
@@ -120,7 +120,7 @@ impl DrbdMetadata {
 }
 
 /// What the peer, the state folder and the cluster's name reveal about a node's device.
-pub(super) fn evidence(cluster: &str, at: At, devices: &[Device; 2], seen: &Seen<'_>) -> Evidence {
+pub(super) fn evidence(cluster: &str, at: At, devices: &[Device; 2], seen: &ProbeOutputs<'_>) -> Evidence {
     let peer = &devices[at.peer()];
     let mut uuids: Vec<String> = peer.peer.iter().cloned().collect();
     uuids.extend(seen.memory.drbd[at].iter().cloned());
@@ -157,7 +157,7 @@ impl Act for DrbdMetadata {
         vec![device::probe(&self.target(at))]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let found = match self.todo(seen) {
             Ok(found) => found,
             Err(state) => return state,
@@ -180,7 +180,7 @@ impl Act for DrbdMetadata {
         ))
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let mut orders = Vec::new();
         let found = self.todo(seen).map_err(|state| anyhow!("must not be done: {state:?}"))?;
         for (at, (device, todo)) in At::BOTH.into_iter().zip(found) {

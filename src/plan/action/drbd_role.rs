@@ -7,7 +7,7 @@ use super::given::number;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::MANAGED;
 use crate::pair::drbd;
-use crate::plan::action::{Act, Order, Seen, Settle, State};
+use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
 
 /// Primary on this node, once both disks are UpToDate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -40,7 +40,7 @@ impl Act for DrbdRole {
         vec![drbd::look(&self.resource, self.minor)]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let view = drbd::view(seen.get(at, 0), &self.resource, self.minor);
         let Some(d) = view.device else {
             return State::Unknown(format!("{} is not up yet", self.resource));
@@ -63,7 +63,7 @@ impl Act for DrbdRole {
         State::drift(self.title())
     }
 
-    fn orders(&self, at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(vec![Order::new(at, Cmd::write_sh(&format!("{MANAGED}{PRIMARY}"), [self.resource.clone()]))])
     }
 
@@ -87,7 +87,7 @@ mod tests {
         let role = DrbdRole { resource: "r0".into(), minor: 0 };
         let out =
             [Output { stdout: format!("version: 8.4.11 (api:1/proto:86-101)\n{line}").into(), ..Output::default() }];
-        role.judge(At::Second, &Seen { outputs: [&[], &out], ..Seen::NOTHING })
+        role.judge(At::Second, &ProbeOutputs { outputs: [&[], &out], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -7,7 +7,7 @@ use super::given::{flag, number};
 use crate::change::{Change, Progress};
 use crate::node::{At, Cmd};
 use crate::pair::drbd::{self, Sync, View};
-use crate::plan::action::{Act, ByHand, Order, Seen, Settle, State, says};
+use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, Settle, State, says};
 
 use super::drbd_connection::{trouble, views};
 
@@ -110,7 +110,7 @@ impl Act for DrbdSync {
         vec![drbd::look(&self.resource, self.minor)]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let views = views(seen, &self.resource, self.minor);
         let [Some(a), Some(b)] = views.each_ref().map(|v| v.device.as_ref()) else {
             let at = if views[At::First].device.is_none() { At::First } else { At::Second };
@@ -191,7 +191,7 @@ impl Act for DrbdSync {
         ByHand::when(self, at, [vec![says(new.as_str())], vec![says(new)]], Vec::new())
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let views = views(seen, &self.resource, self.minor);
         let new = Self::both_inconsistent(&views) && Self::both_fresh(&views);
         if self.mode == "skip" && new {
@@ -243,12 +243,12 @@ mod tests {
         }
     }
 
-    fn with<T>(first: &str, second: &str, f: impl FnOnce(&Seen<'_>) -> T) -> T {
+    fn with<T>(first: &str, second: &str, f: impl FnOnce(&ProbeOutputs<'_>) -> T) -> T {
         let node = |s: &str| {
             [Output { stdout: format!("version: 8.4.11 (api:1/proto:86-101)\n{s}").into(), ..Output::default() }]
         };
         let (a, b) = (node(first), node(second));
-        f(&Seen { outputs: [&a, &b], ..Seen::NOTHING })
+        f(&ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING })
     }
 
     fn judge(action: &DrbdSync, first: &str, second: &str) -> State {

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::cib::ids;
 use super::drbd_connection::views;
 use super::given::number;
-use super::{Act, Order, Seen, State};
+use super::{Act, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 use crate::pair::drbd::{self, Device};
 
@@ -27,7 +27,7 @@ pub struct DrbdUnfence {
 
 impl DrbdUnfence {
     /// A node that has the CIB, and the id of a ban that is no longer needed.
-    fn stale_ban(&self, seen: &Seen<'_>) -> Option<(At, String)> {
+    fn stale_ban(&self, seen: &ProbeOutputs<'_>) -> Option<(At, String)> {
         let views = views(seen, &self.resource, self.minor);
         let in_sync = views.iter().all(|view| view.device.as_ref().is_some_and(Device::whole));
         let (at, cib) = seen.first_ok(1).filter(|_| in_sync)?;
@@ -46,11 +46,11 @@ impl Act for DrbdUnfence {
         vec![drbd::look(&self.resource, self.minor), Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         self.stale_ban(seen).map_or(State::Satisfied, |(_, id)| State::drift(format!("remove the constraint {id}")))
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let remove = |(at, id)| Order::new(at, Cmd::write_sh(REMOVE, [self.resource.clone(), id]));
         Ok(self.stale_ban(seen).map(remove).into_iter().collect())
     }
@@ -68,7 +68,7 @@ mod tests {
             let drbd = says(format!(" 0: cs:Connected ro:Primary/Secondary ds:{disks} C r-----\n"));
             let cib = says(r#"<constraints><rsc_location id="drbd-fence-by-handler-r0-drbd-r0-clone"/></constraints>"#);
             let (new, survivor) = ([drbd.clone(), Output { code: 102, ..Output::default() }], [drbd, cib]);
-            let seen = Seen { outputs: [&new, &survivor], ..Seen::NOTHING };
+            let seen = ProbeOutputs { outputs: [&new, &survivor], ..ProbeOutputs::NOTHING };
             DrbdUnfence { resource: "r0".to_owned(), minor: 0 }.stale_ban(&seen).map(|(at, _)| at)
         };
         assert_eq!(lifted_on("UpToDate/Inconsistent"), None);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::flag;
 use super::wait::views;
-use super::{Order, Seen, State, join_ban};
+use super::{Order, ProbeOutputs, State, join_ban};
 use crate::node::named::Reads;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView, NOT_CONNECTED, ResourceView};
@@ -111,7 +111,7 @@ impl Trial {
 
     /// Recognises that something else was switched off, even while the cluster is not running on both nodes: the node that gave the
     /// order was rebooted, or Pacemaker has stopped on the intended victim because it was told that the node had been fenced.
-    fn wrong(&self, victim: At, seen: &Seen<'_>) -> Option<Refusal> {
+    fn wrong(&self, victim: At, seen: &ProbeOutputs<'_>) -> Option<Refusal> {
         let by = victim.peer();
         let outputs = At::BOTH.map(|at| seen.named(at, &probes()));
         let kept = outputs.each_ref().map(|node| parse(&node["fencing"]));
@@ -132,7 +132,7 @@ impl Trial {
     ///
     /// # Errors
     /// As [`Trial::observe`].
-    pub fn watch(&self, seen: &Seen<'_>) -> Result<Observation<'_>, State> {
+    pub fn watch(&self, seen: &ProbeOutputs<'_>) -> Result<Observation<'_>, State> {
         self.observe(seen)
             .map_err(|state| self.at().ok().and_then(|victim| self.wrong(victim, seen)).map_or(state, State::Refused))
     }
@@ -141,7 +141,7 @@ impl Trial {
     ///
     /// # Errors
     /// The action's state, if the nodes can't be judged yet.
-    pub fn observe(&self, seen: &Seen<'_>) -> Result<Observation<'_>, State> {
+    pub fn observe(&self, seen: &ProbeOutputs<'_>) -> Result<Observation<'_>, State> {
         let victim = self.at()?;
         let by = victim.peer();
         let outputs = At::BOTH.map(|at| seen.named(at, &probes()));

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::fencing_case::{Cut, Trial};
 use super::fencing_shot::{FencingShot, unanswered};
 use super::wait::waiting;
-use super::{Act, ByHand, Order, Seen, Settle, State};
+use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::keep;
@@ -44,7 +44,7 @@ impl Act for FencingCut {
         self.0.reads()
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         if self.0.skip || self.0.method == "ssh" {
             return State::Satisfied;
         }
@@ -84,7 +84,7 @@ impl Act for FencingCut {
         Ok(ByHand::default())
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let found = self.0.observe(seen).map_err(unanswered)?;
         // It has been done; all that is left is to wait.
         if matches!(found.cut(), Cut::Returning(..)) {

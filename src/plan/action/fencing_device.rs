@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::{limit, number, words};
 use super::wait::{views, waiting};
-use super::{Act, Seen, Settle, State, no_standby};
+use super::{Act, ProbeOutputs, Settle, State, no_standby};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView};
 use crate::pair::fencing::object::{Object, beside, objects};
@@ -62,7 +62,7 @@ fn tops(view: &ClusterView, left: &[&Object]) -> Vec<String> {
 
 impl FencingDevice {
     /// The fencing objects in the CIB, from the first node that answers.
-    fn objects(seen: &Seen<'_>) -> Result<Vec<Object>, State> {
+    fn objects(seen: &ProbeOutputs<'_>) -> Result<Vec<Object>, State> {
         let (_, cib) = seen.first_ok(2).ok_or_else(|| State::Unknown("the CIB can't be read".to_owned()))?;
         objects(&cib.text()).map_err(State::Unknown)
     }
@@ -84,7 +84,13 @@ impl FencingDevice {
         )
     }
 
-    fn missing(&self, view: &ClusterView, objects: &[Object], left: &[&Object], seen: &Seen<'_>) -> Vec<String> {
+    fn missing(
+        &self,
+        view: &ClusterView,
+        objects: &[Object],
+        left: &[&Object],
+        seen: &ProbeOutputs<'_>,
+    ) -> Vec<String> {
         let mut missing = missing(view, left);
         let absent = self.objects.iter().filter(|id| objects.iter().all(|object| object.id != **id));
         missing.extend(absent.map(|id| format!("{id} is not in the CIB")));
@@ -113,7 +119,7 @@ impl Act for FencingDevice {
         ]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let [view, _] = match views(seen, 0) {
             Ok(views) => views,
             Err(state) => return state,
@@ -172,7 +178,7 @@ mod tests {
             FencingDevice { nodes, objects: objects.split_whitespace().map(str::to_owned).collect(), limit: limit() };
         let out = |text: &str| Output { code: 0, stdout: text.into(), stderr: Vec::new() };
         let outputs = [out(xml), out(can), out(cib)];
-        device.judge(At::First, &Seen { outputs: [&outputs, &outputs], ..Seen::NOTHING })
+        device.judge(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING })
     }
 
     fn judge(xml: &str, can: &str) -> State {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Act, Seen, State};
+use super::{Act, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::login::{Login, judge, read};
 
@@ -56,7 +56,7 @@ impl Act for FencingLogin {
         true
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         // The text of a JSON error may quote what could not be parsed.
         let Ok(bmcs) = self.list() else {
             return State::Unknown("the BMCs can't be determined from the answers".to_owned());
@@ -82,7 +82,7 @@ mod tests {
     fn judged(login: &FencingLogin, texts: &[&str]) -> State {
         let outputs: Vec<Output> =
             texts.iter().map(|text| Output { stdout: (*text).into(), ..Output::default() }).collect();
-        login.judge(At::First, &Seen { outputs: [&outputs, &[]], ..Seen::NOTHING })
+        login.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     fn login(devices: &[&str]) -> FencingLogin {

@@ -4,7 +4,7 @@ use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
 use super::fencing_case::{Stage, Trial};
-use super::{Act, ByHand, Order, Seen, State};
+use super::{Act, ByHand, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::keep;
 
@@ -25,7 +25,7 @@ impl Act for FencingProof {
         self.0.reads()
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let found = match self.0.observe(seen) {
             Ok(found) => found,
             Err(state) => return state,
@@ -49,7 +49,7 @@ impl Act for FencingProof {
         Ok(ByHand::default())
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let found = self.0.observe(seen).ok().context("the nodes don't report how far the proof has got")?;
         let mut orders = Vec::new();
         if let Stage::Proved(proof) | Stage::Back(proof) = found.stage() {

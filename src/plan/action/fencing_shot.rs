@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::fencing_case::{Stage, Trial};
 use super::wait::{MEMBERS, waiting};
-use super::{Act, ByHand, Order, Seen, Settle, State, join_ban};
+use super::{Act, ByHand, Order, ProbeOutputs, Settle, State, join_ban};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::keep;
@@ -48,7 +48,7 @@ impl Act for FencingShot {
         self.0.reads()
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let found = match self.0.watch(seen) {
             Ok(found) => found,
             Err(state) => return state,
@@ -93,7 +93,7 @@ impl Act for FencingShot {
         Ok(ByHand { orders: orders.into_iter().collect(), ..ByHand::default() })
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let found = self.0.watch(seen).map_err(unanswered)?;
         // It has been done; all that is left is to wait.
         if matches!(found.stage(), Stage::Returning(_)) {

@@ -18,7 +18,7 @@ use self::whole::Whole;
 use super::command::Command;
 use super::given::{flag, mode};
 use super::undoing::Undoing;
-use super::{Act, Order, RenderedFile, Seen, State};
+use super::{Act, Order, ProbeOutputs, RenderedFile, State};
 use crate::change::Change;
 use crate::node::{At, Cmd};
 
@@ -91,7 +91,7 @@ impl Act for File {
         whole::reads(&self.path).into()
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         match self.whole() {
             Ok(whole) => whole.judge(seen.get(at, 0), seen.get(at, 1)),
             Err(error) => State::preflight(format!("{error:#}"), "fix the step"),
@@ -102,7 +102,7 @@ impl Act for File {
         vec![put_back(&self.path)]
     }
 
-    fn orders(&self, at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(vec![Order::new(at, self.whole()?.write())])
     }
 
@@ -169,7 +169,7 @@ mod tests {
 
     fn judge(file: &File, stat: Output, content: Output) -> State {
         let outputs = [stat, content];
-        file.judge(At::First, &Seen { outputs: [&outputs, &[]], ..Seen::NOTHING })
+        file.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]
@@ -201,7 +201,7 @@ mod tests {
             assert_eq!(change.diff, None);
             assert!(!format!("{change:?}").contains("key"));
         }
-        let seen = Seen { outputs: [&[], &[]], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&[], &[]], ..ProbeOutputs::NOTHING };
         let orders = secret.orders(At::First, &seen).expect("orders");
         assert!(orders[0].cmd.secret && !orders[0].cmd.shown().contains("key\n"));
     }
@@ -219,7 +219,7 @@ mod tests {
 
     #[test]
     fn the_content_goes_through_stdin() {
-        let seen = Seen { outputs: [&[], &[]], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&[], &[]], ..ProbeOutputs::NOTHING };
         let orders = file("a\n").orders(At::Second, &seen).expect("orders");
         assert_eq!(orders[0].at, At::Second);
         assert_eq!(orders[0].cmd.argv[4..], ["/etc/x.conf", "0644", "root:root", "2", "%2Fetc%2Fx.conf", "", ""]);

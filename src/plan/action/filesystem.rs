@@ -11,7 +11,7 @@ use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::device::{self, Consent, Device, Target, bytes};
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Act, ByHand, Order, Seen, State, Told, says};
+use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
 
 /// OCFS2, with a slot for each node that may mount it.
 ///
@@ -118,12 +118,12 @@ impl Filesystem {
         self.erase[at].trim()
     }
 
-    fn seen(at: At, seen: &Seen<'_>) -> (Device, Super) {
+    fn seen(at: At, seen: &ProbeOutputs<'_>) -> (Device, Super) {
         (device::parse(&seen.get(at, 0).text()), Super::parse(&seen.get(at, 1).text()))
     }
 
     /// The refusal if the answers' consent does not cover what the DRBD device holds; `what` says what that is.
-    fn not_covered(&self, what: &str, seen: &Seen<'_>) -> Option<State> {
+    fn not_covered(&self, what: &str, seen: &ProbeOutputs<'_>) -> Option<State> {
         let refuse = |why: String, next| Some(State::refused(RefusalKind::Consent, format!("{what}; {why}"), next));
         let by_hand = format!(
             "inspect it; if it may be lost, run `wipefs -a {0} && dd if=/dev/zero of={0} bs=1M` on {1}, then continue",
@@ -207,7 +207,7 @@ impl Act for Filesystem {
         ]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         // The first node creates it; if only the second is Primary at the moment, an existing one can be seen there.
         let usable = |at: &At| {
             let (d, _) = Self::seen(*at, seen);
@@ -267,7 +267,7 @@ impl Act for Filesystem {
         Some(STAYS.to_owned())
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let (d, _) = Self::seen(At::First, seen);
         if !d.block || !d.uses.is_empty() {
             bail!("{} can't be formatted on {}", self.device, self.nodes[At::First]);

@@ -15,7 +15,7 @@ use super::file::before::put_back;
 use super::file::{edit, with_diff, write_whole};
 use super::given::peer;
 use super::undoing::Undoing;
-use super::{Act, ByHand, Order, Seen, State};
+use super::{Act, ByHand, Order, ProbeOutputs, State};
 use crate::change::Change;
 use crate::node::{At, Cmd};
 use crate::pair::facts::hosts_owner::{self, CloudInit, OURS};
@@ -93,7 +93,7 @@ struct Found {
 }
 
 impl Found {
-    fn read(at: At, seen: &Seen<'_>) -> Self {
+    fn read(at: At, seen: &ProbeOutputs<'_>) -> Self {
         let text = seen.get(at, 0).text();
         let all =
             |key: &str| text.lines().filter_map(|line| line.strip_prefix(key)).map(str::to_owned).collect::<Vec<_>>();
@@ -209,7 +209,7 @@ impl Act for HostNames {
         vec![Cmd::read_sh(READ, [&self.name, &self.peer]), Cmd::read(["cat", "/etc/hosts"]), hosts_owner::read()]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         if seen.get(at, 0).code < 0 {
             return State::Unknown("the node was not queried".to_owned());
         }
@@ -298,7 +298,7 @@ full() { printf '%s' "$1" | sed 's/[.]/[.]/g; s/\t\(.*\)$/\t\1[.][^ ]* \1/'; }
         ]
     }
 
-    fn orders(&self, at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let found = Found::read(at, seen);
         let mut orders = Vec::new();
         let hosts = self.hosts(&found.hosts, found.domain());
@@ -319,7 +319,7 @@ full() { printf '%s' "$1" | sed 's/[.]/[.]/g; s/\t\(.*\)$/\t\1[.][^ ]* \1/'; }
     }
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        let mut orders = self.orders(at, &Seen::NOTHING)?;
+        let mut orders = self.orders(at, &ProbeOutputs::NOTHING)?;
         orders.push(Order::new(at, Cmd::write_sh(LEAVE_IF_THERE, [OURS])));
         Ok(ByHand { orders, ..ByHand::default() })
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::{flag, number};
 use super::shared_file::{mounted, not_mounted};
-use super::{Act, ByHand, Order, Seen, Settle, State};
+use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
 use crate::change::{Change, Progress};
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Transport as _};
@@ -103,7 +103,7 @@ impl ImageImport {
         }
     }
 
-    fn disk(&self, seen: &Seen<'_>) -> Result<DiskSource, State> {
+    fn disk(&self, seen: &ProbeOutputs<'_>) -> Result<DiskSource, State> {
         let (path, place, file) = if self.local.is_empty() {
             let place = if self.on_second { "on the second node" } else { "on the first node" };
             (&self.source, place, File::parse(seen.get(self.at(), 0)))
@@ -132,7 +132,7 @@ impl ImageImport {
     }
 
     /// How much of a file on this machine is on the node, while something is missing.
-    fn upload(&self, seen: &Seen<'_>) -> Option<Upload> {
+    fn upload(&self, seen: &ProbeOutputs<'_>) -> Option<Upload> {
         let all = std::fs::metadata(&self.local).ok().filter(|_| !self.local.is_empty())?.len();
         let text = seen.get(self.at(), 4).text();
         let numbers = |key: &str| -> Vec<u64> {
@@ -149,7 +149,7 @@ impl ImageImport {
     }
 
     /// Whether the VM's disk has its data; `None` while it can't be told.
-    fn done(&self, seen: &Seen<'_>) -> Result<bool, State> {
+    fn done(&self, seen: &ProbeOutputs<'_>) -> Result<bool, State> {
         if !self.resource.is_empty() {
             let volume = Lvm::parse(seen.get(self.at(), 2)).volume(&self.backing).cloned();
             return match volume {
@@ -164,7 +164,7 @@ impl ImageImport {
     }
 
     /// Whether a node has the finished disk.
-    fn is_on(&self, at: At, seen: &Seen<'_>) -> bool {
+    fn is_on(&self, at: At, seen: &ProbeOutputs<'_>) -> bool {
         if self.resource.is_empty() {
             return seen.get(at, 3).text().starts_with("target regular");
         }
@@ -172,7 +172,7 @@ impl ImageImport {
     }
 
     /// The progress of a copy that runs, or why it failed.
-    fn copying(&self, seen: &Seen<'_>) -> Option<State> {
+    fn copying(&self, seen: &ProbeOutputs<'_>) -> Option<State> {
         let text = seen.get(self.at(), 1).text();
         if let Some(why) = text.strip_prefix("failed ") {
             let what = format!("{} was not copied: {}", self.target(), why.trim());
@@ -227,7 +227,7 @@ impl Act for ImageImport {
         reads
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let done = self.done(seen);
         if done == Ok(true) {
             return State::Satisfied;
@@ -270,7 +270,7 @@ impl Act for ImageImport {
         Ok(ByHand { orders: vec![self.order(&disk)], ..ByHand::default() })
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         if self.copying(seen).is_some_and(|state| matches!(state, State::Drift(_))) {
             return Ok(Vec::new());
         }
@@ -328,7 +328,7 @@ mod tests {
 
     fn judge(file: &str, copy: &str, volume: &str) -> State {
         let (first, second) = ([says(""), says(""), says(volume)], [says(file), says(copy), says(volume)]);
-        import("vm-web").judge(At::First, &Seen { outputs: [&first, &second], ..Seen::NOTHING })
+        import("vm-web").judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     const NEW: &str = "volume=vm-web|1077936128|Vwi-aotz--|hapair-empty|1|\n";
@@ -351,7 +351,8 @@ mod tests {
     fn a_replacement_node_does_not_need_the_image() {
         let survivor = [says(""), says(""), says(NEW.replace("hapair-empty", ""))];
         let new = [says(""), says(""), says("")];
-        let state = import("vm-web").judge(At::First, &Seen { outputs: [&survivor, &new], ..Seen::NOTHING });
+        let state =
+            import("vm-web").judge(At::First, &ProbeOutputs { outputs: [&survivor, &new], ..ProbeOutputs::NOTHING });
         assert!(matches!(state, State::Unknown(_)), "{state:?}");
     }
 
@@ -373,7 +374,7 @@ mod tests {
         let import = ImageImport { local, on_second: false, ..import("vm-web") };
         let judge = |there: &str| {
             let node = [says(""), says(""), says(NEW), says(""), says(there)];
-            let seen = Seen { outputs: [&node, &node[..3]], ..Seen::NOTHING };
+            let seen = ProbeOutputs { outputs: [&node, &node[..3]], ..ProbeOutputs::NOTHING };
             (import.judge(At::First, &seen), import.orders(At::First, &seen).expect("orders"))
         };
         let (state, orders) = judge("there 600 1000 1003\nfree 1000\n");

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cib::ids;
 use super::given::words;
-use super::{Act, Order, Seen, State};
+use super::{Act, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 
 /// The id of a ban is this, followed by the name of its VM.
@@ -56,14 +56,14 @@ impl Act for JoinBan {
         vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"])]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         match seen.first_ok(0) {
             Some((_, cib)) if !self.commands(&cib.text()).is_empty() => State::drift(self.title()),
             _ => State::Satisfied,
         }
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let Some((at, cib)) = seen.first_ok(0) else { return Ok(Vec::new()) };
         let mut commands = self.commands(&cib.text());
         if self.node.is_empty() {

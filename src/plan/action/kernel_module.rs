@@ -10,7 +10,7 @@ use super::undoing::Undoing;
 use crate::node::{At, Cmd};
 use crate::pair::drbd;
 use crate::pair::unfit;
-use crate::plan::action::{Act, Order, Seen, State};
+use crate::plan::action::{Act, Order, ProbeOutputs, State};
 
 /// Loaded now and at boot.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -94,7 +94,7 @@ impl Act for KernelModule {
         vec![Cmd::read_sh(READ, [self.name.clone(), self.init.clone()])]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let text = seen.get(at, 0).text();
         let value = |key: &str| text.lines().find_map(|l| l.strip_prefix(key)).filter(|v| !v.is_empty());
         let release = value("release=").unwrap_or("?");
@@ -145,7 +145,7 @@ impl Act for KernelModule {
         vec![script(title, REMOVE, NONE, [&self.name, &self.absent()])]
     }
 
-    fn orders(&self, at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(vec![
             Order::new(at, Cmd::write(["modprobe", &self.name])),
             Order::new(at, Cmd::write_sh(BOOT, [self.name.clone(), self.init.clone(), self.absent()])),
@@ -167,7 +167,7 @@ mod tests {
             built,
         };
         let out = [Output { stdout: text.into(), ..Output::default() }];
-        module.judge(At::First, &Seen { outputs: [&out, &[]], ..Seen::NOTHING })
+        module.judge(At::First, &ProbeOutputs { outputs: [&out, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -9,7 +9,7 @@ use super::command::{Command, script};
 use super::undoing::Undoing;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::MANAGED;
-use crate::plan::action::{Act, Order, Seen, Settle, State};
+use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
 
 /// Mounted now, from the right device; whether by hapair, the cluster or a boot script does not matter. Nothing is
 /// written to /etc/fstab: the cluster or the boot script mounts it at boot, after DRBD is Primary.
@@ -97,7 +97,7 @@ impl Act for Mount {
         vec![Cmd::read_sh(READ, [self.device.clone(), self.path.clone()])]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let text = seen.get(at, 0).text();
         let value = |key: &str| text.lines().find_map(|l| l.strip_prefix(key));
         if let Some((what, fstype, options)) = mounted(&text) {
@@ -137,7 +137,7 @@ impl Act for Mount {
         vec![script(format!("unmount {}", self.path), r#"umount "$1""#, NONE, [&self.path, &self.fstype])]
     }
 
-    fn orders(&self, at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let text = seen.get(at, 0).text();
         if let Some((_, _, options)) = mounted(&text) {
             let options = format!("remount,{}", self.missing(options).join(","));
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
     use crate::node::scripted::says;
 
-    fn with<T>(text: &str, f: impl FnOnce(&Mount, &Seen<'_>) -> T) -> T {
+    fn with<T>(text: &str, f: impl FnOnce(&Mount, &ProbeOutputs<'_>) -> T) -> T {
         let mount = Mount {
             device: "/dev/drbd0".into(),
             path: "/drbd0".into(),
@@ -172,7 +172,7 @@ mod tests {
             options: "noatime,_netdev".into(),
             managed: String::new(),
         };
-        f(&mount, &Seen { outputs: [&[says(text)], &[]], ..Seen::NOTHING })
+        f(&mount, &ProbeOutputs { outputs: [&[says(text)], &[]], ..ProbeOutputs::NOTHING })
     }
 
     fn judge(text: &str) -> State {

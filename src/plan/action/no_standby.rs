@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Act, Seen, State};
+use super::{Act, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView};
 
@@ -48,7 +48,7 @@ impl Act for NoStandby {
         vec![Cmd::read(CRM_MON)]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let mut views = At::BOTH.into_iter().filter_map(|at| ClusterView::parse(&seen.get(at, 0).text()).ok());
         views.find_map(|view| refusal(&view, &self.reason)).unwrap_or(State::Satisfied)
     }

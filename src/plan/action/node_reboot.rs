@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::number;
 use super::reboot::SYSTEMD;
-use super::{Act, Order, Seen, Settle, State};
+use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 
@@ -27,7 +27,7 @@ impl Act for NodeReboot {
         vec![Cmd::read(["cat", "/proc/sys/kernel/random/boot_id"])]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         match (&seen.memory.boot_before[at], seen.outputs[at]) {
             (None, _) => State::Drift(Change::new(self.title()).risk(Risk::Reboots)),
             // A node that is shutting down may kill the read.
@@ -36,7 +36,7 @@ impl Act for NodeReboot {
         }
     }
 
-    fn orders(&self, at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(vec![Order::new(at, Cmd::write(SYSTEMD))])
     }
 

@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use crate::node::{At, Cmd};
-use crate::plan::action::{Act, ByHand, Order, Seen, State, Told, says};
+use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
 
 /// The UUID of what was created, in both nodes' records.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -59,7 +59,7 @@ impl NodeRecord {
     }
 
     /// The missing records: node, file and content.
-    fn missing(&self, seen: &Seen<'_>) -> Result<Vec<(At, String, String)>, String> {
+    fn missing(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<(At, String, String)>, String> {
         let texts = At::BOTH.map(|at| seen.get(at, 0).text());
         let value = |at: At, key: &str| texts[at].lines().find_map(|line| line.strip_prefix(key)).map(plain);
         let file = |name: &str| format!("{}-{}.{name}", self.kind(), self.resource);
@@ -111,7 +111,7 @@ impl Act for NodeRecord {
         vec![Cmd::read_sh(READ, [self.kind(), &self.resource, &self.device])]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         match self.missing(seen) {
             Err(why) => State::Unknown(why),
             Ok(missing) if missing.is_empty() => State::Satisfied,
@@ -132,7 +132,7 @@ impl Act for NodeRecord {
         ByHand::when(self, at, outputs, makers.iter().map(told).collect())
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let missing = self.missing(seen).map_err(anyhow::Error::msg)?;
         Ok(missing.into_iter().map(|(at, file, uuid)| Order::new(at, Cmd::write_sh(NOTE, [file, uuid]))).collect())
     }
@@ -143,7 +143,7 @@ mod tests {
     use super::*;
     use crate::node::Output;
 
-    fn with<T>(made: Made, texts: [&str; 2], f: impl FnOnce(&NodeRecord, &Seen<'_>) -> T) -> T {
+    fn with<T>(made: Made, texts: [&str; 2], f: impl FnOnce(&NodeRecord, &ProbeOutputs<'_>) -> T) -> T {
         let record = NodeRecord {
             nodes: ["node1".into(), "node2".into()],
             resource: "r0".into(),
@@ -151,7 +151,7 @@ mod tests {
             device: "/dev/drbd0".into(),
         };
         let out = texts.map(|text| [Output { stdout: text.into(), ..Output::default() }]);
-        f(&record, &Seen { outputs: [&out[0], &out[1]], ..Seen::NOTHING })
+        f(&record, &ProbeOutputs { outputs: [&out[0], &out[1]], ..ProbeOutputs::NOTHING })
     }
 
     fn orders(made: Made, texts: [&str; 2]) -> Vec<(At, Vec<String>)> {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::given::{number, words};
 use super::no_standby::without_idle_devices;
 use super::wait::waiting;
-use super::{Act, Seen, Settle, State};
+use super::{Act, ProbeOutputs, Settle, State};
 use crate::change::{Change, Progress};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView, ResourceView};
@@ -153,7 +153,7 @@ impl Act for NodeWait {
         vec![if self.asks_drbd() { Cmd::read(["cat", "/proc/drbd"]) } else { Cmd::read(CRM_MON) }]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let [output] = seen.outputs[at] else { return State::Unknown("the node was not asked".to_owned()) };
         if self.asks_drbd() {
             return self.judge_drbd(&output.text());

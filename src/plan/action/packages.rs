@@ -11,7 +11,7 @@ pub use failure::source_advice;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::{Act, Order, Seen, Settle, State};
+use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::change::{Change, Progress};
 use crate::node::{At, Cmd};
 use crate::pair::refusal::{Refusal, RefusalKind};
@@ -125,7 +125,7 @@ impl Act for Packages {
         vec![Cmd::read_sh(&format!("{ALIVE}{READ}"), names)]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         if self.list().is_empty() {
             return State::Satisfied;
         }
@@ -186,7 +186,7 @@ impl Act for Packages {
         Some("The packages stay installed.".to_owned())
     }
 
-    fn orders(&self, at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let text = seen.asked(at).then(|| seen.get(at, 0).text());
         let args = self.args(text.as_deref());
         let start = Cmd::write_sh(&format!("{ALIVE}{START}"), args).stdin(RUN);
@@ -298,7 +298,7 @@ mod tests {
 
     fn judge(packages: &Packages, code: i32, text: &str) -> State {
         let outputs = [Output { code, stdout: text.as_bytes().to_vec(), stderr: Vec::new() }];
-        packages.judge(At::First, &Seen { outputs: [&outputs, &[]], ..Seen::NOTHING })
+        packages.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     fn summary(state: State) -> (String, Option<Progress>) {
@@ -389,7 +389,7 @@ mod tests {
         assert_eq!(summary(judge(&packages, 0, "cpio install ok installed\n\n")).0, "install a-static");
         let args = |text: &str| {
             let outputs = [Output { stdout: text.as_bytes().to_vec(), ..Output::default() }];
-            let seen = Seen { outputs: [&outputs, &[]], ..Seen::NOTHING };
+            let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
             packages.orders(At::First, &seen).expect("orders")[0].cmd.argv[6..].to_vec()
         };
         assert_eq!(args("a install ok installed\n\n"), ["cpio", "a"]);
@@ -443,7 +443,7 @@ mod tests {
 
     #[test]
     fn names_are_arguments_and_the_program_is_stdin() {
-        let seen = Seen { outputs: [&[], &[]], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&[], &[]], ..ProbeOutputs::NOTHING };
         let mut packages = packages();
         packages.mirror = "file:/h ./".to_owned();
         let orders = packages.orders(At::First, &seen).expect("orders");

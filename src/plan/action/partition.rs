@@ -8,7 +8,7 @@ use crate::node::{At, Cmd};
 use crate::pair::device::{self, Consent, Device, Holds, Target, bytes};
 use crate::pair::lvm::{self, Claim, Lvm};
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Act, ByHand, Order, Seen, State};
+use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State};
 
 use super::drbd_metadata::{both, evidence};
 
@@ -117,7 +117,7 @@ impl Partition {
     }
 
     /// What is to be done on one node, regardless of the other.
-    fn judge_one(&self, at: At, devices: &[Device; 2], seen: &Seen<'_>) -> Result<Todo, State> {
+    fn judge_one(&self, at: At, devices: &[Device; 2], seen: &ProbeOutputs<'_>) -> Result<Todo, State> {
         let device = &devices[at];
         if self.pool {
             match Lvm::parse(seen.get(at, 1)).claim(device, &self.cluster) {
@@ -266,11 +266,11 @@ impl Partition {
         Ok(wish)
     }
 
-    fn devices(seen: &Seen<'_>) -> [Device; 2] {
+    fn devices(seen: &ProbeOutputs<'_>) -> [Device; 2] {
         At::BOTH.map(|at| device::parse(&seen.get(at, 0).text()))
     }
 
-    fn todo(&self, devices: &[Device; 2], seen: &Seen<'_>) -> Result<([Todo; 2], u64), State> {
+    fn todo(&self, devices: &[Device; 2], seen: &ProbeOutputs<'_>) -> Result<([Todo; 2], u64), State> {
         let one =
             |at: At| self.judge_one(at, devices, seen).map_err(|state| state.under(CHECK).only(at, &self.nodes[at]));
         let todo = both(&self.nodes, At::BOTH.map(one))?;
@@ -296,7 +296,7 @@ impl Act for Partition {
         reads
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let devices = Self::devices(seen);
         let (todo, size) = match self.todo(&devices, seen) {
             Ok(found) => found,
@@ -347,7 +347,7 @@ impl Act for Partition {
         Some(format!("The partitions {} stay as they are, with everything on them.", self.devices.join(" and ")))
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let devices = Self::devices(seen);
         let (todo, size) = self.todo(&devices, seen).map_err(|state| anyhow!("must not be done: {state:?}"))?;
         let mut orders = Vec::new();

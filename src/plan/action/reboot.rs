@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::boot_entry::{loader, menu_read, next_entry};
 use super::given::init;
-use super::{Act, Order, Seen, Settle, State};
+use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 
@@ -52,7 +52,7 @@ impl Act for Reboot {
         ]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let hypervisor = seen.get(at, 0).text();
         let under_xen = hypervisor.lines().any(|line| line == "xen");
         if hypervisor.contains("control_d") {
@@ -95,7 +95,7 @@ impl Act for Reboot {
         Some("The nodes keep running under Xen until they are rebooted.".to_owned())
     }
 
-    fn orders(&self, at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let reboot = if self.init == "sysv" { Cmd::write_sh(SYSV, [] as [&str; 0]) } else { Cmd::write(SYSTEMD) };
         Ok(vec![Order::new(at, reboot)])
     }
@@ -123,7 +123,7 @@ mod tests {
             [hypervisor, "new\n", menu].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
         let memory = Memory { boot_before: [before.map(str::to_owned), None], ..Memory::default() };
         let reboot = Reboot { into: Into::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
-        reboot.judge(At::First, &Seen { outputs: [&outputs, &[]], memory: &memory })
+        reboot.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory })
     }
 
     #[test]
@@ -149,7 +149,7 @@ mod tests {
         let reboot = Reboot { into: Into::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
         let judge = |before: &str| {
             let memory = Memory { rebooted: [Some(before.to_owned()), None], ..Memory::default() };
-            reboot.judge(At::First, &Seen { outputs: [&outputs, &[]], memory: &memory })
+            reboot.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory })
         };
         assert!(matches!(judge("old"), State::Refused(refusal) if refusal.what.contains("came back without Xen")));
         assert!(matches!(judge("new"), State::Drift(change) if change.risk == Risk::Reboots), "it did not go down");

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
 use super::undoing::Undoing;
-use super::{Act, Order, Seen, State};
+use super::{Act, Order, ProbeOutputs, State};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::unfit::Messaging;
@@ -74,7 +74,7 @@ impl Act for Ring {
         vec![Cmd::read_sh(READ, [] as [&str; 0])]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let found = Found::parse(&seen.get(at, 0).text());
         let messaging = found.messaging();
         if let Some(refusal) = messaging.foreign(&self.cluster, &self.nodes) {
@@ -102,7 +102,7 @@ rm -rf /var/lib/corosync/* /var/lib/pacemaker/pengine/* /var/lib/pacemaker/cib/*
         vec![script("remove the cluster's own state (the CIB)", REMOVE, NONE, [""; 0])]
     }
 
-    fn orders(&self, at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(vec![Order::new(at, Cmd::write_sh(RESET, [] as [&str; 0]))])
     }
 }
@@ -116,7 +116,7 @@ mod tests {
     fn judge(text: &str) -> State {
         let ring = Ring { cluster: "xencluster".to_owned(), nodes: ["node1".to_owned(), "node2".to_owned()] };
         let out = [Output { code: 0, stdout: text.into(), stderr: Vec::new() }];
-        ring.judge(At::First, &Seen { outputs: [&out, &[]], ..Seen::NOTHING })
+        ring.judge(At::First, &ProbeOutputs { outputs: [&out, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

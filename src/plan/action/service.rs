@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::command::{Command, nothing, script};
 use super::given::{init, wish};
 use super::undoing::Undoing;
-use super::{Act, Order, Seen, Settle, State};
+use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::node::{At, Cmd};
 
 /// Starts (or stops) a service; if that fails, its last messages say more than systemd does. `$1` verb, `$2` unit.
@@ -204,7 +204,7 @@ impl Act for Service {
         vec![Cmd::read(["systemctl", "show", "-p", properties, "--", &self.unit()])]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let output = seen.get(at, 0);
         if !output.ok() {
             return State::Unknown(format!("the state of {} can't be read: {}", self.name, output.errors().trim()));
@@ -239,7 +239,7 @@ impl Act for Service {
         vec![script(title, r#"systemctl disable --now -- "$1""#, OFF, [&self.unit()])]
     }
 
-    fn orders(&self, at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let is = if seen.asked(at) { self.is(&seen.get(at, 0).text()) } else { self.opposite() };
         let verbs: Vec<&str> = self.missing(&is).into_iter().map(|(verb, _)| verb).collect();
         // systemd reloads all its units after each of these, unless it is told not to because another one follows.
@@ -292,7 +292,7 @@ mod tests {
 
     fn seen(service: &Service, text: &str) -> (State, Vec<String>) {
         let outputs = [Output { code: 0, stdout: text.as_bytes().to_vec(), stderr: Vec::new() }];
-        let seen = Seen { outputs: [&outputs, &[]], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
         let orders = service.orders(At::First, &seen).expect("orders");
         (
             service.judge(At::First, &seen),

@@ -12,7 +12,7 @@ use super::file::before::put_back_shared;
 use super::file::whole::{self, Whole};
 use super::given::{flag, mode};
 use super::undoing::Undoing;
-use super::{Act, Order, RenderedFile, Seen, State};
+use super::{Act, Order, ProbeOutputs, RenderedFile, State};
 use crate::node::{At, Cmd};
 
 /// What stays on the mount after an undo, whoever created it.
@@ -63,7 +63,7 @@ pub(super) fn mounted(guard: &str) -> Cmd {
 }
 
 /// The state to report if the shared file system is not mounted on both nodes.
-pub(super) fn not_mounted(seen: &Seen<'_>, guard: &str) -> Option<State> {
+pub(super) fn not_mounted(seen: &ProbeOutputs<'_>, guard: &str) -> Option<State> {
     let missing: Vec<&str> = At::BOTH
         .into_iter()
         .filter(|at| !seen.get(*at, 0).ok())
@@ -74,7 +74,7 @@ pub(super) fn not_mounted(seen: &Seen<'_>, guard: &str) -> Option<State> {
 
 /// Judges a file on the shared mount, about which both nodes must report the same: outputs 1 and 2 are those of
 /// [`whole::reads`], after [`mounted`].
-pub(super) fn judge(seen: &Seen<'_>, whole: &Whole<'_>) -> State {
+pub(super) fn judge(seen: &ProbeOutputs<'_>, whole: &Whole<'_>) -> State {
     let states = At::BOTH.map(|at| whole.judge(seen.get(at, 1), seen.get(at, 2)));
     states.into_iter().find(|state| *state != State::Satisfied).unwrap_or(State::Satisfied)
 }
@@ -108,7 +108,7 @@ impl Act for SharedFile {
         [mounted(&self.guard)].into_iter().chain(whole::reads(&self.path)).collect()
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         match self.whole() {
             Ok(whole) => not_mounted(seen, &self.guard).unwrap_or_else(|| from_when(judge(seen, &whole), &self.holds)),
             Err(error) => State::preflight(format!("{error:#}"), "fix the step"),
@@ -123,7 +123,7 @@ impl Act for SharedFile {
         Some(STAYS.to_owned())
     }
 
-    fn orders(&self, _at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(vec![write(&self.whole()?)])
     }
 
@@ -151,7 +151,7 @@ mod tests {
             holds: "from the next start of vm01 on".to_owned(),
             guard: "/drbd0".to_owned(),
         };
-        file.judge(At::First, &Seen { outputs: [first, second], ..Seen::NOTHING })
+        file.judge(At::First, &ProbeOutputs { outputs: [first, second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::{Act, Order, Seen, State};
+use super::{Act, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 
 /// Root's SSH folder; if root's home is elsewhere, sshd would not look there either.
@@ -67,7 +67,7 @@ impl Act for SshKey {
         vec![public_key_read(&self.kind)]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let output = seen.get(at, 0);
         let key = format!("{SSH}/id_{}", self.kind);
         match output.code {
@@ -90,7 +90,7 @@ impl Act for SshKey {
         Some(format!("Root's own key {SSH}/id_{} stays on each node; the other node no longer accepts it.", self.kind))
     }
 
-    fn orders(&self, at: At, _seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(vec![Order::new(at, Cmd::write_sh(MAKE, [SSH, &self.comment, &self.kind]))])
     }
 }
@@ -103,7 +103,7 @@ mod tests {
     fn judge(code: i32, stdout: &str, stderr: &str) -> State {
         let outputs = [Output { code, stdout: stdout.as_bytes().to_vec(), stderr: stderr.as_bytes().to_vec() }];
         let key = SshKey { comment: "root@node1".to_owned(), kind: "ed25519".to_owned() };
-        key.judge(At::First, &Seen { outputs: [&outputs, &[]], ..Seen::NOTHING })
+        key.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

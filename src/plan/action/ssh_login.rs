@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::given::peer;
-use super::{Act, Seen, State};
+use super::{Act, ProbeOutputs, State};
 use crate::node::{At, Cmd, Output};
 
 /// The peer's name and a command follow.
@@ -34,7 +34,7 @@ impl Act for SshLogin {
         true
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let output = seen.get(at, 0);
         let errors = output.errors();
         let last = errors.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default().trim();
@@ -67,7 +67,7 @@ mod tests {
     fn judge(code: i32, stderr: &str) -> State {
         let outputs = [Output { code, stdout: Vec::new(), stderr: stderr.as_bytes().to_vec() }];
         let login = SshLogin { peer: "node2".to_owned() };
-        login.judge(At::First, &Seen { outputs: [&outputs, &[]], ..Seen::NOTHING })
+        login.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -13,7 +13,7 @@ use super::file::whole::reads;
 use super::file::{backup_name, edit};
 use super::ssh_key::{SSH, kind, public_key_read};
 use super::undoing::Undoing;
-use super::{Act, ByHand, Order, Seen, State, Told, says};
+use super::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
 use crate::node::{At, Cmd};
 
 /// Prints the numbers of the hashed lines for these names: only ssh-keygen can tell. `$1` known_hosts, the rest: names.
@@ -63,7 +63,7 @@ impl SshTrust {
         [&self.nodes[at.peer()], &self.addresses[at.peer()]]
     }
 
-    fn has(&self, at: At, seen: &Seen<'_>) -> Result<Has> {
+    fn has(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Has> {
         let (name, key, host_keys) = (&self.nodes[at], seen.get(at, 0), seen.get(at, 2).line());
         ensure!(key.ok(), "root of {name} has no key yet");
         ensure!(!host_keys.is_empty(), "{name} has no host keys in /etc/ssh");
@@ -103,7 +103,7 @@ impl SshTrust {
         missing
     }
 
-    fn all(&self, seen: &Seen<'_>) -> Result<Vec<(String, Order)>> {
+    fn all(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<(String, Order)>> {
         let (first, second) = (self.has(At::First, seen)?, self.has(At::Second, seen)?);
         Ok([self.missing(At::First, &first, &second), self.missing(At::Second, &second, &first)].concat())
     }
@@ -167,7 +167,7 @@ impl Act for SshTrust {
         ]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         match self.all(seen) {
             Ok(missing) if missing.is_empty() => State::Satisfied,
             Ok(missing) => {
@@ -239,7 +239,7 @@ was=
         ByHand::when(self, at, outputs, told)
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(self.all(seen)?.into_iter().map(|(_, order)| order).collect())
     }
 }
@@ -366,10 +366,10 @@ mod tests {
     #[test]
     fn both_ways() {
         let pair = [outputs("node1", "node2", true), outputs("node2", "node1", true)];
-        let seen = Seen { outputs: [&pair[0], &pair[1]], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&pair[0], &pair[1]], ..ProbeOutputs::NOTHING };
         assert_eq!(trust().judge(At::First, &seen), State::Satisfied);
         let pair = [outputs("node1", "node2", false), outputs("node2", "node1", true)];
-        let seen = Seen { outputs: [&pair[0], &pair[1]], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&pair[0], &pair[1]], ..ProbeOutputs::NOTHING };
         let orders = trust().orders(At::First, &seen).expect("orders");
         assert_eq!(orders.len(), 3);
         assert!(orders.iter().all(|order| order.at == At::First));
@@ -377,7 +377,7 @@ mod tests {
         assert_eq!(orders[2].cmd.argv[8..], ["ssh-ed25519 AAAAhostnode2 root@node2", "node2", "10.0.0.2"]);
         let mut pair = pair;
         pair[1][0] = Output { code: 3, ..Output::default() };
-        let seen = Seen { outputs: [&pair[0], &pair[1]], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&pair[0], &pair[1]], ..ProbeOutputs::NOTHING };
         assert_eq!(trust().judge(At::First, &seen), State::Unknown("root of node2 has no key yet".to_owned()));
     }
 }

@@ -7,7 +7,7 @@ use roxmltree::{Document, Node};
 use serde::{Deserialize, Serialize};
 
 use super::given::words;
-use super::{Act, Order, Seen, Settle, State};
+use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::node::{At, Cmd};
 use crate::plan::unique;
 
@@ -29,7 +29,7 @@ pub struct StaleProbes {
 
 impl StaleProbes {
     /// Node and resource of each failed probe whose agent is there by now.
-    fn stale(&self, seen: &Seen<'_>) -> Vec<(At, &String)> {
+    fn stale(&self, seen: &ProbeOutputs<'_>) -> Vec<(At, &String)> {
         let status = seen.first_ok(0).map(|(_, status)| status.text()).unwrap_or_default();
         let Ok(document) = Document::parse(&status) else { return Vec::new() };
         let failed_probe = |operation: &Node<'_, '_>| {
@@ -56,7 +56,7 @@ impl Act for StaleProbes {
         vec![Cmd::read(["cibadmin", "-Q", "-o", "status"]), Cmd::read(["ls", &self.agents])]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let stale: Vec<String> =
             self.stale(seen).iter().map(|(at, id)| format!("{id} on {}", self.nodes[*at])).collect();
         if stale.is_empty() {
@@ -65,7 +65,7 @@ impl Act for StaleProbes {
         State::drift(format!("clear the probe result \"not installed\" of {}", stale.join(", ")))
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let refresh = |(at, id): (At, &String)| {
             Order::new(at, Cmd::write(["crm_resource", "--refresh", "--resource", id, "--node", &self.nodes[at]]))
         };
@@ -94,7 +94,8 @@ mod tests {
             let nodes = ["a", "b"].map(str::to_owned);
             let action = StaleProbes { nodes, resources: vec!["web".to_owned()], agents: String::new() };
             let outputs = [says(status), says(agents)];
-            let orders = action.orders(At::First, &Seen { outputs: [&outputs, &outputs], ..Seen::NOTHING });
+            let orders =
+                action.orders(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING });
             orders.expect("orders").iter().map(|order| order.cmd.shown()).collect::<Vec<_>>()
         };
         assert_eq!(commands(5, "vm\n"), ["crm_resource --refresh --resource web --node b"]);

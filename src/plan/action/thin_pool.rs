@@ -10,7 +10,7 @@ use crate::node::{At, Cmd};
 use crate::pair::device::{self, Device, Evidence, Holds, Target};
 use crate::pair::lvm::{self, Claim, GROUP, Lvm, POOL, Volume};
 use crate::pair::refusal::RefusalKind;
-use crate::plan::action::{Act, ByHand, Order, Seen, State, says};
+use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, says};
 
 /// LVM's volume group on a node's device, with its pool.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -50,7 +50,7 @@ impl ThinPool {
         Target { device: &self.device, resource: &self.resource, minor: Some(self.minor) }
     }
 
-    fn todo(&self, at: At, device: &Device, seen: &Seen<'_>) -> Result<Todo, State> {
+    fn todo(&self, at: At, device: &Device, seen: &ProbeOutputs<'_>) -> Result<Todo, State> {
         let refuse = |kind, what: String, next: String| Err(State::refused(kind, what, next));
         let name = device.name();
         let lvm = Lvm::parse(seen.get(at, 1));
@@ -100,7 +100,7 @@ impl Act for ThinPool {
         vec![device::probe(&self.target()), lvm::look(&self.device)]
     }
 
-    fn judge(&self, at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let device = device::parse(&seen.get(at, 0).text());
         let (name, size) = (device.name(), device::bytes(device.size));
         match self.todo(at, &device, seen) {
@@ -131,7 +131,7 @@ impl Act for ThinPool {
         ))
     }
 
-    fn orders(&self, at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let device = device::parse(&seen.get(at, 0).text());
         let script = match self.todo(at, &device, seen) {
             Err(state) => bail!("must not be done: {state:?}"),
@@ -161,7 +161,7 @@ mod tests {
             minor: 0,
         };
         let outputs = [says(device), says(lvm)];
-        let seen = Seen { outputs: [&outputs, &[]], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
         let orders = pool.orders(At::First, &seen);
         let text = orders.iter().flatten().map(|order| order.cmd.argv.join("\n")).collect();
         (pool.judge(At::First, &seen), text)

@@ -7,7 +7,7 @@ use super::given::words;
 use crate::node::{At, Cmd};
 use crate::pair::device::bytes;
 use crate::pair::lvm::{self, GROUP, Lvm, POOL, PROMISED};
-use crate::plan::action::{Act, ByHand, Order, Seen, State, says};
+use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, says};
 
 /// Sees both nodes: the two sides of a mirror must have the same size.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -60,7 +60,7 @@ impl ThinVolumes {
         self.volumes.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].parse::<u64>().unwrap_or(0) << 20)).collect()
     }
 
-    fn missing(&self, seen: &Seen<'_>) -> Result<Vec<Missing>, State> {
+    fn missing(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<Missing>, State> {
         let found = At::BOTH.map(|at| Lvm::parse(seen.get(at, 0)));
         for at in At::BOTH {
             if found[at].pool().is_none() {
@@ -125,7 +125,7 @@ impl Act for ThinVolumes {
         vec![lvm::look("")]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         if self.wanted().is_empty() {
             return State::Satisfied;
         }
@@ -146,7 +146,7 @@ impl Act for ThinVolumes {
         ByHand::when(self, at, [vec![says(pool.as_str())], vec![says(pool)]], Vec::new())
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let missing = self.missing(seen).map_err(|state| anyhow!("not to be done: {state:?}"))?;
         let of = |at: At| {
             let own: Vec<&Missing> = missing.iter().filter(|missing| missing.at == at).collect();
@@ -173,7 +173,7 @@ mod tests {
             filled: vec!["vm-db".to_owned()],
         };
         let [first, second] = texts.map(|text| [says(format!("{POOL_THERE}{text}"))]);
-        let seen = Seen { outputs: [&first, &second], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
         let orders = action.orders(At::First, &seen).unwrap_or_default();
         let words = |order: Order| (order.at, order.cmd.argv[7..].join(" "));
         (action.judge(At::First, &seen), orders.into_iter().map(words).collect())

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::{limit, number, words};
 use super::wait::{views, waiting};
-use super::{Act, Seen, Settle, State, fencing_device};
+use super::{Act, ProbeOutputs, Settle, State, fencing_device};
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView};
@@ -163,7 +163,7 @@ impl Act for Verify {
         self.probes().into_iter().map(|(_, read)| read).collect()
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let views = match views(seen, 0) {
             Ok(views) => views,
             Err(state) => return state,
@@ -226,7 +226,7 @@ mod tests {
         let out = |text: &str| Output { code: 0, stdout: text.into(), stderr: Vec::new() };
         let node = |guests: &str| [out(RUNNING), out(drbd), out(mounts), out(guests)];
         let (first, second) = (node(guests[0]), node(guests[1]));
-        verify.judge(At::First, &Seen { outputs: [&first, &second], ..Seen::NOTHING })
+        verify.judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

@@ -14,7 +14,7 @@ use super::file::whole::{self, Whole};
 use super::file::with_diff;
 use super::shared_file::{self, STAYS, from_when, mounted, not_mounted};
 use super::undoing::Undoing;
-use super::{Act, ByHand, Order, Seen, State, Told, says};
+use super::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
 use crate::change::Change;
 use crate::node::{At, Cmd, Output};
 use crate::pair::guest::{Guest, Language, masked};
@@ -49,7 +49,7 @@ fn rights(stat: &Output) -> Option<(u32, String)> {
 impl VmConfig {
     /// The wanted copy. Whoever can't read the source must not be able to read the copy; an existing copy that is more restricted
     /// stays so.
-    fn wanted<'a>(&'a self, seen: &Seen<'a>) -> Whole<'a> {
+    fn wanted<'a>(&'a self, seen: &ProbeOutputs<'a>) -> Whole<'a> {
         let source = seen.get(At::First, 3);
         let (mode, owner) = rights(seen.get(At::First, 4)).unwrap_or((0o600, "root:root".to_owned()));
         let (mode, owner) = match rights(seen.get(At::First, 1)) {
@@ -62,7 +62,7 @@ impl VmConfig {
     }
 
     /// Judges the copy. The nodes may have different names for its owner: the first node's counts.
-    fn judge_copy(&self, seen: &Seen<'_>) -> State {
+    fn judge_copy(&self, seen: &ProbeOutputs<'_>) -> State {
         let (wanted, there) = (self.wanted(seen), seen.get(At::First, 2));
         let mut state = wanted.judge(seen.get(At::First, 1), there);
         if state == State::Satisfied {
@@ -107,7 +107,7 @@ impl Act for VmConfig {
         reads
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let source = seen.get(At::First, 3);
         let mounted = not_mounted(seen, &self.mount);
         let copies = [seen.get(At::First, 2), seen.get(At::Second, 2)];
@@ -152,7 +152,7 @@ impl Act for VmConfig {
         ByHand::when(self, at, [outputs, Vec::new()], vec![Told { text, at: At::First, read }])
     }
 
-    fn orders(&self, _at: At, seen: &Seen<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let source = seen.get(At::First, 3);
         // Writes what was judged, even if the source has changed since.
         source.ok().then_some(()).with_context(|| format!("{} can't be read", self.source))?;
@@ -184,7 +184,7 @@ mod tests {
         let first = [mounted.clone(), out(there[0]), out(there[1]), out(source[1]), out(source[0])];
         // The other node has another name for the same user.
         let second = [mounted, out(&there[0].replace("alice", "bob")), out(there[1])];
-        let seen = Seen { outputs: [&first, &second], ..Seen::NOTHING };
+        let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
         (config().judge(At::First, &seen), config().orders(At::First, &seen).expect("orders"))
     }
 

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::given::{limit, number, words};
 use super::no_standby::without_idle_devices;
-use super::{Act, Seen, Settle, State};
+use super::{Act, ProbeOutputs, Settle, State};
 use crate::change::{Change, Progress};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView, NOT_CONNECTED};
@@ -51,7 +51,7 @@ pub struct Wait {
 }
 
 /// What both nodes see, or why that is not known.
-pub(crate) fn views(seen: &Seen<'_>, index: usize) -> Result<[ClusterView; 2], State> {
+pub(crate) fn views(seen: &ProbeOutputs<'_>, index: usize) -> Result<[ClusterView; 2], State> {
     let view = |at: At| {
         let output = seen.get(at, index);
         match output.code {
@@ -114,7 +114,7 @@ impl Act for Wait {
         vec![Cmd::read(CRM_MON)]
     }
 
-    fn judge(&self, _at: At, seen: &Seen<'_>) -> State {
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let views = match views(seen, 0) {
             Ok(views) => views,
             Err(state) => return state,
@@ -166,7 +166,7 @@ mod tests {
             [Output { code, stdout: text.into(), stderr: Vec::new() }]
         };
         let (first, second) = (out(first), out(second));
-        wait.judge(At::First, &Seen { outputs: [&first, &second], ..Seen::NOTHING })
+        wait.judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     #[test]

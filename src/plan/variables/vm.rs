@@ -13,7 +13,7 @@ pub(crate) fn vm_folder(answers: &Answers, vm: &str) -> String {
 }
 
 /// Path of a disk image that hapair creates for a VM.
-pub(crate) fn vm_disk(answers: &Answers, vm: &str, number: usize) -> String {
+pub fn vm_disk(answers: &Answers, vm: &str, number: usize) -> String {
     format!("{}/{vm}-disk{number}.img", vm_folder(answers, vm))
 }
 
@@ -118,7 +118,7 @@ fn store(answers: &Answers, vm: &Vm, path: &str) -> Value {
 }
 
 /// Name of a VM's own DRBD resource and of its volume. The prefix keeps VM names from colliding with words that LVM or DRBD reserve.
-pub(crate) fn mirror(vm: &str) -> String {
+pub fn mirror(vm: &str) -> String {
     format!("vm-{vm}")
 }
 

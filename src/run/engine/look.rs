@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::node::{At, Cmd, Lost, Output, Pair};
-use crate::plan::action::{Memory, Seen, State};
+use crate::plan::action::{Memory, ProbeOutputs, State};
 use crate::plan::{PlannedAction, PlannedStep};
 use crate::run::failure::{Failure, unanswered};
 
@@ -132,10 +132,10 @@ impl Looked {
     }
 
     /// Passes the outputs of one action to `judge`.
-    pub fn with<T>(&self, index: usize, memory: &Memory, judge: impl FnOnce(&Seen<'_>) -> T) -> T {
+    pub fn with<T>(&self, index: usize, memory: &Memory, judge: impl FnOnce(&ProbeOutputs<'_>) -> T) -> T {
         let own = At::BOTH.map(|at| {
             self.places[index][at].iter().map(|place| self.outputs[at][*place].clone()).collect::<Vec<Output>>()
         });
-        judge(&Seen { outputs: [&own[0], &own[1]], memory })
+        judge(&ProbeOutputs { outputs: [&own[0], &own[1]], memory })
     }
 }

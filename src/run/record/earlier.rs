@@ -18,7 +18,7 @@ const EVERY: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// A [`Failure`]: a node can't be queried (5), Ctrl-C (130).
-pub fn over(
+pub fn wait_for_previous_run(
     pair: &Pair,
     resource: &str,
     records: &[NodeRecord; 2],

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use hapair::answers::FencingMethod;
 use hapair::command::drill::{Options, on};
-use hapair::drill::hand::Nobody;
+use hapair::drill::injector::Nobody;
 use hapair::drill::unfinished::Unfinished;
 use hapair::plan::secrets::Secrets;
 use hapair::run::failure::Failure;
 use hapair::run::outcome::{Outcome, Part};
-use hapair::screen::report::Format;
+use hapair::ui::report::Format;
 use serde_json::Value;
 
 use super::model::Stage;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hapair::drill::hand::Plug;
+use hapair::drill::injector::Plug;
 use hapair::drill::run::Stop;
 use hapair::drill::unfinished::Unfinished;
 use hapair::run::outcome::{Outcome, Part, Verdict};
@@ -29,7 +29,7 @@ fn a_power_cut_is_over_when_that_node_has_booted_anew() {
 fn a_cut_of_everything_ends_in_fencing_and_a_split_brain_is_never_passed_even_when_it_was_mended_by_then() {
     let cut = |writes_apart: bool, by_hand: bool| {
         let mut stage = Stage::new();
-        stage.means.fencing_apart = Ok(());
+        stage.capabilities.fencing_apart = Ok(());
         stage.model.lock().unwrap().writes_apart = writes_apart;
         stage.pulled = by_hand.then(Arc::default);
         let outcome = done(&stage, Part::BothLinks);

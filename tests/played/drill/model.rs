@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use hapair::answers::Answers;
 use hapair::answers::load::{Secrets, text};
-use hapair::drill::hand::{Hand, Nobody, Plug};
-use hapair::drill::means::Means;
+use hapair::drill::capabilities::Capabilities;
+use hapair::drill::injector::{FaultInjector, Nobody, Plug};
 use hapair::drill::mirror::Mirror;
 use hapair::drill::run::Drill;
 use hapair::drill::watch::Watch;
@@ -16,7 +16,7 @@ use hapair::node::scripted::{Scripted, fails, says};
 use hapair::node::{Cmd, Effect, Lost, Node, Output, Pair};
 use hapair::run::cancel::Cancel;
 use hapair::run::event::Event;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 /// Id of a start of the counter.
 fn id(start: usize) -> String {
@@ -355,7 +355,7 @@ pub struct Stage {
     pub pair: Pair,
     pub events: Mutex<Vec<Event>>,
     pub cancel: Cancel,
-    pub means: Means,
+    pub capabilities: Capabilities,
     /// What a hand at the machines did; `None`: there is none.
     pub pulled: Option<Pulled>,
     _folder: tempfile::TempDir,
@@ -370,7 +370,7 @@ struct Mine {
     model: Arc<Mutex<Model>>,
 }
 
-impl Hand for Mine {
+impl FaultInjector for Mine {
     fn pulls(&self) -> bool {
         true
     }
@@ -401,7 +401,7 @@ impl Stage {
         "debian-12".clone_into(&mut answers.platform);
         change(&mut answers);
         let folder = tempfile::tempdir().unwrap();
-        let places = Places { state_dir: Some(folder.path().into()), ..Places::default() };
+        let places = GlobalOptions { state_dir: Some(folder.path().into()), ..GlobalOptions::default() };
         let setup = Setup::new(answers, places).unwrap();
         std::fs::create_dir_all(&setup.state).unwrap();
         let mut model = Model { began: Some(Instant::now()), ..Model::default() };
@@ -420,7 +420,7 @@ impl Stage {
             Node { name: format!("node{}", number + 1), transport: Arc::new(Scripted::new(answer)) }
         };
         let pair = Pair([node(0), node(1)]);
-        let means = Means {
+        let capabilities = Capabilities {
             fencing: Ok(()),
             fencing_apart: Err("over the links".to_owned()),
             bmcs: Vec::new(),
@@ -434,7 +434,7 @@ impl Stage {
             pair,
             events: Mutex::default(),
             cancel: Cancel::default(),
-            means,
+            capabilities,
             pulled: None,
             _folder: folder,
         }
@@ -449,7 +449,7 @@ impl Stage {
         };
         let nobody = RefCell::new(Nobody);
         let mine = self.pulled.clone().map(|pulled| RefCell::new(Mine { pulled, model: Arc::clone(&self.model) }));
-        let hand: &RefCell<dyn Hand> = match &mine {
+        let hand: &RefCell<dyn FaultInjector> = match &mine {
             Some(mine) => mine,
             None => &nobody,
         };
@@ -457,7 +457,7 @@ impl Stage {
             setup: &self.setup,
             platform: &platform,
             pair: &self.pair,
-            means: self.means.clone(),
+            capabilities: self.capabilities.clone(),
             mirrors: vec![Mirror::shared(&self.setup.answers)],
             counter: None,
             cancel: &self.cancel,

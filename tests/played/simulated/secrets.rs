@@ -14,7 +14,7 @@ use hapair::run::cancel::Cancel;
 use hapair::run::engine::{Engine, look};
 use hapair::run::event::{Event, Sink};
 use hapair::run::journal::Journal;
-use hapair::screen::report::{json::Json, plain::Plain};
+use hapair::ui::report::{json::Json, plain::Plain};
 
 use super::folder;
 use super::model::{self, Model};

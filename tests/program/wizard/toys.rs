@@ -10,8 +10,8 @@ use hapair::pair::facts::Facts;
 use hapair::pair::facts::disk::{Content, Disk, Gap, Part};
 use hapair::pair::facts::link::{Address, Link};
 use hapair::run::setup::Setup;
-use hapair::screen::wizard::machines::Machines;
-use hapair::screen::wizard::review::Review;
+use hapair::ui::wizard::machines::Machines;
+use hapair::ui::wizard::review::Review;
 
 /// Machines made of data: the terminal in front of them is real.
 #[derive(Default)]

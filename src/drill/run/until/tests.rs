@@ -1,6 +1,6 @@
 use super::*;
 use crate::answers::load::{Secrets, text};
-use crate::judge::status::Standing;
+use crate::judge::status::ClusterStatus;
 use crate::judge::status::node::{NodeStatus, reads};
 use crate::node::Output;
 use crate::pair::cluster::ClusterView;
@@ -50,7 +50,7 @@ fn now(views: [ClusterView; 2], silence: f64) -> Now {
         at: 100.0,
         heard: [Some(99.0); 2],
         answers: [true; 2],
-        standing: Some(Standing::judge(&answers, nodes)),
+        status: Some(ClusterStatus::judge(&answers, nodes)),
         healthy_since: None,
         boot_ids: [Some("a".to_owned()), Some("b".to_owned())],
         acknowledged: Some((100.0 - silence, At::First)),

@@ -76,7 +76,7 @@ fn domain(state: u8, reason: u8) -> Output {
 }
 
 /// The pair with these machines, of which `None` is off.
-pub(crate) fn look(answers: &Answers, machines: [Option<Machine>; 2], view: &ClusterView) -> Standing {
+pub(crate) fn look(answers: &Answers, machines: [Option<Machine>; 2], view: &ClusterView) -> ClusterStatus {
     let nodes = machines.map(|machine| {
         let machine = machine.ok_or(Lost::Unreachable("off".into()))?;
         let scripted = Arc::new(Scripted::new(move |cmd| Ok(machine.answer(cmd))));
@@ -85,17 +85,17 @@ pub(crate) fn look(answers: &Answers, machines: [Option<Machine>; 2], view: &Clu
         assert_eq!(scripted.trips(), 1);
         Ok(NodeStatus { cluster: Ok(view.clone()), ..status })
     });
-    Standing::judge(answers, nodes)
+    ClusterStatus::judge(answers, nodes)
 }
 
-fn pair(first: Machine, second: Machine) -> Standing {
+fn pair(first: Machine, second: Machine) -> ClusterStatus {
     look(&answers(), [Some(first), Some(second)], &view())
 }
 
 /// The first command of each root cause that changes something.
-fn advice(standing: &Standing) -> Vec<String> {
+fn advice(status: &ClusterStatus) -> Vec<String> {
     let runnable = |mend: &&trouble::Mend| !mend.risk.contains("read-only") && !mend.on.contains("console");
-    let first = standing.causes().filter_map(|trouble| trouble.mend.iter().find(runnable));
+    let first = status.causes().filter_map(|trouble| trouble.mend.iter().find(runnable));
     first.map(|mend| format!("{}: {}", mend.on, mend.command)).collect()
 }
 
@@ -106,14 +106,14 @@ fn handler_ban(node: &str) -> Vec<BanView> {
 
 #[test]
 fn a_pair_with_emulated_guests_is_healthy_with_and_without_vms() {
-    let standing = pair(Machine::new(WHOLE), Machine::new(WHOLE));
-    assert_eq!(names(&standing), [""; 0]);
-    assert_eq!(standing.nodes[0].as_ref().unwrap().hypervisor, "qemu");
-    assert_eq!((&standing.vms[0].bound, standing.losses[0].obstacles.len()), (&None, 0));
-    assert_eq!(standing.losses[0].would_start, ["vm01"]);
+    let status = pair(Machine::new(WHOLE), Machine::new(WHOLE));
+    assert_eq!(names(&status), [""; 0]);
+    assert_eq!(status.nodes[0].as_ref().unwrap().hypervisor, "qemu");
+    assert_eq!((&status.vms[0].bound, status.losses[0].obstacles.len()), (&None, 0));
+    assert_eq!(status.losses[0].would_start, ["vm01"]);
     let empty = Some(Machine { mirrors: "=== volumes\n".into(), ..Machine::new(WHOLE) });
-    let standing = look(&Answers { vms: Vec::new(), ..answers() }, [empty.clone(), empty], &view());
-    assert_eq!(names(&standing), [""; 0]);
+    let status = look(&Answers { vms: Vec::new(), ..answers() }, [empty.clone(), empty], &view());
+    assert_eq!(names(&status), [""; 0]);
 }
 
 #[test]
@@ -123,21 +123,21 @@ fn the_scheduler_decides_whether_a_vm_would_be_taken_over() {
         assert!(forecast.runs("vm01", "node2") && !forecast.runs("vm02", "node2") && !forecast.runs("vm01", "node1"));
     }
     for forecast in [says(FORECASTS[1].replace("vm01", "other").replace("vm02", "vm01")), fails(105, "no CIB")] {
-        let standing = pair(Machine::new(WHOLE), Machine { forecast, ..Machine::new(WHOLE) });
-        assert_eq!(names(&standing), ["vm-no-failover"]);
-        assert_eq!(advice(&standing), ["node2: crm_resource --refresh -r vm01 -N node2"]);
-        assert!(standing.vms[0].bound.is_some() && standing.losses[0].would_start.is_empty());
+        let status = pair(Machine::new(WHOLE), Machine { forecast, ..Machine::new(WHOLE) });
+        assert_eq!(names(&status), ["vm-no-failover"]);
+        assert_eq!(advice(&status), ["node2: crm_resource --refresh -r vm01 -N node2"]);
+        assert!(status.vms[0].bound.is_some() && status.losses[0].would_start.is_empty());
     }
 }
 
 #[test]
 fn a_disconnected_copy_is_not_trusted_though_it_says_up_to_date() {
     let cut = || Machine::new("WFConnection ro:Secondary/Unknown ds:UpToDate/DUnknown");
-    let standing = pair(cut(), cut());
-    assert_eq!(causes(&standing), ["disconnected"]);
-    assert!(standing.vms[0].bound.is_some() && standing.losses[0].would_start.is_empty());
-    let standing = pair(cut(), Machine::new("StandAlone ro:Secondary/Unknown ds:Outdated/DUnknown"));
-    assert_eq!(advice(&standing), ["node2: drbdadm connect vm-vm01"]);
+    let status = pair(cut(), cut());
+    assert_eq!(causes(&status), ["disconnected"]);
+    assert!(status.vms[0].bound.is_some() && status.losses[0].would_start.is_empty());
+    let status = pair(cut(), Machine::new("StandAlone ro:Secondary/Unknown ds:Outdated/DUnknown"));
+    assert_eq!(advice(&status), ["node2: drbdadm connect vm-vm01"]);
 }
 
 #[test]
@@ -147,9 +147,9 @@ fn a_resync_is_one_problem_that_allows_a_move_but_no_failover() {
         "SyncTarget ro:Secondary/Primary ds:Inconsistent/UpToDate",
     ]
     .map(|state| Some(Machine::new(state)));
-    let standing = look(&answers(), machines.clone(), &view());
-    assert_eq!((names(&standing), standing.troubles[0].node.as_deref()), (vec!["resync"], Some("node2")));
-    assert!(standing.vms[0].bound.is_none() && standing.losses[0].would_start.is_empty());
+    let status = look(&answers(), machines.clone(), &view());
+    assert_eq!((names(&status), status.troubles[0].node.as_deref()), (vec!["resync"], Some("node2")));
+    assert!(status.vms[0].bound.is_none() && status.losses[0].would_start.is_empty());
     let banned = look(&answers(), machines, &ClusterView { bans: handler_ban("node2"), ..view() });
     assert_eq!(names(&banned), ["resync"]);
     assert!(banned.vms[0].bound.is_some() && advice(&banned).is_empty());
@@ -163,21 +163,21 @@ fn the_same_disk_is_attached_and_a_new_one_is_installed() {
         ("", "here: hapair install --answers FILE"),
     ] {
         let detached = Machine::with("Connected ro:Primary/Secondary ds:Diskless/UpToDate", 0, detail);
-        let standing = pair(detached, Machine::new("Connected ro:Secondary/Primary ds:UpToDate/Diskless"));
-        assert_eq!(advice(&standing), [command]);
-        assert!(standing.vms[0].bound.is_none() && standing.losses[0].would_start == ["vm01"]);
+        let status = pair(detached, Machine::new("Connected ro:Secondary/Primary ds:UpToDate/Diskless"));
+        assert_eq!(advice(&status), [command]);
+        assert!(status.vms[0].bound.is_none() && status.losses[0].would_start == ["vm01"]);
     }
 }
 
 #[test]
 fn a_split_brain_offers_the_copy_in_use_first() {
     let [first, second] = Machine::split([8, 4096]);
-    let standing = pair(first, second);
-    assert_eq!(advice(&standing), ["here: hapair recover split-brain vm01 --keep node1 --answers FILE"]);
-    let trouble = &standing.troubles[0];
+    let status = pair(first, second);
+    assert_eq!(advice(&status), ["here: hapair recover split-brain vm01 --keep node1 --answers FILE"]);
+    let trouble = &status.troubles[0];
     assert!(trouble.what.contains("node1 has changed up to 8 KiB, node2 has changed up to 4 MiB"), "{trouble:?}");
     assert!(trouble.mend[1].command.contains("--keep node2"));
-    assert!(standing.vms[0].bound.is_some() && standing.losses[0].would_start.is_empty());
+    assert!(status.vms[0].bound.is_some() && status.losses[0].would_start.is_empty());
     let unfinished = pair(Machine { notes: "split-brain-vm-vm01 node2\n", ..Machine::new(WHOLE) }, Machine::new(WHOLE));
     assert_eq!(advice(&unfinished), ["here: hapair recover split-brain vm01 --keep node2 --answers FILE"]);
 }
@@ -215,9 +215,9 @@ fn the_hypervisor_tells_whether_a_started_guest_runs() {
 fn a_node_without_the_kvm_that_its_guests_need_takes_nothing_over() {
     let mut answers = answers();
     answers.hypervisor.accelerator = Accelerator::Kvm;
-    let standing = look(&answers, [WHOLE; 2].map(|state| Some(Machine::new(state))), &view());
-    assert_eq!(names(&standing), ["hypervisor-down"; 2]);
-    assert!(standing.losses[0].would_start.is_empty());
+    let status = look(&answers, [WHOLE; 2].map(|state| Some(Machine::new(state))), &view());
+    assert_eq!(names(&status), ["hypervisor-down"; 2]);
+    assert!(status.losses[0].would_start.is_empty());
 }
 
 #[test]
@@ -229,9 +229,9 @@ fn a_failed_move_and_a_forced_stop_are_explained() {
         ..Default::default()
     };
     let machines = [Machine { notes: "forced-stop-vm01 \n", ..Machine::new(WHOLE) }, Machine::new(WHOLE)];
-    let standing = look(&answers(), machines.map(Some), &ClusterView { failures: vec![failure], ..view() });
-    assert_eq!(names(&standing), ["action-failed", "vm-forced-stop"]);
-    let what = &standing.troubles[0].what;
+    let status = look(&answers(), machines.map(Some), &ClusterView { failures: vec![failure], ..view() });
+    assert_eq!(names(&status), ["action-failed", "vm-forced-stop"]);
+    let what = &status.troubles[0].what;
     assert!(what.starts_with("vm01 could not move live") && what.contains("the mirror is not connected"), "{what}");
 }
 
@@ -242,7 +242,7 @@ fn the_clusters_commands_go_to_the_node_where_it_runs() {
     let mut nodes = look(&answers(), [WHOLE; 2].map(|state| Some(Machine::new(state))), &view).nodes;
     nodes[1].as_mut().unwrap().cluster = Err("Pacemaker is not running".into());
     let commands = ["node1: crm_standby -D -N node2", "node2: systemctl start corosync pacemaker"];
-    assert_eq!(advice(&Standing::judge(&answers(), nodes)), commands);
+    assert_eq!(advice(&ClusterStatus::judge(&answers(), nodes)), commands);
 }
 
 #[test]
@@ -250,6 +250,6 @@ fn a_node_that_leaves_and_a_vm_that_moves_need_no_command() {
     let mut view = view();
     view.nodes[0].shutdown = true;
     view.resources[0].role = "Migrating".into();
-    let standing = look(&answers(), [WHOLE; 2].map(|state| Some(Machine::new(state))), &view);
-    assert_eq!((names(&standing), advice(&standing)), (vec!["node-offline", "resource-down"], Vec::new()));
+    let status = look(&answers(), [WHOLE; 2].map(|state| Some(Machine::new(state))), &view);
+    assert_eq!((names(&status), advice(&status)), (vec!["node-offline", "resource-down"], Vec::new()));
 }

@@ -7,8 +7,8 @@ fn a_missing_mount_is_fixed_by_whatever_mounts_it() {
     let typed = |start| {
         let mut answers = answers();
         answers.storage.start = start;
-        let standing = Standing::judge(&answers, [Ok(node(GOOD, "")), Ok(node(GOOD, MOUNTS))]);
-        let trouble = standing.troubles.into_iter().find(|trouble| trouble.name == "not-mounted").unwrap();
+        let status = ClusterStatus::judge(&answers, [Ok(node(GOOD, "")), Ok(node(GOOD, MOUNTS))]);
+        let trouble = status.troubles.into_iter().find(|trouble| trouble.name == "not-mounted").unwrap();
         trouble.mend.into_iter().map(|mend| mend.command).collect::<Vec<_>>()
     };
     assert_eq!(typed(crate::answers::Start::Cluster), ["crm_resource --cleanup -r fs-r0"]);
@@ -27,8 +27,8 @@ fn a_node_that_waits_for_its_peer_is_not_told_to_go_alone_while_the_peer_answers
             node.cluster = if answers { Ok(view()) } else { Err("Pacemaker does not run".into()) };
             Ok(node)
         };
-        let standing = standing([look(true), look(both)]);
-        standing.troubles.into_iter().find(|trouble| trouble.name == "no-quorum").unwrap()
+        let status = status([look(true), look(both)]);
+        status.troubles.into_iter().find(|trouble| trouble.name == "no-quorum").unwrap()
     };
     let alone = of(false);
     let last = alone.mend.last().unwrap();
@@ -40,8 +40,8 @@ fn a_node_that_waits_for_its_peer_is_not_told_to_go_alone_while_the_peer_answers
 #[test]
 fn the_health_of_a_failed_disk_is_read_by_its_name() {
     let text = "version: 8.4.11 (api:1)\n 0: cs:Connected ro:Primary/Primary ds:Diskless/UpToDate C r-----\n";
-    let standing = standing([Ok(node(text, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
-    let trouble = standing.troubles.iter().find(|trouble| trouble.name == "diskless").unwrap();
+    let status = status([Ok(node(text, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
+    let trouble = status.troubles.iter().find(|trouble| trouble.name == "diskless").unwrap();
     let device = &answers().nodes[0].device;
     assert!(trouble.mend[0].command.contains(&format!("lsblk -nrso PATH,TYPE {device} ")), "{trouble:?}");
 }
@@ -55,12 +55,12 @@ fn every_command_names_nodes_and_devices() {
     let mut left =
         node("version: 8.4.11 (api:1)\n 0: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C r-----\n", MOUNTS);
     left.cluster = Ok(sick);
-    let standing = standing([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
-    assert!(standing.troubles.len() >= 4, "{:?}", self::names(&standing));
-    for mend in standing.troubles.iter().flat_map(|trouble| &trouble.mend) {
+    let status = status([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
+    assert!(status.troubles.len() >= 4, "{:?}", self::names(&status));
+    for mend in status.troubles.iter().flat_map(|trouble| &trouble.mend) {
         assert!(!names.iter().any(|name| mend.on == *name || mend.command.contains(name)), "{mend:?}");
     }
-    let unclean = standing.troubles.iter().find(|trouble| trouble.name == "node-unclean").unwrap();
+    let unclean = status.troubles.iter().find(|trouble| trouble.name == "node-unclean").unwrap();
     assert!(unclean.what.contains("about 150 s") && unclean.what.contains("wait_for_all"), "{}", unclean.what);
     assert!(unclean.mend.iter().all(|mend| mend.on == "node1"));
 }
@@ -71,12 +71,12 @@ fn fencing_left_over_from_an_earlier_method_is_reported_with_the_commands_that_r
     use crate::pair::fencing::object::tests::{SSH, cib};
     let with = |cib: &str| {
         let look = || Ok(super::node_with(&answers(), &[("fencing", &proved(cib)), ("cib", cib)]));
-        standing([look(), look()])
+        status([look(), look()])
     };
     let counter = r#"<primitive id="hapair-drill" class="ocf" provider="hapair" type="StandIn"/>"#;
     assert_eq!(names(&with(&cib(&format!("{IPMI}{counter}"), "", ""))), [""; 0]);
-    let commands = |standing: &Standing| -> Vec<String> {
-        standing.troubles.iter().flat_map(|trouble| &trouble.mend).map(|mend| mend.command.clone()).collect()
+    let commands = |status: &ClusterStatus| -> Vec<String> {
+        status.troubles.iter().flat_map(|trouble| &trouble.mend).map(|mend| mend.command.clone()).collect()
     };
     let ssh = with(&cib(&format!("{IPMI}{SSH}"), "", ""));
     assert_eq!(names(&ssh), ["fencing-left"]);

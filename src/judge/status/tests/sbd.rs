@@ -15,7 +15,7 @@ fn by_sbd() -> Answers {
 }
 
 /// A pair whose fencing was proved while both nodes reported [`SOUND`], and that reports this now. `None`: a node that can't be reached.
-fn looked(answers: &Answers, first: Option<&str>, second: Option<&str>) -> Standing {
+fn looked(answers: &Answers, first: Option<&str>, second: Option<&str>) -> ClusterStatus {
     let cib = crate::pair::fencing::object::tests::cib(DEVICE, "", "");
     let sound = said(SOUND).unwrap().hash("i1").unwrap();
     let kept = proved(&cib);
@@ -29,16 +29,16 @@ fn looked(answers: &Answers, first: Option<&str>, second: Option<&str>) -> Stand
         let sbd = sbd.ok_or(Lost::Unreachable("off".into()))?;
         Ok(super::node_with(answers, &[("fencing", &kept), ("cib", &cib), ("sbd", sbd)]))
     };
-    Standing::judge(answers, [look(first), look(second)])
+    ClusterStatus::judge(answers, [look(first), look(second)])
 }
 
-fn compared(first: &str, second: &str) -> Standing {
+fn compared(first: &str, second: &str) -> ClusterStatus {
     looked(&by_sbd(), Some(first), Some(second))
 }
 
-fn commands(standing: &Standing, name: &str) -> Vec<String> {
-    let trouble = standing.troubles.iter().find(|trouble| trouble.name == name);
-    let trouble = trouble.unwrap_or_else(|| panic!("no {name}: {:?}", names(standing)));
+fn commands(status: &ClusterStatus, name: &str) -> Vec<String> {
+    let trouble = status.troubles.iter().find(|trouble| trouble.name == name);
+    let trouble = trouble.unwrap_or_else(|| panic!("no {name}: {:?}", names(status)));
     assert!(trouble.mend.iter().all(|mend| !mend.risk.is_empty()));
     trouble.mend.iter().map(|mend| mend.command.clone()).collect()
 }
@@ -76,10 +76,10 @@ fn changed_settings_make_the_proof_void_and_unreadable_ones_do_not() {
 fn a_lost_header_is_reported_with_the_timeouts_that_it_must_have() {
     let header = &SOUND[SOUND.find("header ==Dumping").unwrap()..SOUND.find("process").unwrap()];
     let gone = SOUND.replace(header, "gone\n");
-    let standing = compared(&gone, &gone);
-    assert_eq!(names(&standing)[..2], ["sbd-header", "sbd-header"]);
-    assert!(names(&standing).contains(&"fencing-not-proved"), "a lost header is a change");
-    assert_eq!(commands(&standing, "sbd-header")[1], "sbd -d /dev/sdz -1 5 -4 10 create");
+    let status = compared(&gone, &gone);
+    assert_eq!(names(&status)[..2], ["sbd-header", "sbd-header"]);
+    assert!(names(&status).contains(&"fencing-not-proved"), "a lost header is a change");
+    assert_eq!(commands(&status, "sbd-header")[1], "sbd -d /dev/sdz -1 5 -4 10 create");
     // The other disks have the right timeouts.
     let second = header.replace("/dev/sdz", "/dev/sdy").replace(": 5", ": 15").replace(": 10", ": 30");
     let two = SOUND.replace(header, &format!("gone\ndisk /dev/sdy\n{second}"));
@@ -90,17 +90,17 @@ fn a_lost_header_is_reported_with_the_timeouts_that_it_must_have() {
 fn a_daemon_that_does_not_run_or_does_not_watch_its_disk_is_reported() {
     let stopped =
         SOUND.replace("process sbd: inquisitor\n", "").replace("process sbd: watcher: /dev/sdz", "process other");
-    let standing = compared(SOUND, &stopped);
-    assert_eq!(names(&standing), ["sbd-stopped"]);
-    let typed = commands(&standing, "sbd-stopped");
+    let status = compared(SOUND, &stopped);
+    assert_eq!(names(&status), ["sbd-stopped"]);
+    let typed = commands(&status, "sbd-stopped");
     let place = |words: &str| typed.iter().position(|typed| typed.contains(words)).unwrap();
     assert!(place("crm_standby -v on -N node2") < place("restart corosync"), "{typed:?}");
     assert!(place("restart corosync") < place("crm_standby -D -N node2"), "{typed:?}");
     let blind = SOUND.replace("process sbd: watcher: /dev/sdz", "process sbd: watcher: /dev/sdy");
     assert_eq!(names(&compared(&blind, SOUND)), ["sbd-unwatched"]);
     let no_slot = SOUND.replace("slot 1\tnode2\tclear\tnode1\n", "");
-    let standing = compared(&no_slot, SOUND);
-    assert_eq!((names(&standing), standing.troubles[0].node.as_deref()), (vec!["sbd-slot"], Some("node2")));
+    let status = compared(&no_slot, SOUND);
+    assert_eq!((names(&status), status.troubles[0].node.as_deref()), (vec!["sbd-slot"], Some("node2")));
     let other = SOUND.replace("UUID               : 11-22", "UUID               : 33-44");
     assert!(names(&compared(SOUND, &other)).contains(&"sbd-two-disks"));
 }
@@ -142,6 +142,6 @@ fn an_unread_message_is_reported_where_it_matters() {
 
 #[test]
 fn without_sbd_nothing_is_reported_about_it() {
-    let standing = standing([Ok(node(GOOD, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
-    assert_eq!(names(&standing), [""; 0]);
+    let status = status([Ok(node(GOOD, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
+    assert_eq!(names(&status), [""; 0]);
 }

@@ -20,9 +20,9 @@ fn probe(more: &str) -> String {
     )
 }
 
-fn with<T>(first: &str, second: &str, memory: &Memory, f: impl FnOnce(&Seen<'_>) -> T) -> T {
+fn with<T>(first: &str, second: &str, memory: &Memory, f: impl FnOnce(&ProbeOutputs<'_>) -> T) -> T {
     let out = [first, second].map(|text| [Output { stdout: text.into(), ..Output::default() }]);
-    f(&Seen { outputs: [&out[0], &out[1]], memory })
+    f(&ProbeOutputs { outputs: [&out[0], &out[1]], memory })
 }
 
 /// The second node's metadata already exists.

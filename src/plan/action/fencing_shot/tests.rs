@@ -57,9 +57,9 @@ impl Nodes {
         .to_vec()
     }
 
-    pub(in crate::plan::action) fn with<T>(&self, f: impl FnOnce(&Seen<'_>) -> T) -> T {
+    pub(in crate::plan::action) fn with<T>(&self, f: impl FnOnce(&ProbeOutputs<'_>) -> T) -> T {
         let (first, second) = (self.outputs(At::First), self.outputs(At::Second));
-        f(&Seen { outputs: [&first, &second], ..Seen::NOTHING })
+        f(&ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
     pub(in crate::plan::action) fn shot(&self) -> State {

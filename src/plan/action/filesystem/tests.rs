@@ -21,12 +21,12 @@ const EMPTY: &str = "head=zero\ntail=zero\n";
 const STATS: &str = "\tRevision: 0.90\n\tMax Node Slots: 2\n\tLabel: my-cluster\n\tUUID: D8C87B55258A49E3B6F0CC283B591EE6\n\tCluster stack: o2cb\n\tCluster name: mycluster\n\tCluster flags: 0 \n";
 const SIG: &str = "sig=0x2000,d8c87b55-258a-49e3-b6f0-cc283b591ee6,my-cluster,ocfs2\nhead=data\ntail=zero\nserial=\n";
 
-fn with<T>(probe: &str, stats: &str, f: impl FnOnce(&Seen<'_>) -> T) -> T {
+fn with<T>(probe: &str, stats: &str, f: impl FnOnce(&ProbeOutputs<'_>) -> T) -> T {
     let out = |s: &str| Output { stdout: s.into(), ..Output::default() };
     let a = [out(&format!("{PROBE}{probe}")), out(stats)];
     let b =
         [out("device=/dev/drbd0\nkind=block\nreal=/dev/drbd0\nsize=0\nhead=unreadable\ntail=unreadable\n"), out("")];
-    f(&Seen { outputs: [&a, &b], ..Seen::NOTHING })
+    f(&ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING })
 }
 
 fn judge(probe: &str, stats: &str) -> State {
@@ -92,7 +92,7 @@ fn judge_both(erase: [&str; 2], first: &str, second: &str, memory: &Memory) -> S
     let a = [out(&format!("{PROBE}sig=0x438,1-2,home,ext4\nhead=data\ntail=zero\nmiddle=data\n")), out(first)];
     let b = [out("device=/dev/drbd0\nkind=block\nreal=/dev/drbd0\nsize=0\nhead=unreadable\n"), out(second)];
     let action = Filesystem { erase: erase.map(str::to_owned), ..action() };
-    action.judge(At::First, &Seen { outputs: [&a, &b], memory })
+    action.judge(At::First, &ProbeOutputs { outputs: [&a, &b], memory })
 }
 
 #[test]

@@ -19,7 +19,7 @@ fn judge(look: &str, hosts: &str) -> (State, Vec<String>) {
 
 fn judge_with(look: &str, hosts: &str, owner: &str) -> (State, Vec<String>) {
     let outputs = [look, hosts, owner].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
-    let seen = Seen { outputs: [&outputs, &[]], ..Seen::NOTHING };
+    let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
     let orders = names().orders(At::First, &seen).expect("orders");
     (
         names().judge(At::First, &seen),

@@ -14,10 +14,10 @@ fn action(create: &str) -> Partition {
     }
 }
 
-fn with<T>(first: &str, second: &str, f: impl FnOnce(&Seen<'_>) -> T) -> T {
+fn with<T>(first: &str, second: &str, f: impl FnOnce(&ProbeOutputs<'_>) -> T) -> T {
     let out = |s: &str| [Output { stdout: s.into(), ..Output::default() }];
     let (a, b) = (out(first), out(second));
-    f(&Seen { outputs: [&a, &b], ..Seen::NOTHING })
+    f(&ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING })
 }
 
 fn judge(action: &Partition, first: &str, second: &str) -> State {

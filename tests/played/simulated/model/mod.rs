@@ -18,7 +18,7 @@ use hapair::node::{At, Cmd, Effect, Node, Output, Pair};
 use hapair::plan::Plan;
 use hapair::plan::action::Action;
 use hapair::plan::secrets::Secrets;
-use hapair::run::setup::{Places, Setup};
+use hapair::run::setup::{GlobalOptions, Setup};
 
 /// GRUB's menu without Xen.
 pub const MENU: &str =
@@ -107,7 +107,7 @@ pub struct Model {
 
 /// The plan of an answers file for a fresh pair of Debian 12.
 pub fn setup(answers: &Path, state: &Path) -> Setup {
-    let places = Places { state_dir: Some(state.to_owned()), ..Places::default() };
+    let places = GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() };
     Setup::load(answers, places, Values::Resolve).unwrap()
 }
 

@@ -3,7 +3,7 @@
 use console::{measure_text_width, truncate_str};
 
 use crate::change::Risk;
-use crate::screen::report::words;
+use crate::ui::report::words;
 
 /// The meaning of a text; [`Style`] decides how it looks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -17,8 +17,8 @@ use crate::plan::{Plan, PlannedAction, PlannedStep};
 use crate::run::engine::Looked;
 use crate::run::session::Session;
 use crate::run::setup::{Setup, Survey};
-use crate::screen::report::style::{Style, Tone};
-use crate::screen::report::words;
+use crate::ui::report::style::{Style, Tone};
+use crate::ui::report::words;
 
 /// Everything known before the first change.
 pub struct Review {
@@ -273,12 +273,12 @@ mod tests {
     use crate::plan::secrets::Secrets;
     use crate::run::engine::look;
     use crate::run::record::NodeRecord;
-    use crate::run::setup::Places;
+    use crate::run::setup::GlobalOptions;
 
     /// The review of a pair of fresh nodes.
     fn review(answers: crate::answers::Answers, facts: [Facts; 2]) -> (Setup, Review) {
         let folder = tempfile::tempdir().expect("a folder");
-        let places = Places { state_dir: Some(folder.path().to_owned()), ..Places::default() };
+        let places = GlobalOptions { state_dir: Some(folder.path().to_owned()), ..GlobalOptions::default() };
         let setup = Setup::new(answers, places).expect("a setup");
         let (platform, found) = (samples::platform("debian-12"), setup.found(&facts));
         let plan = setup.plan(&platform, &found, &Secrets::placeholders()).expect("a plan");

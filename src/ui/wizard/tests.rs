@@ -12,7 +12,7 @@ use crate::node::Output;
 use crate::node::host_key::HostKey;
 use crate::pair::facts::disk::{Content, Disk, Gap, Part};
 use crate::pair::facts::link::{Address, Link};
-use crate::screen::report::style::Style;
+use crate::ui::report::style::Style;
 
 /// What the scripted user does at a question.
 #[derive(Debug, Clone)]

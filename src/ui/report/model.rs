@@ -6,8 +6,8 @@ use crate::change::{Progress, Risk};
 use crate::run::event::Event;
 use crate::run::failure::Failure;
 use crate::run::outcome::Verdict;
-use crate::screen::report::style::Tone;
-use crate::screen::report::{drilled, words};
+use crate::ui::report::style::Tone;
+use crate::ui::report::{drilled, words};
 
 /// The state of a step.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

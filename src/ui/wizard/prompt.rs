@@ -7,9 +7,9 @@ use dialoguer::{Input, Password, Select};
 
 use super::keys::{self, End, Mode};
 use super::question::{Choice, Kind, Take};
-use crate::screen::report::style::{Style, columns, rows};
-use crate::screen::theme::{INDENT, Theme};
 use crate::terminal;
+use crate::ui::report::style::{Style, columns, rows};
+use crate::ui::theme::{INDENT, Theme};
 
 /// What the user has entered at a question so far.
 #[derive(Debug, Default)]

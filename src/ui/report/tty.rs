@@ -13,11 +13,11 @@ use std::time::{Duration, Instant};
 use console::Term;
 
 use crate::run::event::{Event, Sink};
-use crate::screen::report::bars::Bars;
-use crate::screen::report::frame::{frame, stays};
-use crate::screen::report::model::Model;
-use crate::screen::report::style::Style;
 use crate::terminal;
+use crate::ui::report::bars::Bars;
+use crate::ui::report::frame::{frame, stays};
+use crate::ui::report::model::Model;
+use crate::ui::report::style::Style;
 
 /// Time between two redraws.
 const TICK: Duration = Duration::from_millis(100);

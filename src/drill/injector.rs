@@ -30,7 +30,7 @@ impl fmt::Display for Plug {
 }
 
 /// What a hand at the machines can do.
-pub trait Hand {
+pub trait FaultInjector {
     /// Whether it pulls plugs. If not, commands on the nodes do the same job.
     fn pulls(&self) -> bool {
         false
@@ -57,4 +57,4 @@ pub trait Hand {
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Nobody;
 
-impl Hand for Nobody {}
+impl FaultInjector for Nobody {}

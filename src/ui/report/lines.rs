@@ -2,7 +2,7 @@
 
 use super::words::{self, count, done, duration, progress, replaced, risk, tidy};
 use crate::run::event::Event;
-use crate::screen::report::drilled;
+use crate::ui::report::drilled;
 
 /// What [`lines`] needs to know beyond the event itself.
 #[derive(Debug, Clone, Default)]

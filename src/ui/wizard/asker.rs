@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use super::question::{Question, Reply, Values};
-use crate::screen::report::style::{Style, Tone};
+use crate::ui::report::style::{Style, Tone};
 
 /// Ctrl-C, or the terminal was closed: nothing was changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

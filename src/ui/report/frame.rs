@@ -3,10 +3,10 @@
 use console::{measure_text_width, truncate_str};
 
 use crate::change::{Progress, Risk};
-use crate::screen::report::bars::Row;
-use crate::screen::report::model::{Doing, Lane, Mark, Model, Said, Step};
-use crate::screen::report::style::{Style, Tone, columns};
-use crate::screen::report::words;
+use crate::ui::report::bars::Row;
+use crate::ui::report::model::{Doing, Lane, Mark, Model, Said, Step};
+use crate::ui::report::style::{Style, Tone, columns};
+use crate::ui::report::words;
 
 /// The most remarks that are shown while a step runs.
 const REMARKS: usize = 3;

@@ -11,7 +11,7 @@ const COLOUR: Style = Style { colour: true, unicode: true };
 
 /// The rows as indicatif draws them.
 fn frame(model: &Model, width: usize, height: usize, style: Style) -> Vec<String> {
-    let mut bars = crate::screen::report::bars::Bars::new(Box::new(std::io::sink()), style);
+    let mut bars = crate::ui::report::bars::Bars::new(Box::new(std::io::sink()), style);
     bars.draw(&[], super::frame(model, width, height, style), (height, width));
     bars.lines()
 }

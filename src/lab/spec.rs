@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 
-use super::machines::{Sbd, Wish};
+use super::machines::{MachineSpec, Sbd};
 use super::mapping::{self, Ground};
 use super::options::{Engine, Options};
 use crate::answers::{Answers, Create, LabProfile, Layout, Vm};
 use crate::plan::Plan;
 use crate::plan::action::Action;
-use crate::run::setup::{Places, Setup};
+use crate::run::setup::{GlobalOptions, Setup};
 
 /// What an emulating QEMU takes beside the memory of its guest.
 const EMULATOR_MIB: u64 = 192;
@@ -28,7 +28,13 @@ pub(super) fn cache_folder() -> Result<PathBuf> {
 }
 
 /// The specification of the machines for these answers.
-pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &Places, scratch: &Path) -> Result<Wish> {
+pub(super) fn spec(
+    args: &Options,
+    engine: Engine,
+    answers: &Answers,
+    places: &GlobalOptions,
+    scratch: &Path,
+) -> Result<MachineSpec> {
     let sbd = answers.fencing.method.uses_sbd();
     // The packages that the machines must be able to install are taken from the plan, so that there is no second list of them.
     let ground = Ground {
@@ -52,7 +58,7 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
         offered.extend(platform.packages(&["images", "lvm", "hypervisor_kvm"]).into_iter().map(str::to_owned));
     }
     let vms = &setup.answers.vms;
-    Ok(Wish {
+    Ok(MachineSpec {
         names: [answers.nodes[0].name.clone(), answers.nodes[1].name.clone()],
         release: release(answers)?.to_owned(),
         cluster: mapping::CLUSTER.map(|address| address.to_string()),
@@ -72,7 +78,7 @@ pub(super) fn wish(args: &Options, engine: Engine, answers: &Answers, places: &P
 }
 
 /// What runs the VMs. The stand-in (`--lab stand-in`) is for releases that know no emulation, and for images without a system.
-fn hypervisor(engine: Engine, places: &Places) -> LabProfile {
+fn hypervisor(engine: Engine, places: &GlobalOptions) -> LabProfile {
     match engine {
         Engine::Qemu => LabProfile::Whole,
         _ if places.lab == Some(LabProfile::StandIn) => LabProfile::StandIn,

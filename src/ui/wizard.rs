@@ -35,7 +35,7 @@ use crate::pair::facts::Facts;
 use crate::plan::step::Catalog;
 use crate::run::failure::unreachable;
 use crate::run::setup::Setup;
-use crate::screen::report::style::Tone;
+use crate::ui::report::style::Tone;
 
 /// Everything that a question depends on.
 pub(crate) struct Known<'a> {

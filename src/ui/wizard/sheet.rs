@@ -1,7 +1,7 @@
 //! The text around a question's prompt. Pure functions, so that tests can compare it.
 
 use super::question::{Kind, Question};
-use crate::screen::report::style::{Style, Tone, columns};
+use crate::ui::report::style::{Style, Tone, columns};
 
 /// The lines above the prompt. `heading`: it is the first question under its heading, which is drawn too.
 pub(super) fn sheet(

@@ -1,13 +1,13 @@
 //! What a pair is equipped with, and which parts of a drill it can run.
 
 use crate::answers::{Answers, FencingMethod, Layout};
-use crate::judge::status::{Device, Standing};
+use crate::judge::status::{ClusterStatus, Device};
 use crate::plan::variables::live;
 use crate::run::outcome::Part;
 
 /// The equipment of a pair, as far as parts of a drill depend on it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Means {
+pub struct Capabilities {
     /// `Ok` if a dead node can be fenced; otherwise the reason why not.
     pub fencing: Result<(), String>,
     /// `Ok` if fencing works without the links between the nodes; otherwise the reason why not.
@@ -22,14 +22,14 @@ pub struct Means {
     pub mirrored: bool,
 }
 
-impl Means {
+impl Capabilities {
     /// For a pair in its current state. In a rehearsal, SSH counts as fencing: the machines can be reached by SSH as long as they live,
     /// and hold no data.
     #[must_use]
-    pub fn new(answers: &Answers, standing: &Standing) -> Self {
+    pub fn new(answers: &Answers, status: &ClusterStatus) -> Self {
         let method = &answers.fencing.method;
-        let served = |node: &str| standing.fencing.devices.iter().any(|device| method.usable(&device.nodes, node));
-        let fencing = if standing.fencing.enabled != Some(true) {
+        let served = |node: &str| status.fencing.devices.iter().any(|device| method.usable(&device.nodes, node));
+        let fencing = if status.fencing.enabled != Some(true) {
             Err("fencing is off".to_owned())
         } else if let Some(node) = answers.nodes.iter().find(|node| !served(&node.name)) {
             Err(format!("no fencing device runs on {}", node.name))
@@ -56,12 +56,12 @@ impl Means {
     /// For a pair that an interrupted drill left broken, and that is repaired before anything else: the most that it can do after the
     /// repair. It does not matter whether its fencing is down now.
     #[must_use]
-    pub fn once_mended(answers: &Answers, standing: &Standing) -> Self {
-        let mut standing = standing.clone();
-        standing.fencing.enabled = Some(true);
+    pub fn once_mended(answers: &Answers, status: &ClusterStatus) -> Self {
+        let mut status = status.clone();
+        status.fencing.enabled = Some(true);
         let nodes = answers.nodes.iter().map(|node| node.name.clone()).collect();
-        standing.fencing.devices = vec![Device { id: String::new(), agent: String::new(), nodes, monitor: None }];
-        Self::new(answers, &standing)
+        status.fencing.devices = vec![Device { id: String::new(), agent: String::new(), nodes, monitor: None }];
+        Self::new(answers, &status)
     }
 
     /// Why this pair can't run a part; `None` if it can.
@@ -109,8 +109,8 @@ fn bmcs(method: &FencingMethod) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn means() -> Means {
-        Means {
+    fn capabilities() -> Capabilities {
+        Capabilities {
             fencing: Ok(()),
             fencing_apart: Ok(()),
             bmcs: vec!["192.0.2.1".to_owned(), "192.0.2.2".to_owned()],
@@ -122,29 +122,34 @@ mod tests {
 
     #[test]
     fn a_pair_with_bmcs_and_two_links_can_run_every_part() {
-        assert!(Part::all().all(|part| means().refuse(part).is_none()));
+        assert!(Part::all().all(|part| capabilities().refuse(part).is_none()));
     }
 
     #[test]
     fn without_fencing_only_parts_that_need_none_can_run() {
-        let dead = Means { fencing: Err("no".into()), fencing_apart: Err("no".into()), second_link: false, ..means() };
+        let dead = Capabilities {
+            fencing: Err("no".into()),
+            fencing_apart: Err("no".into()),
+            second_link: false,
+            ..capabilities()
+        };
         let done: Vec<&str> = Part::all().filter(|part| dead.refuse(*part).is_none()).map(Part::id).collect();
         assert_eq!(done, ["migrate", "standby", "halt", "disk-error"]);
     }
 
     #[test]
     fn a_pair_with_a_shared_mount_refuses_parts_that_need_a_mirror_for_each_vm() {
-        let shared = Means { mirrored: false, ..means() };
+        let shared = Capabilities { mirrored: false, ..capabilities() };
         let refused = Part::all().filter(|part| shared.refuse(*part).is_some()).map(Part::id);
         assert_eq!(refused.collect::<Vec<_>>(), ["move-power", "pool-full"]);
     }
 
     #[test]
     fn ssh_can_not_fence_over_a_cut_link() {
-        let ssh = Means { fencing_apart: Err("over the links".into()), bmcs: Vec::new(), ..means() };
+        let ssh = Capabilities { fencing_apart: Err("over the links".into()), bmcs: Vec::new(), ..capabilities() };
         assert_eq!(ssh.refuse(Part::Power), None);
         assert_eq!(ssh.refuse(Part::BothLinks).as_deref(), Some("over the links"));
-        let agent = Means { bmcs: Vec::new(), ..means() };
+        let agent = Capabilities { bmcs: Vec::new(), ..capabilities() };
         assert!(agent.refuse(Part::FencingDead).is_some_and(|why| why.contains("BMCs")));
     }
 
@@ -184,11 +189,11 @@ mod tests {
         let load = crate::answers::load::text(file, here, here, &|_| None, crate::answers::load::Secrets::Leave);
         let mut answers = load.unwrap().answers;
         let gone = || Err(crate::node::Lost::Unreachable("off".to_owned()));
-        let standing = Standing::judge(&answers, [gone(), gone()]);
-        assert!(Means::new(&answers, &standing).refuse(Part::Power).is_some());
-        assert_eq!(Means::once_mended(&answers, &standing).refuse(Part::FencingDead), None);
+        let status = ClusterStatus::judge(&answers, [gone(), gone()]);
+        assert!(Capabilities::new(&answers, &status).refuse(Part::Power).is_some());
+        assert_eq!(Capabilities::once_mended(&answers, &status).refuse(Part::FencingDead), None);
         // What the answers themselves rule out stays ruled out.
         answers.fencing.method = FencingMethod::Ssh;
-        assert!(Means::once_mended(&answers, &standing).refuse(Part::Power).is_some());
+        assert!(Capabilities::once_mended(&answers, &status).refuse(Part::Power).is_some());
     }
 }

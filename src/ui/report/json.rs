@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::run::event::{Event, Sink};
-use crate::screen::report::words::harmless_json;
+use crate::ui::report::words::harmless_json;
 
 /// Writes every event as one line of JSON, with the time in UTC.
 pub struct Json {

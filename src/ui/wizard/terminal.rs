@@ -13,8 +13,8 @@ use super::prompt::{self, Entry};
 use super::question::{Choice, Kind, Question, Reply, Take, Values};
 use super::sheet::{answered, heading, sheet};
 use crate::answers::MASK;
-use crate::screen::report::style::{Style, Tone, columns, rows};
 use crate::terminal;
+use crate::ui::report::style::{Style, Tone, columns, rows};
 
 /// Whether questions can be asked: stdin and stderr are a terminal, and it can move its cursor.
 pub fn here() -> bool {

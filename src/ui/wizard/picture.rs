@@ -2,7 +2,7 @@
 
 use console::measure_text_width;
 
-use crate::screen::report::style::{Style, Tone};
+use crate::ui::report::style::{Style, Tone};
 
 /// One of the two machines.
 #[derive(Debug, Clone, Default)]

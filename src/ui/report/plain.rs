@@ -6,8 +6,8 @@ use std::io::{self, Write};
 use jiff::{Timestamp, tz::TimeZone};
 
 use crate::run::event::{Event, Sink};
-use crate::screen::report::lines::{self, Context};
-use crate::screen::report::words;
+use crate::ui::report::lines::{self, Context};
+use crate::ui::report::words;
 
 /// Seconds after which a wait is reported again.
 const EVERY_SECONDS: u64 = 15;

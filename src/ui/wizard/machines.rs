@@ -13,7 +13,7 @@ use crate::node::ssh::Ssh;
 use crate::node::target::Target;
 use crate::node::{At, Cmd, Lost, Output, ReadOnly, Transport, login};
 use crate::pair::facts::{self, Facts};
-use crate::run::setup::{Places, Setup};
+use crate::run::setup::{GlobalOptions, Setup};
 use crate::terminal;
 
 /// What the wizard does with the machines. Only [`Machines::copy_key`] changes anything on them, and only after the user agreed.
@@ -60,7 +60,7 @@ pub trait Machines {
 
 /// Real machines: over SSH, or this one.
 pub struct Real {
-    places: Places,
+    places: GlobalOptions,
     /// Holds the accepted host keys until the pair has a name, and with it a folder for them.
     folder: tempfile::TempDir,
     open: BTreeMap<String, Arc<dyn Transport>>,
@@ -71,7 +71,7 @@ impl Real {
     ///
     /// # Errors
     /// When the folder for the host keys can't be created.
-    pub fn new(places: Places) -> Result<Self> {
+    pub fn new(places: GlobalOptions) -> Result<Self> {
         let folder = tempfile::Builder::new()
             .prefix("hapair-")
             .tempdir()
