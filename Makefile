@@ -1,7 +1,7 @@
 # make rehearse      the main job, for real, on two throw-away machines (ten minutes); ARGS=--with-apt installs every package with apt
 # make rehearse-xen  the same under real Xen in QEMU (minutes with KVM, about an hour emulated)
 # make rehearse-kvm  the same with KVM in place of Xen (minutes with KVM, half an hour emulated)
-# make test          all tests: `make check`, `make tests`, then the rehearsal on two machines (a quarter of an hour from a warm build)
+# make test          all tests: `make check`, `make tests`, then the rehearsal on two machines (half an hour from a warm build)
 # make check         format, lints, generated pages (seconds from a warm build)
 # make tests         the unit and integration tests alone
 # make test-often    the same 20 times, several at a time, so that every core is busy (TIMES=N): none may fail
@@ -19,7 +19,7 @@
 #                    TARGET=check|tests|test|rehearse|try-install
 # make deb           the package, target/debian/hapair_*.deb: built on Debian 12 it installs on Debian 12 and 13 and Ubuntu 24.04
 # make try-deb       installs it in a new Debian 12 and 13, begins the wizard and removes it
-# make try-install   the README's way without a package: `cargo install --git`, and a rehearsal from another folder
+# make try-install   without a package: `cargo install --git`, and a rehearsal from another folder
 # make release       the package, the sources and their checksums, in target/dist/; of any commit
 # make deny          licences and bans of the dependencies
 
@@ -116,7 +116,9 @@ part-away-with-bmc:
 	$(REHEARSE) --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform debian-13
 part-upgrade:
 	$(CARGO) build
-	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair vms
+	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair fd1e3de vms
+	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair 8546e3b vms
+	$(MAKE) soak FROM=8546e3b LAYOUT=drbd-per-vm REPLAY='install poweroff:1 power-on:1'
 
 figures:
 	tests/tools test

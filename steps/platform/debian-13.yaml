@@ -3,7 +3,7 @@ id: debian-13
 title: Debian 13 (trixie)
 os: debian
 release: "13"
-proved: the whole rehearsal on two User-Mode Linux machines, with every method of fencing; not with Xen or KVM
+proved: the whole rehearsal on two User-Mode Linux machines, with every method of fencing; with KVM on two emulated machines; not with Xen
 like: debian-12
 
 qemu:
