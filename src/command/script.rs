@@ -245,7 +245,7 @@ mod tests {
         let setup = Setup::load(Path::new("tests/answers/good/existing.yaml"), GlobalOptions::default(), Values::Leave)
             .expect("a setup");
         let script = text(&setup, &Options { step: None, offline: true, format: Format::Sh }).expect("a script");
-        let (before, _) = script.split_once("passwd='********'").expect("the guest's screen has a password");
+        let (before, _) = script.split_once("passwd=\"********\"").expect("the guest's screen has a password");
         assert!(before.rsplit("\n\n").next().is_some_and(|part| part.contains("write it in place of ********")));
     }
 

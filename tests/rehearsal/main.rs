@@ -69,16 +69,24 @@ fn the_tutorials_own_design_moves_a_guest_live() {
     rehearse(&["--layout", "ocfs2", "--no-outage"], &proofs.concat());
 }
 
+#[test]
+fn a_fault_in_an_unknown_step_is_refused_before_any_machine_starts() {
+    let output = driver(&["--fault", "power", "--fault-in", "mkfs,mkfss"]).output().unwrap();
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && said.contains("there is no step mkfss"), "{said}");
+}
+
+fn driver(options: &[&str]) -> Command {
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args(["--ignored", "--nocapture", "--exact", "matrix::driver"]).stdin(Stdio::null());
+    command.env(matrix::OPTIONS, [&["--engine", "uml"], options].concat().join("\n"));
+    command
+}
+
 fn rehearse(more: &[&str], proofs: &[&str]) {
     let _alone = MACHINES.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     // Its progress goes to this test's own stderr: a run of minutes should show where it is.
-    let output = Command::new(std::env::current_exe().unwrap())
-        .args(["--ignored", "--nocapture", "--exact", "matrix::driver"])
-        .env(matrix::OPTIONS, [&["--engine", "uml"], more].concat().join("\n"))
-        .stdin(Stdio::null())
-        .stderr(Stdio::inherit())
-        .output()
-        .unwrap();
+    let output = driver(more).stderr(Stdio::inherit()).output().unwrap();
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{}\n{said}", output.status);
     let mut rest = said.as_str();

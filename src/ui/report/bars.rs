@@ -157,7 +157,7 @@ impl std::fmt::Debug for Terminal {
 }
 
 impl TermLike for Terminal {
-    /// Rows are cut to the window already. A line that is drawn once more for the old window must still count as one.
+    /// More than any row has, so that each counts as one: they are cut to the window, and never wrapped.
     fn width(&self) -> u16 {
         256
     }
@@ -187,9 +187,11 @@ impl TermLike for Terminal {
             return Ok(());
         }
         let start = if std::mem::take(&mut state.ended) { "\r\n" } else { "" };
+        // It may be a row for the window before.
+        let text = console::truncate_str(text, state.size.1, "");
         // No automatic line breaks: a character that is wider than expected must not start a new row, since rows are counted.
         state.text.push_str(&format!("{start}\x1b[?7l{text}\x1b[?7h"));
-        state.lines.push(text.to_owned());
+        state.lines.push(text.into_owned());
         Ok(())
     }
     fn clear_line(&self) -> io::Result<()> {
