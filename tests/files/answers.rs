@@ -95,7 +95,7 @@ fn no_plan_shows_the_password_of_a_guests_screen() {
         assert!(!plan(format).contains("hunter2"), "{format:?}");
     }
     // The script writes the rest of that configuration.
-    assert!(plan(plan::Format::Sh).contains("<graphics type='vnc'"));
+    assert!(plan(plan::Format::Sh).contains("<graphics type=\"vnc\""));
 }
 
 /// Bad files that the schema takes are listed in `beyond-the-schema.txt`: what is wrong there is no matter of structure. Two
