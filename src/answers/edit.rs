@@ -54,6 +54,9 @@ fn child<'a>(node: &'a Node, part: &Part) -> Option<&'a Node> {
 /// # Errors
 /// When the text is not YAML, or something else is in the place of the value.
 pub fn set(source: &str, path: &str, value: &str) -> Result<String> {
+    if source.contains("\r\n") {
+        return with_crlf(source, |text| set(text, path, value));
+    }
     let written = write(source, path, value)?;
     let right = match find(&written, path) {
         Some(Node { value: Value::Scalar(text), .. }) => text == value,
@@ -71,6 +74,9 @@ pub fn set(source: &str, path: &str, value: &str) -> Result<String> {
 /// # Errors
 /// When there is no such item, or it can't be removed from the text as it is written.
 pub fn remove(source: &str, path: &str) -> Result<String> {
+    if source.contains("\r\n") {
+        return with_crlf(source, |text| remove(text, path));
+    }
     let (list, number) = path.rsplit_once('[').unwrap_or((path, ""));
     let number: usize = number.trim_end_matches(']').parse().unwrap_or(usize::MAX);
     let Some(Node { value: Value::List(mut items), at: start, .. }) = find(source, list) else {
@@ -79,15 +85,23 @@ pub fn remove(source: &str, path: &str) -> Result<String> {
     let Some(item) = items.get(number) else { bail!("there is no `{path}`") };
     let chars: Vec<char> = source.chars().collect();
     let flow = chars.get(start.start) == Some(&'[');
-    let (from, to) = if flow {
+    let after = end(&chars, item);
+    let whole_lines = |first: usize| (line_start(&chars, first), chars.len().min(line_end(&chars, after) + 1));
+    let (from, to) = if !flow {
+        // The dash may be on a line before the item, with a comment after it.
+        let before =
+            number.checked_sub(1).map_or(line_start(&chars, start.start), |before| end(&chars, &items[before]));
+        whole_lines(code(&chars, before..item.at.start).find(|at| chars[*at] == '-').unwrap_or(item.at.start))
+    } else if chars[line_start(&chars, item.at.start)..item.at.start].iter().all(|c| c.is_whitespace())
+        && code(&chars, after..line_end(&chars, after)).all(|at| chars[at] == ',')
+    {
+        whole_lines(item.at.start)
+    } else {
         match (items.get(number + 1), number.checked_sub(1).and_then(|before| items.get(before))) {
             (Some(next), _) => (item.at.start, next.at.start),
-            (None, Some(before)) => (end(&chars, before), end(&chars, item)),
-            (None, None) => (item.at.start, end(&chars, item)),
+            (None, Some(before)) => (end(&chars, before), after),
+            (None, None) => (item.at.start, after),
         }
-    } else {
-        let last = line_end(&chars, end(&chars, item));
-        (line_start(&chars, item.at.start), chars.len().min(last + 1))
     };
     let mut text = splice(&chars, from..to, "");
     if !flow && items.len() == 1 {
@@ -102,6 +116,12 @@ pub fn remove(source: &str, path: &str) -> Result<String> {
         bail!("`{path}` can't be removed from the answers file as it is written; edit the file by hand");
     }
     Ok(text)
+}
+
+/// Edits a text with the line ends of Windows, and gives new lines the same.
+fn with_crlf(source: &str, edit: impl FnOnce(&str) -> Result<String>) -> Result<String> {
+    let lines: Vec<&str> = source.split('\n').map(|line| line.trim_end_matches('\r')).collect();
+    Ok(edit(&lines.join("\n"))?.replace('\n', "\r\n"))
 }
 
 /// The value that means a list without items.
@@ -137,7 +157,16 @@ fn write(source: &str, path: &str, value: &str) -> Result<String> {
                         below(&chars, end(&chars, node), &block(rest, value, column))
                     });
                 };
-                if matches!(entry.value.value, Value::Null) {
+                // `~`, `null` and `[]` make way for what goes there: a list that grows on one line would soon be too long to read.
+                let empty =
+                    matches!(&entry.value.value, Value::List(items) if items.is_empty() && !flow && rest.len() > 1);
+                let null = matches!(entry.value.value, Value::Null);
+                let (from, to) = (colon(&chars, entry.at.end), end(&chars, &entry.value));
+                let written = chars.get(entry.value.at.start..to).unwrap_or_default().iter().collect::<String>();
+                if written == EMPTY_LIST && empty || null && ["~", "null", "Null", "NULL"].contains(&written.as_str()) {
+                    return write(&splice(&chars, from..to, ""), path, value);
+                }
+                if null {
                     let text = if rest.len() == 1 {
                         scalar(value)
                     } else if flow {
@@ -158,7 +187,7 @@ fn write(source: &str, path: &str, value: &str) -> Result<String> {
                     return Ok(into_flow(&chars, node, &within(&rest[1..], value)));
                 }
                 let first = items.first().map_or(node.at.start, |item| item.at.start);
-                let column = dash(&chars, first).unwrap_or(indent);
+                let column = dash(&chars, node.at.start, first).unwrap_or(indent);
                 return Ok(below(&chars, end(&chars, node), &block(rest, value, column)));
             }
             _ => bail!("`{path}` can't be set: `{}` is {}", shown(&parts[..done]), node.value.describe()),
@@ -270,15 +299,37 @@ fn into_flow(chars: &[char], node: &Node, text: &str) -> String {
     let close = if chars.get(node.at.start) == Some(&'{') { '}' } else { ']' };
     let last = end(chars, node);
     let at = chars[..last.min(chars.len())].iter().rposition(|c| *c == close).unwrap_or(last);
-    let inside = chars[node.at.start + 1..at].iter().rposition(|c| !c.is_whitespace());
-    match inside {
-        None => splice(chars, at..at, text),
-        Some(found) => {
-            let after = node.at.start + 2 + found;
-            let comma = if chars[after - 1] == ',' { "" } else { "," };
-            splice(chars, after..after, &format!("{comma} {text}"))
-        }
+    let last_value = match &node.value {
+        Value::List(items) => items.last(),
+        Value::Map(entries) => entries.last().map(|entry| &entry.value),
+        _ => None,
+    };
+    let Some(last_value) = last_value else { return splice(chars, at..at, text) };
+    let after = end(chars, last_value).min(at);
+    let comma = code(chars, after..at).find(|at| chars[*at] == ',');
+    if comma.is_some() && chars[after..at].contains(&'\n') {
+        // An item on each line; a comment stays with its own.
+        let line = &chars[line_start(chars, last_value.at.start)..];
+        let indent = " ".repeat(line.iter().take_while(|c| **c == ' ').count());
+        return below(chars, comma.unwrap_or(after), &[format!("{indent}{text},")]);
     }
+    let (at, before) = comma.map_or((after, ","), |comma| (comma + 1, ""));
+    let long = at - line_start(chars, at) + text.len() > LONGEST_LINE;
+    let indent = chars[line_start(chars, node.at.start)..].iter().take_while(|c| " -".contains(**c)).count() + 2;
+    let space = if long { format!("\n{}", " ".repeat(indent)) } else { " ".to_owned() };
+    splice(chars, at..at, &format!("{before}{space}{text}"))
+}
+
+/// Columns after which `{...}` and `[...]` continue on a new line.
+const LONGEST_LINE: usize = 160;
+
+/// The positions between values that hold neither white space nor a comment.
+fn code(chars: &[char], range: Range<usize>) -> impl Iterator<Item = usize> {
+    let mut comment = false;
+    range.filter(move |at| {
+        comment = (comment || chars[*at] == '#') && chars[*at] != '\n';
+        !comment && !chars[*at].is_whitespace()
+    })
 }
 
 /// The position after the last character of a value, including everything in it.
@@ -297,7 +348,7 @@ fn end(chars: &[char], node: &Node) -> usize {
     let own = match (&node.value, inner, close) {
         (Value::List(_) | Value::Map(_), inner, Some(close)) => {
             let from = inner.unwrap_or(node.at.start + 1).min(chars.len());
-            return from + chars[from..].iter().position(|c| *c == close).map_or(0, |found| found + 1);
+            return code(chars, from..chars.len()).find(|at| chars[*at] == close).map_or(from, |at| at + 1);
         }
         (Value::List(_) | Value::Map(_), Some(inner), None) => inner,
         _ => node.at.end.min(chars.len()),
@@ -326,9 +377,10 @@ fn quoted(text: &[char], quote: char) -> usize {
     text.len()
 }
 
-/// The column of a list item's dash.
-fn dash(chars: &[char], item: usize) -> Option<usize> {
-    chars[line_start(chars, item)..item].iter().position(|c| *c == '-')
+/// The column of the dash of a list's first item.
+fn dash(chars: &[char], list: usize, item: usize) -> Option<usize> {
+    let at = code(chars, line_start(chars, list.min(item))..item).filter(|at| chars[*at] == '-').last()?;
+    Some(at - line_start(chars, at))
 }
 
 /// The position after a key's colon.
@@ -337,117 +389,4 @@ fn colon(chars: &[char], key: usize) -> usize {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn all(source: &str, values: &[(&str, &str)]) -> String {
-        values.iter().fold(source.to_owned(), |text, (path, value)| set(&text, path, value).expect(path))
-    }
-
-    fn get(source: &str, path: &str) -> Option<String> {
-        match find(source, path)?.value {
-            Value::Scalar(text) => Some(text),
-            _ => None,
-        }
-    }
-
-    #[test]
-    fn a_file_is_written_from_scratch() {
-        let text = all(
-            "",
-            &[
-                ("cluster", "web"),
-                ("nodes[0].name", "a"),
-                ("nodes[0].ssh", "root@192.0.2.1:2222"),
-                ("nodes[1].name", "b"),
-                ("storage.device", "/dev/sda3"),
-                ("fencing.method", "ipmi"),
-                ("fencing.a.password", "it's: \"x\" #1"),
-                ("nodes[0].address", "10.0.0.1"),
-                ("vms", "[]"),
-            ],
-        );
-        let expected = "cluster: web\nnodes:\n  - name: a\n    ssh: root@192.0.2.1:2222\n    address: 10.0.0.1\n  - name: b\n\
-                        storage:\n  device: /dev/sda3\nfencing:\n  method: ipmi\n  a:\n    password: 'it''s: \"x\" #1'\nvms: []\n";
-        assert_eq!(text, expected);
-    }
-
-    #[test]
-    fn comments_order_and_style_of_a_half_written_file_stay() {
-        let half = "# our pair\ncluster: web   # short\n\nnodes:\n  # left\n  - { name: a, ssh: root@h }\n  - name: b # right\n\
-                    # no device yet\nstorage:\nfencing: {}\n";
-        let text = all(
-            half,
-            &[
-                ("nodes[0].address", "10.0.0.1"),
-                ("nodes[1].address", "10.0.0.2"),
-                ("storage.device", "/dev/sda3"),
-                ("storage.create", "rest"),
-                ("fencing.method", "ssh"),
-                ("fencing.accept_unsafe", "ssh"),
-                ("vms[0].name", "vm01"),
-                ("vms[1].name", "vm02"),
-                ("vms[1].image", "blank"),
-                ("cluster", "mail"),
-            ],
-        );
-        let expected = "# our pair\ncluster: mail   # short\n\nnodes:\n  # left\n  - { name: a, ssh: root@h, address: 10.0.0.1 }\n  \
-                        - name: b # right\n    address: 10.0.0.2\n# no device yet\nstorage:\n  device: /dev/sda3\n  create: rest\n\
-                        fencing: {method: ssh, accept_unsafe: ssh}\nvms:\n  - name: vm01\n  - name: vm02\n    image: blank\n";
-        assert_eq!(text, expected);
-    }
-
-    #[test]
-    fn an_item_is_removed_and_its_neighbours_stay() {
-        let block = "vms:\n  # web\n  - name: web  # old\n    disk: 1G\n  # mail\n  - { name: mail }\nfencing: {}\n";
-        assert_eq!(remove(block, "vms[0]").unwrap(), "vms:\n  # web\n  # mail\n  - { name: mail }\nfencing: {}\n");
-        let one = remove(block, "vms[1]").unwrap();
-        assert_eq!(one, "vms:\n  # web\n  - name: web  # old\n    disk: 1G\n  # mail\nfencing: {}\n");
-        assert!(
-            find(&remove(&one, "vms[0]").unwrap(), "vms")
-                .is_some_and(|vms| matches!(vms.value, Value::List(vms) if vms.is_empty()))
-        );
-        for (number, left) in [(0, "[b, c]"), (1, "[a, c]"), (2, "[a, b]")] {
-            assert_eq!(remove("l: [a, b, c] # three", &format!("l[{number}]")).unwrap(), format!("l: {left} # three"));
-        }
-        assert_eq!(remove("l: [a]", "l[0]").unwrap(), "l: []");
-        assert!(remove("l: [a]", "l[1]").is_err() && remove("l: a", "l[0]").is_err());
-    }
-
-    #[test]
-    fn what_is_in_the_way_is_reported_and_not_overwritten() {
-        let error = |source: &str, path: &str| format!("{:#}", set(source, path, "x").expect_err(path));
-        assert!(error("storage: /dev/sda3\n", "storage.device").contains("`storage` is a single value"));
-        assert!(error("storage:\n  device: x\n", "storage").contains("a mapping"));
-        assert!(error("a: [\n", "b").contains("line"));
-    }
-
-    proptest::proptest! {
-        #![proptest_config(proptest::prelude::ProptestConfig::with_cases(64))]
-        #[test]
-        fn every_value_is_read_back_and_no_other_changes(
-            values in proptest::collection::vec(
-                (proptest::sample::select(vec!["a", "b.c", "b.d", "l[0].x", "l[0].y", "l[1].x", "m[0]", "m[1]", "n.o.p"]), "\\PC{0,20}"),
-                1..12,
-            ),
-            start in proptest::sample::select(vec!["", "# nothing\n", "b: { c: old }\n", "l:\n- x: old # kept\n", "l: [{x: old}]\nz: 1"]),
-        ) {
-            let mut text = start.to_owned();
-            let mut want: std::collections::BTreeMap<&str, String> = std::collections::BTreeMap::new();
-            for (path, value) in &values {
-                // Items have to be added in order, and `[]` would be written as an empty list.
-                let missing = (*path == "l[1].x" && find(&text, "l[0]").is_none()) || (*path == "m[1]" && find(&text, "m[0]").is_none());
-                if missing || value == EMPTY_LIST {
-                    continue;
-                }
-                text = set(&text, path, value).unwrap();
-                want.insert(path, value.clone());
-                for (path, value) in &want {
-                    let got = get(&text, path);
-                    proptest::prop_assert_eq!(got.as_ref(), Some(value), "{} in\n{}", path, text);
-                }
-            }
-            proptest::prop_assert!(!start.contains("kept") || text.contains("# kept"));
-        }
-    }
-}
+mod tests;

@@ -117,6 +117,9 @@ pub struct Keys {
     /// MAC address of its network card
     #[arg(long, value_name = "ADDRESS")]
     mac: Option<String>,
+    /// What starts the guest
+    #[arg(long, value_parser = ["bios", "uefi"])]
+    firmware: Option<String>,
     /// Preferred node
     #[arg(long, value_name = "NODE")]
     prefer: Option<String>,
@@ -132,6 +135,7 @@ impl Keys {
             ("vcpus", self.vcpus),
             ("bridge", self.bridge),
             ("mac", self.mac),
+            ("firmware", self.firmware),
             ("prefer", self.prefer),
             ("shutdown_timeout", self.shutdown_timeout),
         ];
@@ -155,7 +159,7 @@ impl Order {
                 let keys: Vec<(&str, String)> = keys.given().collect();
                 if keys.is_empty() {
                     return Err(WrongUsage(format!(
-                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --prefer or --shutdown-timeout; to enlarge its disk, use hapair vm grow"
+                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --prefer or --shutdown-timeout; to enlarge its disk, use hapair vm grow"
                     )));
                 }
                 Some((name, described::VmEdit::Change(keys), None))

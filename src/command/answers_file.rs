@@ -1,7 +1,6 @@
 //! Which answers file a command uses, and how it is written.
 
 use std::fmt::Display;
-use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result, anyhow};
@@ -49,17 +48,14 @@ pub fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     atomic::write(path, bytes, 0o600).with_context(|| format!("writing {}", path.display()))
 }
 
-/// Like [`write()`], for a file that exists: it keeps its permissions, and a link to it stays a link.
+/// Like [`write()`], for a file that exists: it keeps its owner and permissions, and a link to it stays a link.
 ///
 /// # Errors
 /// When it can't be written; the message names it.
 pub fn rewrite(path: &Path, bytes: &[u8]) -> Result<()> {
-    let whole = || {
-        let path = path.canonicalize()?;
-        let mode = path.metadata()?.mode() & 0o777;
-        atomic::write(&path, bytes, mode)
-    };
-    whole().with_context(|| format!("writing {}", path.display()))
+    path.canonicalize()
+        .and_then(|file| atomic::replace(&file, bytes))
+        .with_context(|| format!("writing {}", path.display()))
 }
 
 /// Updates the size of a VM's disk in the answers file, if the disk is described there. The first VM and the first disk have the number 0.
@@ -105,7 +101,7 @@ pub fn with_vm(text: &str, number: usize, keys: &[(impl Display, String)]) -> Re
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt as _;
+    use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
     use super::*;
 
@@ -114,11 +110,16 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let (file, link) = (folder.path().join("pair.yaml"), folder.path().join("hapair.yaml"));
         write(&file, b"one").expect("written");
-        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o640)).expect("a mode");
+        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o666)).expect("a mode");
         std::os::unix::fs::symlink("pair.yaml", &link).expect("a link");
+        // Fails for anybody but root, and then the owner stays the same all the more.
+        let _ = std::os::unix::fs::chown(&file, Some(1234), Some(1234));
+        let owner = || file.metadata().map(|it| (it.uid(), it.gid())).expect("the file");
+        let before = owner();
         rewrite(&link, b"two").expect("written");
         assert!(link.is_symlink());
+        assert_eq!(owner(), before);
         assert_eq!(std::fs::read(&file).expect("the file"), b"two");
-        assert_eq!(file.metadata().expect("the file").mode() & 0o777, 0o640);
+        assert_eq!(file.metadata().expect("the file").mode() & 0o777, 0o666);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fs::Permissions;
 use std::io::{self, Write as _};
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::Path;
 
 /// Writes or replaces a file, with this mode. Its content is on disk when this returns.
@@ -11,6 +11,22 @@ use std::path::Path;
 /// When it can't be written; what was there before is still there then.
 pub fn write(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     let mut file = tempfile::Builder::new().permissions(Permissions::from_mode(mode)).tempfile_in(folder(path))?;
+    file.write_all(bytes)?;
+    file.as_file().sync_all()?;
+    file.persist(path)?;
+    Ok(())
+}
+
+/// Replaces a file, which keeps its owner, group and mode, as far as this user may set them.
+///
+/// # Errors
+/// As [`write()`].
+pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let old = path.metadata()?;
+    let mut file = tempfile::Builder::new().tempfile_in(folder(path))?;
+    // Only root may give a file away; a member of its group can still keep that.
+    let _ = fchown(&file, Some(old.uid()), Some(old.gid())).or_else(|_| fchown(&file, None, Some(old.gid())));
+    file.as_file().set_permissions(Permissions::from_mode(old.mode() & 0o777))?;
     file.write_all(bytes)?;
     file.as_file().sync_all()?;
     file.persist(path)?;

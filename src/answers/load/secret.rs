@@ -110,7 +110,7 @@ fn read(path: &Path) -> std::io::Result<(Zeroizing<String>, bool)> {
     let mut bytes = Zeroizing::new(Vec::new());
     file.take(LIMIT + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > LIMIT {
-        return Err(std::io::Error::other("it is larger than 64 KiB, too large for a secret"));
+        return Err(std::io::Error::other("it is larger than 64 KiB"));
     }
     let text = encoding::decode(&bytes).map_err(|_| std::io::Error::other("it is not UTF-8 text; save it as UTF-8"))?;
     let text = Zeroizing::new(text.into_owned());

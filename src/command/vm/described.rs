@@ -68,7 +68,10 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             let written = with_vm(&with_vm(&named, number, &given)?, number, &own)?;
             apply(&request, &written, Some((&name, &definition)))
         }
-        (VmEdit::Change(keys), Some(number)) => apply(&request, &with_vm(&text, number, keys)?, None),
+        (VmEdit::Change(keys), Some(number)) => {
+            let keys = keys.iter().map(|(key, value)| Ok((key_of_card(&text, number, key, value)?, value.clone())));
+            apply(&request, &with_vm(&text, number, &keys.collect::<Result<Vec<_>>>()?)?, None)
+        }
         (VmEdit::Remove { disk }, Some(number)) => {
             let left = edit::remove(&text, &format!("vms[{number}]"))?;
             validated(setup, file, &left, &BTreeMap::new())?;
@@ -76,6 +79,19 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
         }
         (VmEdit::Change(_) | VmEdit::Remove { .. }, None) => Err(super::unknown(setup, vm).into()),
     }
+}
+
+/// Where a key belongs: a VM that lists its network cards has `bridge` and `mac` there.
+fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> {
+    let has_card = |card: usize| edit::find(text, &format!("vms[{vm}].interfaces[{card}]")).is_some();
+    if !["bridge", "mac"].contains(&key) || !has_card(0) {
+        return Ok(key.to_owned());
+    }
+    if has_card(1) || value == "none" {
+        let next = "edit `interfaces` of this VM in the answers file, and run hapair install";
+        return Err(WrongUsage(format!("--{key} {value} can only change the one network card of a VM; {next}")).into());
+    }
+    Ok(format!("interfaces[0].{key}"))
 }
 
 /// The setup for the changed answers. Nothing is written before they are valid: `kept` holds the files that the answers name and that don't
