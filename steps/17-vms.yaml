@@ -36,6 +36,11 @@ actions:
     on_rejoin: messaging
 
   - packages:
+      names: "{{ vm.packages }}"
+    when: { messaging: corosync, guest_packages: "true" }
+    for: vms
+    on_rejoin: messaging
+  - packages:
       names: "{{ platform.packages.uefi_kvm }}"
     when: { messaging: corosync, hypervisor: kvm, firmware: uefi }
     for: vms

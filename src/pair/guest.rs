@@ -41,6 +41,10 @@ pub enum Need {
     Network(String),
     /// A processor that libvirt knows by name: the `<cpu>` element, in one line.
     Processor(String),
+    /// A machine type of QEMU.
+    Machine(String),
+    /// The name or UUID of an imported guest, which no domain that libvirt itself keeps may have.
+    Identity(String),
     /// The processor of the node that the VM starts on, with all its features.
     NodesProcessor,
     /// An address on which the VM's screen or ports listen.

@@ -1,5 +1,7 @@
 //! Recognises the content of a file that is to become a VM's disk: by its signature, never by its name.
 
+pub mod inspection;
+
 use crate::node::Output;
 use crate::pair::device::bytes;
 
@@ -49,6 +51,8 @@ const MARKS: &[(&[u8], Format)] = &[
     (b"7z\xbc\xaf\x27\x1c", Archive("7z", &["7z", "x"], &[])),
     (b"Rar!\x1a\x07", Archive("rar", &["unrar", "x"], &[])),
     (b"VMA\0", Archive("vma (Proxmox VE)", &["vma", "extract"], &[])),
+    // Version 1 is the one that QEMU opens for a guest.
+    (b"LUKS\xba\xbe\0\x01", ENCRYPTED),
     (b"MSWIM\0\0\0", Other("a Windows installation image (WIM)")),
     (b"hsqs", Other("a SquashFS, the content of a live CD")),
     (b"EVF\x09\x0d\x0a\xff\0", Other("an EnCase image")),
@@ -130,6 +134,11 @@ impl File {
         matches!(self.format(), Some(TEXT | CONFIGURATION))
     }
 
+    /// The name of the descriptor, if it is an OVA.
+    pub fn descriptor(&self) -> Option<&str> {
+        self.members.iter().map(|member| member.name.as_str()).find(|name| name.to_lowercase().ends_with(".ovf"))
+    }
+
     /// Its format; `None` for a raw disk image.
     pub fn format(&self) -> Option<Format> {
         // ISO 9660 or, without it, UDF. Many ISOs begin like a disk, so that they can be written to a USB stick.
@@ -143,7 +152,7 @@ impl File {
         if self.tail.starts_with(b"koly") {
             return Some(Disk("DMG (Apple)", "dmg"));
         }
-        signature(&self.head)
+        signature(&self.head).or((1..=LARGEST_TEXT).contains(&self.bytes).then_some(TEXT))
     }
 
     /// The footer of a VHD, which some programs write one byte too short.
@@ -183,6 +192,22 @@ impl File {
                     return problem(&format!("is a truncated {name} image"), "copy the image again; it is incomplete");
                 }
                 let footer = self.vhd_footer().unwrap_or_default();
+                // A dynamic VHD has a copy of its footer at the beginning.
+                if format == "vpc" && !self.tail.windows(8).take(2).any(|mark| mark == b"conectix") {
+                    return problem(&format!("is a truncated {name} image"), "copy the image again; it is incomplete");
+                }
+                if footer.get(60..64) == Some(&[0, 0, 0, 4]) || format == "vdi" && little(&self.head, 76, 4) > Some(2) {
+                    return problem(
+                        &format!("is a {name} image with only the differences to another one"),
+                        "merge it with its parent first, in the hypervisor that made it",
+                    );
+                }
+                if self.head.starts_with(b"KDMV") && little(&self.head, 36, 8) == Some(0) {
+                    return problem(
+                        "is only one part of a VMDK image",
+                        "name the small .vmdk file that lists the parts",
+                    );
+                }
                 Ok(plain(format, disk_bytes(format, &self.head, footer).or(self.disk)))
             }
             Some(Packed(name, unpack)) => {
@@ -213,6 +238,11 @@ impl File {
                 "is the configuration of a guest, not a disk image",
                 "leave this VM out of the answers, install the pair, then: hapair vm add NAME --from FILE",
             ),
+            Some(ENCRYPTED) => problem(
+                "is encrypted with LUKS",
+                "if QEMU decrypted it for the guest, decrypt it first, with qemu-img convert and its --object secret; if the \
+                 guest does that itself, wrap it: qemu-img convert -f raw -O qcow2",
+            ),
             Some(Other(what)) => problem(&format!("is {what}, not a disk image"), "name a disk image"),
         }
     }
@@ -221,6 +251,10 @@ impl File {
         if self.encrypted {
             let next = "export it again without encryption".to_owned();
             return Err((format!("{path} is an encrypted OVA"), next));
+        }
+        if let Some(member) = self.members.iter().find(|member| member.offset + member.bytes > self.bytes) {
+            let next = "copy the file again; it is incomplete".to_owned();
+            return Err((format!("{path} is truncated: it ends in the middle of {}", member.name), next));
         }
         let disks: Vec<(&Member, &'static str)> = self
             .members
@@ -237,6 +271,10 @@ impl File {
                 part: Some((member.offset, member.bytes)),
                 bytes: disk_bytes(format, &member.head, &[]),
             }),
+            [] if self.members.iter().any(|member| matches!(signature(&member.head), Some(Packed(..)))) => Err((
+                format!("{path} is an archive of compressed files"),
+                format!("unpack it (tar -xf {path}), and name the disk image; it may stay compressed"),
+            )),
             [] => Err((
                 format!("{path} is an archive without a disk image that hapair can read"),
                 "unpack it, and name the disk image that is in it".to_owned(),
@@ -254,6 +292,9 @@ impl File {
 
 const TEXT: Format = Other("a text file, perhaps the error page of a failed download");
 const CONFIGURATION: Format = Other("the configuration of a guest");
+const ENCRYPTED: Format = Other("encrypted with LUKS");
+/// No disk is that small, but a configuration in any encoding may be.
+const LARGEST_TEXT: u64 = 64 << 10;
 const VHD: Format = Disk("VHD (Hyper-V, Xen)", "vpc");
 
 /// The format that a file with this beginning has; `None` for a raw disk image.

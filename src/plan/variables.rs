@@ -17,7 +17,7 @@ use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
 use crate::pair::facts::vm_identity::VmIdentity;
-use crate::pair::guest::taken::{Place, adapt};
+use crate::pair::guest::taken::{Place, adapt, describe};
 use crate::pair::guest::{Language, masked};
 use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
@@ -134,7 +134,14 @@ impl Source<'_> {
         // The screen of an existing guest may have a password.
         variables["secret"] = json!(masked(&text).is_some());
         variables["text"] = json!(text);
+        variables["packages"] = json!(self.guest_packages(vm).join(" "));
         variables
+    }
+
+    /// What the devices of an existing guest need, and Debian only recommends.
+    fn guest_packages(&self, vm: &Vm) -> Vec<&str> {
+        let described = vm.definition().and_then(|own| describe(language(self.answers), &own.text).ok());
+        described.map(|guest| self.platform.packages(&guest.packages)).unwrap_or_default()
     }
 
     /// The configuration of an existing guest, with the pair's disks and network; empty if the VM has none.
@@ -212,6 +219,7 @@ impl Source<'_> {
         choices.extend(self.platform.choices().map(|(key, value)| (key.to_owned(), value.to_owned())));
         if let Some(vm) = vm {
             choices.insert("image".to_owned(), image(vm).to_owned());
+            choices.insert("guest_packages".to_owned(), (!self.guest_packages(vm).is_empty()).to_string());
             let uefi = matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. });
             choices.insert("firmware".to_owned(), word(if uefi { Firmware::Uefi } else { Firmware::Bios }));
         }

@@ -1,14 +1,14 @@
-//! The size of a VM's disk that the answers leave to its image.
+//! Reads the images that VMs come from: the sizes that the answers leave to them, and whether they can be copied.
 
 use anyhow::Result;
 
 use super::failure::refused;
 use super::setup::Setup;
 use crate::answers::load::size;
-use crate::answers::{Disk, Image, Machine, VmSource};
+use crate::answers::{Disk, Image, Machine, Vm, VmSource};
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Lost, Output, Pair, Transport as _};
-use crate::pair::image::{self, File};
+use crate::pair::image::{self, File, inspection};
 
 /// The size of a disk that was read from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,6 +33,27 @@ impl Setup {
             None => self.connect_what_answers()?,
         };
         Ok(pair.insert(known).at(at).exec(read))
+    }
+
+    /// Makes sure that the images of a new VM can be copied. A file or a node that isn't there is left to the preflight.
+    ///
+    /// # Errors
+    /// A [`Failure`](super::failure::Failure) with exit code 4 when one can't.
+    pub fn inspect_images(&self, vm: &Vm) -> Result<()> {
+        let mut pair = None;
+        let refuse = |(what, next): image::Problem| refused(None, format!("{}: {what}", vm.name), &next);
+        for disk in vm.disks() {
+            let Image::From(origin) = &disk.image else { continue };
+            let mut run = |read: &Cmd| self.read_where(origin.machine, &mut pair, read).map(Result::ok);
+            let file = run(&Cmd::read_sh(image::READ, [origin.path.as_str()]))?.and_then(|output| File::parse(&output));
+            let Some(source) = file.map(|file| file.disk(&origin.path)).transpose().map_err(refuse)? else { continue };
+            if let Some(read) = inspection::read(&origin.path, &source)
+                && let Some(output) = run(&read)?
+            {
+                inspection::judge(&origin.path, &output, origin.machine == Machine::Here).map_err(refuse)?;
+            }
+        }
+        Ok(())
     }
 
     /// Reads the images of VMs that have no `disk` in the answers; returns what was added to the answers. An answer that a file already

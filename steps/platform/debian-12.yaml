@@ -31,6 +31,9 @@ packages:
   fencing_agent: fence-agents
   fencing_levels: ipmitool fence-agents
   images: qemu-utils xz-utils zstd bzip2  # for disk images of other hypervisors, compressed or not
+  hvm: qemu-system-xen
+  spice: qemu-system-common
+  tpm: swtpm swtpm-tools
   uefi_kvm: ovmf
   uefi_xen: ovmf qemu-system-xen
   tools: busybox-static|busybox cpio      # the demo guest is built from these; the two busybox packages conflict

@@ -14,6 +14,7 @@ choices:
 
 # Pacemaker runs external/* through a program that needs python3-pacemaker, but it only recommends that package.
 packages:
+  spice: qemu-system-modules-spice
   fencing_ssh: at python3-pacemaker
   fencing_ipmi: ipmitool python3-pacemaker
   fencing_sbd: sbd python3-pacemaker

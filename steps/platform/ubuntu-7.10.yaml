@@ -39,6 +39,9 @@ packages:
   ocfs2: ocfs2-tools
   lvm: lvm2
   images: ""                      # `from` is refused
+  hvm: ""
+  spice: ""
+  tpm: ""
   uefi_kvm: ""                    # so is `firmware: uefi`
   uefi_xen: ""
   cluster: heartbeat-2

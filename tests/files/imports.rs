@@ -1,7 +1,7 @@
 //! No files of `src/` import each other in a circle, and none imports from a layer further up: each can be read and understood after
 //! those that it names.
 //!
-//! A module and the modules inside it may name each other. But what they import counts for the module as a whole.
+//! A module imports the modules inside it. They may name it in turn.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -54,18 +54,18 @@ fn a_circle_through_an_inner_module_is_seen() {
     let edges =
         [("drill::guest::mirrored", "drill::stage"), ("drill::stage", "drill::guest"), ("drill::run", "drill::stage")];
     let imports = edges.map(|(from, to)| (from.to_owned(), BTreeSet::from([to.to_owned()])));
-    assert_eq!(circles(imports.into()).keys().collect::<Vec<_>>(), ["drill::guest", "drill::stage"]);
+    assert_eq!(
+        circles(imports.into()).keys().collect::<Vec<_>>(),
+        ["drill::guest", "drill::guest::mirrored", "drill::stage"]
+    );
 }
 
 /// The modules that are on a circle, with what they import there.
 fn circles(files: BTreeMap<String, BTreeSet<String>>) -> BTreeMap<String, BTreeSet<String>> {
-    // An import is one between the two siblings in which its ends lie.
-    let mut imports: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (from, others) in files {
-        for to in others {
-            let depth = from.split("::").zip(to.split("::")).take_while(|(one, other)| one == other).count() + 1;
-            let sibling = |path: &str| path.split("::").take(depth).collect::<Vec<_>>().join("::");
-            imports.entry(sibling(&from)).or_default().insert(sibling(&to));
+    let mut imports = files.clone();
+    for inner in files.into_keys() {
+        if let Some((outer, _)) = inner.rsplit_once("::") {
+            imports.entry(outer.to_owned()).or_default().insert(inner);
         }
     }
     // Whoever imports nothing that is left is on no circle, and neither is whoever nobody imports.

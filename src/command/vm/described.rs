@@ -59,14 +59,25 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             let named = edit::set(&text, &format!("vms[{number}].name"), vm)?;
             let written = with_vm(&named, number, keys)?;
             let next = validated(setup, file, &written, &BTreeMap::new())?;
-            let Some(Existing { keys: own, file: (name, definition) }) =
+            let Some(Existing { keys: own, file: definition }) =
                 existing::read(&next, &next.answers.vms[number], keys)?
             else {
                 return apply(&request, &written, None);
             };
             let given: Vec<_> = keys.iter().filter(|(key, _)| !existing::replaced(key)).cloned().collect();
             let written = with_vm(&with_vm(&named, number, &given)?, number, &own)?;
-            apply(&request, &written, Some((&name, &definition)))
+            let definition = definition.as_ref().map(|(name, text)| (name.as_str(), text.as_str()));
+            // The lines of a complaint would be those of a text that nobody has seen.
+            apply(&request, &written, definition).map_err(|error| match error.downcast_ref() {
+                Some(LoadError::Problems(_)) => {
+                    let read: Vec<String> = own.iter().map(|(key, value)| format!("{key}: {value}")).collect();
+                    error.context(format!(
+                        "the guest's own configuration has to be corrected; it gives {}",
+                        read.join(", ")
+                    ))
+                }
+                _ => error,
+            })
         }
         (VmEdit::Change(keys), Some(number)) => {
             let keys = keys.iter().map(|(key, value)| Ok((key_of_card(&text, number, key, value)?, value.clone())));
@@ -112,6 +123,9 @@ fn apply(request: &Request<'_>, text: &str, definition: Option<(&str, &str)>) ->
     let Request { setup, vm, change, options, file } = *request;
     let kept = definition.iter().map(|(name, text)| ((*name).to_owned(), Secret::new(*text))).collect();
     let mut next = validated(setup, file, text, &kept)?;
+    if let (VmEdit::Add(_), Some(new)) = (change, next.answers.vms.last()) {
+        next.inspect_images(new)?;
+    }
     let mut text = text.to_owned();
     for disk in next.measure()? {
         // The image may be deleted later, and the answers still have to tell the size.

@@ -1,12 +1,13 @@
-//! `hapair vm add --from` with the configuration of an existing guest: libvirt's, or one for xl. It becomes keys of the answers file, and a
+//! `hapair vm add --from` with the configuration of an existing guest: libvirt's, one for xl, or an OVA's. It becomes keys of the answers file, and a
 //! file beside it for everything that has no key.
 
 use anyhow::Result;
 
 use crate::answers::{Image, Machine, Vm};
 use crate::command::say;
+use crate::encoding;
 use crate::node::Cmd;
-use crate::pair::guest::taken::{self, Described};
+use crate::pair::guest::taken::{self, Described, ovf};
 use crate::pair::image::{self, File};
 use crate::plan::variables::language;
 use crate::run::failure::refused;
@@ -15,15 +16,15 @@ use crate::run::setup::Setup;
 /// The size of the UEFI variables of the firmware that the nodes have.
 const UEFI_VARIABLES: u64 = 528 << 10;
 /// The largest file beside the answers file that is read.
-const LIMIT: usize = 64 << 10;
+const LIMIT: u64 = 64 << 10;
 
 /// An existing guest, in terms of the answers file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Existing {
     /// Keys of the VM.
     pub(super) keys: Vec<(String, String)>,
-    /// The file beside the answers file, and its content.
-    pub(super) file: (String, String),
+    /// The file beside the answers file, and its content; an OVA has none.
+    pub(super) file: Option<(String, String)>,
 }
 
 fn refuse(vm: &Vm, what: impl std::fmt::Display, next: &str) -> anyhow::Error {
@@ -40,13 +41,41 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(&'static str, String)]) -> 
     let mut run = |words: &Cmd| setup.read_where(origin.machine, &mut pair, words);
     // A machine that does not answer is reported later, and so is a missing file.
     let Ok(output) = run(&Cmd::read_sh(image::READ, [origin.path.as_str()]))? else { return Ok(None) };
-    if !File::parse(&output).is_some_and(|file| file.is_text()) {
-        return Ok(None);
-    }
-    let Ok(output) = run(&Cmd::read(["head", "-c", &LIMIT.to_string(), "--", &origin.path]))? else { return Ok(None) };
-    let text = output.text();
-    if text.len() >= LIMIT {
-        return Err(refuse(vm, format!("{} is larger than a configuration", origin.path), "name the right file"));
+    let Some(file) = File::parse(&output) else { return Ok(None) };
+    let read = match file.descriptor() {
+        Some(name) => Cmd::read(["tar", "--no-wildcards", "--occurrence", "-xOf", &origin.path, "--", name]),
+        None if !file.is_text() => return Ok(None),
+        None if file.bytes > LIMIT => {
+            return Err(refuse(vm, format!("{} is larger than a configuration", origin.path), "name the right file"));
+        }
+        None => Cmd::read(["cat", "--", &origin.path]),
+    };
+    let Ok(output) = run(&read)? else { return Ok(None) };
+    // All that matters in a descriptor is ASCII, whatever its encoding.
+    let text = encoding::decode(&output.stdout).or_else(|at| file.descriptor().map(|_| output.text().into()).ok_or(at));
+    let text = text.map_err(|_| {
+        refuse(
+            vm,
+            format!("{} is neither a disk image nor text in UTF-8", origin.path),
+            "name the right file, or save it as UTF-8",
+        )
+    })?;
+    let machine = match origin.machine {
+        Machine::First => setup.answers.nodes[0].name.as_str(),
+        Machine::Second => setup.answers.nodes[1].name.as_str(),
+        Machine::Here => "here",
+    };
+    if file.descriptor().is_some() {
+        let unread = |why: &String| say(&format!("warning: {}: {why}; only its disk is taken over", origin.path));
+        let Ok(mut described) = ovf::describe(&text).inspect_err(unread) else { return Ok(None) };
+        described.disks = vec![origin.path.clone()];
+        // Its networks are only names. Without --bridge it has no cards, and with it at least one.
+        if given.iter().any(|(key, _)| *key == "bridge") {
+            described.interfaces.resize(described.interfaces.len().max(1), (None, None));
+        } else if !std::mem::take(&mut described.interfaces).is_empty() {
+            say(&format!("warning: {} gets no network card; to give it one: --bridge NAME", vm.name));
+        }
+        return Ok(Some(Existing { keys: keys(vm, &described, machine, None, given)?, file: None }));
     }
     let language = language(&setup.answers);
     let described = taken::describe(language, &text)
@@ -64,16 +93,19 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(&'static str, String)]) -> 
             ));
         }
     }
-    let machine = match origin.machine {
-        Machine::First => setup.answers.nodes[0].name.as_str(),
-        Machine::Second => setup.answers.nodes[1].name.as_str(),
-        Machine::Here => "here",
-    };
     let keys = keys(vm, &described, machine, variables, given)?;
     let ending = if text.trim_start().starts_with('<') { "xml" } else { "cfg" };
     let file = format!("{}.{ending}", vm.name);
+    let place = setup.file.as_deref().map(|answers| answers.with_file_name(&file)).unwrap_or_default();
+    if std::fs::read(&place).is_ok_and(|there| encoding::decode(&there).as_ref() != Ok(&text)) {
+        let what = format!("its configuration would replace {}, which is another one", place.display());
+        return Err(refuse(vm, what, "move that file away, or choose another name"));
+    }
+    for change in &described.changes {
+        say(&format!("{}: {change}", vm.name));
+    }
     let keys = keys.into_iter().chain([("definition".to_owned(), file.clone())]).collect();
-    Ok(Some(Existing { keys, file: (file, text) }))
+    Ok(Some(Existing { keys, file: Some((file, text.into_owned())) }))
 }
 
 /// The keys that describe the guest. What the user has set counts more.
@@ -93,7 +125,7 @@ fn keys(
     if let (None, Some(number)) = (own("vcpus"), described.vcpus) {
         add("vcpus", number.to_string());
     }
-    if described.uefi {
+    if described.uefi && own("firmware").is_none() {
         add("firmware", "uefi".to_owned());
     }
     if let Some(path) = variables {
@@ -108,8 +140,11 @@ fn keys(
     if own("bridge") == Some("none") {
         return Ok(keys);
     }
+    let unbridged = described.interfaces.iter().any(|(bridge, _)| bridge.is_none());
     for (number, (bridge, mac)) in described.interfaces.iter().enumerate() {
-        let Some(bridge) = own("bridge").or(bridge.as_deref()) else {
+        // The option is for the cards that lack a bridge, if there are any: the others stay in their networks.
+        let bridge = bridge.as_deref();
+        let Some(bridge) = (if unbridged { bridge.or(own("bridge")) } else { own("bridge").or(bridge) }) else {
             let what = format!("its network card {} is not connected to a bridge", number + 1);
             return Err(refuse(vm, what, "name a bridge that exists on both nodes: --bridge br0, or --bridge none"));
         };
@@ -140,7 +175,8 @@ mod tests {
             uefi: true,
             uefi_variables: None,
             disks: vec!["/srv/a.qcow2".to_owned(), "/dev/vg0/b".to_owned()],
-            interfaces: vec![(None, Some("52:54:00:00:00:01".to_owned()))],
+            interfaces: vec![(None, Some("52:54:00:00:00:01".to_owned())), (Some("br-wan".to_owned()), None)],
+            ..Described::default()
         };
         let of = |given: &[(&'static str, String)]| {
             let keys = keys(&vm, &guest, "node2", Some("/srv/VARS.fd"), given).map_err(|error| format!("{error:#}"))?;
@@ -151,7 +187,7 @@ mod tests {
         assert_eq!(
             of(&given).expect("keys"),
             "vcpus=2 firmware=uefi uefi_variables=node2:/srv/VARS.fd disks[0].from=node2:/srv/a.qcow2 disks[1].from=node2:/dev/vg0/b \
-             interfaces[0].bridge=br0 interfaces[0].mac=52:54:00:00:00:01"
+             interfaces[0].bridge=br0 interfaces[0].mac=52:54:00:00:00:01 interfaces[1].bridge=br-wan"
         );
     }
 }

@@ -159,11 +159,14 @@ fn existing(language: Language, vm: &Vm) -> Option<Own> {
         disks: &[],
         block: true,
         interfaces: &cards,
-        uefi: uefi.then_some(("", "", "")),
+        uefi: uefi.then_some(("", "", "/dev/drbd")),
     };
     let text = adapt(language, &vm.definition()?.text, &place).ok()?;
     let mut guest = Guest::read(language, &text).ok()?;
     guest.needs.retain(|need| !matches!(need, Need::Data(..) | Need::Bridge(_)));
+    if language == Language::Libvirt {
+        guest.needs.extend([&guest.name, &guest.uuid].into_iter().flatten().cloned().map(Need::Identity));
+    }
     // These are in the answers.
     guest.memory_mib = None;
     guest.macs.clear();
@@ -205,6 +208,8 @@ fn asked(need: &Need) -> Option<String> {
         Need::File(_, path) | Need::Data("disk", path) => Some(format!("file:{path}")),
         Need::Made(_, path) => Some(format!("folder:{}", folder(path))),
         Need::Network(name) => Some(format!("network:{name}")),
+        Need::Machine(name) => Some(format!("machine:{name}")),
+        Need::Identity(name) => Some(format!("domain:{name}")),
         Need::Processor(model) => Some(format!("processor:{model}")),
         _ => None,
     }
@@ -336,6 +341,31 @@ fn needed(e: &Evidence<'_>, own: &Own, need: &Need, found: &mut Vec<Finding>) {
                 );
                 let what = format!("its processor lacks something that the <cpu> of {vm} asks for");
                 error("vm-config", Some(at), what, &next);
+            }
+        }
+        Need::Machine(name) => {
+            for at in At::BOTH.into_iter().filter(|at| is(*at) == "no") {
+                let next =
+                    format!("in the configuration of {vm}, name one that `qemu-system-x86_64 -machine help` lists");
+                error(
+                    "vm-config",
+                    Some(at),
+                    format!("its QEMU has no machine type {name}, which {vm} asks for"),
+                    &next,
+                );
+            }
+        }
+        Need::Identity(_) => {
+            for at in At::BOTH.into_iter().filter(|at| !["", "no"].contains(&is(*at))) {
+                let what = format!(
+                    "libvirt still has the domain {}, with the name or UUID of {vm}: it could run from its old disk",
+                    is(at)
+                );
+                let next = format!("virsh undefine --keep-nvram {} on that node; its disks stay", is(at));
+                let finding = Finding::warning("vm-config", Some(e.name(at)), what, &next);
+                if !found.iter().any(|known| known.node == finding.node && known.sentence() == finding.sentence()) {
+                    found.push(finding);
+                }
             }
         }
         // As with any other difference between the processors.

@@ -1,6 +1,6 @@
 # Whether the node has what the VMs' own configurations need, one line each: KIND<tab>NAME<tab>STATE. Starts nothing.
 # $@ file:PATH, folder:PATH, network:NAME, data:PATH (how much data a sparse file really contains), free:PATH (free bytes of a file system),
-# processor:XML (a domain's <cpu> in one line)
+# processor:XML (a domain's <cpu> in one line), machine:TYPE, domain:NAME-OR-UUID (the name of the defined domain that has it)
 for want; do
 	kind=${want%%:*} name=${want#*:} said=no
 	case $kind in
@@ -13,6 +13,17 @@ for want; do
 		elif [ -e "/etc/libvirt/qemu/networks/autostart/$name.xml" ]; then said=yes
 		elif [ -e "/etc/libvirt/qemu/networks/$name.xml" ]; then said=by-hand
 		fi
+		;;
+	machine)
+		said=later
+		if types=$(qemu-system-x86_64 -machine help 2>/dev/null); then
+			printf '%s\n' "$types" | cut -d ' ' -f 1 | grep -qxF -- "$name" && said=yes || said=no
+		fi
+		;;
+	domain)
+		for file in /etc/libvirt/qemu/*.xml; do
+			! grep -qsxF -e "  <name>$name</name>" -e "  <uuid>$name</uuid>" "$file" || said=$(basename "$file" .xml)
+		done
 		;;
 	processor)
 		# Only libvirt knows what its models need, and it is not woken up for this.

@@ -28,6 +28,25 @@ pub(super) fn read(text: &str) -> Result<Guest, String> {
     let mut needs = Vec::new();
     processor(text, domain, &mut needs);
     firmware(domain, &mut needs);
+    let pinned = |name| {
+        child(domain, name)
+            .is_some_and(|it| it.descendants().any(|it| it.has_attribute("cpuset") || it.has_attribute("nodeset")))
+    };
+    if pinned("cputune") || pinned("numatune") {
+        needs.push(Need::Advice(
+            "it is tied to certain processors or memory nodes, and starts only on a node that has them".to_owned(),
+            "check that both nodes do, or remove <cputune> and <numatune>",
+        ));
+    }
+    if child(domain, "memoryBacking").is_some_and(|backing| child(backing, "hugepages").is_some()) {
+        needs.push(Need::Advice(
+            "it uses huge pages, and starts only on a node that has reserved enough of them".to_owned(),
+            "reserve them on both nodes (vm.nr_hugepages), or remove <hugepages>",
+        ));
+    }
+    needs.extend(
+        child(domain, "os").and_then(|os| attribute(os, "type", "machine")).map(|it| Need::Machine(it.to_owned())),
+    );
     let mut macs = Vec::new();
     for device in devices(domain) {
         if device.has_tag_name("interface") {
@@ -168,13 +187,19 @@ fn of_device(device: Node<'_, '_>, needs: &mut Vec<Need>) {
         "tpm" => match child(device, "backend").and_then(|backend| backend.attribute("type")) {
             Some("passthrough") => needs.push(Need::Bound("the host's own TPM".to_owned())),
             _ => needs.push(Need::Advice(
-                "its TPM stores its state on the node's own disk: if that node fails, BitLocker and similar programs ask for their recovery key".to_owned(),
+                "the state of its TPM is not kept: after each stop and after the loss of its node, BitLocker and similar programs ask for their recovery key".to_owned(),
                 "keep that key at hand",
             )),
         },
         "graphics" => {
             let listens = device.attribute("listen").or_else(|| attribute(device, "listen", "address"));
             needs.extend(listens.map(|address| Need::Address(address.to_owned())));
+            if matches!(listens, Some("0.0.0.0" | "::")) && device.attribute("passwd").is_none() {
+                needs.push(Need::Advice(
+                    "its screen is open to the whole network, without a password".to_owned(),
+                    "listen on 127.0.0.1; a password that it had is only in `virsh dumpxml --inactive --security-info`",
+                ));
+            }
         }
         "serial" | "parallel" | "console" | "channel" | "redirdev" | "smartcard" => {
             let sources = device.children().filter(|child| child.has_tag_name("source"));
@@ -274,6 +299,7 @@ mod tests {
             guest.needs,
             [
                 data("file of UEFI variables", "/drbd0/kvm/dc01/dc01_VARS.fd"),
+                Need::Machine("q35".to_owned()),
                 data("disk", "/drbd0/kvm/dc01/dc01.img"),
                 Need::Bridge("br0".to_owned())
             ]

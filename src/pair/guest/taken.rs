@@ -2,6 +2,7 @@
 //! network. Everything else in it stays: UUID, machine type, processor, devices.
 
 mod domain;
+pub mod ovf;
 mod xl;
 
 use super::Language;
@@ -21,6 +22,10 @@ pub struct Described {
     pub disks: Vec<String>,
     /// Its network cards: the bridge, if it is connected to one, and the MAC address.
     pub interfaces: Vec<(Option<String>, Option<String>)>,
+    /// The groups of the platform's packages that it needs beside the hypervisor's.
+    pub packages: Vec<&'static str>,
+    /// What will be different on the pair, each as a sentence.
+    pub changes: Vec<String>,
 }
 
 /// What the pair gives a guest.
@@ -53,7 +58,16 @@ pub struct Place<'a> {
 /// # Errors
 /// When it is none, or has a disk that can't be taken over; with a message for the user.
 pub fn describe(language: Language, text: &str) -> Result<Described, String> {
+    let proxmox =
+        |line: &str| ["memory: ", "cores: ", "scsi0: ", "virtio0: ", "net0: "].iter().any(|key| line.starts_with(key));
     match language {
+        _ if text.contains("schemas.dmtf.org/ovf") && !text.contains("<domain") => {
+            Err("it is the descriptor of an OVF package, which only names the disks: name its .ova or its .vmdk file".to_owned())
+        }
+        _ if text.lines().any(proxmox) && !text.trim_start().starts_with('<') => Err(
+            "it is the configuration of a Proxmox VE guest: name its disk, whose path `pvesm path STORAGE:vm-ID-disk-0` prints"
+                .to_owned(),
+        ),
         Language::Xl if text.trim_start().starts_with('<') => {
             Err("it is a libvirt domain, and this pair runs Xen".to_owned())
         }

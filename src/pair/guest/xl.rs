@@ -122,7 +122,7 @@ pub(super) fn target(disk: &str) -> &str {
 }
 
 /// Every `key = value` in order, with the strings and numbers of the value, which may be a list over several lines.
-pub(super) struct Assignments(Vec<(String, Vec<String>)>);
+pub(super) struct Assignments(Vec<(String, Vec<String>)>, Option<usize>);
 
 impl Assignments {
     /// The strings and numbers that a key has. The last assignment counts.
@@ -135,9 +135,16 @@ impl Assignments {
         self.all(key).first().map(String::as_str).filter(|value| !value.is_empty())
     }
 
+    /// The number of the first line that xl can't read: xm took any expression of Python, and xl only strings, numbers and lists.
+    pub(super) fn unreadable_line(&self) -> Option<usize> {
+        self.1
+    }
+
     pub(super) fn read(text: &str) -> Self {
+        let mut unreadable = None;
         let mut found: Vec<(String, Vec<String>)> = Vec::new();
-        let mut rest = text.chars().peekable();
+        let line = std::cell::Cell::new(1);
+        let mut rest = text.chars().inspect(|c| line.set(line.get() + usize::from(*c == '\n'))).peekable();
         let (mut word, mut depth, mut in_value) = (String::new(), 0_u32, false);
         while let Some(c) = rest.next() {
             let mut end = |word: &mut String| {
@@ -162,7 +169,11 @@ impl Assignments {
                     }
                 }
                 '=' if !in_value => {
-                    found.push((std::mem::take(&mut word).trim().trim_end_matches('+').trim().to_owned(), Vec::new()));
+                    let key = word.trim().trim_end_matches('+').trim().to_owned();
+                    let earlier = found.iter().rev().find(|(name, _)| *name == key && word.trim().ends_with('+'));
+                    let values = earlier.map(|(_, values)| values.clone()).unwrap_or_default();
+                    found.push((key, values));
+                    word.clear();
                     in_value = true;
                 }
                 '[' | '(' => depth += 1,
@@ -177,13 +188,19 @@ impl Assignments {
                 }
                 ',' | '\n' | ';' => end(&mut word),
                 c if c.is_whitespace() && in_value => end(&mut word),
-                c => word.push(c),
+                c => {
+                    let number = if word.is_empty() { c.is_ascii_digit() } else { c.is_ascii_hexdigit() || c == 'x' };
+                    if in_value && !number {
+                        unreadable.get_or_insert(line.get());
+                    }
+                    word.push(c);
+                }
             }
         }
         if let Some((_, values)) = found.last_mut().filter(|_| in_value && !word.is_empty()) {
             values.push(word);
         }
-        Self(found)
+        Self(found, unreadable)
     }
 }
 

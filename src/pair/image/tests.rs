@@ -95,3 +95,50 @@ fn images_that_can_not_be_used_are_refused_with_a_reason() {
         assert!(what.contains(why) && next.contains(help), "{what}\n{next}");
     }
 }
+
+#[test]
+fn what_would_be_copied_as_something_else_is_refused() {
+    let folder = made(
+        r"printf '<!-- caf\303\251 --><domain/>' >accent; printf '\377\376<\0d\0' >utf16
+          qemu-img create -q --object secret,id=s,data=x -f luks -o key-secret=s,iter-time=10 luks 8M
+          qemu-img convert -f raw -O vpc disk.raw vhd; head -c 1000000 vhd >short.vhd
+          for at in 63 $(($(stat -c %s vhd) - 449)); do printf '\4' | dd of=vhd bs=1 seek=$at conv=notrunc 2>/dev/null; done
+          qemu-img convert -f raw -O vmdk disk.raw split-s001.vmdk; dd if=/dev/zero of=split-s001.vmdk bs=4 seek=7 count=4 conv=notrunc 2>/dev/null
+          qemu-img convert -f raw -O vmdk disk.raw one.vmdk; tar --format=ustar -cf - one.vmdk | head -c 300000 >short.ova",
+    );
+    for (name, why) in [
+        ("accent", "not a disk image"),
+        ("utf16", "not a disk image"),
+        ("luks", "encrypted with LUKS"),
+        ("vhd", "only the differences"),
+        ("short.vhd", "truncated"),
+        ("split-s001.vmdk", "only one part"),
+        ("short.ova", "ends in the middle of one.vmdk"),
+    ] {
+        let found = read(folder.path(), name);
+        assert!(found.as_ref().is_err_and(|(what, _)| what.contains(why)), "{name}: {found:?}");
+    }
+}
+
+#[test]
+fn qemu_img_finds_damage_and_further_files() {
+    let folder = made(
+        "qemu-img convert -f raw -O vmdk disk.raw base.vmdk; head -c 500000 base.vmdk >short.vmdk; cp base.vmdk gone.vmdk
+         qemu-img create -q -f vmdk -b gone.vmdk -F vmdk snapshot.vmdk; rm gone.vmdk
+         qemu-img convert -f raw -O vmdk -o subformat=monolithicFlat disk.raw esxi.vmdk
+         qemu-img create -q -f qcow2 -b disk.raw -F raw overlay",
+    );
+    let inspected = |name: &str, alone: bool| {
+        let path = folder.path().join(name).display().to_string();
+        let command = inspection::read(&path, &read(folder.path(), name).expect(name)).expect("a read");
+        inspection::judge(&path, &Local::new().exec(&command).expect("an output"), alone).map_err(|(what, _)| what)
+    };
+    assert_eq!(inspected("base.vmdk", true), Ok(()));
+    for name in ["short.vmdk", "snapshot.vmdk"] {
+        assert!(inspected(name, false).is_err_and(|what| what.contains("damaged or incomplete")), "{name}");
+    }
+    for (name, other) in [("esxi.vmdk", "esxi-flat.vmdk"), ("overlay", "disk.raw")] {
+        assert_eq!(inspected(name, false), Ok(()));
+        assert!(inspected(name, true).is_err_and(|what| what.contains(other)), "{name}");
+    }
+}

@@ -50,6 +50,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("initial_sync", &["full", "skip"]),
     ("image", &["demo", "file", "from", "blank", "uefi", "config"]),
     ("firmware", &["bios", "uefi"]),
+    ("guest_packages", &["true", "false"]),
     ("mirror", &["none", "set"]),
     ("ssh_port", &["usual", "other"]),
 ];

@@ -20,6 +20,13 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     if !domain.has_tag_name("domain") {
         return Err(format!("it is not a libvirt domain: it begins with <{}>", domain.tag_name().name()));
     }
+    if let Some(kind) = domain.attribute("type").filter(|kind| !["kvm", "qemu"].contains(kind)) {
+        return Err(format!("it is a domain of type {kind}, which KVM can't run"));
+    }
+    let arch = child(domain, "os").and_then(|os| attribute(os, "type", "arch"));
+    if let Some(arch) = arch.filter(|arch| !["x86_64", "i686"].contains(arch)) {
+        return Err(format!("it is a guest for {arch}, and the nodes are x86_64"));
+    }
     let mut disks = Vec::new();
     for disk in devices(domain) {
         if disk.has_tag_name("disk") && disk.attribute("device") == Some("lun") {
@@ -32,6 +39,18 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         }
         let path = ["file", "dev"].iter().find_map(|key| attribute(disk, "source", key));
         let name = attribute(disk, "target", "dev").unwrap_or("?");
+        if disk.descendants().any(|inner| inner.has_tag_name("encryption")) {
+            return Err(format!(
+                "its disk {name} is encrypted with a key that only this host has; decrypt it first, with qemu-img convert and its \
+                 --object secret, and remove <encryption>"
+            ));
+        }
+        if let (Some(pool), Some(volume)) = (attribute(disk, "source", "pool"), attribute(disk, "source", "volume")) {
+            return Err(format!(
+                "its disk {name} is a volume of a storage pool; write the path that `virsh vol-path --pool {pool} {volume}` prints in \
+                 <source file='...'/>"
+            ));
+        }
         disks.push(path.map(str::to_owned).ok_or_else(|| {
             format!("its disk {name} is not a local file or device; copy it to a file, and write that in <source file='...'/>")
         })?);
@@ -41,7 +60,14 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     }
     let os = child(domain, "os");
     let variables = os.and_then(|os| child(os, "nvram"));
+    let has = |name: &str, test: fn(Node<'_, '_>) -> bool| devices(domain).any(|it| it.has_tag_name(name) && test(it));
+    let packages = [
+        ("tpm", has("tpm", |tpm| attribute(tpm, "backend", "type") == Some("emulator"))),
+        ("spice", has("graphics", |screen| screen.attribute("type") == Some("spice"))),
+    ];
     Ok(Described {
+        packages: packages.into_iter().filter(|(_, needed)| *needed).map(|(group, _)| group).collect(),
+        changes: changes(domain),
         memory_mib: memory(domain),
         vcpus: child(domain, "vcpu").and_then(content).and_then(|number| number.parse().ok()),
         uefi: os.is_some_and(has_uefi),
@@ -59,4 +85,45 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
             })
             .collect(),
     })
+}
+
+/// What [`adapt`] leaves out or replaces, beside disks and network.
+fn changes(domain: Node<'_, '_>) -> Vec<String> {
+    let mut changes = Vec::new();
+    let text = |name| child(domain, name).and_then(content);
+    if text("currentMemory").is_some_and(|current| Some(current) != text("memory")) || text("maxMemory").is_some() {
+        changes.push("it gets all its memory from the start, and none can be added while it runs".to_owned());
+    }
+    if attribute(domain, "vcpu", "current").is_some() || child(domain, "vcpus").is_some() {
+        changes.push("it gets all its processors from the start".to_owned());
+    }
+    if attribute(domain, "vcpu", "cpuset").is_some() {
+        changes.push("it is no longer tied to certain processors of its host".to_owned());
+    }
+    if domain.children().any(|label| label.has_tag_name("seclabel") && label.attribute("model") == Some("selinux")) {
+        changes.push("its SELinux label is removed: the nodes have no SELinux".to_owned());
+    }
+    let machine = child(domain, "os").and_then(|os| attribute(os, "type", "machine"));
+    if let Some(machine) = machine.filter(|machine| adapt::is_foreign(machine)) {
+        changes
+            .push(format!("its machine type {machine} belongs to another distribution, and becomes that of the nodes"));
+    }
+    for device in devices(domain) {
+        let name = attribute(device, "target", "dev").unwrap_or("?");
+        let options = child(device, "driver").into_iter().flat_map(|driver| driver.attributes());
+        let own: Vec<&str> = options.map(|option| option.name()).filter(|it| !["name", "type"].contains(it)).collect();
+        if is_disk(device) && !own.is_empty() {
+            changes.push(format!(
+                "its disk {name} gets the pair's driver options instead of its own ({})",
+                own.join(", ")
+            ));
+        } else if device.has_tag_name("disk") && !is_disk(device) && child(device, "source").is_some() {
+            changes.push(format!("its drive {name} is emptied"));
+        } else if device.has_tag_name("tpm") {
+            changes.push(
+                "its TPM starts empty: have the recovery key of BitLocker or a similar program at hand".to_owned(),
+            );
+        }
+    }
+    changes
 }

@@ -5,7 +5,33 @@ use crate::pair::guest::xl::{Assignments, is_cd, option, target};
 
 pub(super) fn describe(text: &str) -> Result<Described, String> {
     let guest = Assignments::read(text);
+    if let Some(line) = guest.unreadable_line() {
+        return Err(format!(
+            "line {line}: xl reads only strings in quotes, numbers and lists of them; write the value itself"
+        ));
+    }
     let one = |key: &str| guest.one(key);
+    let (cds, own): (Vec<&String>, Vec<&String>) = guest.all("disk").iter().partition(|disk| is_cd(disk));
+    for disk in own {
+        if let Some(resource) = disk.trim().strip_prefix("drbd:").and_then(|rest| rest.split(',').next()) {
+            return Err(format!(
+                "its disk is the DRBD resource {resource}: make that Primary, and write phy: and the device that `drbdadm sh-dev {resource}` prints"
+            ));
+        }
+        if device(disk).is_none() {
+            return Err(format!("the guest's name for its disk {disk:?} can't be read; use one like xvda or hda"));
+        }
+    }
+    let hvm = [one("type"), one("builder")].contains(&Some("hvm"));
+    let mut changes: Vec<String> = cds.iter().map(|cd| format!("its CD drive is removed: {cd}")).collect();
+    if one("maxmem").is_some_and(|most| one("memory").is_some_and(|memory| memory != most)) {
+        changes.push("its memory can't grow while it runs".to_owned());
+    }
+    if !hvm && one("type") != Some("pvh") {
+        changes.push(
+            "as a PV guest it can't migrate live under Debian's Xen; type = \"pvh\" can, from Linux 4.11 on".to_owned(),
+        );
+    }
     let disks: Vec<String> =
         guest.all("disk").iter().filter(|disk| !is_cd(disk)).map(|disk| target(disk).to_owned()).collect();
     if let Some(disk) = disks.iter().find(|disk| !disk.starts_with('/')) {
@@ -16,8 +42,10 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     }
     let given = |card: &str, key: &str| option(card, key).filter(|value| !value.is_empty()).map(str::to_owned);
     Ok(Described {
-        memory_mib: one("memory").or_else(|| one("maxmem")).and_then(|mib| mib.parse().ok()),
-        vcpus: one("vcpus").and_then(|number| number.parse().ok()),
+        packages: if hvm { vec!["hvm"] } else { Vec::new() },
+        changes,
+        memory_mib: one("memory").or_else(|| one("maxmem")).and_then(number),
+        vcpus: one("vcpus").and_then(number).and_then(|count| count.try_into().ok()),
         uefi: ["firmware", "bios"].into_iter().filter_map(one).any(|firmware| ["uefi", "ovmf"].contains(&firmware)),
         uefi_variables: None,
         disks,
@@ -29,14 +57,27 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     })
 }
 
+/// As xl reads it: hexadecimal after `0x`, and octal after `0`.
+fn number(text: &str) -> Option<u64> {
+    let (digits, radix) =
+        text.strip_prefix("0x").map_or((text, if text.starts_with('0') { 8 } else { 10 }), |rest| (rest, 16));
+    u64::from_str_radix(digits, radix).ok()
+}
+
 /// The name that the guest has for a disk, such as `xvda2`.
 fn device(disk: &str) -> Option<&str> {
-    let words = disk.split(',').map(|word| word.trim().trim_start_matches("vdev="));
+    let words = disk
+        .split(',')
+        .map(|word| word.trim().trim_start_matches("vdev=").trim_start_matches("ioemu:").trim_start_matches("/dev/"));
     let named = |word: &&str| {
         let rest = ["xvd", "hd", "sd"].iter().find_map(|kind| word.strip_prefix(kind));
         rest.is_some_and(|rest| !rest.is_empty() && rest.chars().all(|c| c.is_ascii_alphanumeric()))
     };
-    words.skip_while(|word| word.starts_with('/')).find(named)
+    // The first one is the path, unless it has a key.
+    words
+        .skip(usize::from(!disk.split(',').next()?.contains('=')))
+        .take_while(|word| !word.starts_with("target="))
+        .find(named)
 }
 
 /// The last assignment counts, so what the pair decides is written at the end.
@@ -70,7 +111,7 @@ pub(super) fn adapt(text: &str, place: &Place<'_>) -> String {
     let uuid = if lacks_uuid { format!("uuid = \"{}\"\n", place.uuid) } else { String::new() };
     format!(
         "{}\n\n# From here on written by hapair: this replaces what is above.\nname = \"{}\"\n{uuid}memory = {}\nmaxmem = {}\nvcpus = {}\nmaxvcpus = {}\ndisk = [ {} ]\nvif = [ {} ]\n",
-        text.trim_end(),
+        text.trim_end().replace('\r', ""),
         place.name,
         place.memory_mib,
         place.memory_mib,
@@ -121,5 +162,39 @@ mod tests {
         assert!(text.contains("uuid = 'c0ffee00") && text.contains("bootloader = 'pygrub'"), "{text}");
         assert!(text.contains("vdev=xvda2,access=rw,target=/dev/drbd1\", \"format=raw,vdev=xvda1,"), "{text}");
         assert!(text.ends_with("vif = [ \"mac=00:16:3e:5a:6b:7c,bridge=br1,ip=192.0.2.9\" ]\n"), "{text}");
+    }
+
+    #[test]
+    fn the_notations_of_xm_are_read_as_xl_reads_them_or_refused() {
+        let old = "builder = 'hvm'\r\nmemory = 0x400\r\ndisk = [ 'phy:/dev/a,ioemu:hda,w' ]\r\ndisk += [ 'phy:/dev/b,hdb,w' ]\r\n";
+        let found = describe(old).expect("a guest");
+        assert_eq!(
+            (found.disks.join(" "), found.memory_mib, found.packages),
+            ("/dev/a /dev/b".to_owned(), Some(1024), vec!["hvm"])
+        );
+        let place = Place {
+            uuid: "",
+            machine_version: "",
+            tcg: false,
+            name: "a",
+            memory_mib: 1,
+            vcpus: 1,
+            disks: &["/1", "/2"],
+            block: true,
+            interfaces: &[],
+            uefi: None,
+        };
+        let text = adapt(old, &place);
+        assert!(
+            text.contains("vdev=hda,access=rw,target=/1") && text.contains("vdev=hdb,") && !text.contains('\r'),
+            "{text}"
+        );
+        for (part, new, why) in [
+            ("0x400", "64 * 32", "line 2: "),
+            ("phy:/dev/a", "drbd:web", "sh-dev web"),
+            ("hdb", "0x301", "can't be read"),
+        ] {
+            assert!(describe(&old.replace(part, new)).is_err_and(|said| said.contains(why)), "{why}");
+        }
     }
 }

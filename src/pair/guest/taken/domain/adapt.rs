@@ -32,13 +32,24 @@ fn edited(text: &str, place: &Place<'_>) -> Result<String> {
         tree.put(domain, element)?;
     }
     tree.prune(domain, &["currentMemory", "maxMemory", "vcpus"])?;
-    // A topology has to match the number of CPUs.
-    tree.remove(tree.child(domain, "cpu").and_then(|cpu| tree.child(cpu, "topology")))?;
+    let labels = tree.children(domain, &["seclabel"]);
+    tree.remove(labels.into_iter().filter(|label| tree.get(*label, "model") == Some("selinux")).collect::<Vec<_>>())?;
+    if let Some(old) = tree.child(domain, "cpu").and_then(|cpu| tree.child(cpu, "topology")) {
+        topology(&mut tree, old, place.vcpus);
+    }
     if place.tcg {
         emulate(&mut tree, domain)?;
     }
     if let Some(os) = tree.child(domain, "os") {
         firmware(&mut tree, os, place)?;
+    }
+    // libvirt turns this on by itself only for a firmware that it has chosen.
+    let loader = tree.child(domain, "os").and_then(|os| tree.child(os, "loader"));
+    if loader.is_some_and(|loader| tree.get(loader, "secure") == Some("yes"))
+        && let Some(features) = tree.child(domain, "features").filter(|features| tree.child(*features, "smm").is_none())
+    {
+        let smm = tree.leaf("smm", &[("state", "on")], "")?;
+        tree.append(features, smm)?;
     }
     let devices = tree.child(domain, "devices").context("it has no <devices>")?;
     // Another distribution has its emulator elsewhere; libvirt knows where it is.
@@ -48,6 +59,22 @@ fn edited(text: &str, place: &Place<'_>) -> Result<String> {
     let old = tree.children(devices, &["interface"]);
     renew(&mut tree, devices, old, INTERFACE, cards.collect(), &["mac", "source", "target", "alias"], "model")?;
     Ok(format!("{}\n", tree.text(domain)?.trim_end()))
+}
+
+/// A topology has to match the number of CPUs. Otherwise they become one socket, since Windows uses only two.
+fn topology(tree: &mut Tree, topology: Node, vcpus: u32) {
+    const LEVELS: [&str; 5] = ["cores", "sockets", "dies", "clusters", "threads"];
+    let count = |level| tree.get(topology, level).and_then(|count| count.parse().ok()).unwrap_or(1);
+    if LEVELS.into_iter().map(count).fold(1, u32::saturating_mul) == vcpus {
+        return;
+    }
+    for level in LEVELS {
+        if level == "cores" {
+            tree.set(topology, level, &vcpus.to_string());
+        } else if tree.get(topology, level).is_some() {
+            tree.set(topology, level, "1");
+        }
+    }
 }
 
 /// Makes it a domain that QEMU emulates, without what only KVM offers.
@@ -70,7 +97,11 @@ fn firmware(tree: &mut Tree, old: Node, place: &Place<'_>) -> Result<()> {
     let mut parts = vec![tree.leaf("type", &[("arch", &arch), ("machine", &machine)], "hvm")?];
     let mut gone = vec!["type", "nvram", "firmware"];
     if let Some((code, template, variables)) = place.uefi {
-        let secure = tree.child(old, "loader").is_some_and(|loader| tree.get(loader, "secure") == Some("yes"));
+        let features = tree.child(old, "firmware").map(|it| tree.children(it, &["feature"])).unwrap_or_default();
+        let is_secure_boot =
+            |it: &Node| tree.get(*it, "name") == Some("secure-boot") && tree.get(*it, "enabled") == Some("yes");
+        let secure = features.iter().any(is_secure_boot)
+            || tree.child(old, "loader").is_some_and(|loader| tree.get(loader, "secure") == Some("yes"));
         let code = if secure { code.replace(".fd", ".secboot.fd") } else { code.to_owned() };
         let loader = tree.leaf("loader", &[("readonly", "yes"), ("type", "pflash")], &code)?;
         if secure {
@@ -92,11 +123,13 @@ fn firmware(tree: &mut Tree, old: Node, place: &Place<'_>) -> Result<()> {
     Ok(tree.inherit(old, os, &gone)?)
 }
 
+/// A machine type of another distribution is unknown to this QEMU.
+pub(super) fn is_foreign(machine: &str) -> bool {
+    ["rhel", "ubuntu", "bionic", "focal", "jammy", "noble", "xenial"].iter().any(|name| machine.contains(name))
+}
+
 fn machine_type(given: &str, version: &str) -> String {
-    // A machine type of another distribution is unknown to this QEMU.
-    let foreign =
-        ["rhel", "ubuntu", "bionic", "focal", "jammy", "noble", "xenial"].iter().any(|name| given.contains(name));
-    let machine = match foreign {
+    let machine = match is_foreign(given) {
         false => given,
         true if given.contains("q35") => "q35",
         true => "pc",
@@ -272,5 +305,34 @@ mod tests {
         assert!(text.contains(r#"<my:a xmlns:my="urn:my" my:b="1 &amp; 2">x &lt; y</my:a>"#), "{text}");
         let again = describe(&text).expect("a domain");
         assert_eq!((again.disks[0].as_str(), again.interfaces[0].0.as_deref()), ("/srv/a&\"b", Some("b<r")));
+    }
+
+    #[test]
+    fn topology_and_secure_boot_are_kept_and_what_is_not_is_reported() {
+        let own =
+            "<cpu><topology sockets='1' cores='2' threads='2'/></cpu><features/><seclabel model='selinux'/><clock ";
+        let secure = "<firmware><feature enabled='yes' name='secure-boot'/></firmware><boot ";
+        let guest = GUEST.replace("<clock ", own).replace("<boot ", secure);
+        let with = |vcpus| adapt(&guest, &Place { vcpus, ..place(&["/dev/drbd1"], &[]) }).expect("a domain");
+        for part in [r#"sockets="1" cores="2" threads="2""#, ".secboot.fd", r#"<smm state="on"/>"#] {
+            assert!(with(4).contains(part), "{part}\n{}", with(4));
+        }
+        assert!(with(6).contains(r#"sockets="1" cores="6" threads="1""#) && !with(6).contains("selinux"));
+        let changes = describe(&guest).expect("a guest").changes.join("\n");
+        for part in ["all its memory", "all its processors", "SELinux", "pc-q35-rhel9.2.0", "drive sdb is emptied"] {
+            assert!(changes.contains(part), "{part}\n{changes}");
+        }
+    }
+
+    #[test]
+    fn what_would_not_run_is_refused_with_the_cause() {
+        for (old, new, why) in [
+            ("type='kvm'", "type='xen'", "of type xen"),
+            ("x86_64", "aarch64", "for aarch64"),
+            ("<backingStore/>", "<encryption format='luks'/>", "its disk sda is encrypted"),
+            ("file='/srv/dc01.qcow2'", "pool='p' volume='v'", "virsh vol-path --pool p v"),
+        ] {
+            assert!(describe(&GUEST.replace(old, new)).is_err_and(|said| said.contains(why)), "{why}");
+        }
     }
 }
