@@ -111,6 +111,7 @@ pub struct OperationArgs {
 
 /// What to do.
 #[derive(Debug, Subcommand)]
+#[allow(clippy::large_enum_variant, reason = "there is only one")]
 pub enum Command {
     /// Only ask the questions and write the answers file
     ///

@@ -16,7 +16,7 @@ pub fn describe(text: &str) -> Result<Described, String> {
         let quantity = value("VirtualQuantity").and_then(|number| number.parse::<u64>().ok());
         match (node.tag_name().name(), value("ResourceType")) {
             ("Config", _) if attribute(node, "key") == Some("firmware") => {
-                guest.uefi = attribute(node, "value") == Some("efi")
+                guest.uefi = attribute(node, "value") == Some("efi");
             }
             ("Firmware", _) => guest.uefi = attribute(node, "type").is_some_and(|kind| kind.starts_with("EFI")),
             // Of several configurations, the first one counts.
