@@ -10,7 +10,6 @@ pub mod guest_proof;
 pub mod machines;
 pub mod mapping;
 pub mod options;
-pub mod process_lists;
 pub mod program;
 pub mod proof;
 pub mod qemu;
@@ -47,7 +46,6 @@ use crate::run::state;
 use machines::{Lab, Machine};
 use mapping::Ground;
 use options::Engine;
-use process_lists::ProcessLists;
 use program::Program;
 use proof::Stage;
 use scenario::Scenario;
@@ -233,17 +231,10 @@ fn on_machines(
     let before = if args.load.is_some() { None } else { Some(checked::fresh(setup)?) };
     times.add("check of the fresh machines", looked);
 
-    let emulated = lab.engine() != "uml";
     let stage = &mut Stage { lab, setup, pair: &pair, hapair, cancel };
     if args.load.is_some() {
         proof::until(stage, proof::RETURN, "the saved pair to start", |view| proof::missing(setup, view))?;
     }
-    // Not on emulated machines: there, scanning takes the processor time that the cluster's monitors need.
-    let lists = if emulated || args.save.is_some() || args.load.is_some() {
-        None
-    } else {
-        Some(ProcessLists::watch(setup, &stage.lab.bmcs())?)
-    };
     if let (FencingMethod::Sbd { devices, .. }, None) = (&setup.answers.fencing.method, &args.load) {
         shared_disk::prepare(stage, devices)?;
     }
@@ -253,7 +244,6 @@ fn on_machines(
     }
     // The install, which ran in another process, has rebooted the machines.
     stage.reconnect()?;
-    lists.map_or(Ok(()), ProcessLists::prove)?;
     if let Some(folder) = &args.save {
         saved::save(stage.lab, setup, folder)?;
         print(&format!("The pair is saved; `hapair rehearse --load {}` starts a copy.\n", folder.display()))?;

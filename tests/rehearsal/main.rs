@@ -10,6 +10,7 @@ mod imported;
 mod matrix;
 mod mixed_up;
 mod on_node;
+mod process_lists;
 mod undone;
 
 use std::process::{Command, Stdio};

@@ -18,6 +18,7 @@ use hapair::plan::step::Catalog;
 use hapair::run::setup::GlobalOptions;
 
 use crate::faults::{self, Fault};
+use crate::process_lists::ProcessLists;
 use crate::{by_hand, disks, drilled, guests, imported, mixed_up, on_node, undone};
 
 /// The variable with the options, one on each line: the test harness takes the command line for itself.
@@ -97,6 +98,9 @@ impl Scenario for Matrix {
     }
 
     fn install(&self, stage: &mut Stage<'_>, times: &mut Times) -> Result<u8> {
+        // Not on emulated machines: there, scanning takes the processor time that the cluster's monitors need.
+        let scan = stage.lab.engine() == "uml" && self.lab.load.is_none();
+        let lists = scan.then(|| ProcessLists::watch(stage.setup, &stage.lab.bmcs())).transpose()?;
         if self.swap_bmcs {
             mixed_up::prove(stage)?;
             stage.reconnect()?;
@@ -114,8 +118,12 @@ impl Scenario for Matrix {
             stage.reconnect()?;
             by_hand::restart_vm(stage)?;
         } else {
-            return self.lab.install(stage, times);
+            let code = self.lab.install(stage, times)?;
+            if code != exit::DONE {
+                return Ok(code);
+            }
         }
+        lists.map_or(Ok(()), ProcessLists::prove)?;
         Ok(exit::DONE)
     }
 

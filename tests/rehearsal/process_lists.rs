@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 
-use crate::answers::Bmc;
-use crate::command::print;
-use crate::node::{At, Cmd, Node};
-use crate::plan::secrets::Secrets;
-use crate::run::setup::Setup;
+use hapair::answers::Bmc;
+use hapair::command::print;
+use hapair::node::{At, Cmd, Node};
+use hapair::plan::secrets::Secrets;
+use hapair::run::setup::Setup;
 
 /// How long a node scans before it reports what it found, in seconds.
 const ROUND: u64 = 8;
@@ -72,7 +72,7 @@ impl Sightings {
 }
 
 /// Scans both nodes in the background until it is ended.
-pub struct ProcessLists {
+pub(super) struct ProcessLists {
     names: [String; 2],
     /// The fence agent that exposes its password, if the answers use one.
     agent: Option<String>,
@@ -86,7 +86,7 @@ impl ProcessLists {
     ///
     /// # Errors
     /// When the nodes can't be connected to.
-    pub fn watch(setup: &Setup, bmcs: &[Bmc; 2]) -> Result<Self> {
+    pub(super) fn watch(setup: &Setup, bmcs: &[Bmc; 2]) -> Result<Self> {
         // A separate connection: the installer's is cut on purpose, and this one is used for nothing but scans.
         let pair = setup.connect(false)?;
         let ended = Arc::new(AtomicBool::new(false));
@@ -121,7 +121,7 @@ impl ProcessLists {
     ///
     /// # Errors
     /// When a secret was found, or a node was never scanned.
-    pub fn prove(mut self) -> Result<()> {
+    pub(super) fn prove(mut self) -> Result<()> {
         self.end();
         let mut looks = Vec::new();
         for (name, seen) in self.names.iter().zip(&self.seen) {
@@ -196,12 +196,12 @@ mod tests {
     use std::process::{Command, Stdio};
 
     use super::*;
-    use crate::node::local::Local;
+    use hapair::node::local::Local;
 
     #[test]
     fn a_secret_among_the_arguments_of_a_process_is_found_and_the_scan_shows_none() {
         let node = Node { name: "node1".to_owned(), transport: Arc::new(Local::new()) };
-        let secret = format!("canary-{}", crate::random::hex::<16>().unwrap());
+        let secret = format!("canary-{}", hapair::random::hex::<16>().unwrap());
         let mut cmd = scan(std::slice::from_ref(&secret));
         if let Some(seconds) = cmd.argv.last_mut() {
             "2".clone_into(seconds);
