@@ -5,6 +5,7 @@
 
 pub mod batch;
 pub mod host_key;
+pub mod interactive;
 pub mod local;
 pub mod login;
 pub mod named;

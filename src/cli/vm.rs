@@ -63,6 +63,11 @@ pub enum Order {
         /// Name of the VM
         name: String,
     },
+    /// Open its serial console, on whichever node it runs; Ctrl-] leaves it
+    Console {
+        /// Name of the VM
+        name: String,
+    },
     /// Move a running VM to the other node
     Move {
         /// Name of the VM
@@ -171,13 +176,15 @@ impl Order {
         })
     }
 
-    /// For all other commands: the VM's name, what to do with it, and the confirmation. `None` for `list`.
+    /// For all other commands: the VM's name, what to do with it, and the confirmation. `None` for `list` and `console`.
     ///
     /// # Errors
     /// A node, snapshot name or size that is not valid.
     pub fn operation(self, answers: &Answers) -> Result<Option<(String, VmOperation, Option<String>)>, WrongUsage> {
         let operation = match self {
-            Self::List | Self::Add { .. } | Self::Change { .. } | Self::Remove { .. } => return Ok(None),
+            Self::List | Self::Console { .. } | Self::Add { .. } | Self::Change { .. } | Self::Remove { .. } => {
+                return Ok(None);
+            }
             Self::Start { name } => (name, VmOperation::Start, None),
             Self::Stop { name } => (name, VmOperation::Stop, None),
             Self::Move { name, node } => {

@@ -1,5 +1,6 @@
 //! `hapair vm`: manages the VMs of a running pair.
 
+pub mod console;
 pub mod described;
 mod existing;
 pub mod list;

@@ -274,12 +274,17 @@ impl Setup {
         Ok(Pair([first?, second?]))
     }
 
+    /// How to log in to a node; `None` for the one that hapair itself runs on.
+    pub fn target(&self, node: &NodeAnswers) -> Option<Target> {
+        let target = self.places.target(&node.ssh, self.state.join("known_hosts"))?;
+        Some(Target { connect_timeout: Duration::from_secs(self.answers.connect_timeout()), ..target })
+    }
+
     /// The connection to a node, or the reason why there is none.
     fn way(&self, node: &NodeAnswers, may_write: bool) -> Result<Arc<dyn Transport>, Lost> {
-        let Some(mut target) = self.places.target(&node.ssh, self.state.join("known_hosts")) else {
+        let Some(target) = self.target(node) else {
             return Ok(guarded(Local::new().sudo(!rustix::process::geteuid().is_root()), may_write));
         };
-        target.connect_timeout = Duration::from_secs(self.answers.connect_timeout());
         host_key::settle(&target, node.host_key.as_deref())?;
         Ok(guarded(Ssh::new(target), may_write))
     }

@@ -21,6 +21,14 @@ pub(in crate::command) struct Listing<'a> {
     unreachable: Vec<&'a str>,
 }
 
+impl Listing<'_> {
+    /// The state and the node of a VM, as they are listed.
+    pub(super) fn state_of(&self, name: &str) -> (&str, Option<&str>) {
+        let vm = self.vms.iter().find(|vm| vm.name == name);
+        vm.map_or(("not defined", None), |vm| (vm.state.as_str(), vm.node.as_deref()))
+    }
+}
+
 #[derive(Debug, Serialize)]
 struct Row<'a> {
     name: &'a str,

@@ -1,0 +1,68 @@
+//! `hapair vm console`: the serial console of a guest, wherever it runs.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+
+use super::list;
+use crate::answers::HypervisorKind;
+use crate::command::say;
+use crate::exit;
+use crate::node::{At, Cmd, interactive};
+use crate::run::failure::{refused, unreachable};
+use crate::run::setup::Setup;
+
+/// Exit codes after which the guest may turn up elsewhere: see `console.sh`, and ssh(1).
+const GONE: [i32; 2] = [75, 255];
+/// How long a guest may be away before the console gives up: a takeover with OCFS2 takes minutes.
+const PATIENCE: Duration = Duration::from_secs(600);
+
+/// Connects the terminal, and follows the guest to the other node. Returns the exit code.
+///
+/// # Errors
+/// An unknown VM (2), one that is not running (4), a node that can't be reached (5).
+pub fn run(setup: &Setup, name: &str) -> Result<u8> {
+    let answers = &setup.answers;
+    if !answers.vms.iter().any(|vm| vm.name == name) {
+        return Err(super::unknown(setup, name).into());
+    }
+    let hypervisor = if answers.hypervisor.kind == HypervisorKind::Xen { "xen" } else { "kvm" };
+    let console = Cmd::write_sh(include_str!("console.sh"), [hypervisor, name]).argv;
+    let mut gone: Option<Instant> = None;
+    loop {
+        let pair = setup.connect_what_answers()?;
+        let listing = list::query(answers, &pair)?;
+        let (state, node) = listing.state_of(name);
+        let waits = gone.is_some_and(|since| since.elapsed() < PATIENCE);
+        match At::BOTH.into_iter().find(|at| state == "runs" && node == Some(answers.names()[*at])) {
+            Some(at) => {
+                let node = pair.at(at);
+                // The cluster takes a while to notice that a node is lost.
+                match node.exec(&Cmd::read(["true"])) {
+                    Err(_) if waits => {}
+                    Err(lost) => return Err(unreachable(&node.name, &lost).into()),
+                    Ok(_) => {
+                        say(&format!("The serial console of {name} on {}. Ctrl-] leaves it.", node.name));
+                        let target = setup.target(&answers.nodes[at]);
+                        match interactive::run(target.as_ref(), &console)? {
+                            0 => return Ok(exit::DONE),
+                            code if GONE.contains(&code) => gone = Some(Instant::now()),
+                            _ => return Ok(exit::STEP_FAILED),
+                        }
+                        say(&format!("{name} has left {}; waiting for it. Ctrl-C gives up.", node.name));
+                    }
+                }
+            }
+            None if gone.is_some() && state == "off" => {
+                say(&format!("{name} was stopped."));
+                return Ok(exit::DONE);
+            }
+            None if waits => {}
+            None => {
+                let next = if state == "off" { format!("hapair vm start {name}") } else { "hapair status".to_owned() };
+                return Err(refused(None, format!("{name} is not running (state: {state})"), &next).into());
+            }
+        }
+        std::thread::sleep(Duration::from_secs(3));
+    }
+}
