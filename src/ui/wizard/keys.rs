@@ -42,8 +42,12 @@ pub(super) enum End {
     Key(char),
 }
 
-/// Runs a prompt of dialoguer. What is typed ahead stays for the next one.
-pub(super) fn during<T>(mode: Mode, prompt: impl FnOnce() -> dialoguer::Result<T>) -> io::Result<(T, End)> {
+/// Runs a prompt of dialoguer in a window that had this `size` when the question was drawn. What is typed ahead stays for the next one.
+pub(super) fn during<T>(
+    mode: Mode,
+    size: (usize, usize),
+    prompt: impl FnOnce() -> dialoguer::Result<T>,
+) -> io::Result<(T, End)> {
     let keyboard = io::stdin().as_fd().try_clone_to_owned()?;
     let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC;
     let master = openpt(flags)?;
@@ -64,7 +68,7 @@ pub(super) fn during<T>(mode: Mode, prompt: impl FnOnce() -> dialoguer::Result<T
             while echoes() && !done.load(Ordering::Relaxed) {
                 std::thread::sleep(Duration::from_millis(2));
             }
-            let end = relay(mode, &keyboard, &mut master, &done).unwrap_or(End::Interrupt);
+            let end = relay(mode, size, &keyboard, &mut master, &done).unwrap_or(End::Interrupt);
             master.write_all(b"\n").map(|()| end)
         });
         let entered = prompt();
@@ -75,8 +79,13 @@ pub(super) fn during<T>(mode: Mode, prompt: impl FnOnce() -> dialoguer::Result<T
     Ok((entered.map_err(io::Error::from)?, end?))
 }
 
-fn relay(mode: Mode, keyboard: &OwnedFd, prompt: &mut File, done: &AtomicBool) -> io::Result<End> {
-    let size = terminal::size();
+fn relay(
+    mode: Mode,
+    size: (usize, usize),
+    keyboard: &OwnedFd,
+    prompt: &mut File,
+    done: &AtomicBool,
+) -> io::Result<End> {
     while !done.load(Ordering::Relaxed) {
         let Some(key) = key(keyboard.as_fd())? else {
             // Nothing of a password is drawn, and asking again would lose it.

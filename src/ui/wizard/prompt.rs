@@ -22,20 +22,26 @@ pub(super) struct Entry {
     pub(super) wrong: Option<String>,
 }
 
-/// Asks once, in `room` rows. Returns what ended it, and how many rows dialoguer has left on the screen: it counts neither those of a
+/// Asks once, in `room` rows of a window of this `size`. Returns what ended it, and how many rows dialoguer has left on the screen: it counts neither those of a
 /// text that is longer than the window, nor those that a narrower window has added.
-pub(super) fn ask(kind: &Kind, entry: &mut Entry, room: usize, style: Style) -> io::Result<(End, usize)> {
+pub(super) fn ask(
+    kind: &Kind,
+    entry: &mut Entry,
+    size: (usize, usize),
+    room: usize,
+    style: Style,
+) -> io::Result<(End, usize)> {
     let (term, theme) = (Term::stderr(), Theme::new(style));
     let width = || terminal::size().1;
     match kind {
         Kind::Choose { choices, .. } => {
-            let theme = Theme::list(style, columns(width()), choices.iter().map(label).collect());
+            let theme = Theme::list(style, columns(size.1), choices.iter().map(label).collect());
             let tallest = (0..choices.len()).map(|index| theme.choice(index, true).len()).max().unwrap_or(1);
             let paged = choices.len() + tallest - 1 > room;
             let page = if paged { room.saturating_sub(tallest).max(1) } else { choices.len() };
             let select = Select::with_theme(&theme).items(0..choices.len()).default(entry.at).max_length(page);
             let select = if paged { select.with_prompt("") } else { select };
-            let (at, end) = keys::during(Mode::Select, || select.report(false).interact_on(&term))?;
+            let (at, end) = keys::during(Mode::Select, size, || select.report(false).interact_on(&term))?;
             if at != entry.at {
                 *entry = Entry { at, ..Entry::default() };
             }
@@ -44,13 +50,13 @@ pub(super) fn ask(kind: &Kind, entry: &mut Entry, room: usize, style: Style) -> 
         }
         Kind::Text { .. } => {
             let input = Input::<String>::with_theme(&theme).with_initial_text(&entry.text).allow_empty(true);
-            let (text, end) = keys::during(Mode::Input, || input.report(false).interact_text_on(&term))?;
+            let (text, end) = keys::during(Mode::Input, size, || input.report(false).interact_text_on(&term))?;
             entry.text = text;
             Ok((end, (INDENT + measure_text_width(&entry.text) - 1) / width()))
         }
         Kind::Secret { .. } => {
             let password = Password::with_theme(&theme).allow_empty_password(true).report(false);
-            let (text, end) = keys::during(Mode::Password, || password.interact_on(&term))?;
+            let (text, end) = keys::during(Mode::Password, size, || password.interact_on(&term))?;
             entry.text = text;
             Ok((end, 0))
         }

@@ -147,7 +147,8 @@ impl Asker for Terminal {
             self.print(&above)?;
             // The cursor needs a row of its own.
             let room = size.0.saturating_sub(above.len() + 1);
-            let (end, left) = prompt::ask(&question.kind, &mut entry, room, self.style).map_err(|_| Interrupted)?;
+            let (end, left) =
+                prompt::ask(&question.kind, &mut entry, size, room, self.style).map_err(|_| Interrupted)?;
             self.erase(left + rows(&above, terminal::size().1))?;
             match end {
                 End::Interrupt => return Err(Interrupted.into()),

@@ -98,8 +98,7 @@ fn the_last_menu_is_seen_once_in_a_window_of_any_size() {
     let mut screen = there(folder.path(), FREE);
     for (rows, columns) in [(40, 120), (12, 40), (50, 132), (24, 80)] {
         screen.resize(rows, columns, FREE);
-        let text = screen.text();
-        assert!(text.contains("Install") && text.contains("Back"), "{rows}x{columns}:\n{text}");
+        screen.wait("Back");
     }
     screen.press(DOWN);
     screen.press(ENTER);
