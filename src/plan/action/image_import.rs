@@ -370,18 +370,18 @@ mod tests {
     fn a_file_on_this_machine_is_copied_to_the_node_in_pieces() {
         let folder = tempfile::tempdir().expect("a folder");
         let local = folder.path().join("web.img").to_str().expect("a path").to_owned();
-        std::fs::write(&local, vec![7; 1000]).expect("written");
+        std::fs::write(&local, vec![7; 100_000]).expect("written");
         let import = ImageImport { local, on_second: false, ..import("vm-web") };
         let judge = |there: &str| {
             let node = [says(""), says(""), says(NEW), says(""), says(there)];
             let seen = ProbeOutputs { outputs: [&node, &node[..3]], ..ProbeOutputs::NOTHING };
             (import.judge(At::First, &seen), import.orders(At::First, &seen).expect("orders"))
         };
-        let (state, orders) = judge("there 600 1000 1003\nfree 1000\n");
+        let (state, orders) = judge("there 60000 1000 1003\nfree 100000\n");
         let State::Drift(Change { progress: Some(progress), .. }) = state else { panic!("{state:?}") };
         assert_eq!((progress.percent, progress.eta_seconds), (Some(60.0), Some(2)));
-        assert_eq!(orders[0].cmd.stdin, vec![7; 400]);
-        let (_, orders) = judge("there 1000 1000 1005\nfree 1000\n");
+        assert_eq!(orders[0].cmd.stdin, vec![7; 40_000]);
+        let (_, orders) = judge("there 100000 1000 1005\nfree 100000\n");
         assert!(orders[0].cmd.stdin.is_empty() && orders[0].cmd.argv.contains(&"raw".to_owned()));
         assert!(matches!(judge("free 0\n").0, State::Refused(_)));
     }
