@@ -37,7 +37,7 @@ use anyhow::{Context, Result, bail};
 
 use crate::answers::load::Secrets;
 use crate::answers::{Answers, FencingMethod, LabProfile, Layout, Reach, load};
-use crate::command::{plan, print, say};
+use crate::command::{print, say};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
 use crate::run::cancel::Cancel;
@@ -258,16 +258,9 @@ fn on_machines(
     }
     print(&format!("proof: a second install changes nothing ({:.1} s)\n", again.elapsed().as_secs_f64()))?;
     times.add("proof: second install", again);
-    before.map_or(Ok(()), |before| checked::finished(setup, &before))?;
-    let options = plan::Options { step: None, offline: false, format: plan::Format::Text };
-    let planned = plan::text(setup, &options)?;
-    if !planned.ends_with(&format!("{}\n", plan::NOTHING_TO_DO)) {
-        bail!("`hapair plan` must find nothing to do on a finished pair, but it says:\n{planned}");
-    }
+    scenario.finish(setup, before.as_ref())?;
     print(&format!(
-        "proof: the plan of a finished pair\n  {}\n\ntime per step\n{}\n{}all proofs seen; {:.0} s from start to end\n",
-        plan::NOTHING_TO_DO,
-        times,
+        "\ntime per step\n{times}\n{}all proofs seen; {:.0} s from start to end\n",
         if setup.answers.pv_guests() {
             "not rehearsed: live migration, which this emulator can't do (see the top of this output)\n"
         } else {

@@ -1,5 +1,4 @@
-//! `hapair check` on the rehearsal's machines: it must accept fresh machines, and later it must not complain about
-//! anything that hapair created.
+//! `hapair check` on the rehearsal's machines: it must accept fresh machines.
 
 use anyhow::{Result, bail};
 
@@ -22,26 +21,6 @@ pub fn fresh(setup: &Setup) -> Result<Checked> {
         bail!("`hapair check` could not measure the network between the machines: {:?}", checked.wire);
     }
     Ok(checked)
-}
-
-/// Checks the finished pair: there must be no finding that the fresh machines didn't have.
-///
-/// # Errors
-/// When there is a new finding, which can only come from hapair's own changes.
-pub fn finished(setup: &Setup, before: &Checked) -> Result<()> {
-    let checked = check::on(setup, &setup.connect(false)?)?;
-    let new: Vec<String> = checked
-        .findings
-        .iter()
-        // The clocks of emulated machines drift while their host is busy.
-        .filter(|finding| finding.name != "clock")
-        .filter(|finding| !before.findings.iter().any(|known| known.name == finding.name && known.node == finding.node))
-        .map(|finding| format!("{}: {}", finding.name, finding.sentence()))
-        .collect();
-    if !new.is_empty() {
-        bail!("`hapair check` complains about what hapair created: {}", new.join("; "));
-    }
-    print("proof: `hapair check` finds nothing on the finished pair that it did not find before\n")
 }
 
 fn indented(text: &str) -> String {

@@ -11,8 +11,10 @@ use super::guest_proof::GuestProof;
 use super::proof::{self, Stage};
 use super::times::Times;
 use crate::answers::Layout;
+use crate::command::check::Checked;
+use crate::run::setup::Setup;
 
-/// The parts of a rehearsal between the check of the fresh machines and the second install.
+/// The parts of a rehearsal that follow the check of the fresh machines.
 pub trait Scenario {
     /// The hapair that is rehearsed, if it is not the program that runs now.
     fn program(&self) -> Option<PathBuf> {
@@ -24,6 +26,11 @@ pub trait Scenario {
 
     /// Runs the proofs on the installed pair; the first that fails is the error.
     fn prove(&self, stage: &mut Stage<'_>, times: &mut Times) -> Result<()>;
+
+    /// Runs after the second install. `fresh` is what `hapair check` found before the first one.
+    fn finish(&self, _setup: &Setup, _fresh: Option<&Checked>) -> Result<()> {
+        Ok(())
+    }
 }
 
 /// `hapair rehearse` itself.

@@ -5,6 +5,7 @@ mod by_hand;
 mod disks;
 mod drilled;
 mod faults;
+mod finished;
 mod guests;
 mod imported;
 mod matrix;

@@ -6,6 +6,7 @@ use std::time::Instant;
 use anyhow::{Context, Result};
 use clap::Parser;
 use hapair::answers::{LabProfile, Layout};
+use hapair::command::check::Checked;
 use hapair::command::{say, step};
 use hapair::drill::Part;
 use hapair::exit;
@@ -15,11 +16,11 @@ use hapair::lab::scenario::{self, Scenario};
 use hapair::lab::times::Times;
 use hapair::lab::{self, Options};
 use hapair::plan::step::Catalog;
-use hapair::run::setup::GlobalOptions;
+use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::faults::{self, Fault};
 use crate::process_lists::ProcessLists;
-use crate::{by_hand, disks, drilled, guests, imported, mixed_up, on_node, undone};
+use crate::{by_hand, disks, drilled, finished, guests, imported, mixed_up, on_node, undone};
 
 /// The variable with the options, one on each line: the test harness takes the command line for itself.
 pub(crate) const OPTIONS: &str = "REHEARSAL_OPTIONS";
@@ -154,5 +155,10 @@ impl Scenario for Matrix {
             undone::prove(stage, &mut guest, killed)?;
         }
         Ok(())
+    }
+
+    fn finish(&self, setup: &Setup, fresh: Option<&Checked>) -> Result<()> {
+        fresh.map_or(Ok(()), |fresh| finished::prove_check(setup, fresh))?;
+        finished::prove_plan(setup)
     }
 }

@@ -1,0 +1,31 @@
+//! On a finished pair, `hapair check` must not complain about anything that hapair created, and `hapair plan` finds nothing to do.
+
+use anyhow::{Result, ensure};
+use hapair::command::check::{self, Checked};
+use hapair::command::{plan, print};
+use hapair::run::setup::Setup;
+
+/// There must be no finding that the fresh machines didn't have.
+pub(super) fn prove_check(setup: &Setup, fresh: &Checked) -> Result<()> {
+    let checked = check::on(setup, &setup.connect(false)?)?;
+    let new: Vec<String> = checked
+        .findings
+        .iter()
+        // The clocks of emulated machines drift while their host is busy.
+        .filter(|finding| finding.name != "clock")
+        .filter(|finding| !fresh.findings.iter().any(|known| known.name == finding.name && known.node == finding.node))
+        .map(|finding| format!("{}: {}", finding.name, finding.sentence()))
+        .collect();
+    ensure!(new.is_empty(), "`hapair check` complains about what hapair created: {}", new.join("; "));
+    print("proof: `hapair check` finds nothing on the finished pair that it did not find before\n")
+}
+
+pub(super) fn prove_plan(setup: &Setup) -> Result<()> {
+    let planned = plan::text(setup, &plan::Options { step: None, offline: false, format: plan::Format::Text })?;
+    let nothing = format!("{}\n", plan::NOTHING_TO_DO);
+    ensure!(
+        planned.ends_with(&nothing),
+        "`hapair plan` must find nothing to do on a finished pair, but it says:\n{planned}"
+    );
+    print(&format!("proof: the plan of a finished pair\n  {nothing}"))
+}
