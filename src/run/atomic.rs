@@ -10,11 +10,8 @@ use std::path::Path;
 /// # Errors
 /// When it can't be written; what was there before is still there then.
 pub fn write(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    let mut file = tempfile::Builder::new().permissions(Permissions::from_mode(mode)).tempfile_in(folder(path))?;
-    file.write_all(bytes)?;
-    file.as_file().sync_all()?;
-    file.persist(path)?;
-    Ok(())
+    let file = tempfile::Builder::new().permissions(Permissions::from_mode(mode)).tempfile_in(folder(path))?;
+    finish(file, path, bytes)
 }
 
 /// Replaces a file, which keeps its owner, group and mode, as far as this user may set them.
@@ -23,10 +20,14 @@ pub fn write(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
 /// As [`write()`].
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let old = path.metadata()?;
-    let mut file = tempfile::Builder::new().tempfile_in(folder(path))?;
+    let file = tempfile::Builder::new().tempfile_in(folder(path))?;
     // Only root may give a file away; a member of its group can still keep that.
     let _ = fchown(&file, Some(old.uid()), Some(old.gid())).or_else(|_| fchown(&file, None, Some(old.gid())));
     file.as_file().set_permissions(Permissions::from_mode(old.mode() & 0o777))?;
+    finish(file, path, bytes)
+}
+
+fn finish(mut file: tempfile::NamedTempFile, path: &Path, bytes: &[u8]) -> io::Result<()> {
     file.write_all(bytes)?;
     file.as_file().sync_all()?;
     file.persist(path)?;
