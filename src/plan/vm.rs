@@ -12,7 +12,7 @@ use crate::pair::drbd::Device;
 use crate::pair::lvm::{GROUP, Lvm};
 use crate::pair::refusal::{Refusal, RefusalKind};
 use crate::plan::action::join_ban;
-use crate::plan::operation::Invocation;
+use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::mirror;
 
 pub use disk::is_label;
@@ -91,7 +91,8 @@ pub struct VmState<'a> {
 
 /// The move of a resource that runs on `host`.
 pub fn move_invocation(vm: &str, nodes: [&str; 2], host: At, to: At) -> Invocation {
-    Invocation::new("vm-move", json!({"vm": vm, "node": nodes[to], "host": nodes[host], "peer": nodes[to.peer()]}))
+    let (node, host, peer) = (nodes[to], nodes[host], nodes[to.peer()]);
+    Invocation::new("vm-move", json!({"vm": vm, "node": node, "host": host, "peer": peer, "run": run_id()}))
 }
 
 fn refuse<T>(what: impl Into<String>, next: impl Into<String>) -> Result<T, Refusal> {

@@ -1,4 +1,4 @@
-# Comes after locate.sh. Moves the VM $1 to the node $2, away from $3.
+# Comes after locate.sh. Moves the VM $1 to the node $2, away from $3. $4 tells this run from others.
 #
 # The VM is banned from its node, not called to the other one: with a stickiness of INFINITY (the tutorial's) it would stay, even if the
 # other node had a score of INFINITY too. The ban must not outlast the move, or the VM would have nowhere to go later.
@@ -22,13 +22,15 @@ apply() {
 		crm_resource --resource "$1" --ban --node "$3" --lifetime PT1H && crm_resource --wait --timeout=3300s
 		moved=$?
 	done
+	# With failback it leaves again as soon as the ban is lifted, perhaps before the check.
+	if runs_on "$1" "$2"; then mkdir -p /run/hapair && echo "$4" >"/run/hapair/arrived-$1"; fi
 	# This removes only the constraints of crm_resource itself, never that of DRBD's fence handler.
 	crm_resource --resource "$1" --clear || exit 1
 	exit $moved
 }
 
 check() {
-	runs_on "$1" "$2"
+	grep -qsxF "$4" "/run/hapair/arrived-$1" || runs_on "$1" "$2"
 }
 
 # Only libvirt has figures, and only on the node that sends.

@@ -2,7 +2,9 @@ usage: hapair vm move VM NODE
 title: "Move {{ vm }} to {{ node }}"
 why: |
   Migrates the running VM. It is banned from its node for the time of the move, once Pacemaker's
-  scheduler has confirmed that this would not stop it.
+  scheduler has confirmed that this would not stop it. With `prefer` and a stickiness below
+  100, the cluster then moves it back to the node that it prefers.
+example: { run: "1" }
 refused:
   - the VM is not running
   - the target is down, in standby or in maintenance, or a constraint keeps the VM off it
@@ -13,6 +15,6 @@ actions:
     script:
       title: "move {{ vm }} to {{ node }}"
       files: [locate.sh, move.sh]
-      args: ["{{ vm }}", "{{ node }}", "{{ peer }}"]
+      args: ["{{ vm }}", "{{ node }}", "{{ peer }}", "{{ run }}"]
       timeout: 43200
       progress: true
