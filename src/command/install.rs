@@ -10,7 +10,9 @@ use crate::command::step;
 use crate::exit;
 use crate::judge::preflight;
 use crate::node::At;
+use crate::pair::guest::taken;
 use crate::plan::Plan;
+use crate::plan::variables::language;
 use crate::run::continuation;
 use crate::run::event::Event;
 use crate::run::failure::{Failure, refused, unanswered};
@@ -164,6 +166,10 @@ fn notes(setup: &Setup, survey: &Survey, lines: &[journal::Line]) -> Vec<String>
         notes.push(format!(
             "the previous run ended in the step {step} on {node}, during: {title}; everything is checked again"
         ));
+    }
+    for (vm, own) in setup.answers.vms.iter().filter_map(|vm| Some((&vm.name, vm.definition()?))) {
+        let obstacles = taken::read(language(&setup.answers), &own.text).unwrap_or_default().obstacles;
+        notes.extend(obstacles.iter().map(|why| format!("{vm} stays as it is, but check {}: {why}", own.path)));
     }
     if setup.answers.fencing.skip_proof {
         notes.push(

@@ -17,7 +17,7 @@ use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
 use crate::pair::facts::vm_identity::VmIdentity;
-use crate::pair::guest::taken::{Place, adapt, describe};
+use crate::pair::guest::taken::{self, Place, adapt};
 use crate::pair::guest::{Language, masked};
 use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
@@ -44,6 +44,8 @@ pub struct Found {
     pub new_node: Option<At>,
     /// UUID and machine type of the VMs that already have them, by name.
     pub vm_identities: BTreeMap<String, VmIdentity>,
+    /// The resources that the cluster already has.
+    pub defined: BTreeSet<String>,
 }
 
 /// Everything that the variables are built from.
@@ -140,7 +142,7 @@ impl Source<'_> {
 
     /// What the devices of an existing guest need, and Debian only recommends.
     fn guest_packages(&self, vm: &Vm) -> Vec<&str> {
-        let described = vm.definition().and_then(|own| describe(language(self.answers), &own.text).ok());
+        let described = vm.definition().and_then(|own| taken::read(language(self.answers), &own.text).ok());
         described.map(|guest| self.platform.packages(&guest.packages)).unwrap_or_default()
     }
 

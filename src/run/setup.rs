@@ -18,7 +18,7 @@ use crate::node::target::Target;
 use crate::node::{At, Lost, Node, Output, Pair, ReadOnly, Transport, host_key, quote};
 use crate::pair::facts::{self, Depth, Facts};
 use crate::pair::guest::masked;
-use crate::pair::guest::taken::describe;
+use crate::pair::guest::taken;
 use crate::plan::Plan;
 use crate::plan::platform::{self, Platform};
 use crate::plan::secrets::Secrets;
@@ -367,6 +367,7 @@ impl Setup {
         Found {
             new_node: At::BOTH.into_iter().find(|at| resources[*at].is_none() && resources[at.peer()] > Some(0)),
             vm_identities: facts::vm_identity::of_pair(facts.each_ref().map(|facts| &facts.vm_identities)),
+            defined: facts.iter().flat_map(|facts| facts.vm_identities.defined.iter().cloned()).collect(),
             ssh_ports: At::BOTH.map(port),
             // Both nodes have the same files, but in the middle of an install only one may have them.
             drbd_minors: facts.iter().rev().flat_map(|facts| facts.presence.drbd_minors.iter().cloned()).collect(),
@@ -428,8 +429,10 @@ impl Setup {
             return Err(refused(None, what, "add the size to the VM in the answers").into());
         }
         for vm in &answers.vms {
+            // A VM that the cluster has already stays as it is.
+            let read = if found.defined.contains(&vm.name) { taken::read } else { taken::describe };
             let why =
-                vm.definition().and_then(|own| describe(language(answers), &own.text).err().map(|why| (own, why)));
+                vm.definition().and_then(|own| read(language(answers), &own.text).err().map(|why| (own, why)));
             if let Some((own, why)) = why {
                 return Err(refused(None, format!("{}: {}: {why}", vm.name, own.path), "correct that file").into());
             }

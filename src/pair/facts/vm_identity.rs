@@ -1,6 +1,6 @@
 //! What makes a VM the same computer after each start: its UUID and the version of its machine type.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::node::{Cmd, Output};
 
@@ -18,6 +18,8 @@ pub struct VmIdentity {
 pub struct VmIdentities {
     recorded: BTreeMap<String, VmIdentity>,
     running: BTreeMap<String, VmIdentity>,
+    /// The resources of its cluster, VMs among them.
+    pub defined: BTreeSet<String>,
 }
 
 /// The identities of a pair's VMs. A guest without a record keeps the identity that it runs with.
@@ -34,6 +36,9 @@ pub(super) fn parse(outputs: &[Output]) -> VmIdentities {
     let [text] = super::texts(outputs);
     let mut found = VmIdentities::default();
     for (file, line) in text.lines().filter_map(|line| line.split_once(':')) {
+        if file == "cib" {
+            found.defined.insert(line.to_owned());
+        }
         let between = |start: &str, end: &str| file.strip_prefix(start)?.strip_suffix(end).map(str::to_owned);
         let identity = if let Some(name) = between("/var/lib/hapair/identity-", ".conf") {
             found.recorded.entry(name).or_default()

@@ -26,6 +26,8 @@ pub struct Described {
     pub packages: Vec<&'static str>,
     /// What will be different on the pair, each as a sentence.
     pub changes: Vec<String>,
+    /// Why it should not be taken over, although a configuration for the pair can be made of it.
+    pub obstacles: Vec<String>,
 }
 
 /// What the pair gives a guest.
@@ -53,11 +55,20 @@ pub struct Place<'a> {
     pub uefi: Option<(&'a str, &'a str, &'a str)>,
 }
 
+/// Reads the configuration of a guest that is to be taken over.
+///
+/// # Errors
+/// As [`read`], and the first of its obstacles.
+pub fn describe(language: Language, text: &str) -> Result<Described, String> {
+    let guest = read(language, text)?;
+    guest.obstacles.first().cloned().map_or(Ok(guest), Err)
+}
+
 /// Reads a configuration.
 ///
 /// # Errors
 /// When it is none, or has a disk that can't be taken over; with a message for the user.
-pub fn describe(language: Language, text: &str) -> Result<Described, String> {
+pub fn read(language: Language, text: &str) -> Result<Described, String> {
     let proxmox =
         |line: &str| ["memory: ", "cores: ", "scsi0: ", "virtio0: ", "net0: "].iter().any(|key| line.starts_with(key));
     match language {

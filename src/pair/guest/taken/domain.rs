@@ -20,12 +20,13 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     if !domain.has_tag_name("domain") {
         return Err(format!("it is not a libvirt domain: it begins with <{}>", domain.tag_name().name()));
     }
+    let mut obstacles = Vec::new();
     if let Some(kind) = domain.attribute("type").filter(|kind| !["kvm", "qemu"].contains(kind)) {
-        return Err(format!("it is a domain of type {kind}, which KVM can't run"));
+        obstacles.push(format!("it is a domain of type {kind}, which KVM can't run"));
     }
     let arch = child(domain, "os").and_then(|os| attribute(os, "type", "arch"));
     if let Some(arch) = arch.filter(|arch| !["x86_64", "i686"].contains(arch)) {
-        return Err(format!("it is a guest for {arch}, and the nodes are x86_64"));
+        obstacles.push(format!("it is a guest for {arch}, and the nodes are x86_64"));
     }
     let mut disks = Vec::new();
     for disk in devices(domain) {
@@ -40,7 +41,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         let path = ["file", "dev"].iter().find_map(|key| attribute(disk, "source", key));
         let name = attribute(disk, "target", "dev").unwrap_or("?");
         if disk.descendants().any(|inner| inner.has_tag_name("encryption")) {
-            return Err(format!(
+            obstacles.push(format!(
                 "its disk {name} is encrypted with a key that only this host has; decrypt it first, with qemu-img convert and its \
                  --object secret, and remove <encryption>"
             ));
@@ -68,6 +69,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     Ok(Described {
         packages: packages.into_iter().filter(|(_, needed)| *needed).map(|(group, _)| group).collect(),
         changes: changes(domain),
+        obstacles,
         memory_mib: memory(domain),
         vcpus: child(domain, "vcpu").and_then(content).and_then(|number| number.parse().ok()),
         uefi: os.is_some_and(has_uefi),

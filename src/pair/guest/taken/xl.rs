@@ -5,11 +5,8 @@ use crate::pair::guest::xl::{Assignments, is_cd, option, target};
 
 pub(super) fn describe(text: &str) -> Result<Described, String> {
     let guest = Assignments::read(text);
-    if let Some(line) = guest.unreadable_line() {
-        return Err(format!(
-            "line {line}: xl reads only strings in quotes, numbers and lists of them; write the value itself"
-        ));
-    }
+    let unreadable = |line| format!("line {line}: xl reads only strings in quotes, numbers and lists of them; write the value itself");
+    let mut obstacles = Vec::from_iter(guest.unreadable_line().map(unreadable));
     let one = |key: &str| guest.one(key);
     let (cds, own): (Vec<&String>, Vec<&String>) = guest.all("disk").iter().partition(|disk| is_cd(disk));
     for disk in own {
@@ -19,7 +16,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
             ));
         }
         if device(disk).is_none() {
-            return Err(format!("the guest's name for its disk {disk:?} can't be read; use one like xvda or hda"));
+            obstacles.push(format!("the guest's name for its disk {disk:?} can't be read; use one like xvda or hda"));
         }
     }
     let hvm = [one("type"), one("builder")].contains(&Some("hvm"));
@@ -38,12 +35,14 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         return Err(format!("its disk {disk:?} is not a local file or device; copy it to one, and name that"));
     }
     if disks.is_empty() {
-        return Err("it has no disk, so it is not the configuration of a guest that can be taken over".to_owned());
+        obstacles.push("it has no disk, so it is not the configuration of a guest that can be taken over".to_owned());
+        return Err(obstacles.remove(0));
     }
     let given = |card: &str, key: &str| option(card, key).filter(|value| !value.is_empty()).map(str::to_owned);
     Ok(Described {
         packages: if hvm { vec!["hvm"] } else { Vec::new() },
         changes,
+        obstacles,
         memory_mib: one("memory").or_else(|| one("maxmem")).and_then(number),
         vcpus: one("vcpus").and_then(number).and_then(|count| count.try_into().ok()),
         uefi: ["firmware", "bios"].into_iter().filter_map(one).any(|firmware| ["uefi", "ovmf"].contains(&firmware)),
@@ -125,6 +124,7 @@ pub(super) fn adapt(text: &str, place: &Place<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::pair::guest::{Language, taken};
 
     const GUEST: &str = "# A guest of xen-tools\nbootloader = 'pygrub'\nvcpus = '2'\nmemory = '1024'\nroot = '/dev/xvda2 ro'\n\
         disk = [\n  'phy:/dev/vg0/mail-disk,xvda2,w',\n  'phy:/dev/vg0/mail-swap,xvda1,w',\n  '/srv/a.iso,raw,hdc,cdrom',\n]\n\
@@ -194,7 +194,10 @@ mod tests {
             ("phy:/dev/a", "drbd:web", "sh-dev web"),
             ("hdb", "0x301", "can't be read"),
         ] {
-            assert!(describe(&old.replace(part, new)).is_err_and(|said| said.contains(why)), "{why}");
+            let found = taken::describe(Language::Xl, &old.replace(part, new));
+            assert!(found.is_err_and(|said| said.contains(why)), "{why}");
         }
+        // Such a guest may run on a pair already.
+        assert!(taken::read(Language::Xl, &old.replace("hdb", "0x301")).is_ok_and(|guest| guest.obstacles.len() == 1));
     }
 }
