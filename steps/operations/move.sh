@@ -16,7 +16,7 @@ apply() {
 	fi
 
 	# The ban expires by itself, in case this node dies. A large guest may need longer, so it is renewed after each timeout (124).
-	moved=124 rounds=0
+	moved=124 rounds=0 earlier=$(failed_migrations "$1")
 	while [ $moved -eq 124 ] && [ $rounds -lt 12 ]; do
 		rounds=$((rounds + 1))
 		crm_resource --resource "$1" --ban --node "$3" --lifetime PT1H && crm_resource --wait --timeout=3300s
@@ -26,7 +26,17 @@ apply() {
 	if runs_on "$1" "$2"; then mkdir -p /run/hapair && echo "$4" >"/run/hapair/arrived-$1"; fi
 	# This removes only the constraints of crm_resource itself, never that of DRBD's fence handler.
 	crm_resource --resource "$1" --clear || exit 1
+	# Pacemaker answers a failed migration with a stop and a start, so the VM arrives all the same.
+	if failed_migrations "$1" | grep -qvxF -e "$earlier"; then
+		echo "the live migration of $1 has failed, so the cluster has stopped the guest and started it again; hapair status says why" >&2
+		exit 1
+	fi
 	exit $moved
+}
+
+failed_migrations() {
+	cibadmin -Q -A "//lrm_resource[@id='$1']/lrm_rsc_op[starts-with(@operation,'migrate_')][@rc-code!='0']" 2>/dev/null |
+		grep -o 'transition-key="[^"]*"'
 }
 
 check() {

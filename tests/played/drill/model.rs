@@ -224,14 +224,14 @@ impl Model {
             self.written.push(format!("node{}: {}", node + 1, short(cmd)));
         }
         Ok(match words.as_slice() {
-            ["sh", _, _, _, id, _, from] if script.ends_with("apply \"$@\"") => {
+            ["sh", _, _, _, id, _, from, _] if script.ends_with("apply \"$@\"") => {
                 let ban = if *id == "vm01" { &mut self.vm_banned } else { &mut self.banned };
                 *ban = Some(usize::from(*from == "node2"));
                 self.go_on();
                 (self.banned, self.vm_banned) = (None, None);
                 says("")
             }
-            ["sh", _, _, _, id, to, _] if script.ends_with("check \"$@\"") => {
+            ["sh", _, _, _, id, to, _, _] if script.ends_with("check \"$@\"") => {
                 let host = if *id == "vm01" { self.vm_host } else { self.host };
                 if *to == format!("node{}", host + 1) { says("") } else { fails(1, "") }
             }
