@@ -63,7 +63,11 @@ case $pending in
 *--rs-discard-granularity=*)
 	# The kernel raises this option to the pool's chunk size, or drops it if the disk can't discard. `adjust` would set it again every time.
 	own=$(drbdsetup show "$1" 2>/dev/null | grep -m 1 -o 'rs-discard-granularity[^;]*;')
-	pending=$(drbdadm dump 2>/dev/null </dev/null | sed "s/rs-discard-granularity[^;]*;/$own/" | drbdadm -c - -d adjust "$1" 2>/dev/null)
+	# `dump` leaves out the size of a volume, so only the files themselves can tell whether that has changed.
+	pending=$(
+		printf '%s\n' "$pending" | grep 'resize '
+		drbdadm dump 2>/dev/null </dev/null | sed "s/rs-discard-granularity[^;]*;/$own/" | drbdadm -c - -d adjust "$1" 2>/dev/null | grep -v 'resize '
+	)
 	;;
 esac
 set -f
