@@ -12,8 +12,11 @@ mod hypervisor;
 pub mod ids;
 pub mod lab;
 pub mod load;
+mod networks;
 mod nodes;
+mod origin;
 mod packages;
+mod provisioning;
 pub mod schema;
 mod storage;
 pub mod tree;
@@ -28,10 +31,13 @@ pub use fencing::{ANOTHER_WAY, Bmc, Fencing, FencingMethod, GOES_WITH_THE_POWER}
 pub use hypervisor::{Accelerator, Hypervisor, HypervisorKind};
 pub use lab::LabProfile;
 pub use load::{LoadError, Loaded, Problem, Problems, Secrets, file, text};
+pub use networks::Network;
 pub use nodes::{NodeAnswers, Reach};
+pub use origin::{Download, Machine, Origin};
 pub use packages::Packages;
+pub use provisioning::{CloudInit, Os, Provisioning};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
-pub use vms::{Definition, Disk, Firmware, Image, Interface, Machine, Origin, Vm, VmSource};
+pub use vms::{Definition, Disk, Firmware, Image, Interface, Vm, VmSource};
 
 /// Shown in place of a secret, whatever its length.
 pub const MASK: &str = "********";
@@ -83,6 +89,9 @@ pub struct Answers {
     pub fencing: Fencing,
     /// Cluster properties that users may want to tune.
     pub cib: Cib,
+    /// The bridges that hapair creates.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub networks: Vec<Network>,
     /// The virtual machines.
     pub vms: Vec<Vm>,
     /// Set only in a rehearsal; an answers file can't set it.

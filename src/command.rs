@@ -6,6 +6,7 @@ pub mod check;
 pub mod consent;
 pub mod drill;
 pub mod explain;
+mod first_login;
 pub mod install;
 pub mod manual;
 pub mod node;

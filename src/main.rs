@@ -122,11 +122,15 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                 return operate(&answers, &args, confirm, |how| command::vm::described::run(&setup, &vm, &edit, how));
             }
             let setup = load_live(&answers, places, ignore, &[hapair::plan::vm::POOL_RESERVE])?;
-            if let cli::vm::Order::Console { name } = &order {
+            if let cli::vm::Order::Console { name, vnc, port } = &order {
                 if args.dry_run || args.format != Format::Text {
                     return Err(WrongUsage("a console has neither --dry-run nor --format".to_owned()).into());
                 }
-                return command::vm::console::run(&setup, name);
+                return if *vnc {
+                    command::vm::screen::run(&setup, name, *port)
+                } else {
+                    command::vm::console::run(&setup, name)
+                };
             }
             let Some((vm, request, confirm)) = order.operation(&setup.answers)? else {
                 return command::vm::list::run(&setup, args.format).map(|()| exit::DONE);

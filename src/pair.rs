@@ -9,5 +9,6 @@ pub mod guest;
 pub mod health;
 pub mod image;
 pub mod lvm;
+pub mod network;
 pub mod refusal;
 pub mod unfit;

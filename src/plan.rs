@@ -104,7 +104,10 @@ impl Plan {
             .map(|(vm, values)| pair.of_vm(values, source.choices(Some(vm)), templates))
             .collect::<Result<Vec<_>>>()?;
         let volumes: Vec<Given> = vms.iter().flat_map(Given::volumes).collect();
-        let all = All { pair, vms, volumes };
+        let cds = vms.iter().flat_map(Given::cds).collect();
+        let networks = first["networks"].as_array().into_iter().flatten();
+        let networks = networks.map(|network| pair.with("network", network)).collect();
+        let all = All { pair, vms, volumes, cds, networks };
         let steps = catalog
             .steps
             .iter()
@@ -186,6 +189,9 @@ fn reason(step: &Step, choices: &Choices) -> String {
     if choices.get("hypervisor").is_some_and(|kind| kind == "stand-in") && step.when.contains_key("hypervisor") {
         return "not rehearsed by this engine: it has no hypervisor".to_owned();
     }
+    if step.when.contains_key("networks") {
+        return "only with `networks` in the answers".to_owned();
+    }
     let wanted: Vec<String> = step.when.iter().map(|(key, any)| format!("{key}: {}", any.0.join(" or "))).collect();
     format!("only with {}", wanted.join(", "))
 }
@@ -195,6 +201,8 @@ struct All {
     pair: Given,
     vms: Vec<Given>,
     volumes: Vec<Given>,
+    cds: Vec<Given>,
+    networks: Vec<Given>,
 }
 
 /// What an action is rendered with.
@@ -222,12 +230,23 @@ impl Given {
     fn volumes(&self) -> Vec<Self> {
         let volumes = self.vm.as_ref().and_then(|vm| vm["volumes"].as_array()).into_iter().flatten();
         let one = |volume: &Value| {
-            let mut choices = self.choices.clone();
-            choices.insert("image".to_owned(), volume["image"].as_str().unwrap_or_default().to_owned());
-            let variables = self.variables.each_ref().map(|variables| variables.with("volume", volume));
-            Self { vm: self.vm.clone(), choices, variables }
+            let mut given = self.with("volume", volume);
+            given.choices.insert("image".to_owned(), volume["image"].as_str().unwrap_or_default().to_owned());
+            given
         };
         volumes.map(one).collect()
+    }
+
+    /// The same for each CD of this VM.
+    fn cds(&self) -> Vec<Self> {
+        let cds = self.vm.as_ref().and_then(|vm| vm["cds"].as_array()).into_iter().flatten();
+        cds.map(|cd| self.with("cd", cd)).collect()
+    }
+
+    /// The same with one more variable.
+    fn with(&self, name: &'static str, value: &Value) -> Self {
+        let variables = self.variables.each_ref().map(|variables| variables.with(name, value));
+        Self { vm: self.vm.clone(), choices: self.choices.clone(), variables }
     }
 
     fn name(&self) -> Option<String> {
@@ -241,6 +260,8 @@ fn actions(entries: &[&Entry], templates: &Templates, all: &All) -> Result<Vec<P
         let each = match entry.each {
             Some(Loop::Vms) => &all.vms,
             Some(Loop::Volumes) => &all.volumes,
+            Some(Loop::Cds) => &all.cds,
+            Some(Loop::Networks) => &all.networks,
             None => std::slice::from_ref(&all.pair),
         };
         for given in each.iter().filter(|given| holds(&entry.when, &given.choices)) {

@@ -3,6 +3,7 @@
 pub mod atomic;
 pub mod cancel;
 pub mod continuation;
+pub mod download;
 pub mod engine;
 pub mod event;
 pub mod failure;

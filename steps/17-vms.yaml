@@ -54,8 +54,75 @@ actions:
   # Read back by every later run, so that a guest stays the same computer.
   - file:
       path: "/var/lib/hapair/identity-{{ vm.name }}.conf"
-      content: "uuid={{ vm.uuid }}\nmachine-version={{ vm.machine_version }}\n"
+      content: "uuid={{ vm.uuid }}\nmachine-version={{ vm.machine_version }}\n{% if vm.screen %}screen=true\n{% endif %}"
     when: { messaging: corosync, hypervisor: [xen, kvm], image: [demo, file, from, blank] }
+    for: vms
+    on_rejoin: messaging
+
+  # CDs and cloud-init's seed are read-only, so each node has a copy of its own.
+  - file:
+      path: "{{ vm.media }}/media.sh"
+      template: vm/media.tera
+    when: { hypervisor: [xen, kvm], media: true }
+    for: vms
+    on_rejoin: messaging
+  - cd:
+      vm: "{{ vm.name }}"
+      source: "{{ cd.source }}"
+      on_second: "{{ cd.on_second }}"
+      here: "{{ cd.here }}"
+      path: "{{ cd.path }}"
+      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
+    when: { hypervisor: [xen, kvm] }
+    for: cds
+    on_rejoin: messaging
+  - file:
+      path: "{{ vm.media }}/seed/meta-data"
+      content: "{{ vm.cloud_init.meta_data }}"
+    when: { hypervisor: [xen, kvm], cloud_init: true }
+    for: vms
+    on_rejoin: messaging
+  - file:
+      path: "{{ vm.media }}/seed/vendor-data"
+      content: "{{ vm.cloud_init.vendor_data }}"
+    when: { hypervisor: [xen, kvm], cloud_init: true }
+    for: vms
+    on_rejoin: messaging
+  - file:
+      path: "{{ vm.media }}/seed/network-config"
+      content: "{{ vm.cloud_init.network_config }}"
+    when: { hypervisor: [xen, kvm], cloud_init: true }
+    for: vms
+    on_rejoin: messaging
+  - file:
+      path: "{{ vm.media }}/seed/user-data"
+      content: "{{ vm.cloud_init.user_data }}"
+      mode: "0600"
+      secret: "true"
+    when: { hypervisor: [xen, kvm], cloud_init: true }
+    for: vms
+    on_rejoin: messaging
+  - command:
+      title: "create the cloud-init seed of {{ vm.name }}"
+      run: [sh, "{{ vm.media }}/media.sh", seed]
+      unless: [sh, "{{ vm.media }}/media.sh", seed-is-current]
+      undo: [rm, -f, "{{ vm.seed }}", "{{ vm.media }}/seed.sum"]
+    when: { hypervisor: [xen, kvm], cloud_init: true }
+    for: vms
+    on_rejoin: messaging
+
+  # A TPM whose state is on the VM's mirror.
+  - file:
+      path: "{{ vm.dir }}/tpm.pl"
+      template: vm/tpm.pl.tera
+    when: { tpm: true }
+    for: vms
+    on_rejoin: messaging
+  - command:
+      title: let QEMU connect to the TPMs of its guests
+      run: [sh, -c, 'echo "  /run/hapair-tpm/*/socket rw,  # hapair" >>"$0"', /etc/apparmor.d/local/abstractions/libvirt-qemu]
+      unless: [sh, -c, '[ ! -d "${0%/*}" ] || grep -qs hapair-tpm "$0"', /etc/apparmor.d/local/abstractions/libvirt-qemu]
+    when: { tpm: true }
     for: vms
     on_rejoin: messaging
 
@@ -113,6 +180,8 @@ actions:
       source: "{{ volume.source }}"
       on_second: "{{ volume.source_on_second }}"
       local: "{{ volume.source_here }}"
+      url: "{{ volume.url }}"
+      member: "{{ volume.member }}"
       target: "{{ volume.path }}"
       mib: "{{ volume.mib }}"
       mount: "{{ storage.mount }}"
@@ -183,7 +252,7 @@ actions:
   - command:
       title: "create the demo guest {{ vm.name }}"
       run: [sh, "{{ vm.dir }}/demo-guest.sh"]
-      unless: [sh, -c, '[ -s "$1/vmlinuz" ] && [ -s "$1/initrd.img" ]', sh, "{{ vm.dir }}"]
+      unless: [sh, -c, '[ -s "$1/vmlinuz" ] && [ -s "$1/initrd.img" ]', sh, "{{ vm.kernel_dir }}"]
       timeout: "900"
     when: { layout: drbd-per-vm, hypervisor: [xen, kvm], image: demo }
     for: vms
@@ -201,6 +270,8 @@ actions:
       source: "{{ volume.source }}"
       on_second: "{{ volume.source_on_second }}"
       local: "{{ volume.source_here }}"
+      url: "{{ volume.url }}"
+      member: "{{ volume.member }}"
       target: "{{ volume.path }}"
       mib: "{{ volume.mib }}"
       resource: "{{ vm.mirror }}"
@@ -223,7 +294,7 @@ actions:
         - sh
         - "{{ vm.mirror }}"
         - "{{ volume.path }}"
-        - "{{ platform.paths.uefi_variables }}"
+        - "{% if vm.os == 'windows' %}{{ platform.paths.uefi_secure_variables }}{% else %}{{ platform.paths.uefi_variables }}{% endif %}"
         - "hapair/{{ volume.backing }}"
       unless: [sh, -c, '! lvs --noheadings -o lv_tags "$1" 2>/dev/null | grep -qw hapair-empty', sh, "hapair/{{ volume.backing }}"]
       scope: pair
@@ -255,6 +326,20 @@ actions:
       section: configuration
       template: cib/mirrored-vm.xml.tera
     when: { layout: drbd-per-vm, messaging: corosync }
+    for: vms
+
+  # A CD that is no longer in the answers. A guest that still had it could not migrate, so it is deleted last.
+  - command:
+      title: "eject the CDs that {{ vm.name }} no longer has"
+      run: [sh, "{{ vm.media }}/media.sh", eject, "{% for cd in vm.cds %}{{ cd.path }} {% endfor %}"]
+      unless: [sh, "{{ vm.media }}/media.sh", ejected, "{% for cd in vm.cds %}{{ cd.path }} {% endfor %}"]
+    when: { hypervisor: [xen, kvm], media: true }
+    for: vms
+  - command:
+      title: "delete the CDs that {{ vm.name }} no longer has"
+      run: [sh, "{{ vm.media }}/media.sh", clean, "{% for cd in vm.cds %}{{ cd.path }} {% endfor %}"]
+      unless: [sh, "{{ vm.media }}/media.sh", is-clean, "{% for cd in vm.cds %}{{ cd.path }} {% endfor %}"]
+    when: { hypervisor: [xen, kvm], media: true }
     for: vms
 
   - stale-probes:

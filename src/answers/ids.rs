@@ -310,6 +310,7 @@ mod tests {
         };
         let vm = |(name, prefers): &(&str, bool)| Vm {
             shutdown_timeout: None,
+            provisioning: crate::answers::Provisioning::default(),
             name: (*name).to_owned(),
             source: VmSource::Config { path: String::new() },
             prefer: prefers.then(|| "node1".to_owned()),

@@ -111,6 +111,38 @@ pub fn unwritten(source: &str, name: &Path, base: &Path, kept: &BTreeMap<String,
     load(source, name, References { secrets: Secrets::Resolve, env: &environment, base, kept }, false)
 }
 
+/// A text of at most 64 KiB, without the line breaks at its end. `path` may begin with `~`, or be relative to `base`.
+///
+/// # Errors
+/// Why it can't be read.
+pub fn small_text(path: &str, base: &Path) -> Result<String, String> {
+    References { secrets: Secrets::Resolve, env: &environment, base, kept: &BTreeMap::new() }.file(path)
+}
+
+/// The public SSH keys in a file, at least one.
+///
+/// # Errors
+/// The file's name, and what it has instead.
+pub fn public_keys(path: &str) -> Result<Vec<String>, String> {
+    let text = small_text(path, Path::new(".")).map_err(|why| format!("{path}: {why}"))?;
+    let mut lines: Vec<&str> =
+        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
+    if lines.is_empty() {
+        lines.push("");
+    }
+    lines.into_iter().map(|line| value::ssh_key(line).map_err(|why| format!("{path}: {why}"))).collect()
+}
+
+/// A file as the answers name it. A path without a machine is one on this machine.
+pub fn with_machine(typed: &str) -> String {
+    let names_one =
+        typed.split_once(':').is_some_and(|(machine, _)| !machine.contains('/') && !Path::new(typed).exists());
+    match secret_file(typed, Path::new(".")) {
+        Ok(path) if !names_one && !typed.is_empty() => format!("here:{}", path.display()),
+        _ => typed.to_owned(),
+    }
+}
+
 /// The absolute path of a secret that is given as `file:PATH`; `base` is the folder of the answers file.
 ///
 /// # Errors

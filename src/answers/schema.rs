@@ -163,6 +163,7 @@ fn scalar(form: &Form) -> Value {
         Shape::Integer(least, most) => {
             json!({ "type": ["integer", "string"], "minimum": least, "maximum": most, "pattern": "^[0-9]+$" })
         }
+        Shape::Flag => return json!({ "anyOf": [{ "type": "boolean" }, words(&["true", "false"])] }),
         Shape::Score(word) => {
             json!({ "anyOf": [{ "type": "integer" }, { "enum": [word] }, { "type": "string", "pattern": format!("^(-?[0-9]+|{})$", any_case(word)) }] })
         }
@@ -174,6 +175,7 @@ fn scalar(form: &Form) -> Value {
 fn default(text: &str, form: &Form) -> Value {
     match (&form.shape, text.parse::<i64>()) {
         (Shape::Integer(..) | Shape::Score(_), Ok(number)) => json!(number),
+        (Shape::Flag, _) => json!(text == "true"),
         _ => json!(text),
     }
 }

@@ -5,12 +5,12 @@ use std::collections::HashMap;
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::NodeAnswers;
 use super::fields;
 use super::load::read::{Got, Reader, Section};
 use super::load::{form, net, size, value};
 use super::tree::Value;
 use super::written::{self, File};
+use super::{NodeAnswers, Origin, Provisioning};
 
 /// Initial content of a VM's disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -29,25 +29,11 @@ pub enum Image {
     From(Origin),
 }
 
-/// A file on one of three machines.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Origin {
-    /// Where it is.
-    pub machine: Machine,
-    /// Its absolute path there.
-    pub path: String,
-}
-
-/// The machines that a file can be on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Machine {
-    /// The first node.
-    First,
-    /// The second node.
-    Second,
-    /// The machine where hapair runs.
-    Here,
+impl Image {
+    /// The file that it is converted from.
+    pub fn origin(&self) -> Option<&Origin> {
+        if let Self::From(origin) = self { Some(origin) } else { None }
+    }
 }
 
 /// A virtual machine.
@@ -62,6 +48,9 @@ pub struct Vm {
     /// Seconds that the guest gets to shut down; `None`: [`Vm::SHUTDOWN_TIMEOUT`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shutdown_timeout: Option<u64>,
+    /// How it gets its system.
+    #[serde(flatten)]
+    pub provisioning: Provisioning,
 }
 
 /// Where a VM's configuration comes from.
@@ -107,7 +96,7 @@ impl VmSource {
     }
 }
 
-/// The configuration that an existing guest had before it was taken over.
+/// A file beside the answers file, such as the configuration that an existing guest had before it was taken over.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Definition {
     /// The file, relative to the answers file.
@@ -149,6 +138,11 @@ pub struct Interface {
 impl Vm {
     /// The default of `shutdown_timeout`, in seconds.
     pub const SHUTDOWN_TIMEOUT: u64 = 200;
+
+    /// With the default for everything else.
+    pub fn new(name: impl Into<String>, source: VmSource) -> Self {
+        Self { name: name.into(), source, prefer: None, shutdown_timeout: None, provisioning: Provisioning::default() }
+    }
 
     /// The user's own configuration, as a path on the first node.
     pub fn config(&self) -> Option<&str> {
@@ -221,6 +215,7 @@ impl Vm {
                 }
             }
         }
+        self.provisioning.write(file, path, nodes)?;
         file.optional(&at("shutdown_timeout"), self.shutdown_timeout.map(|seconds| seconds.to_string()).as_deref())?;
         file.optional(&at("prefer"), self.prefer.as_deref())
     }
@@ -235,21 +230,13 @@ impl Disk {
         }
         match &self.image {
             Image::File { path } => file.set(&at("image"), &format!("file:{path}")),
-            Image::From(origin) => file.set(&at("from"), &origin.written(nodes)),
+            Image::From(origin) => {
+                file.set(&at("from"), &origin.written(nodes))?;
+                file.optional(&at("sha256"), origin.download.as_ref().and_then(|it| it.sha256.as_deref()))?;
+                file.optional(&at("member"), origin.member.as_deref())
+            }
             image => file.keyword(&at("image"), image),
         }
-    }
-}
-
-impl Origin {
-    /// With the machine in front: `node1:/srv/web.img`.
-    fn written(&self, nodes: &[NodeAnswers; 2]) -> String {
-        let machine = match self.machine {
-            Machine::First => &nodes[0].name,
-            Machine::Second => &nodes[1].name,
-            Machine::Here => "here",
-        };
-        format!("{machine}:{}", self.path)
     }
 }
 
@@ -301,21 +288,6 @@ impl Reader<'_> {
         macs.entry(mac).or_insert_with(|| section.path_of("mac"));
     }
 
-    fn origin(&mut self, got: &Got<(String, String)>) -> Option<Origin> {
-        let (name, path) = &got.value;
-        let machine = match self.node_named(name) {
-            Some(0) => Machine::First,
-            Some(_) => Machine::Second,
-            None if name.eq_ignore_ascii_case("here") => Machine::Here,
-            None => {
-                let known: Vec<&str> = self.names.iter().flatten().map(String::as_str).chain(["here"]).collect();
-                self.refuse(got, format!("{} is none of the machines {}", value::quote(name), known.join(", ")));
-                return None;
-            }
-        };
-        Some(Origin { machine, path: path.clone() })
-    }
-
     fn vm(&mut self, section: &Section<'_>, name: Option<String>, macs: &mut HashMap<String, String>) -> Option<Vm> {
         let prefer = self.read(section, "prefer", net::host_label);
         if let (Some(got), [Some(a), Some(b)]) = (&prefer, &self.names)
@@ -335,7 +307,7 @@ impl Reader<'_> {
                 ", which already sets it; delete one of the two",
             );
             let path = self.take(section, "config", value::config);
-            return Some(Vm { name: name?, source: VmSource::Config { path: path? }, prefer, shutdown_timeout });
+            return Some(Vm { prefer, shutdown_timeout, ..Vm::new(name?, VmSource::Config { path: path? }) });
         }
         let memory_mib = self.take(section, "memory", size::vm_memory);
         let vcpus = self.take(section, "vcpus", value::vcpus);
@@ -353,7 +325,12 @@ impl Reader<'_> {
             None => None,
         };
         let disks = if section.has("disks") {
-            self.exclude(section, "disks", &["disk", "image", "from"], ", which lists every disk; move it there");
+            self.exclude(
+                section,
+                "disks",
+                &["disk", "image", "from", "sha256", "member"],
+                ", which lists every disk; move it there",
+            );
             self.disks(section)
         } else {
             self.disk(section, "disk").map(|disk| vec![disk])
@@ -364,6 +341,7 @@ impl Reader<'_> {
         } else {
             self.interface(section)
         };
+        let provisioning = self.provisioning(section);
         let source = VmSource::Made {
             memory_mib: memory_mib?,
             vcpus: vcpus?,
@@ -373,10 +351,10 @@ impl Reader<'_> {
             disks: disks?,
             interfaces: interfaces?,
         };
-        Some(Vm { name: name?, source, prefer, shutdown_timeout })
+        Some(Vm { name: name?, source, prefer, shutdown_timeout, provisioning: provisioning? })
     }
 
-    fn definition(&mut self, got: Got<String>) -> Option<Definition> {
+    pub(super) fn definition(&mut self, got: Got<String>) -> Option<Definition> {
         match self.references.file(&got.value) {
             Ok(text) => Some(Definition { path: got.value, text }),
             Err(message) => {
@@ -387,7 +365,7 @@ impl Reader<'_> {
     }
 
     /// Reports keys that can't be given together with `key`.
-    fn exclude(&mut self, section: &Section<'_>, key: &str, others: &[&str], why: &str) {
+    pub(super) fn exclude(&mut self, section: &Section<'_>, key: &str, others: &[&str], why: &str) {
         for other in others {
             if let Some(entry) = section.entry(other) {
                 self.problem(entry.at, section.path_of(other), format!("can't be combined with `{key}`{why}"));
@@ -421,15 +399,24 @@ impl Reader<'_> {
     /// A disk, whose size is at `key`.
     fn disk(&mut self, section: &Section<'_>, key: &str) -> Option<Disk> {
         let bytes = self.take(section, key, size::disk);
-        let Some(from) = self.read(section, "from", value::from) else {
+        if !section.has("from") {
+            for entry in ["sha256", "member"].into_iter().filter_map(|key| section.entry(key)) {
+                self.problem(entry.at, section.path_of(&entry.key), "has no effect without `from`; delete this line");
+            }
             return Some(Disk { bytes: bytes?, image: self.take(section, "image", value::image)? });
-        };
+        }
+        let origin = self.image_origin(section);
         self.exclude(section, "from", &["image"], "; delete one of the two");
         if self.legacy {
-            self.refuse(&from, "ubuntu-7.10 has no tools for that; use `image` with a raw disk image");
+            let at = section.entry("from").map_or(section.at, |entry| entry.value.at);
+            self.problem(
+                at,
+                section.path_of("from"),
+                "ubuntu-7.10 has no tools for that; use `image` with a raw disk image",
+            );
         }
         let bytes = if section.has(key) { bytes } else { Some(0) };
-        Some(Disk { bytes: bytes?, image: Image::From(self.origin(&from)?) })
+        Some(Disk { bytes: bytes?, image: Image::From(origin?) })
     }
 
     fn interfaces(&mut self, section: &Section<'_>, macs: &mut HashMap<String, String>) -> Option<Vec<Interface>> {

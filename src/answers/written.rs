@@ -13,7 +13,8 @@ use super::edit;
 /// # Errors
 /// When a value can't be written; no answers are known to cause this.
 pub fn text(answers: &Answers) -> Result<String> {
-    let Answers { cluster, platform, nodes, storage, hypervisor, packages, fencing, cib, vms, lab: _ } = answers;
+    let Answers { cluster, platform, nodes, storage, hypervisor, packages, fencing, cib, networks, vms, lab: _ } =
+        answers;
     let mut file = File::default();
     file.set("cluster", cluster)?;
     file.set("platform", platform)?;
@@ -25,6 +26,9 @@ pub fn text(answers: &Answers) -> Result<String> {
     packages.write(&mut file)?;
     fencing.write(&mut file, nodes)?;
     cib.write(&mut file)?;
+    for (index, network) in networks.iter().enumerate() {
+        network.write(&mut file, &format!("networks[{index}]"))?;
+    }
     for (index, vm) in vms.iter().enumerate() {
         vm.write(&mut file, &format!("vms[{index}]"), nodes)?;
     }

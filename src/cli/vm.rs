@@ -4,6 +4,7 @@ use clap::{Args, Subcommand};
 
 use crate::answers::Answers;
 use crate::answers::load::size::size;
+use crate::command::vm::keys::Files;
 use crate::command::vm::{described, label};
 use crate::exit::WrongUsage;
 use crate::node::At;
@@ -12,7 +13,7 @@ use crate::plan::vm::{VmOperation, is_label};
 /// What to do with a VM.
 #[derive(Debug, Clone, Subcommand)]
 pub enum Order {
-    /// Show where each VM runs, and its snapshots
+    /// Show where each VM runs, its snapshots and its addresses
     List,
     /// Create a VM, and add it to the answers file
     Add {
@@ -21,10 +22,16 @@ pub enum Order {
         /// Its properties
         #[command(flatten)]
         keys: Keys,
-        /// Disk image of an existing guest, in any format: NODE:/path, or here:/path for this machine
-        #[arg(long, value_name = "FILE", conflicts_with_all = ["config", "image"])]
+        /// A cloud image, or the disk or configuration of an existing guest: a file here, NODE:/path, or a URL
+        #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["config", "image"])]
         from: Option<String>,
-        /// Size of its disk, such as 20G [default: that of the image, else 1G]
+        /// The checksum that the download must have
+        #[arg(long, value_name = "HEX", requires = "from")]
+        sha256: Option<String>,
+        /// The CD of an installer, here or as NODE:/path; once more for a CD with drivers
+        #[arg(long, value_name = "FILE", conflicts_with = "config")]
+        iso: Vec<String>,
+        /// Size of its disk, such as 20G [default: that of the image; 20G for an installer; else 1G]
         #[arg(long, value_name = "SIZE")]
         disk: Option<String>,
         /// What the disk starts as: `demo`, `blank`, or an image on the first node (file:PATH) [default: demo]
@@ -33,6 +40,9 @@ pub enum Order {
         /// Your own configuration on the first node (file:PATH), instead of all other options
         #[arg(long, value_name = "FILE")]
         config: Option<String>,
+        /// For a cloud image
+        #[command(flatten)]
+        cloud: Box<Cloud>,
     },
     /// Change memory, processors or network; takes effect at the next start
     Change {
@@ -41,6 +51,9 @@ pub enum Order {
         /// Its properties
         #[command(flatten)]
         keys: Keys,
+        /// Take its CDs out now, and delete their copies on the nodes
+        #[arg(long)]
+        eject: bool,
     },
     /// Remove a VM from the pair and the answers file; its disk stays
     Remove {
@@ -67,6 +80,12 @@ pub enum Order {
     Console {
         /// Name of the VM
         name: String,
+        /// Offer its screen to a VNC viewer on this machine instead, until Ctrl-C
+        #[arg(long)]
+        vnc: bool,
+        /// The port for that, on 127.0.0.1 [default: the first free one from 5900]
+        #[arg(long, requires = "vnc")]
+        port: Option<u16>,
     },
     /// Move a running VM to the other node
     Move {
@@ -125,6 +144,12 @@ pub struct Keys {
     /// What starts the guest
     #[arg(long, value_parser = ["bios", "uefi"])]
     firmware: Option<String>,
+    /// The system that its hardware is made for [default with --iso: linux]
+    #[arg(long, value_parser = ["linux", "windows"])]
+    os: Option<String>,
+    /// Give it a TPM 2.0
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", value_parser = ["true", "false"])]
+    tpm: Option<String>,
     /// Preferred node
     #[arg(long, value_name = "NODE")]
     prefer: Option<String>,
@@ -133,18 +158,48 @@ pub struct Keys {
     shutdown_timeout: Option<String>,
 }
 
+/// What cloud-init is told.
+#[derive(Debug, Clone, Default, Args)]
+#[command(next_help_heading = "Cloud images")]
+pub struct Cloud {
+    /// A public key that may log in, such as ~/.ssh/id_ed25519.pub; may be repeated
+    #[arg(long, value_name = "FILE")]
+    ssh_key: Vec<String>,
+    /// The user for that key [default: cloud-user]
+    #[arg(long, value_name = "NAME")]
+    user: Option<String>,
+    /// Its address, such as 192.0.2.10/24 [default: DHCP]
+    #[arg(long, value_name = "CIDR")]
+    address: Option<String>,
+    /// Its default gateway
+    #[arg(long, value_name = "IP", requires = "address")]
+    gateway: Option<String>,
+    /// Its name server [default: the gateway]
+    #[arg(long, value_name = "IP", requires = "address")]
+    dns: Option<String>,
+    /// Your own user-data; it is copied beside the answers file
+    #[arg(long, value_name = "FILE")]
+    user_data: Option<String>,
+}
+
+/// The keys that have a value.
+fn given<const N: usize>(all: [(&str, Option<String>); N]) -> Vec<(String, String)> {
+    all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
+}
+
 impl Keys {
-    fn given(self) -> impl Iterator<Item = (&'static str, String)> {
-        let all = [
+    fn given(self) -> Vec<(String, String)> {
+        given([
             ("memory", self.memory),
             ("vcpus", self.vcpus),
             ("bridge", self.bridge),
             ("mac", self.mac),
             ("firmware", self.firmware),
+            ("os", self.os),
+            ("tpm", self.tpm),
             ("prefer", self.prefer),
             ("shutdown_timeout", self.shutdown_timeout),
-        ];
-        all.into_iter().filter_map(|(key, value)| Some((key, value?)))
+        ])
     }
 }
 
@@ -155,19 +210,29 @@ impl Order {
     /// `change` without anything to change.
     pub fn described(&self) -> Result<Option<(String, described::VmEdit, Option<String>)>, WrongUsage> {
         Ok(match self.clone() {
-            Self::Add { name, keys, from, disk, image, config } => {
-                let own = [("from", from), ("disk", disk), ("image", image), ("config", config)];
-                let own = own.into_iter().filter_map(|(key, value)| Some((key, value?)));
-                Some((name, described::VmEdit::Add(keys.given().chain(own).collect()), None))
+            Self::Add { name, keys, from, sha256, iso, cloud, disk, image, config } => {
+                let own = given([
+                    ("from", from),
+                    ("sha256", sha256),
+                    ("disk", disk),
+                    ("image", image),
+                    ("config", config),
+                    ("cloud_init.user", cloud.user),
+                    ("cloud_init.address", cloud.address),
+                    ("cloud_init.gateway", cloud.gateway),
+                    ("cloud_init.dns", cloud.dns),
+                ]);
+                let files = Files { iso, ssh_keys: cloud.ssh_key, user_data: cloud.user_data };
+                Some((name, described::VmEdit::Add([keys.given(), own].concat(), files), None))
             }
-            Self::Change { name, keys } => {
-                let keys: Vec<(&str, String)> = keys.given().collect();
-                if keys.is_empty() {
+            Self::Change { name, keys, eject } => {
+                let keys = keys.given();
+                if keys.is_empty() && !eject {
                     return Err(WrongUsage(format!(
-                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --prefer or --shutdown-timeout; to enlarge its disk, use hapair vm grow"
+                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --os, --tpm, --prefer, --shutdown-timeout or --eject; to enlarge its disk, use hapair vm grow"
                     )));
                 }
-                Some((name, described::VmEdit::Change(keys), None))
+                Some((name, described::VmEdit::Change { keys, eject }, None))
             }
             Self::Remove { name, delete_disk, confirm } => {
                 Some((name, described::VmEdit::Remove { disk: delete_disk }, confirm))
@@ -240,9 +305,11 @@ mod tests {
             let Some(Command::Vm { order, .. }) = cli.command else { panic!("not a VM's") };
             order.described().map(|found| found.map(|(_, operation, _)| operation)).map_err(|error| error.0)
         };
-        let keys = vec![("memory", "2G".to_owned()), ("disk", "20G".to_owned())];
-        assert_eq!(described("add web --disk 20G --memory 2G"), Ok(Some(Add(keys))));
-        assert_eq!(described("change web --vcpus 4"), Ok(Some(Change(vec![("vcpus", "4".to_owned())]))));
+        let key = |key: &str, value: &str| (key.to_owned(), value.to_owned());
+        let added = Add(vec![key("memory", "2G"), key("disk", "20G")], super::Files::default());
+        assert_eq!(described("add web --disk 20G --memory 2G"), Ok(Some(added)));
+        assert_eq!(described("change --tpm web"), Ok(Some(Change { keys: vec![key("tpm", "true")], eject: false })));
+        assert_eq!(described("change web --eject"), Ok(Some(Change { keys: Vec::new(), eject: true })));
         assert_eq!(described("remove web --delete-disk"), Ok(Some(Remove { disk: true })));
         assert!(described("change web").unwrap_err().contains("--memory"));
         assert_eq!(described("list"), Ok(None));

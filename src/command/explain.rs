@@ -188,7 +188,10 @@ mod tests {
         for step in &setup().catalog.steps {
             let page = page(setup(), &step.id).expect("a page");
             assert!(!page.contains("{{") && !page.contains("{%"), "{page}");
-            assert!(page.contains("What it ensures on node1 and node2") && page.contains("\nTakes: "), "{page}");
+            // The tutorial's pair has no bridge.
+            let what =
+                if step.id == "network" { "Skipped for this pair" } else { "What it ensures on node1 and node2" };
+            assert!(page.contains(what) && page.contains("\nTakes: "), "{page}");
         }
         let page = page(setup(), "drbd-resource").expect("a page");
         for told in ["/etc/drbd.d/hapair.res", "undo --until drbd-resource", "Needs: "] {

@@ -2,11 +2,11 @@
 
 use anyhow::Result;
 
-use crate::answers::Layout;
+use crate::answers::{Layout, Vm};
 use crate::command::answers_file::keep_disk;
 use crate::command::operation::{Operation, Options, Runner};
 use crate::command::plan::NOTHING_TO_DO;
-use crate::command::step;
+use crate::command::{first_login, step};
 use crate::exit;
 use crate::judge::preflight;
 use crate::node::At;
@@ -17,6 +17,7 @@ use crate::run::continuation;
 use crate::run::event::Event;
 use crate::run::failure::{Failure, refused, unanswered};
 use crate::run::journal;
+use crate::run::measure;
 use crate::run::record;
 use crate::run::session::Session;
 use crate::run::setup::{Setup, Survey};
@@ -86,6 +87,12 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
         Some(log) if setup.told.iter().any(|told| text.contains(told)) => log.keep_note(text),
         _ => runner.note(text),
     };
+    let new: Vec<&Vm> = setup.answers.vms.iter().filter(|vm| !survey.found.defined.contains(&vm.name)).collect();
+    if plan.step("vms").is_some() && !run.options.dry_run {
+        for download in new.iter().flat_map(|vm| vm.disks()).filter_map(|disk| disk.image.origin()) {
+            measure::fetch(download)?;
+        }
+    }
     let mut operation = Operation::new(plan, None);
     operation.preflight = Some(Box::new(|| {
         if let Some(log) = runner.show() {
@@ -112,7 +119,12 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
         if changed > 0 {
             learn(&session)?;
         }
-        Ok(summary(setup, &survey.platform.messaging, changed, single))
+        let mut lines = summary(setup, &survey.platform.messaging, changed, single);
+        for vm in new.iter().filter(|_| changed > 0 && !single) {
+            measure::forget_downloads(vm);
+            lines.extend(first_login::advice(setup, vm).iter().flat_map(|text| text.lines().map(str::to_owned)));
+        }
+        Ok(lines)
     });
     runner.execute(&session, operation)
 }
@@ -142,8 +154,7 @@ pub(super) fn check(
     let platforms = setup.platforms(facts);
     // An existing pair needs no measurements, and a second install should take no longer than reading the state.
     let evidence = if part || preflight::is_a_pair(answers, facts) {
-        let mounted = preflight::has_mount(answers, facts);
-        let guests = preflight::guests::ask(pair, answers, mounted).map_err(unanswered(pair))?;
+        let guests = preflight::guests::ask(pair, answers, facts).map_err(unanswered(pair))?;
         preflight::without_asking(answers, facts, &platforms, guests)
     } else {
         warn("preflight: comparing the nodes and testing the link between them".to_owned())?;

@@ -90,7 +90,7 @@ impl<'a> Operation<'a> {
     pub(super) fn new(plan: Plan, summary: Option<String>) -> Self {
         let summary = Box::new(|changed: usize| {
             let line = if changed == 0 { Some("Nothing to do: this is already the case.".to_owned()) } else { summary };
-            Ok(Vec::from_iter(line))
+            Ok(line.iter().flat_map(|text| text.lines().map(str::to_owned)).collect())
         });
         Self {
             plan,

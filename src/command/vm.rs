@@ -3,7 +3,9 @@
 pub mod console;
 pub mod described;
 mod existing;
+pub mod keys;
 pub mod list;
+pub mod screen;
 
 use anyhow::Result;
 

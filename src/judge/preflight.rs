@@ -157,7 +157,7 @@ pub fn gather<'a>(
 ) -> Result<Evidence<'a>, (At, Lost)> {
     let [first, second] = At::both(|at| asked::ask(pair.at(at), answers, packages, at));
     let asked = [first.map_err(|lost| (At::First, lost))?, second.map_err(|lost| (At::Second, lost))?];
-    let mut guests = guests::ask(pair, answers, has_mount(answers, facts))?;
+    let mut guests = guests::ask(pair, answers, facts)?;
     if is_a_pair(answers, facts) {
         guests.no_way = guests::without_a_way(pair, answers)?;
     }

@@ -121,6 +121,9 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
     answers.rehearse_on(ground.hypervisor);
     answers.hypervisor.dom0_memory_mib = 1024;
     fencing(&mut answers.fencing, ground, &mut change);
+    for network in std::mem::take(&mut answers.networks) {
+        change(format!("networks.{}", network.bridge), network.port(), "none: the machines have other interfaces");
+    }
     let mut numbers = (1..=recorder::MOST_GUESTS).filter(|_| ground.hypervisor == LabProfile::Uml);
     for vm in &mut answers.vms {
         smaller(vm, &mut change);
@@ -200,6 +203,14 @@ fn by_bmc(method: &mut FencingMethod, place: &str, bmcs: &[Bmc; 2], change: &mut
 
 fn smaller(vm: &mut Vm, change: &mut dyn FnMut(String, String, &str)) {
     let place = |key: &str| format!("vms.{}.{key}", vm.name);
+    let own = &mut vm.provisioning;
+    for iso in std::mem::take(&mut own.iso) {
+        change(place("iso"), iso.path, "none");
+    }
+    if let Some(cloud) = own.cloud_init.take() {
+        change(place("cloud_init"), cloud.user, "none");
+    }
+    own.os = None;
     match &mut vm.source {
         VmSource::Config { path } => {
             change(place("config"), path.clone(), "a demo guest");

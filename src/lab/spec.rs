@@ -57,6 +57,12 @@ pub(super) fn spec(
     if engine == Engine::Uml {
         offered.extend(platform.packages(&["images", "lvm", "hypervisor_kvm"]).into_iter().map(str::to_owned));
     }
+    let preinstalled = preinstalled(args, engine, &offered);
+    // For what a user tries on machines that are kept.
+    if is_kept(args) {
+        offered.extend(platform.packages(&["bridge", "cloud_init", "tpm"]).into_iter().map(str::to_owned));
+        offered.push("netplan.io".to_owned());
+    }
     let vms = &setup.answers.vms;
     Ok(MachineSpec {
         names: [answers.nodes[0].name.clone(), answers.nodes[1].name.clone()],
@@ -70,7 +76,7 @@ pub(super) fn spec(
         guests_mib: vms.iter().filter_map(Vm::memory_mib).map(|mib| mib + EMULATOR_MIB).sum(),
         saved: args.load.clone(),
         sbd,
-        preinstalled: preinstalled(args, engine, &offered),
+        preinstalled,
         offered,
         cache: cache_folder()?,
         scratch: scratch.to_owned(),
@@ -86,10 +92,13 @@ fn hypervisor(engine: Engine, places: &GlobalOptions) -> LabProfile {
     }
 }
 
+fn is_kept(args: &Options) -> bool {
+    args.keep || args.machines || args.save.is_some() || args.load.is_some()
+}
+
 /// Room for the guests that a user adds to a pair that is kept. One mirror for all VMs would be copied whole, so it stays small.
 fn spare_mib(args: &Options, answers: &Answers) -> u64 {
-    let kept = args.keep || args.machines || args.save.is_some() || args.load.is_some();
-    if kept && answers.storage.layout == Layout::DrbdPerVm { 1024 } else { 0 }
+    if is_kept(args) && answers.storage.layout == Layout::DrbdPerVm { 1024 } else { 0 }
 }
 
 /// The packages that are already in the machines' image. User-Mode Linux takes minutes for what apt does, so apt

@@ -1,14 +1,18 @@
-//! A command on a node that the user talks to, on the real terminal.
+//! Commands that the user talks to: on the real terminal, through a socket, or with Ctrl-C.
 
 // The transport can't do this: it wraps a command, and collects its output.
 #![allow(clippy::disallowed_methods)]
 
+use std::io;
+use std::net::TcpStream;
+use std::os::fd::OwnedFd;
 use std::process::Command;
 
 use anyhow::{Context as _, Result};
 
-use super::quote;
 use super::target::{Target, option_path};
+use super::{Output, quote};
+use crate::exit::INTERRUPTED;
 
 /// Runs it as root until it ends, and returns its exit code: 255 if the connection was lost. Without a `target`, the node is this machine.
 /// The host key must already be known.
@@ -16,13 +20,40 @@ use super::target::{Target, option_path};
 /// # Errors
 /// When it can't be started.
 pub fn run(target: Option<&Target>, argv: &[String]) -> Result<i32> {
+    Ok(command(target, argv, "-tt").status().context("opening a terminal on the node")?.code().unwrap_or(1))
+}
+
+/// The same with a socket as its standard input and output.
+///
+/// # Errors
+/// When it can't be started.
+pub fn relay(target: Option<&Target>, argv: &[String], socket: TcpStream) -> Result<()> {
+    let (input, output) = (OwnedFd::from(socket.try_clone()?), OwnedFd::from(socket));
+    command(target, argv, "-T").stdin(input).stdout(output).status().context("connecting to the node").map(drop)
+}
+
+/// Runs a program on this machine so that Ctrl-C ends it too; then its exit code is [`INTERRUPTED`].
+///
+/// # Errors
+/// When it can't be started.
+pub fn here(program: &str, args: &[String]) -> io::Result<Output> {
+    let output = Command::new(program).args(args).env("LC_ALL", "C").output()?;
+    Ok(Output {
+        code: output.status.code().unwrap_or(INTERRUPTED.into()),
+        stdout: output.stdout,
+        stderr: output.stderr,
+    })
+}
+
+/// `terminal`: ssh's option for or against one.
+fn command(target: Option<&Target>, argv: &[String], terminal: &str) -> Command {
     let sudo = target.map_or(!rustix::process::geteuid().is_root(), |target| target.sudo);
     let sudo = ["sudo", "-n", "--"].into_iter().filter(|_| sudo).map(str::to_owned);
     let argv: Vec<String> = sudo.chain(argv.iter().cloned()).collect();
     let mut command = Command::new(if target.is_some() { "ssh" } else { "env" });
     if let Some(target) = target {
         // Every key is the guest's, and a node that dies is noticed.
-        command.args(["-tt", "-e", "none"]);
+        command.args([terminal, "-e", "none"]);
         for option in [
             "BatchMode=yes",
             "LogLevel=ERROR",
@@ -44,5 +75,5 @@ pub fn run(target: Option<&Target>, argv: &[String]) -> Result<i32> {
     } else {
         command.args(argv);
     }
-    Ok(command.status().context("opening a terminal on the node")?.code().unwrap_or(1))
+    command
 }

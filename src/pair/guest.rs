@@ -43,6 +43,8 @@ pub enum Need {
     Processor(String),
     /// A machine type of QEMU.
     Machine(String),
+    /// A hypervisor that accepts this configuration, which has no passwords.
+    Accepted(Language, String),
     /// The name or UUID of an imported guest, which no domain that libvirt itself keeps may have.
     Identity(String),
     /// The processor of the node that the VM starts on, with all its features.

@@ -66,6 +66,8 @@ pub struct File {
     pub bytes: u64,
     head: Vec<u8>,
     cd: Vec<u8>,
+    /// The size that an ISO 9660 says it has.
+    cd_bytes: u64,
     tail: Vec<u8>,
     /// The beginning of what a compressed file contains.
     inner: Vec<u8>,
@@ -84,7 +86,9 @@ pub struct File {
 struct Member {
     offset: u64,
     bytes: u64,
+    /// Its first bytes, decompressed.
     head: Vec<u8>,
+    gzip: bool,
     name: String,
 }
 
@@ -113,12 +117,21 @@ impl File {
         let member = |line: &str| {
             let mut words = line.strip_prefix("source-member ")?.splitn(4, ' ');
             let (offset, bytes) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
-            Some(Member { offset, bytes, head: unhex(words.next()?), name: words.next()?.to_owned() })
+            let (head, inner) = (words.next()?, value(&format!("source-gzip {offset} ")));
+            Some(Member {
+                offset,
+                bytes,
+                head: unhex(inner.unwrap_or(head)),
+                gzip: inner.is_some(),
+                name: words.next()?.to_owned(),
+            })
         };
         Some(Self {
             bytes: value("source-size ")?.parse().unwrap_or(0),
             head: hex("source-head "),
             cd: hex("source-cd "),
+            cd_bytes: little(&hex("source-blocks "), 0, 4).filter(|_| hex("source-cd ") == b"CD001").unwrap_or(0)
+                * 2048,
             tail: hex("source-tail "),
             inner: hex("source-inner "),
             without: value("source-without ").map(str::to_owned),
@@ -166,6 +179,32 @@ impl File {
     /// # Errors
     /// When it contains no disk, or one that can't be read.
     pub fn disk(&self, path: &str) -> Result<DiskSource, Problem> {
+        self.disk_in(path, None)
+    }
+
+    /// Whether it is a CD or a DVD.
+    ///
+    /// # Errors
+    /// What it is instead.
+    pub fn require_cd(&self, path: &str) -> Result<(), Problem> {
+        let (what, next) = match self.format() {
+            Some(Cd) if self.cd_bytes > self.bytes => ("truncated", "download it again"),
+            Some(Cd) => return Ok(()),
+            None if self.bytes == 0 => ("empty", "download it again"),
+            Some(Packed(..) | Archive(..)) => ("compressed or an archive", "unpack it, and name the ISO in it"),
+            Some(Other(what)) => (what, "name the ISO of an installer"),
+            Some(Format::Disk(..)) | None => {
+                ("not an ISO", "name the ISO of an installer; a disk image goes to --from")
+            }
+        };
+        Err((format!("{path} ({}) is {what}", bytes(self.bytes)), next.to_owned()))
+    }
+
+    /// As [`File::disk`]; of an OVA, the disk in the file with this name.
+    ///
+    /// # Errors
+    /// As [`File::disk`].
+    pub fn disk_in(&self, path: &str, member: Option<&str>) -> Result<DiskSource, Problem> {
         let problem = |what: &str, next: &str| Err((format!("{path} ({}) {what}", bytes(self.bytes)), next.to_owned()));
         if let Some(base) = &self.without {
             let next = format!("put {base} there, or merge both first: qemu-img rebase -b '' {path}");
@@ -226,13 +265,13 @@ impl File {
                 let bytes = if format == "raw" { None } else { disk_bytes(format, &self.inner, &[]) };
                 Ok(DiskSource { format, unpack, part: None, bytes })
             }
-            Some(Archive(..)) if !self.members.is_empty() => self.appliance(path),
+            Some(Archive(..)) if !self.members.is_empty() => self.appliance(path, member),
             Some(Archive(name, ..)) => {
                 problem(&format!("is an archive ({name})"), "unpack it, and name the disk image that is in it")
             }
             Some(Cd) => problem(
                 "is a CD or DVD (ISO), not a disk image",
-                "give the VM an empty disk (`image: blank`), and install the guest from the CD",
+                "install the guest from it: --iso instead of --from, or `iso` with `image: blank` in the answers",
             ),
             Some(CONFIGURATION) => problem(
                 "is the configuration of a guest, not a disk image",
@@ -247,7 +286,7 @@ impl File {
         }
     }
 
-    fn appliance(&self, path: &str) -> Result<DiskSource, Problem> {
+    fn appliance(&self, path: &str, wanted: Option<&str>) -> Result<DiskSource, Problem> {
         if self.encrypted {
             let next = "export it again without encryption".to_owned();
             return Err((format!("{path} is an encrypted OVA"), next));
@@ -259,6 +298,7 @@ impl File {
         let disks: Vec<(&Member, &'static str)> = self
             .members
             .iter()
+            .filter(|member| wanted.is_none_or(|name| name == member.name))
             .filter_map(|member| match signature(&member.head) {
                 Some(Format::Disk(_, format)) => Some((member, format)),
                 _ => None,
@@ -267,10 +307,14 @@ impl File {
         match disks[..] {
             [(member, format)] => Ok(DiskSource {
                 format,
-                unpack: &[],
+                unpack: if member.gzip { &["gzip", "-dc"] } else { &[] },
                 part: Some((member.offset, member.bytes)),
                 bytes: disk_bytes(format, &member.head, &[]),
             }),
+            [] if wanted.is_some() => Err((
+                format!("{path} has no disk image {}", wanted.unwrap_or_default()),
+                format!("correct `member` in the answers; `tar -tf {path}` lists its files"),
+            )),
             [] if self.members.iter().any(|member| matches!(signature(&member.head), Some(Packed(..)))) => Err((
                 format!("{path} is an archive of compressed files"),
                 format!("unpack it (tar -xf {path}), and name the disk image; it may stay compressed"),
@@ -283,7 +327,7 @@ impl File {
                 let names: Vec<&str> = disks.iter().map(|(member, _)| member.name.as_str()).collect();
                 Err((
                     format!("{path} contains {} disks: {}", disks.len(), names.join(", ")),
-                    format!("unpack it (tar -xf {path}), and name one of them"),
+                    "`hapair vm add NAME --from` takes all of them; in the answers, name one as `member`".to_owned(),
                 ))
             }
         }

@@ -8,6 +8,8 @@
 //! A judgement covers *everything* that the orders set; otherwise a half-done action would count as done.
 
 pub mod boot_entry;
+pub mod bridge;
+pub mod cd;
 pub mod cib;
 pub mod cluster_key;
 pub mod command;
@@ -51,6 +53,7 @@ pub mod stale_probes;
 pub mod thin_pool;
 pub mod thin_volumes;
 pub mod undoing;
+mod upload;
 pub mod verify;
 pub mod vm_config;
 pub mod wait;
@@ -110,6 +113,8 @@ kinds! {
     "file" => file::File on Node;
     /// A node's name and the names of both in /etc/hosts.
     "host-names" => host_names::HostNames on Node;
+    /// A bridge for the VMs.
+    "bridge" => bridge::Bridge on Node;
     /// A service: enabled, active.
     "service" => service::Service on Node;
     /// A command, with the read that tells whether it is needed.
@@ -174,6 +179,8 @@ kinds! {
     "disk-copy" => disk_copy::DiskCopy on Pair;
     /// A VM's disk that starts as the disk in a file.
     "image-import" => image_import::ImageImport on Pair;
+    /// A VM's CD on both nodes.
+    "cd" => cd::Cd on Pair;
     /// The user's own configuration of a VM.
     "vm-config" => vm_config::VmConfig on Pair;
     /// No ban of DRBD's fence handler on a copy that is up to date.
@@ -437,6 +444,11 @@ pub trait Act {
 
     /// Its orders do only a part of the work each time: they are given again until nothing is missing.
     fn in_parts(&self) -> bool {
+        false
+    }
+
+    /// Its orders may cut the node off. From then on each check and order gets a new connection, and may fail to get one for a while.
+    fn cuts_network(&self) -> bool {
         false
     }
 

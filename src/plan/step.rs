@@ -159,6 +159,7 @@ mod tests {
             ids,
             [
                 "hosts",
+                "network",
                 "partition",
                 "xen",
                 "xen-boot",

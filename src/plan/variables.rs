@@ -2,6 +2,7 @@
 //!
 //! Nothing here depends on what is running, so a plan that was rendered before a reboot is still valid after it.
 
+mod media;
 mod vm;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,19 +12,20 @@ use serde_json::{Value, json};
 
 use crate::answers::fencing::limits;
 use crate::answers::{
-    Answers, Bmc, Cib, Create, Fencing, FencingMethod, Firmware, HypervisorKind, Layout, SyncRate, Vm, VmSource,
+    Answers, Bmc, Cib, Create, Fencing, FencingMethod, Firmware, HypervisorKind, Layout, Network, SyncRate, Vm,
+    VmSource,
 };
 use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
 use crate::pair::facts::vm_identity::VmIdentity;
-use crate::pair::guest::taken::{self, Place, adapt};
+use crate::pair::guest::taken::{self, Described, Place, adapt};
 use crate::pair::guest::{Language, masked};
 use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
 use crate::plan::step::when::Choices;
 
-pub(crate) use vm::{UEFI_VOLUME, backing, vm_folder, vm_macs, volume_mib, volumes};
+pub(crate) use vm::{UEFI_VOLUME, UPLOADS, backing, vm_folder, vm_macs, volume_mib, volumes};
 use vm::{image, mirrored, vm_variables};
 pub use vm::{mirror, vm_disk};
 
@@ -98,6 +100,7 @@ impl Source<'_> {
             "pace": answers.pace(),
             "fencing_delay": answers.fencing_delay(),
             "cib": cib(&answers.cib),
+            "networks": answers.networks.iter().map(network).collect::<Vec<_>>(),
             "vms": self.vms(),
             "platform": self.platform,
             "secrets": self.secrets,
@@ -128,10 +131,20 @@ impl Source<'_> {
         if let Some(number) = numbers.get(vm.name.as_str()) {
             mirrored(&mut variables, *number, self.answers);
         }
-        let known = self.found.vm_identities.get(&vm.name).cloned().unwrap_or_default();
+        let known = self.found.vm_identities.get(&vm.name).cloned();
+        // A guest from before there were screens keeps the hardware that it knows.
+        let screen = known.as_ref().map_or(!self.found.defined.contains(&vm.name), |known| known.screen);
+        let own = &vm.provisioning;
+        let hvm = (own.os.is_some() || own.cloud_init.is_some()) && image(vm) != "demo" && !self.answers.pv_guests();
+        let kvm = self.answers.hypervisor.kind == HypervisorKind::Kvm;
+        variables["screen"] = json!(kvm && vm.definition().is_none() && (screen || own.os.is_some()));
+        variables["hvm"] = json!(hvm);
+        variables["live"] = json!(live(self.answers) && !self.described(vm).paravirtual);
+        let known = known.unwrap_or_default();
         variables["uuid"] = json!(known.uuid.unwrap_or_else(|| vm::uuid(&self.answers.cluster, &vm.name)));
         variables["machine_version"] =
             json!(known.machine_version.as_deref().unwrap_or(self.platform.machine_version()));
+        media::add(&mut variables, self.answers, vm);
         let text = self.own_text(vm, &variables);
         // The screen of an existing guest may have a password.
         variables["secret"] = json!(masked(&text).is_some());
@@ -140,10 +153,22 @@ impl Source<'_> {
         variables
     }
 
-    /// What the devices of an existing guest need, and Debian only recommends.
+    /// What the definition of an existing guest says; nothing for any other.
+    fn described(&self, vm: &Vm) -> Described {
+        vm.definition().and_then(|own| taken::read(language(self.answers), &own.text).ok()).unwrap_or_default()
+    }
+
+    /// What the devices of a guest need, and Debian only recommends.
     fn guest_packages(&self, vm: &Vm) -> Vec<&str> {
-        let described = vm.definition().and_then(|own| taken::read(language(self.answers), &own.text).ok());
-        described.map(|guest| self.platform.packages(&guest.packages)).unwrap_or_default()
+        let (own, kind) = (&vm.provisioning, self.answers.hypervisor.kind);
+        let wanted = [
+            ("tpm", own.tpm && kind == HypervisorKind::Kvm),
+            ("cloud_init", own.cloud_init.is_some() && kind != HypervisorKind::StandIn),
+            ("hvm", (own.os.is_some() || own.cloud_init.is_some()) && kind == HypervisorKind::Xen),
+        ];
+        let mut groups = self.described(vm).packages;
+        groups.extend(wanted.into_iter().filter(|(_, needed)| *needed).map(|(group, _)| group));
+        self.platform.packages(&groups)
     }
 
     /// The configuration of an existing guest, with the pair's disks and network; empty if the VM has none.
@@ -168,6 +193,7 @@ impl Source<'_> {
             uuid: variables["uuid"].as_str().unwrap_or_default(),
             machine_version: variables["machine_version"].as_str().unwrap_or_default(),
             tcg: self.answers.hypervisor.tcg(),
+            tpm: vm.provisioning.tpm.then(|| variables["tpm_socket"].as_str().unwrap_or_default()),
             uefi: store.map(|store| (self.platform.path("uefi_code"), self.platform.path("uefi_variables"), store)),
         };
         // An invalid one is reported before a plan is made.
@@ -214,6 +240,7 @@ impl Source<'_> {
                 ("fencing", answers.fencing.method.name().to_owned()),
                 ("initial_sync", word(answers.storage.initial_sync)),
                 ("ssh_port", if self.found.ssh_ports == [None; 2] { "usual" } else { "other" }.to_owned()),
+                ("networks", if answers.networks.is_empty() { "none" } else { "set" }.to_owned()),
                 ("mirror", if answers.packages.mirror.is_some() { "set" } else { "none" }.to_owned()),
             ]
             .map(|(key, value)| (key.to_owned(), value)),
@@ -222,6 +249,13 @@ impl Source<'_> {
         if let Some(vm) = vm {
             choices.insert("image".to_owned(), image(vm).to_owned());
             choices.insert("guest_packages".to_owned(), (!self.guest_packages(vm).is_empty()).to_string());
+            let own = &vm.provisioning;
+            let flags = [
+                ("cloud_init", own.cloud_init.is_some()),
+                ("media", own.os.is_some() || own.cloud_init.is_some()),
+                ("tpm", answers.mirrors_tpm(vm)),
+            ];
+            choices.extend(flags.map(|(key, value)| (key.to_owned(), value.to_string())));
             let uefi = matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. });
             choices.insert("firmware".to_owned(), word(if uefi { Firmware::Uefi } else { Firmware::Bios }));
         }
@@ -263,6 +297,10 @@ fn given(section: impl Serialize) -> Value {
     variables
 }
 
+fn network(network: &Network) -> Value {
+    json!({"bridge": network.bridge, "interface": network.interface, "vlan": network.vlan.unwrap_or(0)})
+}
+
 /// One of several choices, by its name in the answers.
 fn word(choice: impl Serialize) -> String {
     json!(choice).as_str().unwrap_or_default().to_owned()
@@ -280,6 +318,9 @@ fn fencing_variables(fencing: &Fencing, nodes: [&str; 2]) -> Value {
     variables["softdog"] = json!(crate::pair::fencing::sbd::SOFTDOG);
     variables["accept_softdog"] = json!(fencing.accept_unsafe_softdog);
     variables["skip_proof"] = json!(fencing.skip_proof);
+    let all = At::BOTH.map(|at| bmcs(&fencing.method, at));
+    let addresses = all.iter().filter_map(Value::as_array).flatten().filter_map(|bmc| bmc["address"].as_str());
+    variables["bmc_addresses"] = json!(addresses.collect::<Vec<_>>().join(" "));
     variables["objects"] = json!(crate::pair::fencing::object::ids(&fencing.method, nodes).join(" "));
     // As text, since templates do not render a list as JSON.
     variables["bmcs"] = At::BOTH.iter().map(|at| bmcs(&fencing.method, *at).to_string()).collect();
@@ -383,12 +424,7 @@ mod tests {
     fn a_vm_keeps_its_number_when_others_come_and_go() {
         let mut answers = crate::judge::preflight::samples::answers();
         answers.storage.layout = Layout::DrbdPerVm;
-        let vm = |name: &str| Vm {
-            name: name.to_owned(),
-            source: VmSource::Config { path: String::new() },
-            prefer: None,
-            shutdown_timeout: None,
-        };
+        let vm = |name: &str| Vm::new(name, VmSource::Config { path: String::new() });
         answers.vms = ["new", "web", "newer"].map(vm).to_vec();
         let platforms = crate::plan::step::Catalog::load(None).unwrap().platforms;
         let platform = Platform::load(&platforms).unwrap().remove(0);

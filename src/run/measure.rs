@@ -1,14 +1,17 @@
 //! Reads the images that VMs come from: the sizes that the answers leave to them, and whether they can be copied.
 
+use std::path::Path;
+
 use anyhow::Result;
 
+use super::download;
 use super::failure::refused;
 use super::setup::Setup;
 use crate::answers::load::size;
-use crate::answers::{Disk, Image, Machine, Vm, VmSource};
+use crate::answers::{Disk, Image, Machine, Origin, Vm, VmSource};
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Lost, Output, Pair, Transport as _};
-use crate::pair::image::{self, File, inspection};
+use crate::pair::image::{self, DiskSource, File, inspection};
 
 /// The size of a disk that was read from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,18 +38,26 @@ impl Setup {
         Ok(pair.insert(known).at(at).exec(read))
     }
 
-    /// Makes sure that the images of a new VM can be copied. A file or a node that isn't there is left to the preflight.
+    /// Fetches the images of a new VM, and makes sure that they and its CDs can be copied. An image or a node that isn't there is left to the preflight.
     ///
     /// # Errors
     /// A [`Failure`](super::failure::Failure) with exit code 4 when one can't.
     pub fn inspect_images(&self, vm: &Vm) -> Result<()> {
         let mut pair = None;
         let refuse = |(what, next): image::Problem| refused(None, format!("{}: {what}", vm.name), &next);
+        for iso in &vm.provisioning.iso {
+            let read = Cmd::read_sh(image::READ, [iso.path.as_str()]);
+            let Ok(output) = self.read_where(iso.machine, &mut pair, &read)? else { continue };
+            let missing =
+                (format!("there is no file {}", iso.written(&self.answers.nodes)), "correct the path".to_owned());
+            File::parse(&output).ok_or(missing).and_then(|file| file.require_cd(&iso.path)).map_err(refuse)?;
+        }
         for disk in vm.disks() {
             let Image::From(origin) = &disk.image else { continue };
+            fetch(origin)?;
             let mut run = |read: &Cmd| self.read_where(origin.machine, &mut pair, read).map(Result::ok);
             let file = run(&Cmd::read_sh(image::READ, [origin.path.as_str()]))?.and_then(|output| File::parse(&output));
-            let Some(source) = file.map(|file| file.disk(&origin.path)).transpose().map_err(refuse)? else { continue };
+            let Some(source) = file.map(|file| disk_of(&file, origin)).transpose().map_err(refuse)? else { continue };
             if let Some(read) = inspection::read(&origin.path, &source)
                 && let Some(output) = run(&read)?
             {
@@ -67,6 +78,7 @@ impl Setup {
         for (index, vm) in self.answers.vms.clone().iter().enumerate() {
             for (number, disk) in vm.disks().iter().enumerate() {
                 let Disk { bytes: 0, image: Image::From(origin) } = disk else { continue };
+                fetch(origin)?;
                 let read = Cmd::read_sh(image::READ, [origin.path.as_str()]);
                 // Whatever the command does next reports a node that does not answer.
                 let Ok(output) = self.read_where(origin.machine, &mut pair, &read)? else { return Ok(measured) };
@@ -75,7 +87,7 @@ impl Setup {
                     let next = "put it there, or correct `from`; if the VM exists already, add the size of this disk";
                     refused(None, what, next)
                 };
-                let disk = File::parse(&output).ok_or_else(missing)?.disk(&origin.path);
+                let disk = disk_of(&File::parse(&output).ok_or_else(missing)?, origin);
                 let disk = disk.map_err(|(what, next)| refused(None, format!("{}: {what}", vm.name), &next))?;
                 let bytes = disk.bytes.filter(|bytes| *bytes > 0).ok_or_else(|| {
                     let what = format!("{}: {} does not tell how large the disk in it is", vm.name, origin.path);
@@ -91,6 +103,30 @@ impl Setup {
         }
         Ok(measured)
     }
+}
+
+/// Downloads it, if it is a URL.
+///
+/// # Errors
+/// As [`download::fetch`].
+pub fn fetch(origin: &Origin) -> Result<()> {
+    origin.download.as_ref().map_or(Ok(()), |download| download::fetch(download, Path::new(&origin.path)))
+}
+
+/// Deletes a VM's downloads that have no checksum: the next VM from the same URL should get what is there by then.
+pub fn forget_downloads(vm: &Vm) {
+    for disk in vm.disks() {
+        if let Image::From(Origin { path, download: Some(download), .. }) = &disk.image
+            && download.sha256.is_none()
+        {
+            // It may never have been on this machine.
+            let _ = std::fs::remove_file(path);
+        }
+    }
+}
+
+fn disk_of(file: &File, origin: &Origin) -> Result<DiskSource, image::Problem> {
+    file.disk_in(origin.download.as_ref().map_or(&origin.path, |download| &download.url), origin.member.as_deref())
 }
 
 /// The node that a machine is, if it is one.

@@ -147,7 +147,7 @@ impl Setup {
     pub fn load(answers: &Path, places: GlobalOptions, secrets: SecretValues) -> Result<Self> {
         let mut loaded = load::file(answers, secrets)?;
         if secrets == SecretValues::Leave {
-            hide_screen_passwords(&mut loaded.answers);
+            hide_guest_secrets(&mut loaded.answers);
         }
         let mut setup = Self::new(loaded.answers, places)?;
         setup.file = Some(answers.to_owned());
@@ -407,7 +407,7 @@ impl Setup {
         for (number, (_, secret)) in answers.fencing.method.secrets().into_iter().enumerate() {
             *secret = Secret::new(format!("{}{}", Secrets::NAMED, number + 1));
         }
-        hide_screen_passwords(&mut answers);
+        hide_guest_secrets(&mut answers);
         self.plan_of(&answers, platform, found, &Secrets::placeholders())
     }
 
@@ -418,7 +418,7 @@ impl Setup {
     pub fn shown_plan(&self, platform: &Platform, found: &Found) -> Result<Plan> {
         let mut answers = self.answers.clone();
         answers.fencing.method = answers.fencing.method.masked();
-        hide_screen_passwords(&mut answers);
+        hide_guest_secrets(&mut answers);
         self.plan_of(&answers, platform, found, &Secrets::placeholders())
     }
 
@@ -431,8 +431,7 @@ impl Setup {
         for vm in &answers.vms {
             // A VM that the cluster has already stays as it is.
             let read = if found.defined.contains(&vm.name) { taken::read } else { taken::describe };
-            let why =
-                vm.definition().and_then(|own| read(language(answers), &own.text).err().map(|why| (own, why)));
+            let why = vm.definition().and_then(|own| read(language(answers), &own.text).err().map(|why| (own, why)));
             if let Some((own, why)) = why {
                 return Err(refused(None, format!("{}: {}: {why}", vm.name, own.path), "correct that file").into());
             }
@@ -453,13 +452,16 @@ impl Setup {
     }
 }
 
-/// Replaces the passwords in the configurations of existing guests, for a plan that is shown.
-fn hide_screen_passwords(answers: &mut Answers) {
+/// Replaces the passwords in the configurations of existing guests, and user data, which may have some, for a plan that is shown.
+fn hide_guest_secrets(answers: &mut Answers) {
     for vm in &mut answers.vms {
         if let VmSource::Made { definition: Some(definition), .. } = &mut vm.source
             && let Some(text) = masked(&definition.text)
         {
             definition.text = text;
+        }
+        if let Some(own) = vm.provisioning.cloud_init.as_mut().and_then(|cloud| cloud.user_data.as_mut()) {
+            own.text = "#cloud-config\n# Not shown: the content of `user_data`.".to_owned();
         }
     }
 }

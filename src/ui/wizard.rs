@@ -5,6 +5,8 @@
 //! wizard accepts nothing that a file could not contain. An [`asker::Asker`] asks the questions.
 
 pub mod asker;
+mod bridges;
+mod cloud;
 mod disks;
 pub mod draft;
 mod fencing;
@@ -60,6 +62,8 @@ impl Known<'_> {
             .or_else(|| disks::layout(self))
             .or_else(|| disks::devices(self))
             .or_else(|| fencing::fencing(self))
+            .or_else(|| vms::hypervisor(self))
+            .or_else(|| bridges::bridge(self))
             .or_else(|| vms::vms(self))
             .or_else(|| self.leftover())
     }

@@ -17,6 +17,8 @@ drbd_dialect: "8.4"               # if no module could be queried; otherwise the
 
 packages:
   partition: fdisk
+  bridge: bridge-utils            # for ifupdown
+  cloud_init: genisoimage
   hypervisor_xen: xen-system-amd64
   hypervisor_kvm: qemu-system-x86 qemu-utils libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients
   drbd: drbd-utils                # the module is part of Debian's kernel
@@ -108,6 +110,8 @@ paths:
   cluster_conf: /etc/corosync/corosync.conf
   uefi_code: /usr/share/OVMF/OVMF_CODE_4M.fd
   uefi_variables: /usr/share/OVMF/OVMF_VARS_4M.fd
+  uefi_secure_code: /usr/share/OVMF/OVMF_CODE_4M.secboot.fd
+  uefi_secure_variables: /usr/share/OVMF/OVMF_VARS_4M.ms.fd
   xend_config: /etc/xen/xend-config.sxp
 
 # Only Heartbeat needs these: Corosync uses addresses.

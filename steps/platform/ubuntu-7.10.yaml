@@ -39,6 +39,8 @@ packages:
   ocfs2: ocfs2-tools
   lvm: lvm2
   images: ""                      # `from` is refused
+  bridge: ""
+  cloud_init: ""
   hvm: ""
   spice: ""
   tpm: ""
@@ -104,6 +106,8 @@ paths:
   cluster_conf: /etc/ha.d/ha.cf
   uefi_code: ""
   uefi_variables: ""
+  uefi_secure_code: ""
+  uefi_secure_variables: ""
   xend_config: /etc/xen/xend-config.sxp
 
 heartbeat:

@@ -11,5 +11,7 @@ fencing:
   method: ipmi                      # each node's BMC; the passwords are in files beside this one
   node1: { address: 10.9.0.1, user: admin, password: file:bmc1 }
   node2: { address: 10.9.0.2, user: admin, password: file:bmc2 }
+networks:
+  - { bridge: br0, interface: eno1 }  # for the VMs; the node keeps its address
 vms:
-  - { name: vm01, prefer: node1 }   # a tiny demo guest, to see it move
+  - { name: vm01, prefer: node1, bridge: br0 }   # a tiny demo guest, to see it move

@@ -1407,6 +1407,10 @@ on 2 sh -c '[ ! -d "${1%/*}" ] || echo '\''manage_etc_hosts: false'\'' >"$1"' sh
 # To check that it worked: `uname -n` on each node; `getent hosts node2` on node1 prints the address from the answers, and the other way round
 
 
+# === network: Create the bridges for the VMs, one node after the other
+# skipped: only with `networks` in the answers
+
+
 # === partition: Find or create the partition for DRBD
 #
 # DRBD mirrors one partition of each node to the other. It must exist on both nodes, hold nothing that anybody wants to

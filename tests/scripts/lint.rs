@@ -5,16 +5,21 @@ use hapair::plan::template::Templates;
 use serde_json::json;
 
 #[test]
-fn the_agents_and_the_fence_handler_pass_shellcheck() {
+fn the_scripts_for_the_nodes_pass_shellcheck() {
     let templates = Templates::load(None).unwrap();
     let values = json!({
         "version": "test",
+        "pace": 1,
+        "hypervisor": { "kind": "kvm" },
+        "vm": { "name": "web", "media": "/var/lib/hapair-media/web" },
         "platform": { "paths": { "fence_peer": "/usr/local/sbin/hapair-fence-peer" } },
         "node": { "name": "node1" },
         "peer": { "name": "node2" },
         "drbd": { "volumes": 1000 },
     });
-    for name in ["vm/agent.tera", "vm/counter-agent.tera", "drbd/vm-fence-peer.tera"] {
+    for name in
+        ["vm/agent.tera", "vm/counter-agent.tera", "drbd/vm-fence-peer.tera", "network/bridge.tera", "vm/media.tera"]
+    {
         let script = templates.render(name, &values).unwrap();
         let shellcheck = duct::cmd!("shellcheck", "--severity=warning", "-").stdin_bytes(script);
         let output = shellcheck.stdout_capture().unchecked().run().unwrap();

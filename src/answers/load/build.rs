@@ -3,7 +3,7 @@
 use super::read::Reader;
 use super::{release, value};
 use crate::answers::tree::Node;
-use crate::answers::{Answers, FencingMethod, HypervisorKind, edit, ids};
+use crate::answers::{Answers, FencingMethod, HypervisorKind, edit, ids, provisioning};
 
 /// The platform whose cluster runs Heartbeat 2.
 pub(crate) const HEARTBEAT: &str = "ubuntu-7.10";
@@ -53,6 +53,7 @@ impl Reader<'_> {
 
         let fencing = self.fencing(&file);
         let cib = self.cib(&file);
+        let networks = self.networks(&file);
         let vms = self.vms(&file);
         if let (Some(platform), Some(hypervisor), Some(fencing)) = (&platform, &hypervisor, &fencing) {
             for (section, key, message) in unsupported(platform, hypervisor.kind, &fencing.method) {
@@ -70,7 +71,7 @@ impl Reader<'_> {
                 self.problem(at, path, clash.message);
             }
         }
-        Some(Answers {
+        let answers = Answers {
             lab: None,
             cluster: cluster?,
             platform: platform?,
@@ -80,7 +81,20 @@ impl Reader<'_> {
             packages: packages?,
             fencing: fencing?,
             cib: cib?,
+            networks: networks?,
             vms: vms?,
-        })
+        };
+        for (path, message) in provisioning::conflicts(&answers) {
+            self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);
+        }
+        for (index, vm) in answers.vms.iter().enumerate() {
+            let path = format!("vms[{index}].tpm");
+            if let Some(value) = edit::at(root, &path).filter(|_| vm.provisioning.tpm && !answers.mirrors_tpm(vm)) {
+                let message = "without `layout: drbd-per-vm` the TPM's state is not mirrored: it is kept through a live migration \
+                               and a restart on the same node, but not when the VM starts on the other one";
+                self.warn(value.at, &path, message);
+            }
+        }
+        Some(answers)
     }
 }

@@ -28,9 +28,11 @@ pub enum Shape {
     Integer(i64, i64),
     /// A whole number or this word.
     Score(&'static str),
+    /// `true` or `false`.
+    Flag,
 }
 
-use Shape::{Any, Integer, Named, OneOf, Pattern, Score};
+use Shape::{Any, Flag, Integer, Named, OneOf, Pattern, Score};
 
 impl Form {
     /// The word that was typed, in upper or lower case, of those that the form lists.
@@ -94,7 +96,19 @@ forms! {
     DISK: "a size", Pattern(SIZE), size::disk;
     IMAGE: "`demo`, `blank` or file:PATH", Pattern("^([Dd][Ee][Mm][Oo]|[Bb][Ll][Aa][Nn][Kk]|file:/.+)$"), value::image;
     FROM: "NODE:/path or here:/path", Pattern("^[A-Za-z0-9-]+:/.*[^/]$"), value::from;
+    SOURCE: "NODE:/path, here:/path or a URL", Pattern("^[A-Za-z0-9-]+:/.*[^/]$"), value::image_source;
+    SHA256: "a SHA-256 checksum", Pattern("^[0-9A-Fa-f]{64}$"), value::sha256;
+    MEMBER: "the name of a file", Any, value::line;
+    OS: "`linux` or `windows`", OneOf(&["linux", "windows"]), |text| OS.choice(text);
+    FLAG: "`true` or `false`", Flag, value::flag;
+    USER: "a user name", Pattern("^[a-z][a-z0-9_-]{0,31}$"), value::user;
+    SSH_KEY: "a public SSH key", Pattern("^[a-z0-9@.-]+ +AAAA"), value::ssh_key;
+    CIDR: "an IPv4 address with its prefix", Pattern("^[0-9]{1,3}(\\.[0-9]{1,3}){3}/[0-9]{1,2}$"), net::cidr;
+    SERVER: "an IPv4 address", Pattern("^[0-9]{1,3}(\\.[0-9]{1,3}){3}$"), net::server;
     BRIDGE: "`none` or a bridge", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,14}$"), value::bridge;
+    NEW_BRIDGE: "a name for a bridge", Pattern("^[A-Za-z0-9_][A-Za-z0-9_-]{0,14}$"), net::new_bridge;
+    INTERFACE: "a network card or a bond", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,14}$"), net::interface;
+    VLAN: "a VLAN", Integer(1, 4094), net::vlan;
     MAC: "a MAC address", Pattern("^[0-9A-Fa-f]{2}([:-][0-9A-Fa-f]{2}){5}$"), value::mac;
     CONFIG: "file:PATH", Pattern("^file:/.+$"), value::config;
 }

@@ -182,3 +182,44 @@ pub(crate) fn port(text: &str) -> Result<u16, String> {
     };
     Err(format!("{} is the port of {user}; use another, such as 7788", quote(text)))
 }
+
+pub(crate) fn interface(text: &str) -> Result<String, String> {
+    if (1..=15).contains(&text.len()) && all(text, "._-") && !text.starts_with(['-', '.']) && text != "lo" {
+        return Ok(text.to_owned());
+    }
+    Err(format!("{} is not a network card or a bond; write a name that `ip link` shows, such as eno1", quote(text)))
+}
+
+/// Without a dot, which ifupdown takes for a VLAN.
+pub(crate) fn new_bridge(text: &str) -> Result<String, String> {
+    let plain = |name: &String| !name.contains('.') && !name.eq_ignore_ascii_case("none");
+    interface(text).ok().filter(plain).ok_or_else(|| {
+        format!("{} is not a name for a bridge; use up to 15 letters, digits, `_` and `-`, such as br0", quote(text))
+    })
+}
+
+pub(crate) fn vlan(text: &str) -> Result<u16, String> {
+    decimal(text, 1, 4094).ok_or_else(|| format!("{} is not a VLAN; use 1 to 4094, or delete the line", quote(text)))
+}
+
+/// The address of a guest's gateway or name server.
+pub(crate) fn server(text: &str) -> Result<Ipv4Addr, String> {
+    let usable = |it: &Ipv4Addr| !it.is_loopback() && (1..224).contains(&it.octets()[0]);
+    let wrong = || format!("{} is not the IPv4 address of a machine; write one such as 192.0.2.1", quote(text));
+    text.parse().ok().filter(usable).ok_or_else(wrong)
+}
+
+/// An address with the length of its network's prefix.
+pub(crate) fn cidr(text: &str) -> Result<(Ipv4Addr, u8), String> {
+    let parsed = text
+        .split_once('/')
+        .and_then(|(address, prefix)| Some((server(address).ok()?, u8::try_from(decimal(prefix, 1, 32)?).ok()?)));
+    let Some((address, prefix)) = parsed else {
+        return Err(format!("{} is not an IPv4 address with its prefix; write one such as 192.0.2.10/24", quote(text)));
+    };
+    let hosts = u32::MAX.checked_shr(prefix.into()).unwrap_or(0);
+    if prefix < 31 && [0, hosts].contains(&(u32::from(address) & hosts)) {
+        return Err(format!("{} is the first or last address of its network; choose one in between", quote(text)));
+    }
+    Ok((address, prefix))
+}

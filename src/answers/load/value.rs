@@ -235,6 +235,67 @@ pub(crate) fn from(text: &str) -> Result<(String, String), String> {
     Ok((machine.to_owned(), path.to_owned()))
 }
 
+/// Whether a text is meant as the URL of a download.
+pub(crate) fn is_url(text: &str) -> bool {
+    ["http://", "https://"].iter().any(|scheme| text.starts_with(scheme))
+}
+
+/// As [`from`], or a URL.
+pub(crate) fn image_source(text: &str) -> Result<String, String> {
+    let Some((_, rest)) = text.split_once("://").filter(|_| is_url(text)) else {
+        return from(text).map(|_| text.to_owned());
+    };
+    let host = rest.split(['/', '?', '#']).next().unwrap_or_default();
+    if host.contains('@') {
+        return Err("the URL contains a user or a password; download the file yourself, and name that".to_owned());
+    }
+    if host.is_empty() || text.ends_with('/') || !text.chars().all(|c| c.is_ascii_graphic()) {
+        return Err(format!("{} is not the URL of a file; copy it again, without spaces", quote(text)));
+    }
+    Ok(text.to_owned())
+}
+
+pub(crate) fn sha256(text: &str) -> Result<String, String> {
+    if text.len() == 64 && text.chars().all(|c| c.is_ascii_hexdigit()) {
+        return Ok(text.to_ascii_lowercase());
+    }
+    Err(format!("{} is not a SHA-256 checksum; write the 64 digits that `sha256sum` prints", quote(text)))
+}
+
+pub(crate) fn flag(text: &str) -> Result<bool, String> {
+    choice(text, &["true", "false"]).map(|word| word == "true")
+}
+
+pub(crate) fn user(text: &str) -> Result<String, String> {
+    let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-".contains(c);
+    if text.len() <= 32
+        && text.starts_with(|c: char| c.is_ascii_lowercase())
+        && text.chars().all(plain)
+        && text != "root"
+    {
+        return Ok(text.to_owned());
+    }
+    Err(format!("{} is not a name for a new user; use up to 32 characters from a-z, 0-9, `_` and `-`", quote(text)))
+}
+
+/// A line of a `.pub` file. The error never quotes it: it may be a private key.
+pub(crate) fn ssh_key(text: &str) -> Result<String, String> {
+    use base64::Engine as _;
+    if text.contains("PRIVATE KEY") || text.starts_with("PuTTY-User-Key-File") {
+        return Err("this is a private key, which must stay with you; give the public one, whose name ends with .pub"
+            .to_owned());
+    }
+    // The key begins with the length and the name of its type (RFC 4253, 6.6).
+    let mut words = text.split_whitespace();
+    let kind = words.next().unwrap_or_default();
+    let key = words.next().and_then(|word| base64::engine::general_purpose::STANDARD.decode(word).ok());
+    let named = key.is_some_and(|key| key.len() > kind.len() + 32 && key[4..].starts_with(kind.as_bytes()));
+    if !named || text.trim().contains(char::is_control) {
+        return Err("this is not a public SSH key; give the line in a file such as ~/.ssh/id_ed25519.pub".to_owned());
+    }
+    Ok(text.trim().to_owned())
+}
+
 pub(crate) fn vm_name(text: &str) -> Result<String, String> {
     // The name is also an id in the cluster's XML, and those begin with a letter.
     let right = text.len() <= 63

@@ -174,8 +174,7 @@ impl Rig {
 fn a_vm_is_listed_stopped_and_started_on_either_survivor() {
     for at in At::BOTH {
         let (rig, name) = (Rig::new(Cluster { host: Some(at), down: Some(at.peer()), ..running() }), NAMES[at]);
-        let vms =
-            json!([{"name": "vm01", "state": "runs", "node": name, "snapshots": [{"name": "old", "node": name}]}]);
+        let vms = json!([{"name": "vm01", "state": "runs", "node": name, "snapshots": [{"name": "old", "node": name}], "addresses": []}]);
         let listing = vm::list::query(&rig.setup.answers, &rig.pair()).unwrap();
         assert_eq!(json!(listing), json!({"vms": vms, "unreachable": [NAMES[at.peer()]]}));
         assert_eq!(rig.nodes[at].trips(), 1);

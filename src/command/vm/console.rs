@@ -17,6 +17,17 @@ const GONE: [i32; 2] = [75, 255];
 /// How long a guest may be away before the console gives up: a takeover with OCFS2 takes minutes.
 const PATIENCE: Duration = Duration::from_secs(600);
 
+/// The argument for the scripts of the consoles.
+pub(super) fn hypervisor(setup: &Setup) -> &'static str {
+    if setup.answers.hypervisor.kind == HypervisorKind::Xen { "xen" } else { "kvm" }
+}
+
+/// Why a VM in this state has no console.
+pub(super) fn not_running(name: &str, state: &str) -> anyhow::Error {
+    let next = if state == "off" { format!("hapair vm start {name}") } else { "hapair status".to_owned() };
+    refused(None, format!("{name} is not running (state: {state})"), &next).into()
+}
+
 /// Connects the terminal, and follows the guest to the other node. Returns the exit code.
 ///
 /// # Errors
@@ -26,8 +37,7 @@ pub fn run(setup: &Setup, name: &str) -> Result<u8> {
     if !answers.vms.iter().any(|vm| vm.name == name) {
         return Err(super::unknown(setup, name).into());
     }
-    let hypervisor = if answers.hypervisor.kind == HypervisorKind::Xen { "xen" } else { "kvm" };
-    let console = Cmd::write_sh(include_str!("console.sh"), [hypervisor, name]).argv;
+    let console = Cmd::write_sh(include_str!("console.sh"), [hypervisor(setup), name]).argv;
     let mut gone: Option<Instant> = None;
     loop {
         let pair = setup.connect_what_answers()?;
@@ -58,10 +68,7 @@ pub fn run(setup: &Setup, name: &str) -> Result<u8> {
                 return Ok(exit::DONE);
             }
             None if waits => {}
-            None => {
-                let next = if state == "off" { format!("hapair vm start {name}") } else { "hapair status".to_owned() };
-                return Err(refused(None, format!("{name} is not running (state: {state})"), &next).into());
-            }
+            None => return Err(not_running(name, state)),
         }
         std::thread::sleep(Duration::from_secs(3));
     }

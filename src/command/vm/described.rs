@@ -6,24 +6,32 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 
 use super::existing::{self, Existing};
+use super::keys::{self, Beside, Files, Keys};
 use super::query;
 use crate::answers::load::{self, LoadError};
-use crate::answers::{Secret, edit};
+use crate::answers::{Interface, Secret, edit};
 use crate::command::answers_file::{rewrite, text, with_disk, with_vm, write};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
-use crate::command::{install, say, undo};
-use crate::exit::WrongUsage;
+use crate::command::{first_login, install, say, undo};
+use crate::encoding;
+use crate::exit::{self, WrongUsage};
 use crate::plan::vm::disk_is_gone;
 use crate::run::failure::refused;
+use crate::run::measure;
 use crate::run::setup::Setup;
 
 /// What to do with a VM.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VmEdit {
     /// Add it, with these keys of the answers file.
-    Add(Vec<(&'static str, String)>),
+    Add(Keys, Files),
     /// Set these keys to new values.
-    Change(Vec<(&'static str, String)>),
+    Change {
+        /// The keys.
+        keys: Keys,
+        /// Take its CDs out.
+        eject: bool,
+    },
     /// Remove it.
     Remove {
         /// Delete its disk too.
@@ -51,24 +59,24 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
     let place = vms.iter().position(|known| known.name == vm);
     let request = Request { setup, vm, change, options, file };
     match (change, place) {
-        (VmEdit::Add(_), Some(_)) => {
+        (VmEdit::Add(..), Some(_)) => {
             Err(WrongUsage(format!("there is already a VM {vm}; to change it: hapair vm change {vm}")).into())
         }
-        (VmEdit::Add(keys), None) => {
+        (VmEdit::Add(given, files), None) => {
             let number = vms.len();
+            let (keys, user_data) = keys::complete(&setup.answers, vm, given, files)?;
             let named = edit::set(&text, &format!("vms[{number}].name"), vm)?;
-            let written = with_vm(&named, number, keys)?;
-            let next = validated(setup, file, &written, &BTreeMap::new())?;
+            let written = with_vm(&named, number, &keys)?;
+            let next = validated(setup, file, &written, user_data.as_ref())?;
             let Some(Existing { keys: own, file: definition }) =
-                existing::read(&next, &next.answers.vms[number], keys)?
+                existing::read(&next, &next.answers.vms[number], &keys)?
             else {
-                return apply(&request, &written, None);
+                return apply(&request, &written, user_data.as_ref());
             };
             let given: Vec<_> = keys.iter().filter(|(key, _)| !existing::replaced(key)).cloned().collect();
             let written = with_vm(&with_vm(&named, number, &given)?, number, &own)?;
-            let definition = definition.as_ref().map(|(name, text)| (name.as_str(), text.as_str()));
             // The lines of a complaint would be those of a text that nobody has seen.
-            apply(&request, &written, definition).map_err(|error| match error.downcast_ref() {
+            apply(&request, &written, definition.or(user_data).as_ref()).map_err(|error| match error.downcast_ref() {
                 Some(LoadError::Problems(_)) => {
                     let read: Vec<String> = own.iter().map(|(key, value)| format!("{key}: {value}")).collect();
                     error.context(format!(
@@ -79,16 +87,18 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
                 _ => error,
             })
         }
-        (VmEdit::Change(keys), Some(number)) => {
+        (VmEdit::Change { keys, eject }, Some(number)) => {
+            let cds = if *eject { vms[number].provisioning.iso.len() } else { 0 };
+            let text = (0..cds).try_fold(text, |text, _| edit::remove(&text, &format!("vms[{number}].iso[0]")))?;
             let keys = keys.iter().map(|(key, value)| Ok((key_of_card(&text, number, key, value)?, value.clone())));
             apply(&request, &with_vm(&text, number, &keys.collect::<Result<Vec<_>>>()?)?, None)
         }
         (VmEdit::Remove { disk }, Some(number)) => {
             let left = edit::remove(&text, &format!("vms[{number}]"))?;
-            validated(setup, file, &left, &BTreeMap::new())?;
+            validated(setup, file, &left, None)?;
             remove(&request, *disk, &left)
         }
-        (VmEdit::Change(_) | VmEdit::Remove { .. }, None) => Err(super::unknown(setup, vm).into()),
+        (VmEdit::Change { .. } | VmEdit::Remove { .. }, None) => Err(super::unknown(setup, vm).into()),
     }
 }
 
@@ -105,11 +115,12 @@ fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> 
     Ok(format!("interfaces[0].{key}"))
 }
 
-/// The setup for the changed answers. Nothing is written before they are valid: `kept` holds the files that the answers name and that don't
-/// exist yet.
-fn validated(setup: &Setup, file: &Path, text: &str, kept: &BTreeMap<String, Secret>) -> Result<Setup> {
+/// The setup for the changed answers. Nothing is written before they are valid, not even the file that they name `beside` them.
+fn validated(setup: &Setup, file: &Path, text: &str, beside: Option<&Beside>) -> Result<Setup> {
     let base = file.parent().unwrap_or(Path::new("."));
-    let loaded = load::unwritten(text, file, base, kept).map_err(LoadError::Problems)?;
+    let kept: BTreeMap<_, _> =
+        beside.iter().map(|(name, text)| (name.clone(), Secret::new(text.trim_end_matches(['\r', '\n'])))).collect();
+    let loaded = load::unwritten(text, file, base, &kept).map_err(LoadError::Problems)?;
     let mut next = Setup::new(loaded.answers, setup.places.clone())?;
     next.file = Some(file.to_owned());
     next.ignore = setup.ignore.clone();
@@ -117,13 +128,22 @@ fn validated(setup: &Setup, file: &Path, text: &str, kept: &BTreeMap<String, Sec
     Ok(next)
 }
 
-/// Applies a new or changed description of a VM: does what an install does for this VM, and nothing else. `definition` is written beside the
-/// answers file: name and content.
-fn apply(request: &Request<'_>, text: &str, definition: Option<(&str, &str)>) -> Result<u8> {
+/// Applies a new or changed description of a VM: does what an install does for this VM, and nothing else.
+fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u8> {
     let Request { setup, vm, change, options, file } = *request;
-    let kept = definition.iter().map(|(name, text)| ((*name).to_owned(), Secret::new(*text))).collect();
-    let mut next = validated(setup, file, text, &kept)?;
-    if let (VmEdit::Add(_), Some(new)) = (change, next.answers.vms.last()) {
+    let mut next = validated(setup, file, text, beside)?;
+    if let Some((name, text)) = beside {
+        let place = file.with_file_name(name);
+        let differs = |there: Vec<u8>| !encoding::decode(&there).is_ok_and(|there| there.trim_end() == text.trim_end());
+        if std::fs::read(&place).is_ok_and(differs) {
+            let what = format!("{vm}: its configuration would replace {}, which is another one", place.display());
+            return Err(refused(None, what, "move that file away, or choose another name").into());
+        }
+    }
+    for warning in next.warnings.iter().filter(|warning| warning.contains(".tpm: ")) {
+        say(&format!("warning: {warning}"));
+    }
+    if let (VmEdit::Add(..), Some(new)) = (change, next.answers.vms.last()) {
         next.inspect_images(new)?;
     }
     let mut text = text.to_owned();
@@ -134,19 +154,36 @@ fn apply(request: &Request<'_>, text: &str, definition: Option<(&str, &str)>) ->
     // By then the VM is in the answers file, so an install continues with it.
     let ignored: String = next.ignore.iter().map(|check| format!(" --ignore {check}")).collect();
     let options = Options { resume: next.command(&format!("install{ignored}")), ..options.clone() };
-    let verb = if matches!(change, VmEdit::Add(_)) { "add" } else { "change" };
+    let verb = if matches!(change, VmEdit::Add(..)) { "add" } else { "change" };
     let runner = Runner::begin(&next, &format!("vm {verb} {vm}"), &options)?;
     let (session, _) = runner.survey()?;
     // The cluster has to answer.
     query(&session, vm)?;
     let (whole, _) = runner.install_plan(&session)?;
     install::check(&session, true, &[], &|text| runner.note(text))?;
+    let own = next.answers.vms.iter().find(|known| known.name == vm).context("the VM is not in the answers")?;
+    // The preflight accepts a bridge of `networks`, but only an install creates it.
+    let exists =
+        |bridge: &str| session.survey.facts.iter().all(|facts| facts.links.iter().any(|link| link.name == bridge));
+    let planned = |card: &&Interface| next.answers.networks.iter().any(|network| network.bridge == card.bridge);
+    if let Some(card) = own.interfaces().iter().filter(planned).find(|card| !exists(&card.bridge)) {
+        return Err(refused(
+            None,
+            format!("the bridge {} has not been created yet", card.bridge),
+            "run hapair install first",
+        )
+        .into());
+    }
     // A change of the preferred node or of the timeout takes effect immediately.
-    let later = |(key, _): &(&str, String)| !["prefer", "shutdown_timeout"].contains(key);
-    let summary = matches!(change, VmEdit::Change(keys) if keys.iter().any(later))
-        .then(|| format!("The change takes effect at the next start: hapair vm stop {vm}, then hapair vm start {vm}."));
+    let later = |(key, _): &(String, String)| !["prefer", "shutdown_timeout"].contains(&key.as_str());
+    let summary = match change {
+        VmEdit::Change { keys, .. } => keys.iter().any(later).then(|| {
+            format!("The change takes effect at the next start: hapair vm stop {vm}, then hapair vm start {vm}.")
+        }),
+        _ => first_login::advice(&next, own),
+    };
     let edit = Edit::Before(Box::new(|| {
-        if let Some((name, text)) = definition {
+        if let Some((name, text)) = beside {
             let place = file.with_file_name(name);
             write(&place, text.as_bytes())?;
             say(&format!("wrote {}, the guest's own configuration", place.display()));
@@ -155,7 +192,11 @@ fn apply(request: &Request<'_>, text: &str, definition: Option<(&str, &str)>) ->
         say(&format!("updated {}", file.display()));
         Ok(())
     }));
-    runner.execute(&session, Operation { edit: Some(edit), ..Operation::new(whole.of_vm(vm), summary) })
+    let code = runner.execute(&session, Operation { edit: Some(edit), ..Operation::new(whole.of_vm(vm), summary) })?;
+    if code == exit::DONE && !options.dry_run {
+        measure::forget_downloads(own);
+    }
+    Ok(code)
 }
 
 fn remove(request: &Request<'_>, disk: bool, text: &str) -> Result<u8> {

@@ -3,7 +3,8 @@
 
 use anyhow::Result;
 
-use crate::answers::{Image, Machine, Vm};
+use crate::answers::load::size::SMALLEST_DISK;
+use crate::answers::{Image, Machine, Origin, Vm, written};
 use crate::command::say;
 use crate::encoding;
 use crate::node::Cmd;
@@ -11,6 +12,7 @@ use crate::pair::guest::taken::{self, Described, ovf};
 use crate::pair::image::{self, File};
 use crate::plan::variables::language;
 use crate::run::failure::refused;
+use crate::run::measure;
 use crate::run::setup::Setup;
 
 /// The size of the UEFI variables of the firmware that the nodes have.
@@ -35,8 +37,9 @@ fn refuse(vm: &Vm, what: impl std::fmt::Display, next: &str) -> anyhow::Error {
 ///
 /// # Errors
 /// A guest that can't be taken over, with what to do about it.
-pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(&'static str, String)]) -> Result<Option<Existing>> {
+pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result<Option<Existing>> {
     let Some(Image::From(origin)) = vm.disks().first().map(|disk| &disk.image) else { return Ok(None) };
+    measure::fetch(origin)?;
     let mut pair = None;
     let mut run = |words: &Cmd| setup.read_where(origin.machine, &mut pair, words);
     // A machine that does not answer is reported later, and so is a missing file.
@@ -44,7 +47,7 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(&'static str, String)]) -> 
     let Some(file) = File::parse(&output) else { return Ok(None) };
     let read = match file.descriptor() {
         Some(name) => Cmd::read(["tar", "--no-wildcards", "--occurrence", "-xOf", &origin.path, "--", name]),
-        None if !file.is_text() => return Ok(None),
+        None if !file.is_text() || origin.download.is_some() => return Ok(None),
         None if file.bytes > LIMIT => {
             return Err(refuse(vm, format!("{} is larger than a configuration", origin.path), "name the right file"));
         }
@@ -68,14 +71,16 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(&'static str, String)]) -> 
     if file.descriptor().is_some() {
         let unread = |why: &String| say(&format!("warning: {}: {why}; only its disk is taken over", origin.path));
         let Ok(mut described) = ovf::describe(&text).inspect_err(unread) else { return Ok(None) };
-        described.disks = vec![origin.path.clone()];
+        let disks =
+            ovf::disks(&text).map_err(|why| refuse(vm, format!("{}: {why}", origin.path), "export it again"))?;
         // Its networks are only names. Without --bridge it has no cards, and with it at least one.
         if given.iter().any(|(key, _)| *key == "bridge") {
             described.interfaces.resize(described.interfaces.len().max(1), (None, None));
         } else if !std::mem::take(&mut described.interfaces).is_empty() {
             say(&format!("warning: {} gets no network card; to give it one: --bridge NAME", vm.name));
         }
-        return Ok(Some(Existing { keys: keys(vm, &described, machine, None, given)?, file: None }));
+        let keys = [disks_of_ova(setup, origin, &disks), keys(vm, &described, machine, None, given)?].concat();
+        return Ok(Some(Existing { keys, file: None }));
     }
     let language = language(&setup.answers);
     let described = taken::describe(language, &text)
@@ -93,19 +98,40 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(&'static str, String)]) -> 
             ));
         }
     }
-    let keys = keys(vm, &described, machine, variables, given)?;
+    let mut keys = keys(vm, &described, machine, variables, given)?;
+    let mut with_tpm = vm.clone();
+    with_tpm.provisioning.tpm = true;
+    if described.packages.contains(&"tpm") && setup.answers.mirrors_tpm(&with_tpm) {
+        keys.push(("tpm".to_owned(), "true".to_owned()));
+    }
     let ending = if text.trim_start().starts_with('<') { "xml" } else { "cfg" };
     let file = format!("{}.{ending}", vm.name);
-    let place = setup.file.as_deref().map(|answers| answers.with_file_name(&file)).unwrap_or_default();
-    if std::fs::read(&place).is_ok_and(|there| encoding::decode(&there).as_ref() != Ok(&text)) {
-        let what = format!("its configuration would replace {}, which is another one", place.display());
-        return Err(refuse(vm, what, "move that file away, or choose another name"));
-    }
     for change in &described.changes {
         say(&format!("{}: {change}", vm.name));
     }
     let keys = keys.into_iter().chain([("definition".to_owned(), file.clone())]).collect();
     Ok(Some(Existing { keys, file: Some((file, text.into_owned())) }))
+}
+
+/// The keys of all disks in an OVA.
+fn disks_of_ova(setup: &Setup, origin: &Origin, disks: &[ovf::Disk]) -> Vec<(String, String)> {
+    let several = disks.iter().filter(|disk| matches!(disk, ovf::Disk::File(_))).count() > 1;
+    let unlisted = [ovf::Disk::File(String::new())];
+    let mut keys = Vec::new();
+    for (number, disk) in if disks.is_empty() { &unlisted } else { disks }.iter().enumerate() {
+        let own = match disk {
+            ovf::Disk::Empty(bytes) => {
+                vec![("size", Some(written::size(bytes.next_multiple_of(1 << 20).max(SMALLEST_DISK))))]
+            }
+            ovf::Disk::File(name) => vec![
+                ("from", Some(origin.written(&setup.answers.nodes))),
+                ("sha256", origin.download.as_ref().and_then(|download| download.sha256.clone())),
+                ("member", several.then(|| name.clone())),
+            ],
+        };
+        keys.extend(own.into_iter().filter_map(|(key, value)| Some((format!("disks[{number}].{key}"), value?))));
+    }
+    keys
 }
 
 /// The keys that describe the guest. What the user has set counts more.
@@ -114,7 +140,7 @@ fn keys(
     described: &Described,
     machine: &str,
     variables: Option<&str>,
-    given: &[(&'static str, String)],
+    given: &[(String, String)],
 ) -> Result<Vec<(String, String)>> {
     let own = |key: &str| given.iter().find(|(name, _)| *name == key).map(|(_, value)| value.as_str());
     let mut keys: Vec<(String, String)> = Vec::new();
@@ -158,7 +184,7 @@ fn keys(
 
 /// Whether a key of a new VM is left out if the guest's own configuration describes it.
 pub(super) fn replaced(key: &str) -> bool {
-    ["from", "disk", "bridge", "mac"].contains(&key)
+    ["from", "sha256", "disk", "bridge", "mac"].contains(&key)
 }
 
 #[cfg(test)]
@@ -178,12 +204,12 @@ mod tests {
             interfaces: vec![(None, Some("52:54:00:00:00:01".to_owned())), (Some("br-wan".to_owned()), None)],
             ..Described::default()
         };
-        let of = |given: &[(&'static str, String)]| {
+        let of = |given: &[(String, String)]| {
             let keys = keys(&vm, &guest, "node2", Some("/srv/VARS.fd"), given).map_err(|error| format!("{error:#}"))?;
             Ok::<_, String>(keys.into_iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" "))
         };
         assert!(of(&[]).is_err_and(|why| why.contains("network card 1 is not connected to a bridge")));
-        let given = [("bridge", "br0".to_owned()), ("memory", "8G".to_owned())];
+        let given = [("bridge", "br0"), ("memory", "8G")].map(|(key, value)| (key.to_owned(), value.to_owned()));
         assert_eq!(
             of(&given).expect("keys"),
             "vcpus=2 firmware=uefi uefi_variables=node2:/srv/VARS.fd disks[0].from=node2:/srv/a.qcow2 disks[1].from=node2:/dev/vg0/b \

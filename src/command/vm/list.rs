@@ -1,9 +1,11 @@
 //! `hapair vm list`: one round trip to each node, of which one may be down.
 
+use std::net::IpAddr;
+
 use anyhow::Result;
 use serde::Serialize;
 
-use crate::answers::{Answers, Layout};
+use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::command::steps::columns;
 use crate::command::{print, print_json, say};
 use crate::node::{At, Cmd, Lost, Output, Pair};
@@ -35,6 +37,8 @@ struct Row<'a> {
     state: String,
     node: Option<String>,
     snapshots: Vec<Snapshot<'a>>,
+    /// As the guest's agent reports them.
+    addresses: Vec<IpAddr>,
 }
 
 #[derive(Debug, Serialize)]
@@ -43,7 +47,7 @@ struct Snapshot<'a> {
     node: &'a str,
 }
 
-/// Prints the VMs of the answers: where each runs, and its snapshots.
+/// Prints the VMs of the answers: where each runs, its snapshots and its addresses.
 ///
 /// # Errors
 /// The cluster does not answer (4); neither node does, or one has the wrong host key or refuses the login (5).
@@ -55,12 +59,32 @@ pub fn run(setup: &Setup, format: Format) -> Result<()> {
     for node in &listing.unreachable {
         say(&format!("warning: {node} can't be reached; any snapshots there are not listed"));
     }
-    let mut rows = vec![["VM", "STATE", "NODE", "SNAPSHOTS"].map(str::to_owned)];
+    let any_address = listing.vms.iter().any(|vm| !vm.addresses.is_empty());
+    let mut rows =
+        vec![["VM", "STATE", "NODE", "SNAPSHOTS", if any_address { "ADDRESSES" } else { "" }].map(str::to_owned)];
     for vm in listing.vms {
         let snapshots: Vec<String> = vm.snapshots.iter().map(|it| format!("{} (on {})", it.name, it.node)).collect();
-        rows.push([vm.name.to_owned(), vm.state, vm.node.unwrap_or_default(), snapshots.join(", ")]);
+        let addresses: Vec<String> = vm.addresses.iter().map(IpAddr::to_string).collect();
+        rows.push([
+            vm.name.to_owned(),
+            vm.state,
+            vm.node.unwrap_or_default(),
+            snapshots.join(", "),
+            addresses.join(", "),
+        ]);
     }
     print(&columns(&rows))
+}
+
+/// A VM's addresses in the output of `addresses.sh`, without those that only work on its own link. A guest can send any text.
+fn addresses(reported: &str, vm: &str) -> Vec<IpAddr> {
+    let own =
+        reported.lines().filter_map(|line| line.strip_prefix(vm)?.strip_prefix(' ')?.split('/').next()?.parse().ok());
+    let useful = |address: &IpAddr| match address {
+        IpAddr::V4(address) => !address.is_loopback() && !address.is_link_local(),
+        IpAddr::V6(address) => !address.is_loopback() && !address.is_unicast_link_local(),
+    };
+    own.filter(useful).collect()
 }
 
 pub(in crate::command) fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failure> {
@@ -68,11 +92,15 @@ pub(in crate::command) fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result
     if answers.storage.layout == Layout::DrbdPerVm {
         reads.push(("volumes", Cmd::read(["lvs", "--noheadings", "-o", "lv_name", GROUP])));
     }
-    let (mut views, mut pools, mut down) = (Vec::new(), Vec::new(), Vec::new());
+    if answers.hypervisor.kind == HypervisorKind::Kvm {
+        reads.push(("addresses", Cmd::read_sh(include_str!("addresses.sh"), [""; 0])));
+    }
+    let (mut views, mut pools, mut down, mut reported) = (Vec::new(), Vec::new(), Vec::new(), String::new());
     for (node, reply) in answers.names().into_iter().zip(At::both(|at| pair.at(at).read_named(reads.clone()))) {
         match &reply {
             Ok(outputs) => {
                 views.push(cluster_view(&outputs["cluster"]));
+                reported.extend(outputs.get("addresses").map(Output::text));
                 pools.extend(outputs.get("volumes").map(|names| (node, pool(names))));
             }
             Err(Lost::Unreachable(_) | Lost::Dropped(_)) if down.is_empty() => down.push(node),
@@ -97,7 +125,7 @@ pub(in crate::command) fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result
         for (node, pool) in &pools {
             snapshots.extend(pool.snapshots(name).map(|label| Snapshot { name: label.to_owned(), node }));
         }
-        vms.push(Row { name, state: state.to_owned(), node, snapshots });
+        vms.push(Row { name, state: state.to_owned(), node, snapshots, addresses: addresses(&reported, name) });
     }
     Ok(Listing { vms, unreachable: down })
 }
@@ -106,4 +134,15 @@ pub(in crate::command) fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result
 fn pool(names: &Output) -> Lvm {
     let volume = |name: &str| Volume { name: name.to_owned(), ..Volume::default() };
     Lvm { volumes: names.text().split_whitespace().map(volume).collect(), ..Lvm::default() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_real_addresses_of_this_guest_are_listed() {
+        let reported = "web 127.0.0.1/8\nweb ::1/128\nweb 192.0.2.7/24\nweb fe80::1/64\nweb \x1b[2J\nweb2 192.0.2.8/24\nweb 2001:db8::7/64\n";
+        assert_eq!(format!("{:?}", addresses(reported, "web")), "[192.0.2.7, 2001:db8::7]");
+    }
 }

@@ -53,7 +53,7 @@ pub struct Counter {
 
 fn vm() -> Vm {
     let source = VmSource::plain(0, 0, Disk { bytes: BYTES, image: Image::Blank });
-    Vm { name: ID.to_owned(), source, prefer: None, shutdown_timeout: None }
+    Vm::new(ID, source)
 }
 
 impl Counter {

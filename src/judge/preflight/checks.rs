@@ -240,7 +240,7 @@ pub static CHECKS: &[Check] = &[
     check(
         "bridge",
         Error,
-        "The bridges that the VMs use, on both nodes.",
+        "The bridges that the VMs use, on both nodes; and whether hapair can create those of `networks`.",
         "A VM whose bridge is missing does not start there.",
     ),
     check(
@@ -258,7 +258,7 @@ pub static CHECKS: &[Check] = &[
     check(
         "vm-twice",
         Either,
-        "The MAC addresses, UUIDs and disks of all VMs.",
+        "The IP and MAC addresses, UUIDs and disks of all VMs.",
         "Two VMs on one disk destroy its contents; with the same MAC address they get each other's packets; of two VMs with the same UUID, libvirt starts only one.",
     ),
     check(

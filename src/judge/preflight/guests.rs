@@ -2,14 +2,19 @@
 //!
 //! A VM that is already in the cluster stays as it is: findings about it are only warnings.
 
+mod imported;
+
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
 use super::{Evidence, Finding};
-use crate::answers::{Answers, Firmware, HypervisorKind, Image, Layout, Machine, Origin, Vm, VmSource};
+use crate::answers::{Answers, HypervisorKind, Image, Layout, Machine, Origin, Vm, VmSource};
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::pair::device::bytes;
-use crate::pair::guest::taken::{Place, adapt};
+use crate::pair::facts::Facts;
 use crate::pair::guest::{Guest, Language, Need, is_under};
 use crate::plan::variables;
 
@@ -73,7 +78,7 @@ fn images(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Images, (At, 
         .filter_map(|(vm, (number, disk))| {
             let (machine, path) = match &disk.image {
                 Image::File { path } => (Machine::First, path),
-                Image::From(Origin { machine, path }) => (*machine, path),
+                Image::From(Origin { machine, path, .. }) => (*machine, path),
                 _ => return None,
             };
             Some((machine, path, variables::vm_disk(answers, &vm.name, number)))
@@ -107,17 +112,22 @@ fn images(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Images, (At, 
     Ok(Images { data: data.sum(), free })
 }
 
-/// Reads the VMs' own configurations, if there are any, and queries both nodes for what they need. `mounted`: the shared file
-/// system is mounted.
+/// Reads the VMs' own configurations, if there are any, and queries both nodes for what they need.
 ///
 /// # Errors
 /// The node that could not be reached.
-pub fn ask(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Guests, (At, Lost)> {
+pub fn ask(pair: &Pair, answers: &Answers, facts: &[Facts; 2]) -> Result<Guests, (At, Lost)> {
     let kvm = answers.hypervisor.kind == HypervisorKind::Kvm;
     let (language, suffix) = if kvm { (Language::Libvirt, "xml") } else { (Language::Xl, "cfg") };
     let configured: Vec<(&str, &str)> =
         answers.vms.iter().filter_map(|vm| Some((vm.name.as_str(), vm.config()?))).collect();
-    let own = answers.vms.iter().filter_map(|vm| existing(language, vm)).collect();
+    let is_new = |vm: &Vm| !facts.iter().any(|facts| facts.vm_identities.defined.contains(&vm.name));
+    let own = answers.vms.iter().filter_map(|vm| {
+        let mut guest = imported::guest(answers, language, vm)?;
+        guest.needs.extend(imported::trial(answers, language, vm).filter(|_| is_new(vm)));
+        Some(Own { name: vm.name.clone(), defined: !is_new(vm), guest })
+    });
+    let (own, mounted) = (own.collect(), super::has_mount(answers, facts));
     let mut guests = Guests { images: images(pair, answers, mounted)?, own, ..Guests::default() };
     if configured.is_empty() && guests.own.is_empty() {
         return Ok(guests);
@@ -143,34 +153,6 @@ pub fn ask(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Guests, (At,
         guests.host = pair.read_both([&reads, &reads])?.map(|outputs| host(&outputs[0].text()));
     }
     Ok(guests)
-}
-
-/// A guest that was taken over, with what it still needs from its host once it has the pair's disks and network.
-fn existing(language: Language, vm: &Vm) -> Option<Own> {
-    let uefi = matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. });
-    let cards: Vec<(&str, &str)> = vm.interfaces().iter().map(|card| (card.bridge.as_str(), "")).collect();
-    let place = Place {
-        uuid: "",
-        machine_version: "",
-        tcg: false,
-        name: &vm.name,
-        memory_mib: 0,
-        vcpus: 1,
-        disks: &[],
-        block: true,
-        interfaces: &cards,
-        uefi: uefi.then_some(("", "", "/dev/drbd")),
-    };
-    let text = adapt(language, &vm.definition()?.text, &place).ok()?;
-    let mut guest = Guest::read(language, &text).ok()?;
-    guest.needs.retain(|need| !matches!(need, Need::Data(..) | Need::Bridge(_)));
-    if language == Language::Libvirt {
-        guest.needs.extend([&guest.name, &guest.uuid].into_iter().flatten().cloned().map(Need::Identity));
-    }
-    // These are in the answers.
-    guest.memory_mib = None;
-    guest.macs.clear();
-    Some(Own { name: vm.name.clone(), defined: false, guest })
 }
 
 /// VMs of a running pair that were defined without the migration address that new ones get.
@@ -209,6 +191,8 @@ fn asked(need: &Need) -> Option<String> {
         Need::Made(_, path) => Some(format!("folder:{}", folder(path))),
         Need::Network(name) => Some(format!("network:{name}")),
         Need::Machine(name) => Some(format!("machine:{name}")),
+        Need::Accepted(Language::Libvirt, text) => Some(format!("libvirt:{}", STANDARD.encode(text))),
+        Need::Accepted(Language::Xl, text) => Some(format!("xl:{}", STANDARD.encode(text))),
         Need::Identity(name) => Some(format!("domain:{name}")),
         Need::Processor(model) => Some(format!("processor:{model}")),
         _ => None,
@@ -247,6 +231,7 @@ pub(super) fn guests(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         found.push(Finding::error("image-space", None, what, next));
     }
     twice(e, found);
+    addresses(e, found);
     for vm in &e.guests.no_way {
         let what = format!(
             "{vm} was defined without a migration address: when it migrates, its memory goes to the name that the other node has for itself"
@@ -306,7 +291,8 @@ fn needed(e: &Evidence<'_>, own: &Own, need: &Need, found: &mut Vec<Finding>) {
                 let kind = |kind: &str| !bridge || kind == "bridge" || (kind == "virtual" && !name.is_empty());
                 let there =
                     e.facts[at].links.iter().any(|link| (name.is_empty() || link.name == *name) && kind(&link.kind));
-                if !there {
+                let planned = e.answers.networks.iter().any(|it| bridge && (name.is_empty() || it.bridge == *name));
+                if !there && !planned {
                     let what = match (bridge, name.as_str()) {
                         (true, "") => format!("there is no bridge, but {vm} needs one"),
                         (true, name) => format!("there is no bridge {name}, which {vm} needs"),
@@ -353,6 +339,12 @@ fn needed(e: &Evidence<'_>, own: &Own, need: &Need, found: &mut Vec<Finding>) {
                     format!("its QEMU has no machine type {name}, which {vm} asks for"),
                     &next,
                 );
+            }
+        }
+        Need::Accepted(..) => {
+            for (at, why) in At::BOTH.into_iter().filter_map(|at| Some((at, is(at).strip_prefix("refused ")?))) {
+                let next = format!("correct the configuration of {vm}, or give the node what it asks for");
+                error("vm-config", Some(at), format!("its hypervisor would not start {vm}: {why}"), &next);
             }
         }
         Need::Identity(_) => {
@@ -451,6 +443,17 @@ fn twice(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 found.push(Finding { error: !defined, ..Finding::error("vm-twice", None, what, next) });
             }
             seen.entry((what, value)).or_insert(&vm.name);
+        }
+    }
+}
+
+/// Reports an address for cloud-init that a node has.
+fn addresses(e: &Evidence<'_>, found: &mut Vec<Finding>) {
+    for vm in &e.answers.vms {
+        let Some((address, _)) = vm.provisioning.cloud_init.as_ref().and_then(|cloud| cloud.address) else { continue };
+        for at in At::BOTH.into_iter().filter(|at| e.facts[*at].link(address).is_some()) {
+            let what = format!("{} would get the address {address}, which this node has", vm.name);
+            found.push(Finding::error("vm-twice", Some(e.name(at)), what, "choose a free one"));
         }
     }
 }

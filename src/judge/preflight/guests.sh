@@ -1,6 +1,7 @@
-# Whether the node has what the VMs' own configurations need, one line each: KIND<tab>NAME<tab>STATE. Starts nothing.
+# Whether the node has what the VMs' own configurations need, one line each: KIND<tab>NAME<tab>STATE. Starts no guest.
 # $@ file:PATH, folder:PATH, network:NAME, data:PATH (how much data a sparse file really contains), free:PATH (free bytes of a file system),
 # processor:XML (a domain's <cpu> in one line), machine:TYPE, domain:NAME-OR-UUID (the name of the defined domain that has it)
+# libvirt:BASE64 and xl:BASE64 (a configuration, for the hypervisor to judge; only this may wake libvirt)
 for want; do
 	kind=${want%%:*} name=${want#*:} said=no
 	case $kind in
@@ -24,6 +25,21 @@ for want; do
 		for file in /etc/libvirt/qemu/*.xml; do
 			! grep -qsxF -e "  <name>$name</name>" -e "  <uuid>$name</uuid>" "$file" || said=$(basename "$file" .xml)
 		done
+		;;
+	libvirt)
+		said=later
+		if [ -S /run/libvirt/libvirt-sock ]; then
+			why=$(echo "$name" | base64 -d | virsh -q -c qemu:///system domxml-to-native qemu-argv --xml /dev/stdin 2>&1 >/dev/null) && said=yes ||
+				said="refused $(printf %s "${why#error: }" | tr '\t\n' '  ')"
+		fi
+		;;
+	xl)
+		said=later
+		if grep -qs control_d /proc/xen/capabilities && file=$(mktemp); then
+			echo "$name" | base64 -d >"$file"
+			why=$(xl create --dryrun "$file" 2>&1 >/dev/null) && said=yes || said="refused $(printf %s "$why" | tail -n 2 | tr '\t\n' '  ')"
+			rm -f "$file"
+		fi
 		;;
 	processor)
 		# Only libvirt knows what its models need, and it is not woken up for this.

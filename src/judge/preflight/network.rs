@@ -201,11 +201,12 @@ pub(super) fn surroundings(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         for vm in &e.answers.vms {
             for bridge in vm.interfaces().iter().map(|card| &card.bridge) {
                 let there = e.facts[at].links.iter().any(|link| link.name == *bridge && link.kind == "bridge");
-                if there || !told.insert(bridge) {
+                let planned = e.answers.networks.iter().any(|network| network.bridge == *bridge);
+                if there || planned || !told.insert(bridge) {
                     continue;
                 }
                 let what = format!("there is no bridge {bridge}, which {} needs", vm.name);
-                let next = "create the bridge in the node's network configuration, or set `bridge: none`";
+                let next = "add it to `networks` in the answers and run hapair install, or set `bridge: none`";
                 found.push(Finding::error("bridge", Some(e.name(at)), what, next));
             }
         }

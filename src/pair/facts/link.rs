@@ -45,6 +45,10 @@ pub struct Link {
     pub addresses: Vec<Address>,
     /// The default route goes through it.
     pub default_route: bool,
+    /// The router of that route.
+    pub gateway: Option<Ipv4Addr>,
+    /// It has an address from DHCP.
+    pub dhcp: bool,
 }
 
 impl Link {
@@ -69,6 +73,10 @@ pub(super) fn parse(outputs: &[Output]) -> Vec<Link> {
     let link = |line: &str| {
         let words: Vec<&str> = line.split('\t').collect();
         let [name, mac, state, carrier, speed, mtu, kind, ..] = words[..] else { return None };
+        let after =
+            |line: &'_ str, word: &str| line.split_whitespace().skip_while(|it| *it != word).nth(1).map(str::to_owned);
+        let default =
+            routes.lines().find(|line| line.starts_with("default ") && after(line, "dev").as_deref() == Some(name));
         Some(Link {
             name: name.to_owned(),
             mac: known(mac),
@@ -83,10 +91,9 @@ pub(super) fn parse(outputs: &[Output]) -> Vec<Link> {
             mtu: mtu.parse().unwrap_or(0),
             kind: kind.to_owned(),
             addresses: addresses.lines().filter(|line| interface(line) == name).filter_map(parse_address).collect(),
-            default_route: routes.lines().any(|line| {
-                line.starts_with("default ")
-                    && line.split_whitespace().skip_while(|word| *word != "dev").nth(1) == Some(name)
-            }),
+            default_route: default.is_some(),
+            gateway: default.and_then(|route| after(route, "via")?.parse().ok()),
+            dhcp: addresses.lines().any(|line| interface(line) == name && line.contains(" dynamic ")),
         })
     };
     links.lines().filter_map(link).filter(|link| link.name != "lo").collect()
@@ -130,6 +137,7 @@ mod tests {
         assert_eq!(names, ["br0", "ens3", "ens4", "ens5", "eth0.7"]);
         let [bridge, first, second, third, vlan] = &links[..] else { panic!("{links:?}") };
         assert!(bridge.default_route && bridge.kind == "bridge" && bridge.has(Ipv4Addr::new(10, 0, 2, 15)));
+        assert_eq!((bridge.gateway, first.gateway), (Some(Ipv4Addr::new(10, 0, 2, 2)), None));
         assert_eq!((first.megabits, first.carrier), (None, Some(true)));
         assert_eq!((second.megabits, second.mtu), (Some(1000), 9000));
         assert_eq!((third.carrier, third.state.as_str(), third.addresses.len()), (None, "down", 0));

@@ -11,6 +11,8 @@ pub struct VmIdentity {
     pub uuid: Option<String>,
     /// The end of QEMU's machine type: `7.2` in `pc-q35-7.2`.
     pub machine_version: Option<String>,
+    /// It was created with a screen, a channel for the guest agent and a random source.
+    pub screen: bool,
 }
 
 /// What one node knows, by the names of the VMs.
@@ -51,6 +53,7 @@ pub(super) fn parse(outputs: &[Output]) -> VmIdentities {
         let plain =
             |value: &&str| !value.is_empty() && value.chars().all(|c| c.is_ascii_alphanumeric() || "-.".contains(c));
         let after = |starts: &[&str]| starts.iter().find_map(|start| line.strip_prefix(start)).filter(plain);
+        identity.screen |= line == "screen=true";
         if let Some(uuid) = after(&["uuid=", "<uuid>"]).filter(|uuid| uuid.len() == 36) {
             identity.uuid.get_or_insert_with(|| uuid.to_owned());
         } else if let Some(version) = after(&["machine-version=", "machine='pc-q35-", "machine='pc-i440fx-"]) {
@@ -75,6 +78,7 @@ mod tests {
         let identity = |version: Option<&str>| VmIdentity {
             uuid: Some(UUID.to_owned()),
             machine_version: version.map(str::to_owned),
+            screen: false,
         };
         let found = of_pair([&VmIdentities::default(), &running]);
         assert_eq!((&found["web"], &found["db"]), (&identity(Some("7.2")), &identity(None)));

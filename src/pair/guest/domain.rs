@@ -186,9 +186,10 @@ fn of_device(device: Node<'_, '_>, needs: &mut Vec<Need>) {
         }
         "tpm" => match child(device, "backend").and_then(|backend| backend.attribute("type")) {
             Some("passthrough") => needs.push(Need::Bound("the host's own TPM".to_owned())),
+            Some("external") => {}
             _ => needs.push(Need::Advice(
-                "the state of its TPM is not kept: after each stop and after the loss of its node, BitLocker and similar programs ask for their recovery key".to_owned(),
-                "keep that key at hand",
+                "the state of its TPM is not mirrored: when it starts on the other node, and after each stop unless the backend has persistent_state='yes', BitLocker and similar programs ask for their recovery key".to_owned(),
+                "keep that key at hand; with `layout: drbd-per-vm`, `tpm: true` mirrors it",
             )),
         },
         "graphics" => {

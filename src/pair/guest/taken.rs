@@ -16,6 +16,8 @@ pub struct Described {
     pub vcpus: Option<u32>,
     /// It starts with UEFI.
     pub uefi: bool,
+    /// It is a PV guest of Xen, which can't migrate live.
+    pub paravirtual: bool,
     /// The file with its UEFI variables.
     pub uefi_variables: Option<String>,
     /// Paths of its disks, without CDs.
@@ -51,6 +53,8 @@ pub struct Place<'a> {
     pub machine_version: &'a str,
     /// QEMU emulates its processor.
     pub tcg: bool,
+    /// If the answers give it a TPM: the socket of its swtpm, or an empty text if libvirt starts that.
+    pub tpm: Option<&'a str>,
     /// Its UEFI: the firmware, a template of its variables, and the device or file that holds them.
     pub uefi: Option<(&'a str, &'a str, &'a str)>,
 }

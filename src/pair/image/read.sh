@@ -11,6 +11,7 @@ echo "source-size $size"
 head=$(head -c 600 -- "$file" | hex)
 echo "source-head $head"
 printf 'source-cd '; dd if="$file" bs=1 skip=32769 count=5 2>/dev/null | hex
+printf 'source-blocks '; dd if="$file" bs=1 skip=32848 count=4 2>/dev/null | hex
 printf 'source-tail '
 if [ -b "$file" ]; then dd if="$file" bs=512 skip=$((size / 512 - 1)) count=1 2>/dev/null | hex; else tail -c 512 -- "$file" | hex; fi
 
@@ -58,6 +59,10 @@ if [ "$(dd if="$file" bs=1 skip=257 count=5 2>/dev/null)" = ustar ]; then
                 ! dd if="$file" bs=512 skip=$start count=$((size / 512 + 1)) 2>/dev/null | grep -qi -e EncryptionSection -e xmlenc ||
                     echo "source-encrypted"
                 ;;
+            esac
+            # OVF allows gzip for each file.
+            case $(dd if="$file" bs=1 skip=$((start * 512)) count=2 2>/dev/null | hex) in
+            1f8b) echo "source-gzip $((start * 512)) $(dd if="$file" bs=512 skip=$start count=256 2>/dev/null | gzip -dc 2>/dev/null | head -c 64 | hex)" ;;
             esac
             echo "source-member $((start * 512)) $size $(dd if="$file" bs=512 skip=$start count=1 2>/dev/null | head -c 64 | hex) $name"
         done

@@ -86,7 +86,7 @@ fn images_that_can_not_be_used_are_refused_with_a_reason() {
         ("vdi", "is a truncated VDI", "copy the image again"),
         ("based", "gone.img, which does not exist", "qemu-img rebase"),
         ("locked", "encrypted qcow2", "decrypt it first"),
-        ("two.ova", "contains 2 disks: a.vmdk, b.vmdk", "tar -xf two.ova"),
+        ("two.ova", "contains 2 disks: a.vmdk, b.vmdk", "as `member`"),
         ("locked.ova", "encrypted OVA", "without encryption"),
         ("empty", "is empty", "copy the image again"),
         ("note.gz", "is compressed with gzip, and what it contains is not a disk image", "decompress it"),

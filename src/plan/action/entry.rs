@@ -16,6 +16,10 @@ pub enum Loop {
     Vms,
     /// Each disk of each virtual machine, as `volume`, with its VM as `vm`. `image` in `when` is that of the disk.
     Volumes,
+    /// Each bridge of the answers, as `network`.
+    Networks,
+    /// Each CD of each virtual machine, as `cd`, with its VM as `vm`.
+    Cds,
 }
 
 /// An action as written in a step: exactly one kind, with its templates, and the answers for which it applies.

@@ -1,14 +1,14 @@
 //! The disk in a file, in whatever format, becomes the disk of a VM. A file on the machine where hapair runs is first copied to a node, in
 //! pieces. The disk is then copied in the background. Whatever is interrupted continues where it was.
 
-use std::io::{Read as _, Seek as _, SeekFrom};
-use std::time::Duration;
+use std::path::Path;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
 
 use super::given::{flag, number};
 use super::shared_file::{mounted, not_mounted};
+use super::upload::{self, Upload, progress};
 use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
 use crate::change::{Change, Progress};
 use crate::node::local::Local;
@@ -23,21 +23,6 @@ use crate::plan::variables::UEFI_VOLUME;
 const START: &str = include_str!("image_import/start.sh");
 const STATE: &str = include_str!("image_import/state.sh");
 const IMPORT: &str = include_str!("image_import/copy.sh");
-/// `$1` the copy of a file on the node. Prints how much of it is there, when it was begun and last written, and the free space.
-const UPLOADED: &str = r#"
-stat -c 'there %s %W %Y' -- "$1" 2>/dev/null
-df -Pk /var/lib | awk 'NR == 2 { print "free", $4 }'
-"#;
-/// `$1` the same, `$2` its size so far. Appends standard input.
-const APPEND: &str = r#"
-umask 077
-mkdir -p "${1%/*}"
-size=$(stat -c %s -- "$1" 2>/dev/null)
-[ "${size:-0}" = "$2" ] || { echo "$1 has changed meanwhile" >&2; exit 1; }
-cat >>"$1"
-"#;
-/// What is copied to the node at once.
-const PIECE: u64 = 32 << 20;
 /// `$1` a file. Prints its type; nothing if it does not exist.
 const TARGET: &str = "stat -c 'target %F' -- \"$1\" 2>/dev/null; exit 0";
 
@@ -55,6 +40,12 @@ pub struct ImageImport {
     /// The file on this machine that it is a copy of; empty if the user put it there.
     #[serde(default)]
     pub local: String,
+    /// Where that is downloaded from before a run; empty if it is not.
+    #[serde(default)]
+    pub url: String,
+    /// The disk's file in an OVA; empty if there is only one.
+    #[serde(default)]
+    pub member: String,
     /// The VM's disk: a DRBD device, or a file on the shared mount.
     pub target: String,
     /// Its size in MiB; 0: as large as what is in the file.
@@ -69,24 +60,6 @@ pub struct ImageImport {
     /// The shared mount; empty if there is none.
     #[serde(default)]
     pub mount: String,
-}
-
-/// A file on its way to the node: bytes there, bytes in all, seconds so far, free space.
-struct Upload {
-    there: u64,
-    all: u64,
-    seconds: u64,
-    free: Option<u64>,
-}
-
-#[allow(clippy::cast_precision_loss)]
-fn progress(copied: u64, all: u64, seconds: u64) -> Progress {
-    let rate = copied.checked_div(seconds).filter(|rate| *rate > 0);
-    Progress {
-        percent: (all > 0).then(|| copied as f64 * 100.0 / all as f64),
-        eta_seconds: rate.map(|rate| all.saturating_sub(copied) / rate),
-        detail: rate.map_or_else(String::new, |rate| format!("{:.1} MB/s", rate as f64 / 1e6)),
-    }
 }
 
 impl ImageImport {
@@ -115,7 +88,9 @@ impl ImageImport {
             let what = format!("there is no file {path} {place}");
             return Err(State::preflight(what, "put it there, or correct `from` in the answers"));
         };
-        let disk = file.disk(path).map_err(|(what, next)| State::preflight(what, next))?;
+        let disk = file
+            .disk_in(path, Some(self.member.as_str()).filter(|name| !name.is_empty()))
+            .map_err(|(what, next)| State::preflight(what, next))?;
         if file.used {
             return Err(State::preflight(
                 format!("{path} is in use {place}: what is still being written to it would be missing in the copy"),
@@ -132,20 +107,12 @@ impl ImageImport {
     }
 
     /// How much of a file on this machine is on the node, while something is missing.
-    fn upload(&self, seen: &ProbeOutputs<'_>) -> Option<Upload> {
-        let all = std::fs::metadata(&self.local).ok().filter(|_| !self.local.is_empty())?.len();
-        let text = seen.get(self.at(), 4).text();
-        let numbers = |key: &str| -> Vec<u64> {
-            let line = text.lines().find_map(|line| line.strip_prefix(key)).unwrap_or_default();
-            line.split_whitespace().map(|word| word.parse().unwrap_or(0)).collect()
-        };
-        let (there, seconds) = match numbers("there ")[..] {
-            [there, begun, written] if begun > 0 => (there, written.saturating_sub(begun)),
-            [there, ..] => (there, 0),
-            [] => (0, 0),
-        };
-        let free = numbers("free ").first().map(|kib| kib << 10);
-        (there < all).then_some(Upload { there, all, seconds, free })
+    fn upload(&self, seen: &ProbeOutputs<'_>) -> Option<Upload<'_>> {
+        Upload::unfinished(&self.local, seen.get(self.at(), 4))
+    }
+
+    fn lacks_download(&self) -> bool {
+        !self.url.is_empty() && !Path::new(&self.local).exists()
     }
 
     /// Whether the VM's disk has its data; `None` while it can't be told.
@@ -209,7 +176,7 @@ impl ImageImport {
 
 impl Act for ImageImport {
     fn title(&self) -> String {
-        let source = if self.local.is_empty() { &self.source } else { &self.local };
+        let source = [&self.url, &self.local].into_iter().find(|name| !name.is_empty()).unwrap_or(&self.source);
         format!("copy {source} to {}", self.target())
     }
 
@@ -222,7 +189,7 @@ impl Act for ImageImport {
             reads.extend([lvm::look(""), Cmd::read(["true"])]);
         }
         if at == self.at() && !self.local.is_empty() {
-            reads.push(Cmd::read_sh(UPLOADED, [self.source.as_str()]));
+            reads.push(upload::read(&self.source));
         }
         reads
     }
@@ -241,6 +208,9 @@ impl Act for ImageImport {
         if let Some(state) = self.copying(seen) {
             return state;
         }
+        if self.lacks_download() {
+            return State::drift(self.title());
+        }
         // A file that can't be used is reported before anything is changed.
         let disk = match (self.disk(seen), done) {
             (Err(state), _) | (Ok(_), Err(state)) => return state,
@@ -249,19 +219,8 @@ impl Act for ImageImport {
         let size = disk.bytes.map(|size| format!(" ({})", bytes(size))).unwrap_or_default();
         let change = Change::new(format!("{}{size}", self.title()));
         match self.upload(seen) {
-            Some(Upload { there, all, free: Some(free), .. }) if free < all - there => State::preflight(
-                format!(
-                    "{} is first copied to /var/lib/hapair on the first node, and needs {} there; {} are free",
-                    self.local,
-                    bytes(all - there),
-                    bytes(free)
-                ),
-                "free some space there; or put the file on a node yourself, and name it there",
-            ),
-            Some(upload) if upload.there > 0 => {
-                State::Drift(change.progress(progress(upload.there, upload.all, upload.seconds)))
-            }
-            _ => State::Drift(change),
+            Some(upload) => upload.state(change),
+            None => State::Drift(change),
         }
     }
 
@@ -274,15 +233,15 @@ impl Act for ImageImport {
         if self.copying(seen).is_some_and(|state| matches!(state, State::Drift(_))) {
             return Ok(Vec::new());
         }
+        ensure!(
+            !self.lacks_download(),
+            "{} was not downloaded; download it yourself, and name the file as `from`",
+            self.url
+        );
         let Some(upload) = self.upload(seen) else {
             return Ok(self.disk(seen).map(|disk| self.order(&disk)).into_iter().collect());
         };
-        let mut piece = Vec::new();
-        let mut file = std::fs::File::open(&self.local).with_context(|| format!("reading {}", self.local))?;
-        file.seek(SeekFrom::Start(upload.there))?;
-        file.take(PIECE).read_to_end(&mut piece).with_context(|| format!("reading {}", self.local))?;
-        let append = Cmd::write_sh(APPEND, [self.source.clone(), upload.there.to_string()]);
-        Ok(vec![Order::new(self.at(), append.stdin(piece).timeout(Duration::from_secs(3600)))])
+        Ok(vec![Order::new(self.at(), upload.next(&self.source)?)])
     }
 
     fn in_parts(&self) -> bool {
@@ -304,6 +263,8 @@ impl Act for ImageImport {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::node::Output;
     use crate::pair::refusal::RefusalKind;
@@ -315,6 +276,8 @@ mod tests {
             source: "/srv/web.qcow2".into(),
             on_second: true,
             local: String::new(),
+            url: String::new(),
+            member: String::new(),
             target: "/dev/drbd1".into(),
             mib: 1024,
             resource: backing.into(),

@@ -51,6 +51,10 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("image", &["demo", "file", "from", "blank", "uefi", "config"]),
     ("firmware", &["bios", "uefi"]),
     ("guest_packages", &["true", "false"]),
+    ("cloud_init", &["true", "false"]),
+    ("media", &["true", "false"]),
+    ("tpm", &["true", "false"]),
+    ("networks", &["none", "set"]),
     ("mirror", &["none", "set"]),
     ("ssh_port", &["usual", "other"]),
 ];

@@ -29,7 +29,7 @@ pub(crate) fn vm_macs(answers: &Answers, vm: &Vm) -> Vec<String> {
 }
 
 /// Where a file from the machine where hapair runs is kept on the first node, until its disk is copied.
-const UPLOADS: &str = "/var/lib/hapair/import";
+pub(crate) const UPLOADS: &str = "/var/lib/hapair/import";
 
 pub(super) fn vm_variables(answers: &Answers, vm: &Vm) -> Value {
     let dir = vm_folder(answers, &vm.name);
@@ -44,6 +44,11 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm) -> Value {
     let variables = if keeps_variables(answers, vm) { format!("{dir}/{}_VARS.fd", vm.name) } else { String::new() };
     if !variables.is_empty() {
         volumes.push(store(answers, vm, &variables));
+    }
+    if answers.mirrors_tpm(vm) {
+        let mut state = volume(answers, vm, TPM_VOLUME as usize, &Disk { bytes: TPM_BYTES, image: Image::Blank });
+        state["disk"] = json!(false);
+        volumes.push(state);
     }
     let first = |key: &str| volumes.first().map_or_else(|| json!(""), |volume| volume[key].clone());
     let macs = vm_macs(answers, vm);
@@ -96,6 +101,8 @@ fn volume(answers: &Answers, vm: &Vm, number: usize, disk: &Disk) -> Value {
             Image::File { path } | Image::From(Origin { path, .. }) => path.clone(),
             Image::Demo | Image::Blank => String::new(),
         },
+        "member": origin.and_then(|origin| origin.member.as_deref()).unwrap_or_default(),
+        "url": origin.and_then(|origin| origin.download.as_ref()).map_or("", |download| download.url.as_str()),
         "source_on_second": origin.is_some_and(|origin| origin.machine == Machine::Second),
         "source_here": origin.filter(|origin| origin.machine == Machine::Here).map_or("", |origin| origin.path.as_str()),
     })
@@ -135,10 +142,17 @@ pub(crate) fn backing(vm: &str, number: u32) -> String {
 /// The DRBD volume of a VM's UEFI variables: after all disks that it may ever have.
 pub(crate) const UEFI_VOLUME: u32 = 16;
 
+/// The DRBD volume of a VM's TPM; its agent knows this number too.
+const TPM_VOLUME: u32 = 17;
+const TPM_BYTES: u64 = 4 << 20;
+
 /// Numbers of the volumes of a VM's DRBD resource.
 pub(crate) fn volumes(answers: &Answers, vm: &Vm) -> Vec<u32> {
     let disks = (0..).take(vm.disks().len());
-    disks.chain(keeps_variables(answers, vm).then_some(UEFI_VOLUME)).collect()
+    disks
+        .chain(keeps_variables(answers, vm).then_some(UEFI_VOLUME))
+        .chain(answers.mirrors_tpm(vm).then_some(TPM_VOLUME))
+        .collect()
 }
 
 /// Whether the UEFI of a VM stores its variables. With Xen it does not.

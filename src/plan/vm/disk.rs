@@ -158,8 +158,8 @@ impl VmState<'_> {
     pub(super) fn grow(&self, number: u32, mib: u64) -> Result<Invocation, Refusal> {
         let name = self.name;
         let disks = self.synced_disks("a larger disk")?;
-        // The last volume may be that of the UEFI variables.
-        if !disks.volumes.contains(&number) || number == variables::UEFI_VOLUME {
+        // The last volumes may be those of the UEFI variables and the TPM.
+        if !disks.volumes.contains(&number) || number >= variables::UEFI_VOLUME {
             return refuse(
                 format!("{name} has no disk {}", number + 1),
                 "`disks` in the answers lists its disks; the first is 1",

@@ -221,10 +221,16 @@ impl Engine<'_> {
         settle: Option<&Settle>,
     ) -> Result<(), Stop> {
         let began = Instant::now();
+        let cuts_network = action.on(at).is_some_and(|it| it.cuts_network());
         loop {
             let looking = Instant::now();
-            let looked = look(self.pair, &[action]);
-            let pause = if looked.is_ok() { (2 * looking.elapsed()).min(LONGEST_PAUSE) } else { Duration::ZERO };
+            let reconnected = if cuts_network { self.reconnect(at) } else { Ok(()) };
+            let looked = reconnected.and_then(|()| look(self.pair, &[action]));
+            let pause = if looked.is_ok() && !cuts_network {
+                (2 * looking.elapsed()).min(LONGEST_PAUSE)
+            } else {
+                Duration::ZERO
+            };
             let mut next = Vec::new();
             let state = match looked {
                 Ok(looked) => {
@@ -235,7 +241,10 @@ impl Engine<'_> {
                     state
                 }
                 Err((lost_at, lost)) => match settle {
-                    Some(settle) if settle.reboots && matches!(lost, Lost::Unreachable(_) | Lost::Dropped(_)) => {
+                    Some(settle)
+                        if (settle.reboots || cuts_network)
+                            && matches!(lost, Lost::Unreachable(_) | Lost::Dropped(_)) =>
+                    {
                         self.pair.at(lost_at).transport.reset();
                         State::Unknown(format!("{} does not answer", self.pair.at(lost_at).name))
                     }
@@ -273,7 +282,8 @@ impl Engine<'_> {
                 progress,
                 seconds: began.elapsed().as_secs(),
             })?;
-            if !next.is_empty() {
+            // The connection of the check may be from before the change.
+            if !next.is_empty() && (!cuts_network || self.reconnect(at).is_ok()) {
                 for order in &next {
                     self.order(step, action, order, false)?;
                 }
@@ -283,6 +293,14 @@ impl Engine<'_> {
             std::thread::sleep(BETWEEN.max(pause));
             self.until_a_sign(action, at);
         }
+    }
+
+    /// Makes a new connection through a node's network: to it, or from it to its peer if hapair runs there.
+    fn reconnect(&self, at: At) -> Result<(), (At, Lost)> {
+        let far = if self.local == Some(at) { at.peer() } else { at };
+        let node = self.pair.at(far);
+        node.transport.reset();
+        node.exec(&Cmd::read(["true"])).map(drop).map_err(|lost| (far, lost))
     }
 
     /// Waits for an action's sign, if it has one. Not for ever: only a full check shows what went wrong.

@@ -222,7 +222,7 @@ fn run(text: &str, toys: &mut Toys, person: &mut Person) -> anyhow::Result<Draft
 use Act::{CtrlC, Enter, Esc, Say, Wrong};
 
 const BOTH: [(&str, Act); 2] = [("nodes[0].ssh", Say("root@a")), ("nodes[1].ssh", Say("root@b"))];
-const IPMI: [(&str, Act); 7] = [
+const IPMI: [(&str, Act); 8] = [
     ("fencing.left.address", Say("10.9.0.1")),
     ("fencing.left.user", Say("admin")),
     ("fencing.left.password", Say("geheim")),
@@ -230,6 +230,7 @@ const IPMI: [(&str, Act); 7] = [
     ("fencing.right.user", Enter),
     ("fencing.right.password", Say("geheim2")),
     ("vms[0].name", Enter),
+    ("vms[0].image", Say("demo guest")),
 ];
 
 fn script(parts: &[&[(&'static str, Act)]]) -> Person {
@@ -256,7 +257,31 @@ fn few_questions_lead_to_answers_that_the_loader_accepts() {
     let FencingMethod::Ipmi { nodes } = draft.resolved().unwrap().answers.fencing.method else { panic!() };
     assert_eq!(nodes[0].password.reveal(), "geheim");
     assert_eq!(answers.storage.layout, Layout::DrbdPerVm);
-    assert_eq!(person.asked.len(), 25, "{:?}", person.asked);
+    assert_eq!(person.asked.len(), 28, "{:?}", person.asked);
+}
+
+#[test]
+fn the_proposals_lead_to_a_bridge_and_a_vm_to_log_in_to() {
+    const PUBLIC: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f me@desk";
+    let login = [
+        ("vms[0].from", Wrong("/no/such/image", "there is no file")),
+        ("vms[0].sha256", Wrong("abc", "not a SHA-256")),
+        ("vms[0].cloud_init.ssh_keys", Wrong("-----BEGIN OPENSSH PRIVATE KEY-----", "a private key")),
+        ("vms[0].cloud_init.ssh_keys", Say(PUBLIC)),
+        ("vms[0].cloud_init.address", Wrong("10.1.0.2/24", "one of the two machines")),
+        ("vms[0].cloud_init.address", Say("10.1.0.50/24")),
+        ("vms[0].cloud_init.gateway", Wrong("10.7.0.1", "in the network of")),
+    ];
+    let (mut person, mut toys) = (script(&[&BOTH, &IPMI[..7], &login]), toys());
+    toys.facts[0].links[0].gateway = Some([10, 1, 0, 254].into());
+    let answers = run("", &mut toys, &mut person).unwrap().load().unwrap().answers;
+    assert!(person.script.is_empty(), "not reached: {:?}", person.script);
+    assert_eq!((answers.networks[0].port().as_str(), answers.vms[0].interfaces()[0].bridge.as_str()), ("eth0", "br0"));
+    let cloud = answers.vms[0].provisioning.cloud_init.as_ref().unwrap();
+    assert_eq!((cloud.ssh_keys[0].as_str(), cloud.gateway), (PUBLIC, toys.facts[0].links[0].gateway));
+    // An interface with DHCP is not proposed, nor is the cluster's own link in its place.
+    toys.facts[1].links[0].dhcp = true;
+    assert!(run("", &mut toys, &mut script(&[&BOTH, &IPMI])).unwrap().load().unwrap().answers.networks.is_empty());
 }
 
 #[test]
@@ -406,7 +431,7 @@ fn a_secret_is_never_typed_where_it_is_visible() {
         ("fencing.left", Say("ip=10.9.0.1 plug=1 passwd=env:NAME")),
         ("fencing.right", Say("ip=10.9.0.1 plug=2 passwd=file:/x ssh_key_file=/root/key")),
     ];
-    let mut person = script(&[&BOTH, agent]);
+    let mut person = script(&[&BOTH, agent, &IPMI[6..]]);
     let draft = run("", &mut toys(), &mut person).unwrap();
     assert!(person.script.is_empty(), "not reached: {:?}", person.script);
     assert_eq!(draft.get("fencing.left.passwd").as_deref(), Some("env:NAME"));
@@ -423,7 +448,7 @@ fn a_secret_is_never_typed_where_it_is_visible() {
         ("fencing.right.address", Say("10.9.0.2")),
         (right, Say("PATH")),
     ];
-    let mut person = script(&[&BOTH, env]);
+    let mut person = script(&[&BOTH, env, &IPMI[6..]]);
     let draft = run("", &mut toys(), &mut person).unwrap();
     assert!(person.script.is_empty(), "not reached: {:?}", person.script);
     assert_eq!(draft.get("fencing.right.password").as_deref(), Some("env:PATH"));

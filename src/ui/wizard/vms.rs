@@ -1,11 +1,24 @@
 //! Questions about the virtual machines.
 
 use super::question::{Choice, Question};
-use super::{Known, disks};
+use super::{Known, bridges, cloud, disks};
 use crate::answers::edit::EMPTY_LIST;
 use crate::answers::load::form;
 
 const PART: &str = "Virtual machines";
+
+/// Asks a new pair for its hypervisor.
+pub(super) fn hypervisor(known: &Known<'_>) -> Option<Question> {
+    const KEY: &str = "hypervisor.kind";
+    let choices = vec![
+        Choice::value("KVM: needs no reboot, and runs any guest, Windows with a TPM too", KEY, "kvm"),
+        Choice::value("Xen, as in the tutorial: each machine reboots into it once", KEY, "xen"),
+    ];
+    (known.new && !known.draft.has(KEY)).then(|| {
+        Question::choose(KEY, PART, "Which hypervisor runs the virtual machines?", choices)
+            .because(known.step("xen", KEY))
+    })
+}
 
 /// The next question about VMs. If the file already lists VMs, no more are offered.
 pub(super) fn vms(known: &Known<'_>) -> Option<Question> {
@@ -76,16 +89,20 @@ fn one(known: &Known<'_>, n: usize) -> Option<Question> {
         }
     }
     if made && missing("bridge") {
-        let bridge = |n: usize| known.facts[n].links.iter().filter(|link| link.kind == "bridge");
-        let mut choices: Vec<Choice> = bridge(0)
-            .filter(|link| bridge(1).any(|other| other.name == link.name))
-            .map(|link| Choice::value(format!("{}, on both machines", link.name), of("bridge"), link.name.as_str()))
-            .collect();
+        let choice = |(bridge, _): (String, _)| {
+            Choice::value(format!("{bridge}, on both machines"), of("bridge"), bridge.as_str())
+        };
+        let mut choices: Vec<Choice> = bridges::available(known).into_iter().map(choice).collect();
         if !choices.is_empty() {
             choices.push(Choice::value("none", of("bridge"), "none"));
             let text = format!("Which bridge is {name} connected to?");
             return Some(Question::choose(of("bridge"), PART, text, choices).because(why("bridge")));
         }
+    }
+    if draft.get(&format!("@image:{n}")).as_deref() == Some("cloud")
+        && let Some(question) = cloud::login(known, n, &name)
+    {
+        return Some(question);
     }
     if missing("prefer") && !draft.has(&format!("@prefer:{n}")) {
         let mut choices: Vec<Choice> =
@@ -110,7 +127,7 @@ fn start(known: &Known<'_>, n: usize, name: &str) -> Question {
     let note = format!("@image:{n}");
     match known.draft.get(&note).as_deref() {
         None => {
-            let choices = vec![
+            let mut choices = vec![
                 Choice::value("a tiny demo guest, to watch it move", of("image"), "demo"),
                 Choice::value("the disk image of an existing guest, in any format", note.as_str(), "from"),
                 Choice::value("an empty disk", of("image"), "blank"),
@@ -120,7 +137,28 @@ fn start(known: &Known<'_>, n: usize, name: &str) -> Question {
                     Choice::value(format!("my own {own}, on the first machine"), note.as_str(), "config")
                 },
             ];
+            choices.push(Choice::value("the ISO of a Linux installer", note.as_str(), "iso"));
+            let label = "a cloud image, which you log in to with your SSH key";
+            if bridges::available(known).is_empty() {
+                choices.push(Choice::not(label, "it needs a bridge"));
+            } else {
+                // A rehearsal's machines reach no image on the web.
+                choices.insert(if known.lab { choices.len() } else { 0 }, Choice::value(label, note.as_str(), "cloud"));
+            }
             Question::choose(of("image"), PART, format!("What does {name} start from?"), choices).because(why("image"))
+        }
+        Some("cloud") => cloud::image(known, n),
+        Some("iso") => {
+            let text = format!("Where is the ISO? A path on this machine, or {}:/path", known.name(0));
+            let [iso, os, image] = ["iso[0]", "os", "image"].map(of);
+            let check = move |typed: &str| {
+                Ok(vec![
+                    (image.clone(), "blank".to_owned()),
+                    (os.clone(), "linux".to_owned()),
+                    (iso.clone(), cloud::existing(typed)?),
+                ])
+            };
+            Question::checked(of("iso"), PART, text, None, check).because(why("iso"))
         }
         Some("from") => {
             let (first, second, key) = (known.name(0), known.name(1), of("from"));

@@ -26,7 +26,7 @@ struct Asked {
 fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
     let [one, two] = bmcs else { panic!("two BMCs: {bmcs:?}") };
     let typed = |text: &str| format!("{text}\r");
-    let lines: [(&str, &str, &str, &str); 28] = [
+    let lines: [(&str, &str, &str, &str); 30] = [
         ("How should hapair log in to the first machine?", "node1", "has no user", FIRST),
         ("Is this the host key of root@198.18.77.1", "zz", NOTHING, "y"),
         ("How should hapair log in to the second machine?", FIRST, "same machine as the first", SECOND),
@@ -46,12 +46,14 @@ fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
         ("Address of the BMC of node2", &one[0], "other node's BMC", &two[0]),
         ("User name for the BMC of node2", "administrator-of-node2", "16 bytes", ""),
         ("Password for the BMC of node2", "", "Type it", &two[2]),
+        ("Which hypervisor runs", "zz", NOTHING, ""),
         ("Should hapair create a virtual machine", "zz", NOTHING, ""),
         ("Name of the virtual machine", "node1", "name of a node", ""),
         ("What does vm01 start from", "zz", NOTHING, ""),
         ("Memory of vm01", "1", "has no unit", ""),
         ("Virtual CPUs of vm01", "0", "is not a number of CPUs", ""),
         ("Size of the disk of vm01", "1G1", "is no unit", ""),
+        ("Which bridge is vm01 connected to", "zz", NOTHING, ""),
         ("Where should vm01 run", "zz", NOTHING, ""),
         ("Another virtual machine", "zz", NOTHING, ""),
         ("In which file should the answers be saved", "/no/such/folder/x", "there is no folder", ""),

@@ -70,6 +70,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         packages: packages.into_iter().filter(|(_, needed)| *needed).map(|(group, _)| group).collect(),
         changes: changes(domain),
         obstacles,
+        paravirtual: false,
         memory_mib: memory(domain),
         vcpus: child(domain, "vcpu").and_then(content).and_then(|number| number.parse().ok()),
         uefi: os.is_some_and(has_uefi),

@@ -32,6 +32,40 @@ pub fn describe(text: &str) -> Result<Described, String> {
     Ok(guest)
 }
 
+/// A disk of the guest.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Disk {
+    /// In the file with this name.
+    File(String),
+    /// Empty, of this many bytes.
+    Empty(u64),
+}
+
+/// Its disks, in the order of their drives, and then those without one.
+///
+/// # Errors
+/// When it is not XML, or refers to a file that it does not list.
+pub fn disks(text: &str) -> Result<Vec<Disk>, String> {
+    let document = Document::parse(text).map_err(|error| format!("its descriptor can't be read: {error}"))?;
+    let named = |name: &'static str| document.descendants().filter(move |node| node.tag_name().name() == name);
+    let drives: Vec<&str> = named("HostResource").filter_map(|drive| drive.text()?.trim().rsplit('/').next()).collect();
+    let mut disks: Vec<Node<'_, '_>> = named("Disk").filter(|disk| attribute(*disk, "diskId").is_some()).collect();
+    disks.sort_by_key(|disk| drives.iter().position(|id| attribute(*disk, "diskId") == Some(id)).unwrap_or(usize::MAX));
+    let one = |disk: Node<'_, '_>| {
+        let Some(id) = attribute(disk, "fileRef") else {
+            let count = attribute(disk, "capacity").and_then(|count| count.parse::<u64>().ok());
+            let count = count.ok_or("its descriptor has an empty disk without a size")?;
+            return Ok(Disk::Empty(
+                count.saturating_mul(unit(attribute(disk, "capacityAllocationUnits").unwrap_or("byte"))?),
+            ));
+        };
+        let file =
+            named("File").find(|file| attribute(*file, "id") == Some(id)).and_then(|file| attribute(file, "href"));
+        file.map(|name| Disk::File(name.to_owned())).ok_or_else(|| format!("its descriptor lacks the file {id}"))
+    };
+    disks.into_iter().map(one).collect()
+}
+
 /// In any namespace.
 fn attribute<'a>(node: Node<'a, '_>, name: &str) -> Option<&'a str> {
     node.attributes().find(|attribute| attribute.name() == name).map(|attribute| attribute.value())
@@ -44,13 +78,24 @@ fn unit(name: &str) -> Result<u64, String> {
         "byte*2^10" | "kb" | "kilobytes" => Ok(1 << 10),
         "byte*2^20" | "mb" | "megabytes" => Ok(1 << 20),
         "byte*2^30" | "gb" | "gigabytes" => Ok(1 << 30),
-        _ => Err(format!("its descriptor gives the memory in an unknown unit, {name}")),
+        _ => Err(format!("its descriptor gives a size in an unknown unit, {name}")),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_disks_come_in_the_order_of_their_drives() {
+        let text = "<Envelope xmlns:o='urn:ovf'><File o:id='f1' o:href='data.vmdk'/><File o:id='f2' o:href='root.vmdk'/>
+            <Disk o:diskId='c' o:capacity='2' o:capacityAllocationUnits='byte * 2^30'/>
+            <Disk o:diskId='b' o:fileRef='f1'/><Disk o:diskId='a' o:fileRef='f2'/>
+            <Item><HostResource>ovf:/disk/a</HostResource></Item><Item><HostResource>/disk/b</HostResource></Item></Envelope>";
+        let file = |name: &str| Disk::File(name.to_owned());
+        assert_eq!(disks(text), Ok(vec![file("root.vmdk"), file("data.vmdk"), Disk::Empty(2 << 30)]));
+        assert!(disks(&text.replace("o:id='f2'", "o:id='f3'")).is_err_and(|why| why.contains("f2")));
+    }
 
     #[test]
     fn a_descriptor_gives_firmware_memory_processors_and_cards() {

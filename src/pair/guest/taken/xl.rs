@@ -5,7 +5,9 @@ use crate::pair::guest::xl::{Assignments, is_cd, option, target};
 
 pub(super) fn describe(text: &str) -> Result<Described, String> {
     let guest = Assignments::read(text);
-    let unreadable = |line| format!("line {line}: xl reads only strings in quotes, numbers and lists of them; write the value itself");
+    let unreadable = |line| {
+        format!("line {line}: xl reads only strings in quotes, numbers and lists of them; write the value itself")
+    };
     let mut obstacles = Vec::from_iter(guest.unreadable_line().map(unreadable));
     let one = |key: &str| guest.one(key);
     let (cds, own): (Vec<&String>, Vec<&String>) = guest.all("disk").iter().partition(|disk| is_cd(disk));
@@ -24,9 +26,10 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     if one("maxmem").is_some_and(|most| one("memory").is_some_and(|memory| memory != most)) {
         changes.push("its memory can't grow while it runs".to_owned());
     }
-    if !hvm && one("type") != Some("pvh") {
+    let paravirtual = !hvm && one("type") != Some("pvh");
+    if paravirtual {
         changes.push(
-            "as a PV guest it can't migrate live under Debian's Xen; type = \"pvh\" can, from Linux 4.11 on".to_owned(),
+            "as a PV guest it is moved by a stop and a start, because Debian's Xen can't migrate it live; type = \"pvh\" can, from Linux 4.11 on".to_owned(),
         );
     }
     let disks: Vec<String> =
@@ -43,6 +46,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         packages: if hvm { vec!["hvm"] } else { Vec::new() },
         changes,
         obstacles,
+        paravirtual,
         memory_mib: one("memory").or_else(|| one("maxmem")).and_then(number),
         vcpus: one("vcpus").and_then(number).and_then(|count| count.try_into().ok()),
         uefi: ["firmware", "bios"].into_iter().filter_map(one).any(|firmware| ["uefi", "ovmf"].contains(&firmware)),
@@ -146,6 +150,7 @@ mod tests {
             uuid: "",
             machine_version: "",
             tcg: false,
+            tpm: None,
             name: "post",
             memory_mib: 2048,
             vcpus: 4,
@@ -176,6 +181,7 @@ mod tests {
             uuid: "",
             machine_version: "",
             tcg: false,
+            tpm: None,
             name: "a",
             memory_mib: 1,
             vcpus: 1,

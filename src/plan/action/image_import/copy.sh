@@ -4,7 +4,8 @@ shift 9
 backing=$1 copy=$2
 note=/var/lib/hapair/import/$disk
 nbd=
-trap '[ -z "$nbd" ] || qemu-nbd --disconnect "$nbd" >/dev/null 2>&1; rm -f "$note.unpacked"' EXIT
+rules=/run/udev/rules.d/59-hapair-import-$disk.rules
+trap '[ -z "$nbd" ] || qemu-nbd --disconnect "$nbd" >/dev/null 2>&1; rm -f "$note.unpacked" "$rules"' EXIT
 trap 'exit 1' HUP INT TERM
 fail() {
     printf '%s\n' "$*" >"$note.error"
@@ -22,8 +23,9 @@ fi
 
 # These formats can't be read from the beginning to the end.
 if [ -n "$unpack" ] && [ "$format" != raw ]; then
-    said=$($unpack <"$source" 2>&1 >"$note.unpacked") || fail "$source can't be decompressed into $note.unpacked: $(last "$said")"
-    source=$note.unpacked unpack=
+    said=$({ if [ "$length" -gt 0 ]; then tail -c +$((offset + 1)) | head -c "$length"; else cat; fi | $unpack; } <"$source" 2>&1 >"$note.unpacked") ||
+        fail "$source can't be decompressed into $note.unpacked: $(last "$said")"
+    source=$note.unpacked unpack= length=0
 fi
 
 if [ "$format" = raw ] && [ -z "$unpack" ]; then
@@ -43,6 +45,10 @@ elif [ "$format" != raw ]; then
     0 | 3 | 63) ;;
     *) fail "$source is damaged or incomplete: $(last "$said")" ;;
     esac
+    # Otherwise the node would activate the guest's LVM volumes and RAIDs.
+    mkdir -p "${rules%/*}"
+    echo 'KERNEL=="nbd*", ENV{UDEV_DISABLE_PERSISTENT_STORAGE_RULES_FLAG}="1", ENV{DM_UDEV_DISABLE_OTHER_RULES_FLAG}="1"' >"$rules"
+    udevadm control --reload
     modprobe nbd || fail "the kernel module nbd can't be loaded"
     for device in /dev/nbd[0-9] /dev/nbd1[0-5]; do
         [ ! -e "/sys/block/${device#/dev/}/pid" ] || continue

@@ -8,8 +8,9 @@ use xot::Node;
 use super::tree::Tree;
 use crate::pair::guest::taken::Place;
 
-/// The same disks and network cards as in hapair's own domains.
+/// The same disks, network cards and TPM as in hapair's own domains.
 const DISK: &str = include_str!("../../../../../templates/kvm/disk.xml.tera");
+const TPM: &str = include_str!("../../../../../templates/kvm/tpm.xml.tera");
 const INTERFACE: &str = include_str!("../../../../../templates/kvm/interface.xml.tera");
 
 pub(in crate::pair::guest) fn adapt(text: &str, place: &Place<'_>) -> Result<String, String> {
@@ -58,7 +59,29 @@ fn edited(text: &str, place: &Place<'_>) -> Result<String> {
     let cards = place.interfaces.iter().map(|(bridge, mac)| json!({"card": {"bridge": bridge, "mac": mac}}));
     let old = tree.children(devices, &["interface"]);
     renew(&mut tree, devices, old, INTERFACE, cards.collect(), &["mac", "source", "target", "alias"], "model")?;
+    tpm(&mut tree, devices, place)?;
     Ok(format!("{}\n", tree.text(domain)?.trim_end()))
+}
+
+fn tpm(tree: &mut Tree, devices: Node, place: &Place<'_>) -> Result<()> {
+    let old = tree.children(devices, &["tpm"]);
+    if let Some(socket) = place.tpm {
+        // The guest's drivers know its old model.
+        let model = old.first().map_or("tpm-crb", |tpm| tree.get(*tpm, "model").unwrap_or("tpm-tis")).to_owned();
+        renew(tree, devices, old, TPM, vec![json!({"vm": {"tpm_socket": socket}})], &["backend", "alias"], "")?;
+        if let Some(tpm) = tree.child(devices, "tpm") {
+            tree.set(tpm, "model", &model);
+        }
+        return Ok(());
+    }
+    let backends: Vec<Node> = old.into_iter().filter_map(|tpm| tree.child(tpm, "backend")).collect();
+    for backend in backends {
+        // Otherwise libvirt deletes the state of a transient domain at each stop.
+        if tree.get(backend, "type") == Some("emulator") {
+            tree.set(backend, "persistent_state", "yes");
+        }
+    }
+    Ok(())
 }
 
 /// A topology has to match the number of CPUs. Otherwise they become one socket, since Windows uses only two.
@@ -188,6 +211,18 @@ fn renew(
 mod tests {
     use super::super::describe;
     use super::*;
+    use crate::pair::guest::{Language, taken};
+
+    #[test]
+    fn its_tpm_is_not_wiped_at_a_stop() {
+        let guest =
+            GUEST.replace("<video>", "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm><video>");
+        let with = |tpm| adapt(&guest, &Place { tpm, ..place(&["/dev/drbd1"], &[]) }).expect("a domain");
+        assert!(with(None).contains(r#"type="emulator" version="2.0" persistent_state="yes""#), "{}", with(None));
+        let mirrored = with(Some("/run/socket"));
+        assert!(mirrored.contains(r#"path="/run/socket""#) && !mirrored.contains("emulator"), "{mirrored}");
+        assert!(mirrored.contains(r#"<tpm model="tpm-tis">"#), "{mirrored}");
+    }
 
     const GUEST: &str = r"<?xml version='1.0'?>
 <domain type='kvm' id='3'>
@@ -235,6 +270,7 @@ mod tests {
             uuid: "",
             machine_version: "",
             tcg: false,
+            tpm: None,
             uefi,
         }
     }
@@ -332,7 +368,8 @@ mod tests {
             ("<backingStore/>", "<encryption format='luks'/>", "its disk sda is encrypted"),
             ("file='/srv/dc01.qcow2'", "pool='p' volume='v'", "virsh vol-path --pool p v"),
         ] {
-            assert!(describe(&GUEST.replace(old, new)).is_err_and(|said| said.contains(why)), "{why}");
+            let found = taken::describe(Language::Libvirt, &GUEST.replace(old, new));
+            assert!(found.is_err_and(|said| said.contains(why)), "{why}");
         }
     }
 }

@@ -25,6 +25,12 @@
     </disk>
     <serial type="pty"/>
     <console type="pty"/>
+    <!-- On a socket that only root can open: `hapair vm console` relays it. -->
+    <graphics type="vnc"><listen type="socket"/></graphics>
+    <video><model type="vga"/></video>
+    <input type="tablet" bus="usb"/>
+    <channel type="unix"><target type="virtio" name="org.qemu.guest_agent.0"/></channel>
+    <rng model="virtio"><backend model="random">/dev/urandom</backend></rng>
     <!-- A guest is reset when its kernel panics, or when it stops feeding a watchdog that it has started. Without an address of
          its own the watchdog would need a PCI bridge, which renumbers the slots, and so the guest's network interfaces. -->
     <panic model="isa"/>

@@ -1,0 +1,80 @@
+//! The list `networks`: the bridges that hapair creates for the VMs.
+
+use anyhow::Result;
+use serde::Serialize;
+
+use super::load::read::{Reader, Section};
+use super::load::{net, value};
+use super::written::File;
+
+/// The kernel's limit for the name of an interface.
+const LONGEST_NAME: usize = 15;
+
+/// A bridge on both nodes.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Network {
+    /// Its name.
+    pub bridge: String,
+    /// The network card or bond that leads to the outside.
+    pub interface: String,
+    /// The tag that its frames have there.
+    pub vlan: Option<u16>,
+}
+
+impl Network {
+    /// The interface that becomes a member of the bridge.
+    pub fn port(&self) -> String {
+        self.vlan.map_or_else(|| self.interface.clone(), |id| format!("{}.{id}", self.interface))
+    }
+
+    pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
+        file.set(&format!("{path}.bridge"), &self.bridge)?;
+        file.set(&format!("{path}.interface"), &self.interface)?;
+        file.optional(&format!("{path}.vlan"), self.vlan.map(|id| id.to_string()).as_deref())
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn networks(&mut self, file: &Section<'_>) -> Option<Vec<Network>> {
+        let sections = if file.has("networks") { self.sections(file, "networks")? } else { Vec::new() };
+        if self.legacy && !sections.is_empty() {
+            let message = "hapair can't create bridges on ubuntu-7.10, where Xen makes its own; delete this list";
+            self.problem(file.place("networks"), "networks", message);
+        }
+        let mut networks: Vec<Option<Network>> = Vec::new();
+        for section in &sections {
+            let bridge = self.take(section, "bridge", net::new_bridge);
+            let interface = self.take(section, "interface", net::interface);
+            let vlan = self.take(section, "vlan", net::vlan);
+            let network = bridge.zip(interface).map(|(bridge, interface)| Network { bridge, interface, vlan });
+            if let Some((key, message)) = network.as_ref().and_then(|new| conflict(new, networks.iter().flatten())) {
+                self.problem(section.place(key), section.path_of(key), message);
+            }
+            networks.push(network);
+        }
+        networks.into_iter().collect()
+    }
+}
+
+/// The key that is wrong, and why.
+fn conflict<'a>(new: &'a Network, earlier: impl Iterator<Item = &'a Network>) -> Option<(&'static str, String)> {
+    let (bridge, port) = (value::quote(&new.bridge), new.port());
+    if port.len() > LONGEST_NAME {
+        let next = "rename the interface, or create the VLAN yourself and name it as `interface`";
+        return Some(("vlan", format!("{port} would be longer than {LONGEST_NAME} characters; {next}")));
+    }
+    if new.bridge == new.interface {
+        return Some(("bridge", format!("{bridge} is the interface itself; name the new bridge, such as br0")));
+    }
+    { earlier }.find_map(|other| {
+        if other.bridge == new.bridge {
+            Some(("bridge", format!("{bridge} is listed twice; give each bridge its own name")))
+        } else if other.port() == port {
+            Some(("interface", format!("{port} belongs to {} already; add a `vlan`, or use that bridge", other.bridge)))
+        } else if other.bridge == new.interface || other.interface == new.bridge {
+            Some(("interface", "a bridge can't be on another bridge; name a network card or a bond".to_owned()))
+        } else {
+            None
+        }
+    })
+}

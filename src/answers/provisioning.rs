@@ -1,0 +1,218 @@
+//! How a VM gets its system: from an installer's CD, or from a cloud image that cloud-init sets up. And the TPM that some systems want.
+
+use std::collections::HashMap;
+use std::net::Ipv4Addr;
+
+use anyhow::Result;
+use serde::{Deserialize, Serialize};
+
+use super::load::read::{Got, Reader, Section};
+use super::load::{form, net, value};
+use super::written::File;
+use super::{Answers, Definition, HypervisorKind, Image, Layout, NodeAnswers, Origin, Reach, Vm};
+
+/// The drives of a KVM guest. Xen emulates two beside two disks.
+const MOST_CDS: usize = 4;
+
+/// The keys `os`, `iso`, `tpm` and `cloud_init` of a VM.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Provisioning {
+    /// The kind of system that its hardware is made for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub os: Option<Os>,
+    /// Its CDs, the installer first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub iso: Vec<Origin>,
+    /// Whether it has a TPM.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub tpm: bool,
+    /// What cloud-init is told.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cloud_init: Option<CloudInit>,
+}
+
+/// A kind of operating system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Os {
+    /// Linux, or any other system with virtio drivers.
+    Linux,
+    /// Windows.
+    Windows,
+}
+
+/// The first login and the network of a cloud image.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct CloudInit {
+    /// The user who may log in and use sudo.
+    pub user: String,
+    /// Public keys for that.
+    pub ssh_keys: Vec<String>,
+    /// Address and prefix length of the first card; `None`: DHCP.
+    pub address: Option<(Ipv4Addr, u8)>,
+    /// The default route.
+    pub gateway: Option<Ipv4Addr>,
+    /// The name server; `None`: the gateway.
+    pub dns: Option<Ipv4Addr>,
+    /// The user's own `user-data`.
+    pub user_data: Option<Definition>,
+}
+
+impl Provisioning {
+    pub(super) fn write(&self, file: &mut File, path: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
+        self.os.map_or(Ok(()), |os| file.keyword(&format!("{path}.os"), os))?;
+        for (index, iso) in self.iso.iter().enumerate() {
+            file.set(&format!("{path}.iso[{index}]"), &iso.written(nodes))?;
+        }
+        file.optional(&format!("{path}.tpm"), self.tpm.then_some("true"))?;
+        let Some(cloud) = &self.cloud_init else { return Ok(()) };
+        let keys =
+            cloud.ssh_keys.iter().enumerate().map(|(index, key)| (format!("ssh_keys[{index}]"), Some(key.clone())));
+        let others = [
+            ("user", Some(cloud.user.clone())),
+            ("address", cloud.address.map(|(address, prefix)| format!("{address}/{prefix}"))),
+            ("gateway", cloud.gateway.map(|address| address.to_string())),
+            ("dns", cloud.dns.map(|address| address.to_string())),
+            ("user_data", cloud.user_data.as_ref().map(|own| own.path.clone())),
+        ];
+        let mut all = keys.chain(others.map(|(key, value)| (key.to_owned(), value)));
+        all.try_for_each(|(key, value)| file.optional(&format!("{path}.cloud_init.{key}"), value.as_deref()))
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn provisioning(&mut self, section: &Section<'_>) -> Option<Provisioning> {
+        if section.has("definition") {
+            self.exclude(
+                section,
+                "definition",
+                &["os", "iso", "cloud_init"],
+                ", which has the guest's devices; delete this line",
+            );
+        }
+        for entry in ["os", "iso", "tpm", "cloud_init"].into_iter().filter_map(|key| section.entry(key)) {
+            if self.legacy {
+                self.problem(entry.at, section.path_of(&entry.key), "is not possible on ubuntu-7.10; delete it");
+            }
+        }
+        let os = self.one_of(section, "os", &form::OS);
+        let iso = self.texts(section, "iso", value::from);
+        let iso: Option<Vec<Origin>> = iso.iter().map(|got| self.origin(got)).collect::<Vec<_>>().into_iter().collect();
+        if iso.as_ref().is_some_and(|iso| !iso.is_empty()) && !section.has("os") {
+            self.missing(section, "os", "`linux` or `windows`, so that the VM keeps its hardware when the CD is gone");
+        }
+        let tpm = self.take(section, "tpm", value::flag);
+        let cloud_init = if section.has("cloud_init") { Some(self.cloud_init(section)?) } else { None };
+        Some(Provisioning { os, iso: iso?, tpm: tpm?, cloud_init })
+    }
+
+    /// The valid items of a list, which may be absent.
+    fn texts<T>(&mut self, section: &Section<'_>, key: &str, parse: fn(&str) -> Result<T, String>) -> Vec<Got<T>> {
+        let mut found = Vec::new();
+        for (index, item) in self.list(section, key).unwrap_or_default().iter().enumerate() {
+            let path = format!("{}[{index}]", section.path_of(key));
+            match self.scalar(item, item.at, &path, &section.field(key).kind).map(|(text, at)| (parse(text), at)) {
+                Some((Ok(value), at)) => found.push(Got { value, at, path }),
+                Some((Err(message), at)) => self.problem(at, path, message),
+                None => {}
+            }
+        }
+        found
+    }
+
+    fn cloud_init(&mut self, vm: &Section<'_>) -> Option<CloudInit> {
+        let section = &self.section(vm, "cloud_init");
+        let user = self.take(section, "user", value::user);
+        let ssh_keys = self.texts(section, "ssh_keys", value::ssh_key).into_iter().map(|got| got.value).collect();
+        if !section.has("ssh_keys") && !section.has("user_data") {
+            self.missing(section, "ssh_keys", "without a public SSH key or `user_data`, nobody could log in");
+        }
+        let address = self.take(section, "address", net::cidr);
+        let [gateway, dns] = ["gateway", "dns"].map(|key| self.read(section, key, net::server));
+        for got in [&gateway, &dns].into_iter().flatten().filter(|_| !section.has("address")) {
+            self.refuse(got, "has no effect without `address`, because DHCP provides it; delete this line");
+        }
+        if let (Some((own, prefix)), Some(got)) = (address, &gateway) {
+            let differing = (u32::from(own) ^ u32::from(got.value)).leading_zeros();
+            if got.value == own || differing < prefix.into() {
+                self.refuse(got, format!("{} is not another address in the network of {own}/{prefix}", got.value));
+            }
+        }
+        let user_data = match self.read(section, "user_data", value::line) {
+            Some(got) => Some(self.user_data(got)?),
+            None => None,
+        };
+        let [gateway, dns] = [gateway, dns].map(|got| got.map(|got| got.value));
+        Some(CloudInit { user: user?, ssh_keys, address, gateway, dns, user_data })
+    }
+
+    /// cloud-init ignores a file that it does not recognise, and says so only inside the guest.
+    fn user_data(&mut self, got: Got<String>) -> Option<Definition> {
+        const STARTS: [&str; 6] = ["#cloud-", "#!", "#include", "## template:", "Content-Type:", "MIME-Version:"];
+        let (at, path) = (got.at, got.path.clone());
+        let file = self.definition(got)?;
+        let yaml = || serde_yaml::from_str::<serde_yaml::Value>(&file.text).err();
+        let problem = match file.text.lines().next().unwrap_or_default().trim_end() {
+            // The parser's own message may quote a password.
+            "#cloud-config" => {
+                yaml().map(|error| format!("is not YAML, in line {}", error.location().map_or(1, |at| at.line())))
+            }
+            line if STARTS.iter().any(|start| line.starts_with(start)) => None,
+            _ => Some(
+                "would be ignored by cloud-init; its first line has to be #cloud-config, or #! for a script".to_owned(),
+            ),
+        };
+        if let Some(problem) = problem {
+            self.problem(at, path, format!("{} {problem}", value::quote(&file.path)));
+        }
+        Some(file)
+    }
+}
+
+/// What these keys can't be combined with: the path of the key, and why.
+pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
+    let mut owners: HashMap<String, String> = HashMap::new();
+    for node in &answers.nodes {
+        let login = if let Reach::Ssh { host, .. } = &node.ssh { Some(host.clone()) } else { None };
+        let own = [Some(node.address), node.second_address].map(|address| address.map(|it| it.to_string()));
+        owners.extend(own.into_iter().chain([login]).flatten().map(|address| (address, node.name.clone())));
+    }
+    let xen = answers.hypervisor.kind == HypervisorKind::Xen;
+    let mut found = Vec::new();
+    for (index, vm) in answers.vms.iter().enumerate() {
+        let Provisioning { iso, tpm, cloud_init, .. } = &vm.provisioning;
+        let mut report = |key: &str, message: String| found.push((format!("vms[{index}].{key}"), message));
+        let demo = vm.disks().first().is_some_and(|disk| disk.image == Image::Demo);
+        if *tpm && xen {
+            report("tpm", "needs `hypervisor.kind: kvm`: Xen gives its guests no TPM 2.0".to_owned());
+        }
+        if !iso.is_empty() && demo {
+            report("iso", "needs an empty disk to install to; add `image: blank`".to_owned());
+        }
+        if iso.len() > MOST_CDS || xen && !iso.is_empty() && iso.len().max(vm.disks().len()) > 2 {
+            report(
+                "iso",
+                format!("is too many drives: a VM can have {MOST_CDS} CDs, and with Xen two CDs beside two disks"),
+            );
+        }
+        let Some(cloud) = cloud_init else { continue };
+        if demo {
+            report("cloud_init", "has no effect on the demo guest; name a cloud image with `from`".to_owned());
+        }
+        let Some((address, _)) = cloud.address else { continue };
+        if vm.interfaces().is_empty() {
+            report("cloud_init.address", "needs a network card; add a `bridge`".to_owned());
+        }
+        if let Some(owner) = owners.insert(address.to_string(), vm.name.clone()) {
+            report("cloud_init.address", format!("{address} is the address of {owner}; choose a free one"));
+        }
+    }
+    found
+}
+
+impl Answers {
+    /// Whether the VM's TPM has its state on the VM's mirror.
+    pub fn mirrors_tpm(&self, vm: &Vm) -> bool {
+        vm.provisioning.tpm && self.hypervisor.kind == HypervisorKind::Kvm && self.storage.layout == Layout::DrbdPerVm
+    }
+}

@@ -1,0 +1,56 @@
+//! What a guest that is taken over needs from the nodes, once it has the pair's disks and network.
+
+use crate::answers::{Answers, Firmware, Vm, VmSource};
+use crate::pair::guest::taken::{self, Place, adapt};
+use crate::pair::guest::{Guest, Language, Need, masked};
+
+/// `None` if the VM has no definition.
+pub(super) fn guest(answers: &Answers, language: Language, vm: &Vm) -> Option<Guest> {
+    let uefi = matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. });
+    let cards: Vec<(&str, &str)> = vm.interfaces().iter().map(|card| (card.bridge.as_str(), "")).collect();
+    let place = Place {
+        uuid: "",
+        machine_version: "",
+        tcg: false,
+        tpm: answers.mirrors_tpm(vm).then_some("/run/hapair-tpm"),
+        name: &vm.name,
+        memory_mib: 0,
+        vcpus: 1,
+        disks: &[],
+        block: true,
+        interfaces: &cards,
+        uefi: uefi.then_some(("", "", "/dev/drbd")),
+    };
+    let text = adapt(language, &vm.definition()?.text, &place).ok()?;
+    let mut guest = Guest::read(language, &text).ok()?;
+    guest.needs.retain(|need| !matches!(need, Need::Data(..) | Need::Bridge(_)));
+    if language == Language::Libvirt {
+        guest.needs.extend([&guest.name, &guest.uuid].into_iter().flatten().cloned().map(Need::Identity));
+    }
+    // These are in the answers.
+    guest.memory_mib = None;
+    guest.macs.clear();
+    Some(guest)
+}
+
+/// The configuration of a guest that is being taken over, for the hypervisor to judge. It lacks what only the install brings: disks,
+/// firmware and packages.
+pub(super) fn trial(answers: &Answers, language: Language, vm: &Vm) -> Option<Need> {
+    let (own, VmSource::Made { memory_mib, vcpus, firmware, .. }) = (vm.definition()?, &vm.source) else { return None };
+    let packages = taken::read(language, &own.text).ok()?.packages;
+    let place = Place {
+        uuid: "",
+        machine_version: "",
+        tcg: answers.hypervisor.tcg(),
+        tpm: packages.contains(&"tpm").then_some("/run/hapair-tpm"),
+        name: &vm.name,
+        memory_mib: *memory_mib,
+        vcpus: *vcpus,
+        disks: &[],
+        block: true,
+        interfaces: &[],
+        uefi: (*firmware == Firmware::Uefi).then_some(("/dev/null", "/dev/null", "/dev/null")),
+    };
+    let text = adapt(language, &own.text, &place).ok().filter(|_| !packages.contains(&"spice"))?;
+    Some(Need::Accepted(language, masked(&text).unwrap_or(text)))
+}

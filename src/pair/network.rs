@@ -1,0 +1,234 @@
+//! A node's network configuration, and the same with a bridge in it. Whatever is not fully understood is refused: a wrong guess would cut
+//! the node off.
+
+mod ifupdown;
+mod netplan;
+mod networkd;
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use crate::answers::Network;
+use crate::node::{Cmd, Output};
+
+/// Paths with their texts.
+pub type Files = BTreeMap<String, String>;
+
+/// Keeps cloud-init from writing its own file again.
+const NO_CLOUD_INIT: (&str, &str) = (
+    "/etc/cloud/cloud.cfg.d/99-hapair-network.cfg",
+    "# Made by hapair: the network configuration now has a bridge.\nnetwork: {config: disabled}\n",
+);
+
+/// What configures an interface.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Manager {
+    /// `/etc/network/interfaces`.
+    Ifupdown,
+    /// `/etc/systemd/network`.
+    Networkd,
+    /// `/etc/netplan`, rendered for systemd-networkd.
+    Netplan,
+}
+
+impl Manager {
+    /// Its name, also for the script on the node.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Ifupdown => "ifupdown",
+            Self::Networkd => "systemd-networkd",
+            Self::Netplan => "netplan",
+        }
+    }
+}
+
+/// The files that give a node the bridge.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Edit {
+    /// What applies them.
+    pub manager: Manager,
+    /// Those that are new or changed.
+    pub files: Files,
+}
+
+/// Why hapair leaves it alone, and what to do instead.
+pub type Problem = (String, String);
+
+/// What a node reports about one network.
+#[derive(Debug, Clone, Default)]
+pub struct Configuration {
+    /// The lines of `read.sh`: a key, and what follows it.
+    facts: Vec<(String, String)>,
+    /// The configuration files of all managers.
+    pub files: Files,
+}
+
+/// The read for [`Configuration::parse`].
+pub fn read(network: &Network) -> Cmd {
+    Cmd::read_sh(include_str!("network/read.sh"), [&network.bridge, &network.interface, &network.port()])
+}
+
+impl Configuration {
+    /// From the output of [`read`].
+    pub fn parse(output: &Output) -> Self {
+        let mut found = Self::default();
+        for line in output.text().lines() {
+            let (key, value) = line.split_once(' ').unwrap_or((line, ""));
+            let Some((content, path)) = value.split_once(' ').filter(|_| key == "file") else {
+                found.facts.push((key.to_owned(), value.to_owned()));
+                continue;
+            };
+            match STANDARD.decode(content).ok().and_then(|bytes| String::from_utf8(bytes).ok()) {
+                Some(text) => drop(found.files.insert(path.to_owned(), text)),
+                None => found.facts.push(("unreadable".to_owned(), path.to_owned())),
+            }
+        }
+        found
+    }
+
+    /// The values of all lines with this key.
+    pub fn all(&self, key: &str) -> Vec<&str> {
+        self.facts.iter().filter(|(name, _)| name == key).map(|(_, value)| value.as_str()).collect()
+    }
+
+    /// The value of the first line with this key.
+    pub fn get(&self, key: &str) -> Option<&str> {
+        self.all(key).first().copied()
+    }
+
+    /// The files that were listed under this key.
+    fn files_of(&self, key: &str) -> Vec<(&str, &str)> {
+        self.all(key).into_iter().filter_map(|path| Some((path, self.files.get(path)?.as_str()))).collect()
+    }
+
+    /// The MAC address of the interface.
+    fn mac(&self) -> &str {
+        self.get("mac").unwrap_or_default()
+    }
+
+    /// Whether the bridge is there and has its port, whoever made it.
+    pub fn has(&self, network: &Network) -> bool {
+        self.get("master") == Some(&network.bridge)
+    }
+
+    /// Works out the change.
+    ///
+    /// # Errors
+    /// When the node can't have this bridge, or hapair can't safely write it.
+    pub fn edit(&self, network: &Network) -> Result<Edit, Problem> {
+        self.refuse_links(network)?;
+        let Network { bridge, interface, .. } = network;
+        if self.get("network-manager").is_some() {
+            let what = format!("{interface} is managed by NetworkManager, which hapair does not configure");
+            return Err((what, by_hand(&with_nmcli(network, self.mac()))));
+        }
+        let manager = self.manager(network)?;
+        let edited = match (self.get("unreadable"), self.get("dhcp"), manager) {
+            (Some(path), ..) => Err(format!("{path} is not text in UTF-8, or larger than 256 KiB")),
+            (_, Some(address), _) => Err(format!("{} has its address {address} from DHCP", network.port())),
+            (.., Manager::Ifupdown) => ifupdown::edit(self, network),
+            (.., Manager::Networkd) => networkd::edit(self, network),
+            (.., Manager::Netplan) => netplan::edit(self, network),
+        };
+        let mut files = edited.map_err(|why| {
+            let lines = match manager {
+                Manager::Ifupdown => ifupdown::by_hand(network),
+                Manager::Networkd => networkd::by_hand(network, self.mac()),
+                Manager::Netplan => netplan::by_hand(network, self.mac()),
+            };
+            (format!("hapair does not add {bridge} to the configuration of {}: {why}", manager.name()), by_hand(&lines))
+        })?;
+        if files.keys().any(|path| path.contains("cloud-init")) && self.get("cloud-init").is_some() {
+            files.insert(NO_CLOUD_INIT.0.to_owned(), NO_CLOUD_INIT.1.to_owned());
+        }
+        Ok(Edit { manager, files })
+    }
+
+    fn refuse_links(&self, network: &Network) -> Result<(), Problem> {
+        let (Network { bridge, interface, .. }, port) = (network, network.port());
+        let refuse = |what: String, next: &str| Err((what, next.to_owned()));
+        match (self.get("kind"), self.get("master")) {
+            (None, _) => refuse(
+                format!("there is no interface {interface}; the node has {}", self.all("link").join(", ")),
+                "name one that both nodes have, or rename it on one of them (systemd.link(5))",
+            ),
+            (Some("bridge"), _) => refuse(
+                format!("{interface} is a bridge already"),
+                "remove this network from the answers, and name that bridge as `bridge` of the VMs",
+            ),
+            (Some("wireless"), _) => {
+                refuse(format!("{interface} is wireless, and can't be in a bridge"), "name a wired interface")
+            }
+            (_, Some(master)) => refuse(
+                format!("{port} belongs to {master} already"),
+                "if that is a bond, name it as `interface`; if it is a bridge, use it for the VMs",
+            ),
+            _ if self.all("link").contains(&bridge.as_str()) => refuse(
+                format!("there is an interface {bridge} already, but it is not a bridge on {port}"),
+                "choose another name for the bridge",
+            ),
+            _ => Ok(()),
+        }
+    }
+
+    /// The manager that configures the interface, or else the one that the node uses for the others.
+    fn manager(&self, network: &Network) -> Result<Manager, Problem> {
+        let networkd = self.get("networkd").is_some();
+        let generated = |path: &str| path.contains("/10-netplan-");
+        let applied = [self.all("interface-file"), self.all("port-file")].concat();
+        let netplan = networkd && !self.all("netplan").is_empty();
+        let names = ifupdown::interfaces(self);
+        let claims = [
+            (Manager::Netplan, applied.iter().any(|path| generated(path)), netplan),
+            (
+                Manager::Ifupdown,
+                names.contains(&network.interface) || names.contains(&network.port()),
+                !names.is_empty(),
+            ),
+            (Manager::Networkd, applied.iter().any(|path| !generated(path)), networkd),
+        ];
+        let owners: Vec<Manager> = claims.iter().filter(|(_, owns, _)| *owns).map(|(manager, ..)| *manager).collect();
+        if let [one, other, ..] = owners[..] {
+            let what = format!("{} is configured by both {} and {}", network.interface, one.name(), other.name());
+            return Err((what, "remove it from one of them".to_owned()));
+        }
+        let in_use = claims.iter().find(|(.., used)| *used).map(|(manager, ..)| *manager);
+        owners.first().copied().or(in_use).ok_or_else(|| {
+            let what = "the network is configured by none of ifupdown, systemd-networkd and netplan".to_owned();
+            (what, format!("create the bridge {} on {} yourself, then continue", network.bridge, network.port()))
+        })
+    }
+}
+
+fn by_hand(lines: &str) -> String {
+    let lines: String = lines.trim_end().lines().map(|line| format!("\n    {line}")).collect();
+    format!("create the bridge yourself, at the node's console, and then continue; hapair accepts it as it is:{lines}")
+}
+
+fn with_nmcli(network: &Network, mac: &str) -> String {
+    let Network { bridge, interface, vlan } = network;
+    let port = match vlan {
+        Some(id) => format!("type vlan ifname {} dev {interface} id {id}", network.port()),
+        None => format!("type ethernet ifname {interface}"),
+    };
+    let addresses = if vlan.is_some() {
+        "ipv4.method disabled"
+    } else {
+        "ipv4.method manual ipv4.addresses ADDRESS/PREFIX ipv4.gateway GATEWAY"
+    };
+    format!(
+        "nmcli connection add type bridge con-name {bridge} ifname {bridge} stp no bridge.mac-address {mac} {addresses}\n\
+         nmcli connection add {port} con-name {bridge}-port master {bridge}\n\
+         nmcli connection up {bridge}-port"
+    )
+}
+
+/// The text with a block at its end, after an empty line.
+fn appended(text: &str, block: &str) -> String {
+    if text.trim().is_empty() { block.to_owned() } else { format!("{}\n\n{block}", text.trim_end()) }
+}
+
+#[cfg(test)]
+mod tests;

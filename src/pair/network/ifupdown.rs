@@ -1,0 +1,171 @@
+//! A bridge in interfaces(5). Comments and all other stanzas stay as they are.
+
+use super::{Configuration, Files, appended};
+use crate::answers::Network;
+
+const MAIN: &str = "/etc/network/interfaces";
+
+/// Options that go to the bridge with the address, beside `dns-*`.
+const MOVED: &[&str] = &[
+    "address",
+    "netmask",
+    "gateway",
+    "broadcast",
+    "network",
+    "metric",
+    "pointopoint",
+    "scope",
+    "accept-ra",
+    "autoconf",
+    "privext",
+    "dad-attempts",
+    "dad-interval",
+];
+
+/// Options of the link itself, which stay with the port, beside `bond-*`.
+const KEPT: &[&str] = &["mtu", "hwaddress", "slaves", "vlan-raw-device", "vlan-id"];
+
+/// Words that end a stanza, beside `allow-*`.
+const KEYWORDS: &[&str] =
+    &["iface", "auto", "mapping", "rename", "source", "source-directory", "no-auto-down", "no-scripts"];
+
+/// A line with its continuations.
+struct Line<'a> {
+    text: &'a str,
+    words: Vec<&'a str>,
+}
+
+impl Line<'_> {
+    /// The first word; empty for a comment.
+    fn key(&self) -> String {
+        self.words.first().filter(|word| !word.starts_with('#')).map(|word| word.replace('_', "-")).unwrap_or_default()
+    }
+
+    fn ends_stanza(&self) -> bool {
+        let key = self.key();
+        KEYWORDS.contains(&key.as_str()) || key.starts_with("allow-")
+    }
+
+    /// The interface, if this begins its stanza.
+    fn iface(&self) -> Option<&str> {
+        self.words.get(1).copied().filter(|_| self.key() == "iface")
+    }
+}
+
+fn lines(text: &str) -> Vec<Line<'_>> {
+    let (mut found, mut start, mut end) = (Vec::new(), 0, 0);
+    for line in text.split_inclusive('\n') {
+        end += line.len();
+        if !line.trim_end().ends_with('\\') || line.trim_start().starts_with('#') || end == text.len() {
+            let text = &text[start..end];
+            found.push(Line { text, words: text.split_whitespace().filter(|word| *word != "\\").collect() });
+            start = end;
+        }
+    }
+    found
+}
+
+/// The interfaces that have a stanza, without the loopback.
+pub(super) fn interfaces(node: &Configuration) -> Vec<String> {
+    let all = node.files_of("ifupdown").into_iter().flat_map(|(_, text)| lines(text));
+    all.filter_map(|line| line.iface().map(str::to_owned)).filter(|name| name != "lo").collect()
+}
+
+fn bridge_options(network: &Network) -> String {
+    let (port, interface) = (network.port(), &network.interface);
+    format!(
+        "    bridge_ports {port}\n    bridge_hw {interface}\n    bridge_stp off\n    bridge_fd 0\n    bridge_maxwait 0\n"
+    )
+}
+
+pub(super) fn by_hand(network: &Network) -> String {
+    let (bridge, port) = (&network.bridge, network.port());
+    format!(
+        "# apt install bridge-utils; then in {MAIN}, instead of the stanza of {port}:\n\
+         iface {port} inet manual\nauto {bridge}\niface {bridge} inet static\n{}    \
+         # and here the address, gateway and other options that {port} had; without any, write `inet manual`",
+        bridge_options(network)
+    )
+}
+
+pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
+    let (bridge, port) = (&network.bridge, network.port());
+    let mut home = MAIN;
+    let mut files = Files::new();
+    for (path, text) in node.files_of("ifupdown") {
+        let lines = lines(text);
+        for line in &lines {
+            let name = line.iface().unwrap_or_default();
+            if ["mapping", "rename"].contains(&line.key().as_str()) {
+                return Err(format!("{path} has `{}`", line.key()));
+            } else if name == bridge {
+                return Err(format!("{path} has a stanza for {bridge}, but it is not up on {port}"));
+            } else if name.strip_prefix(&port).is_some_and(|rest| rest.starts_with(':')) {
+                return Err(format!("{path} has the alias {name}"));
+            } else if name == network.interface || name == port {
+                // A bond has to be up before its bridge.
+                home = path;
+            }
+        }
+        let first = files.is_empty();
+        if let Some(text) = readdressed(&lines, network, first).map_err(|why| format!("in {path}, {why}"))? {
+            files.insert(path.to_owned(), text);
+        }
+    }
+    if !files.is_empty() {
+        return Ok(files);
+    }
+    if let Some(address) = node.get("address") {
+        return Err(format!("{port} has the address {address}, which is in none of its files"));
+    }
+    let stanza = format!(
+        "auto {bridge}\niface {bridge} inet manual\n{}    # The node itself stays out of this network.\n    \
+         up echo 1 >/proc/sys/net/ipv6/conf/{bridge}/disable_ipv6 || true\n",
+        bridge_options(network)
+    );
+    Ok(Files::from([(home.to_owned(), appended(node.files.get(home).map_or("", String::as_str), &stanza))]))
+}
+
+/// The text with the port's addresses on the bridge; `None` if it gives the port none. `first`: the bridge is not defined yet.
+fn readdressed(lines: &[Line<'_>], network: &Network, mut first: bool) -> Result<Option<String>, String> {
+    let (bridge, port) = (&network.bridge, network.port());
+    let (mut text, mut changed) = (String::new(), false);
+    for stanza in lines.chunk_by(|_, next| !next.ends_stanza()) {
+        let whole = || stanza.iter().map(|line| line.text);
+        let (family, method) = match (stanza[0].iface() == Some(&port), &stanza[0].words[..]) {
+            (false, _) | (_, [_, _, _, "manual"]) => {
+                text.extend(whole());
+                continue;
+            }
+            (
+                _,
+                [_, _, family @ "inet", method @ "static"] | [_, _, family @ "inet6", method @ ("static" | "auto")],
+            ) => (family, method),
+            (_, [.., "dhcp"]) => return Err(format!("{port} gets its address by DHCP")),
+            _ => return Err(format!("hapair does not know `{}`", stanza[0].text.trim())),
+        };
+        let (mut kept, mut moved) = (String::new(), String::new());
+        for line in &stanza[1..] {
+            let (key, own) = (line.key(), format!("{}\n", line.text.trim_end()));
+            let is_kept = KEPT.contains(&key.as_str()) || key.starts_with("bond-");
+            let is_moved = key.is_empty() || MOVED.contains(&key.as_str()) || key.starts_with("dns-");
+            if !is_kept && !is_moved {
+                return Err(format!("hapair can't tell whether `{key}` belongs to {port} or to its address"));
+            }
+            if is_kept {
+                kept.push_str(&own);
+            }
+            if is_moved || key == "mtu" {
+                moved.push_str(&own);
+            }
+        }
+        if first || !kept.is_empty() {
+            text.push_str(&format!("iface {port} {family} manual\n{kept}\n"));
+        }
+        let (auto, options) =
+            if first { (format!("auto {bridge}\n"), bridge_options(network)) } else { Default::default() };
+        text.push_str(&format!("{auto}iface {bridge} {family} {method}\n{options}{moved}"));
+        (first, changed) = (false, true);
+    }
+    Ok(changed.then_some(text))
+}

@@ -1,0 +1,164 @@
+//! A bridge in netplan's YAML. netplan adds up the addresses of all files, so the port's own file is written anew; of its comments only
+//! those at the top stay.
+
+use serde_yaml::{Mapping, Value};
+
+use super::{Configuration, Files};
+use crate::answers::Network;
+
+/// Keys that go to the bridge.
+const MOVED: &[&str] = &[
+    "addresses",
+    "gateway4",
+    "gateway6",
+    "nameservers",
+    "routes",
+    "routing-policy",
+    "accept-ra",
+    "link-local",
+    "ipv6-privacy",
+    "critical",
+    "dhcp4",
+    "dhcp6",
+];
+
+/// Keys that stay with the port.
+const KEPT: &[&str] = &[
+    "match",
+    "set-name",
+    "mtu",
+    "optional",
+    "wakeonlan",
+    "macaddress",
+    "interfaces",
+    "parameters",
+    "id",
+    "link",
+    "renderer",
+    "emit-lldp",
+];
+
+/// The groups that a port can be in.
+const GROUPS: [&str; 3] = ["ethernets", "bonds", "vlans"];
+
+/// Where an interface is defined: the number of its file, its group and its id.
+type Place = (usize, &'static str, String);
+
+pub(super) fn by_hand(network: &Network, mac: &str) -> String {
+    let (Network { bridge, interface, vlan }, port) = (network, network.port());
+    let vlan = vlan.map(|id| format!("  vlans:\n    {port}: {{ id: {id}, link: {interface} }}\n")).unwrap_or_default();
+    format!(
+        "network:\n{vlan}  bridges:\n    {bridge}:\n      interfaces: [{port}]\n      macaddress: \"{mac}\"\n      \
+         parameters: {{ stp: false, forward-delay: 0 }}\n      \
+         # and here the addresses, routes and nameservers, which you remove from {port}"
+    )
+}
+
+pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
+    let (Network { bridge, interface, vlan }, port) = (network, network.port());
+    let mut documents: Vec<(String, Value)> = Vec::new();
+    for (path, text) in node.files_of("netplan") {
+        let document: Value = serde_yaml::from_str(text).map_err(|error| format!("{path} can't be read: {error}"))?;
+        if !document["network"]["bridges"][bridge.as_str()].is_null() {
+            return Err(format!("{path} defines {bridge}, but it is not up on {port}"));
+        }
+        documents.push((path.to_owned(), document));
+    }
+    let (own, parent) = (find(&documents, &port)?, find(&documents, interface)?);
+    let mut moved = Mapping::new();
+    let (index, id) = if let Some((index, group, id)) = own {
+        let (path, document) = &mut documents[index];
+        if let Some(keys) = document["network"][group][id.as_str()].as_mapping_mut() {
+            moved = take_addresses(keys, &port).map_err(|why| format!("in {path}, {why}"))?;
+        }
+        (index, id)
+    } else if node.get("port-file").is_some() || node.get("interface-file").is_some() && parent.is_none() {
+        return Err(format!("{interface} is configured by a `match` that does not name it"));
+    } else {
+        documents.push((format!("/etc/netplan/90-hapair-{bridge}.yaml"), yaml("network: {version: 2}")));
+        let index = documents.len() - 1;
+        let network = &mut documents[index].1["network"];
+        if parent.is_none() {
+            network["ethernets"][interface.as_str()] = yaml("{link-local: [], accept-ra: false}");
+        }
+        if let Some(id) = vlan {
+            let entry = &mut network["vlans"][port.as_str()];
+            entry["id"] = (*id).into();
+            entry["link"] = parent.map_or_else(|| interface.clone(), |(.., id)| id).into();
+        }
+        (index, port.clone())
+    };
+    let given = serde_yaml::to_string(&moved).unwrap_or_default();
+    if let Some(address) = node.get("address").filter(|address| !given.contains(&format!("{address}/"))) {
+        return Err(format!("{port} has the address {address}, which is in none of its files"));
+    }
+    let mut entry = yaml(if moved.contains_key("addresses") { "{}" } else { "{link-local: [], accept-ra: false}" });
+    entry["interfaces"] = vec![id].into();
+    entry["macaddress"] = node.mac().into();
+    entry["parameters"] = yaml("{stp: false, forward-delay: 0}");
+    for (key, value) in moved {
+        entry[key] = value;
+    }
+    let (path, document) = &mut documents[index];
+    if !path.starts_with("/etc/") {
+        return Err(format!("{port} is defined in {path}, outside /etc"));
+    }
+    document["network"]["bridges"][bridge.as_str()] = entry;
+    let old = node.files.get(path).map_or("", String::as_str);
+    let head: String = old.split_inclusive('\n').take_while(|line| line.starts_with('#')).collect();
+    let text = serde_yaml::to_string(document).map_err(|error| format!("{path} can't be written: {error}"))?;
+    Ok(Files::from([(path.clone(), head + &text)]))
+}
+
+fn yaml(literal: &str) -> Value {
+    serde_yaml::from_str(literal).unwrap_or_default()
+}
+
+fn find(documents: &[(String, Value)], name: &str) -> Result<Option<Place>, String> {
+    let mut found: Vec<Place> = Vec::new();
+    for (index, (path, document)) in documents.iter().enumerate() {
+        let bridges = &document["network"]["bridges"];
+        if !bridges.is_null() && !bridges.is_mapping() {
+            return Err(format!("`bridges` in {path} is not a mapping"));
+        }
+        for group in GROUPS {
+            for (id, keys) in document["network"][group].as_mapping().into_iter().flatten() {
+                let names = [&keys["set-name"], &keys["match"]["name"], id];
+                if names.into_iter().find_map(Value::as_str) == Some(name) {
+                    found.push((index, group, id.as_str().unwrap_or_default().to_owned()));
+                }
+            }
+        }
+    }
+    match &found[..] {
+        [(one, ..), (other, ..), ..] => {
+            Err(format!("{name} is defined in both {} and {}", documents[*one].0, documents[*other].0))
+        }
+        _ => Ok(found.pop()),
+    }
+}
+
+/// Removes what goes to the bridge, and returns it.
+fn take_addresses(keys: &mut Mapping, port: &str) -> Result<Mapping, String> {
+    let mut moved = Mapping::new();
+    for (key, value) in std::mem::take(keys) {
+        let name = key.as_str().unwrap_or_default().to_owned();
+        // netplan reads YAML 1.1, which has more words for false.
+        let off = value.as_bool() == Some(false)
+            || value.as_str().is_some_and(|word| ["no", "off", "n", "false"].contains(&word.to_lowercase().as_str()));
+        if ["dhcp4", "dhcp6"].contains(&name.as_str()) && !off {
+            return Err(format!("{port} gets its address by DHCP"));
+        }
+        let (is_kept, is_moved) = (KEPT.contains(&name.as_str()), MOVED.contains(&name.as_str()));
+        if !is_kept && !is_moved {
+            return Err(format!("hapair can't tell whether `{name}` belongs to {port} or to its address"));
+        }
+        if is_moved || name == "mtu" {
+            moved.insert(key.clone(), value.clone());
+        }
+        if is_kept {
+            keys.insert(key, value);
+        }
+    }
+    Ok(moved)
+}

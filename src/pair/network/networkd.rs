@@ -1,0 +1,167 @@
+//! A bridge in the files of systemd-networkd (systemd.network(5), systemd.netdev(5)).
+
+use super::{Configuration, Files, appended};
+use crate::answers::Network;
+
+const FOLDER: &str = "/etc/systemd/network";
+
+/// Keys of `[Network]` that go to the bridge.
+const MOVED: &[&str] = &[
+    "Address",
+    "Gateway",
+    "DNS",
+    "Domains",
+    "NTP",
+    "DHCP",
+    "IPv6AcceptRA",
+    "IPv6PrivacyExtensions",
+    "LinkLocalAddressing",
+    "ConfigureWithoutCarrier",
+    "IgnoreCarrierLoss",
+    "IPForward",
+    "DNSSEC",
+    "DNSOverTLS",
+    "DNSDefaultRoute",
+    "LLMNR",
+    "MulticastDNS",
+];
+
+/// Keys of `[Network]` that stay with the port.
+const KEPT: &[&str] = &["Description", "VLAN", "LLDP", "EmitLLDP", "BindCarrier"];
+
+/// Sections that go to the bridge as a whole.
+const MOVED_SECTIONS: &[&str] = &["[Address]", "[Route]", "[RoutingPolicyRule]", "[IPv6AcceptRA]"];
+
+const NO_ADDRESS: &str = "[Network]\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n";
+
+/// The first file that matches an interface counts, so these come early.
+fn own(name: &str, ending: &str) -> String {
+    format!("{FOLDER}/00-hapair-{name}.{ending}")
+}
+
+fn matching(name: &str) -> String {
+    format!("[Match]\nName={name}\n")
+}
+
+/// Without the address, systemd would invent one.
+fn netdev(bridge: &str, mac: &str) -> String {
+    format!("[NetDev]\nName={bridge}\nKind=bridge\nMACAddress={mac}\n")
+}
+
+fn vlan_netdev(port: &str, id: u16) -> String {
+    format!("[NetDev]\nName={port}\nKind=vlan\n\n[VLAN]\nId={id}\n")
+}
+
+pub(super) fn by_hand(network: &Network, mac: &str) -> String {
+    let (Network { bridge, interface, vlan }, port) = (network, network.port());
+    let vlan = vlan.map(|id| {
+        format!(
+            "# {}\n{}# in the file of {interface}\n[Network]\nVLAN={port}\n",
+            own(&port, "netdev"),
+            vlan_netdev(&port, id)
+        )
+    });
+    format!(
+        "{}# {}\n{}# {}\n{}[Network]\nBridge={bridge}\n# {}, with the addresses and routes that {port} had\n{}",
+        vlan.unwrap_or_default(),
+        own(bridge, "netdev"),
+        netdev(bridge, mac),
+        own(&port, "network"),
+        matching(&port),
+        own(bridge, "network"),
+        matching(bridge),
+    )
+}
+
+pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
+    let (Network { bridge, interface, vlan }, port) = (network, network.port());
+    if let Some(path) = node.get("drop-ins") {
+        return Err(format!("{path} has drop-ins"));
+    }
+    if node.files.contains_key(&own(bridge, "netdev")) {
+        return Err(format!("{} exists, but {bridge} is not up on {port}", own(bridge, "netdev")));
+    }
+    let mut files = Files::from([(own(bridge, "netdev"), netdev(bridge, node.mac()))]);
+    if let Some(id) = vlan.filter(|_| !node.all("link").contains(&port.as_str())) {
+        let (path, text) = file_of(node, "interface-file", interface)?;
+        files.insert(path, appended(&text, &format!("[Network]\nVLAN={port}\n")));
+        files.insert(own(&port, "netdev"), vlan_netdev(&port, id));
+    }
+    let (path, text) = file_of(node, "port-file", &port)?;
+    let (kept, moved) = split(&text, &port).map_err(|why| format!("in {path}, {why}"))?;
+    if let Some(address) = node.get("address").filter(|address| !moved.contains(&format!("{address}/"))) {
+        return Err(format!("{port} has the address {address}, which is not in {path}"));
+    }
+    files.insert(path, appended(&kept, &format!("[Network]\nBridge={bridge}\n")));
+    let moved = if moved.contains('=') { moved.as_str() } else { NO_ADDRESS };
+    files.insert(own(bridge, "network"), appended(&matching(bridge), moved));
+    Ok(files)
+}
+
+/// The file of an interface that is about it alone, or a new one.
+fn file_of(node: &Configuration, key: &str, name: &str) -> Result<(String, String), String> {
+    let Some((path, text)) = node.files_of(key).pop() else {
+        return Ok((own(name, "network"), format!("{}\n{NO_ADDRESS}", matching(name))));
+    };
+    let matches: Vec<(&str, &str)> =
+        entries(text).filter_map(|(section, line)| pair(line).filter(|_| section == "[Match]")).collect();
+    let is_own = |(key, value): &(&str, &str)| match *key {
+        "Name" => *value == name,
+        "MACAddress" | "PermanentMACAddress" => value.eq_ignore_ascii_case(node.mac()),
+        _ => false,
+    };
+    if !path.starts_with(FOLDER) || !matches.iter().any(is_own) {
+        return Err(format!("{path} is not a file in {FOLDER} that matches only {name}"));
+    }
+    // The bridge and the VLANs will have the same MAC address.
+    let named = matches.iter().any(|(key, _)| *key == "Name");
+    Ok((path.to_owned(), if named { text.to_owned() } else { text.replacen("[Match]", matching(name).trim_end(), 1) }))
+}
+
+/// Each line with the header of its section.
+fn entries(text: &str) -> impl Iterator<Item = (&str, &str)> {
+    text.lines().scan("", |section, line| {
+        if line.trim().starts_with('[') {
+            *section = line.trim();
+        }
+        Some((*section, line))
+    })
+}
+
+fn pair(line: &str) -> Option<(&str, &str)> {
+    let (key, value) = line.split_once('=').filter(|_| !line.trim_start().starts_with(['#', ';']))?;
+    Some((key.trim(), value.trim()))
+}
+
+/// What stays in the port's file, and what goes to that of the bridge.
+fn split(text: &str, port: &str) -> Result<(String, String), String> {
+    let (mut kept, mut moved, mut link) = (String::new(), String::new(), String::new());
+    for (section, line) in entries(text) {
+        let (is_kept, is_moved) = match (section, pair(line)) {
+            _ if line.ends_with('\\') => return Err("a line is continued with a backslash".to_owned()),
+            ("[Network]", Some(("DHCP", value))) if !["no", "false", "none", "off", "0"].contains(&value) => {
+                return Err(format!("{port} gets its address by DHCP"));
+            }
+            ("[Network]", Some((key, _))) if KEPT.contains(&key) => (true, false),
+            ("[Network]", Some((key, _))) if MOVED.contains(&key) => (false, true),
+            ("[Network]", Some((key, _))) => {
+                return Err(format!("hapair can't tell whether {key}= belongs to {port} or to its address"));
+            }
+            ("[Network]", None) => (line.trim() == section, true),
+            ("[Link]", Some(("MTUBytes", size))) => {
+                link = format!("[Link]\nMTUBytes={size}\n\n");
+                (true, false)
+            }
+            ("" | "[Match]" | "[Link]", _) => (true, false),
+            _ if MOVED_SECTIONS.contains(&section) => (false, true),
+            _ => return Err(format!("hapair does not know the section {section}")),
+        };
+        for (wanted, part) in [(is_kept, &mut kept), (is_moved, &mut moved)] {
+            if wanted {
+                part.push_str(&format!("{line}\n"));
+            }
+        }
+    }
+    let kept = kept.trim_end().trim_end_matches("[Network]").to_owned();
+    Ok((kept, if moved.contains('=') { link + &moved } else { String::new() }))
+}

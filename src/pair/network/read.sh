@@ -1,0 +1,75 @@
+# shellcheck shell=sh
+# What decides about the bridge $1 on the interface $2, whose port is $3 (the same, or a VLAN on it). One fact a line; see network.rs.
+bridge=$1 interface=$2 port=$3
+net=/sys/class/net state=/var/lib/hapair/network
+
+# A change that the node is working on.
+case $(systemctl is-active hapair-bridge.service 2>/dev/null) in active | activating | deactivating) echo busy ;; esac
+if [ -e $state/pending ] || [ -e $state/restoring ]; then echo pending; fi
+if grep -qsxF -e "$bridge" $state/pending && [ -e "$state/$bridge/applied" ]; then echo applied; fi
+[ ! -e "$state/$bridge/failed" ] || echo "failed $(tr '\n' ' ' <"$state/$bridge/failed")"
+
+if [ -e "$net/$port/master" ]; then
+	master=$(basename "$(readlink "$net/$port/master")")
+	echo "master $master"
+	[ "$master" != "$bridge" ] || exit 0
+fi
+for link in "$net"/*; do
+	[ ! -d "$link" ] || [ "$link" = $net/lo ] || echo "link ${link##*/}"
+done
+[ -d "$net/$interface" ] || exit 0
+if [ -d "$net/$interface/bridge" ]; then echo kind bridge
+elif [ -e "$net/$interface/phy80211" ]; then echo kind wireless
+else echo kind wired; fi
+echo "mac $(cat "$net/$interface/address")"
+ip -o -4 address show dev "$port" 2>/dev/null | awk '{ sub("/.*", "", $4); print "address", $4 } / dynamic / { print "dhcp", $4 }'
+! pidof corosync >/dev/null || echo cluster
+[ ! -d /etc/cloud/cloud.cfg.d ] || echo cloud-init
+
+file() { # file KEY PATH
+	[ -f "$2" ] || return 0
+	echo "$1 $2"
+	if [ "$(stat -L -c %s -- "$2")" -gt 262144 ]; then echo "unreadable $2"; else echo "file $(base64 -w 0 -- "$2") $2"; fi
+}
+
+if systemctl -q is-active NetworkManager 2>/dev/null; then
+	nmcli -t -f DEVICE,STATE device | grep -qxF -e "$interface:unmanaged" || echo network-manager
+fi
+
+# A subshell, because it calls itself. The patterns are for the shell to expand, as in interfaces(5).
+interfaces() (
+	[ -f "$1" ] || exit 0
+	[ "$2" -le 4 ] || { echo "unreadable $1"; exit; }
+	file ifupdown "$1"
+	cd "${1%/*}" || exit
+	while read -r word patterns || [ -n "$word" ]; do
+		case $word in source | source-directory) ;; *) continue ;; esac
+		for path in $patterns; do
+			case $path in /*) ;; *) path=$PWD/$path ;; esac
+			[ "$word" = source-directory ] || interfaces "$path" $(($2 + 1))
+			[ "$word" = source ] || for part in "$path"/*; do
+				case ${part##*/} in *[!A-Za-z0-9_-]*) ;; *) interfaces "$part" $(($2 + 1)) ;; esac
+			done
+		done
+	done <"$1"
+)
+if command -v ifup >/dev/null && systemctl -q is-enabled networking 2>/dev/null; then interfaces /etc/network/interfaces 0; fi
+
+if systemctl -q is-active systemd-networkd 2>/dev/null; then
+	echo networkd
+	applied() { # applied KEY INTERFACE
+		index=$(cat "$net/$2/ifindex" 2>/dev/null) || return 0
+		path=$(sed -n 's/^NETWORK_FILE=//p' "/run/systemd/netif/links/$index" 2>/dev/null)
+		file "$1" "$path"
+		for folder in /etc /run /usr/lib; do
+			[ -z "$path" ] || [ ! -d "$folder/systemd/network/${path##*/}.d" ] || echo "drop-ins $path"
+		done
+	}
+	applied interface-file "$interface"
+	applied port-file "$port"
+	for path in /etc/systemd/network/*hapair*; do file networkd-own "$path"; done
+	if command -v netplan >/dev/null; then
+		for path in /lib/netplan/*.yaml /etc/netplan/*.yaml /run/netplan/*.yaml; do file netplan "$path"; done
+	fi
+fi
+exit 0

@@ -1,0 +1,155 @@
+#![allow(clippy::unwrap_used)]
+
+use super::*;
+use crate::node::scripted::says;
+
+const MAIN: &str = "/etc/network/interfaces";
+const ETH0: &str = "/etc/systemd/network/10-eth0.network";
+const NETPLAN: &str = "/etc/netplan/50-cloud-init.yaml";
+
+fn network(interface: &str, vlan: Option<u16>) -> Network {
+    Network { bridge: "br0".to_owned(), interface: interface.to_owned(), vlan }
+}
+
+/// A node with these facts, and these files: key, path and text.
+fn node(facts: &str, files: &[(&str, &str, &str)]) -> Configuration {
+    let files: String = files
+        .iter()
+        .map(|(key, path, text)| format!("{key} {path}\nfile {} {path}\n", STANDARD.encode(text)))
+        .collect();
+    Configuration::parse(&says(format!("link eth0\nlink eth1\nkind wired\nmac 52:54:00:00:00:01\n{facts}\n{files}")))
+}
+
+fn ifupdown(text: &str) -> Result<Edit, Problem> {
+    node("address 192.0.2.1", &[("ifupdown", MAIN, text)]).edit(&network("eth0", None))
+}
+
+const DEBIAN: &str = "source /etc/network/interfaces.d/*\n\n# The primary network interface\nallow-hotplug eth0\n\
+    iface eth0 inet static\n\taddress 192.0.2.1/24\n\tmtu 9000\n\t# by resolvconf\n\tdns-nameservers 192.0.2.53 \\\n\t\t192.0.2.54\n\n\
+    iface eth0 inet6 static\n\taddress 2001:db8::1/64\n\nauto eth1\niface eth1 inet dhcp";
+
+#[test]
+fn with_ifupdown_the_addresses_move_and_the_rest_stays() {
+    let edit = ifupdown(DEBIAN).unwrap();
+    assert_eq!(edit.manager, Manager::Ifupdown);
+    assert_eq!(
+        edit.files[MAIN],
+        "source /etc/network/interfaces.d/*\n\n# The primary network interface\nallow-hotplug eth0\n\
+         iface eth0 inet manual\n\tmtu 9000\n\nauto br0\niface br0 inet static\n    bridge_ports eth0\n    bridge_hw eth0\n    \
+         bridge_stp off\n    bridge_fd 0\n    bridge_maxwait 0\n\taddress 192.0.2.1/24\n\tmtu 9000\n\t# by resolvconf\n\
+         \tdns-nameservers 192.0.2.53 \\\n\t\t192.0.2.54\n\n\
+         iface br0 inet6 static\n\taddress 2001:db8::1/64\n\nauto eth1\niface eth1 inet dhcp"
+    );
+    let bond = ifupdown("auto eth0\niface eth0 inet static\n address 192.0.2.1/24\n bond_slaves a b\n").unwrap();
+    assert!(
+        bond.files[MAIN].starts_with("auto eth0\niface eth0 inet manual\n bond_slaves a b\n\nauto br0\n"),
+        "{bond:?}"
+    );
+}
+
+#[test]
+fn a_vlan_leaves_its_interface_alone_even_with_dhcp() {
+    let edit = node("", &[("ifupdown", MAIN, DEBIAN)]).edit(&network("eth1", Some(20))).unwrap();
+    let added = edit.files[MAIN].strip_prefix(DEBIAN).unwrap();
+    assert!(added.starts_with("\n\nauto br0\niface br0 inet manual\n    bridge_ports eth1.20\n"), "{added}");
+}
+
+#[test]
+fn what_ifupdown_has_and_hapair_does_not_know_is_refused_with_the_lines_to_add() {
+    for (old, new, why) in [
+        ("eth0 inet static", "eth0 inet dhcp", "by DHCP"),
+        ("mtu 9000", "post-up ip route add 10.0.0.0/8 dev eth0", "`post-up`"),
+        ("auto eth1", "iface eth0:1 inet static", "alias eth0:1"),
+        ("auto eth1", "mapping eth1", "`mapping`"),
+        ("auto eth1", "iface br0 inet manual", "not up"),
+        ("eth0 inet static", "eth0 inet static inherits base", "inherits base"),
+        ("iface eth0", "iface eth7", "in none of its files"),
+    ] {
+        let (what, next) = ifupdown(&DEBIAN.replace(old, new)).unwrap_err();
+        assert!(what.contains(why) && next.contains("bridge_ports eth0"), "{new}: {what}\n{next}");
+    }
+}
+
+#[test]
+fn links_and_managers_that_can_not_be_used_are_refused() {
+    let refusal = |facts: &str| node(facts, &[("ifupdown", MAIN, DEBIAN)]).edit(&network("eth0", None)).unwrap_err();
+    assert!(refusal("network-manager").1.contains("nmcli connection add type bridge"));
+    assert!(refusal("dhcp 192.0.2.1").0.contains("from DHCP"));
+    assert!(refusal("master bond0").0.contains("belongs to bond0"));
+    assert!(refusal("link br0").0.contains("an interface br0 already"));
+    assert!(refusal("networkd\nport-file /etc/systemd/network/a.network").0.contains("by both"));
+    assert!(refusal("file /w== /etc/network/interfaces.d/a").0.contains("not text"));
+    let lacking = Configuration::parse(&says("link eno1\nlink eno2\n")).edit(&network("eth0", None)).unwrap_err();
+    assert_eq!(lacking.0, "there is no interface eth0; the node has eno1, eno2");
+    assert!(node("master br0", &[]).has(&network("eth0", None)));
+}
+
+const NETWORKD: &str = "[Match]\nMACAddress=52:54:00:00:00:01\n\n[Link]\nMTUBytes=9000\n\n[Network]\nAddress=192.0.2.1/24\nVLAN=v5\n\n\
+    [Route]\nGateway=192.0.2.254\n";
+
+fn networkd(text: &str) -> Result<Edit, Problem> {
+    node("networkd\naddress 192.0.2.1", &[("interface-file", ETH0, text), ("port-file", ETH0, text)])
+        .edit(&network("eth0", None))
+}
+
+#[test]
+fn with_networkd_the_bridge_gets_files_of_its_own() {
+    let files = networkd(NETWORKD).unwrap().files;
+    assert_eq!(
+        files[ETH0],
+        "[Match]\nName=eth0\nMACAddress=52:54:00:00:00:01\n\n[Link]\nMTUBytes=9000\n\n[Network]\nVLAN=v5\n\n[Network]\nBridge=br0\n"
+    );
+    assert_eq!(
+        files["/etc/systemd/network/00-hapair-br0.network"],
+        "[Match]\nName=br0\n\n[Link]\nMTUBytes=9000\n\n[Network]\nAddress=192.0.2.1/24\n\n[Route]\nGateway=192.0.2.254\n"
+    );
+    assert!(files["/etc/systemd/network/00-hapair-br0.netdev"].ends_with("MACAddress=52:54:00:00:00:01\n"));
+    for (old, new, why) in [
+        ("VLAN=v5", "DHCP=ipv4", "by DHCP"),
+        ("VLAN=v5", "Tunnel=t", "Tunnel="),
+        ("[Route]", "[CAKE]", "[CAKE]"),
+        ("MACAddress=52:54:00:00:00:01", "Name=e*", "matches only eth0"),
+    ] {
+        let (what, next) = networkd(&NETWORKD.replace(old, new)).unwrap_err();
+        assert!(what.contains(why) && next.contains("Kind=bridge"), "{new}: {what}");
+    }
+    let tagged =
+        node("networkd", &[("interface-file", ETH0, NETWORKD)]).edit(&network("eth0", Some(20))).unwrap().files;
+    assert!(tagged[ETH0].contains("Address=192.0.2.1/24") && tagged[ETH0].ends_with("[Network]\nVLAN=eth0.20\n"));
+    assert!(tagged["/etc/systemd/network/00-hapair-br0.network"].contains("LinkLocalAddressing=no"));
+}
+
+const UBUNTU: &str = "# By cloud-init.\nnetwork:\n  version: 2\n  ethernets:\n    lan:\n      match: { macaddress: '52:54:00:00:00:01' }\n      \
+    set-name: eth0\n      dhcp4: no\n      addresses: [192.0.2.1/24]\n      routes: [{ to: default, via: 192.0.2.254 }]\n";
+
+fn netplan(facts: &str, text: &str, vlan: Option<u16>) -> Result<Edit, Problem> {
+    let facts = format!("networkd\ncloud-init\ninterface-file /run/systemd/network/10-netplan-lan.network\n{facts}");
+    node(&facts, &[("netplan", NETPLAN, text)]).edit(&network("eth0", vlan))
+}
+
+#[test]
+fn with_netplan_the_file_of_the_port_is_written_anew() {
+    let files = netplan("address 192.0.2.1", UBUNTU, None).unwrap().files;
+    assert!(files[NETPLAN].starts_with("# By cloud-init.\n") && files.contains_key(NO_CLOUD_INIT.0), "{files:?}");
+    let new: serde_yaml::Value = serde_yaml::from_str(&files[NETPLAN]).unwrap();
+    let (port, bridge) = (&new["network"]["ethernets"]["lan"], &new["network"]["bridges"]["br0"]);
+    assert!(port["addresses"].is_null() && port["routes"].is_null() && port["set-name"] == "eth0", "{new:?}");
+    assert!(bridge["interfaces"][0] == "lan" && bridge["addresses"][0] == "192.0.2.1/24", "{new:?}");
+    assert!(bridge["macaddress"] == "52:54:00:00:00:01" && bridge["routes"][0]["via"] == "192.0.2.254", "{new:?}");
+    for (new, why) in [("dhcp4: yes", "by DHCP"), ("auth: {}", "`auth`"), ("dhcp4: [", "can't be read")] {
+        let (what, next) = netplan("", &UBUNTU.replace("dhcp4: no", new), None).unwrap_err();
+        assert!(what.contains(why) && next.contains("interfaces: [eth0]"), "{new}: {what}");
+    }
+    let tagged = netplan("", UBUNTU, Some(20)).unwrap().files;
+    assert_eq!(tagged.keys().collect::<Vec<_>>(), ["/etc/netplan/90-hapair-br0.yaml"]);
+    assert!(tagged.values().all(|text| text.contains("link: lan") && text.contains("- eth0.20")), "{tagged:?}");
+}
+
+#[test]
+fn no_part_of_a_file_causes_a_panic() {
+    for end in 0..DEBIAN.len() {
+        let edit = ifupdown(&DEBIAN[..end]);
+        assert!(edit.is_err() || edit.is_ok_and(|edit| edit.files[MAIN].contains("auto br0\n")), "{end}");
+        let _ = (networkd(&NETWORKD[..end.min(NETWORKD.len())]), netplan("", &UBUNTU[..end.min(UBUNTU.len())], None));
+    }
+}

@@ -1,0 +1,204 @@
+//! A bridge for the VMs, perhaps on the interface that hapair logs in through. The node applies it by itself, and restores its old files
+//! unless a new connection confirms it: see `templates/network/bridge.tera`.
+
+use std::time::Duration;
+
+use anyhow::{Result, anyhow};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use serde::{Deserialize, Serialize};
+use similar::TextDiff;
+
+use super::command::Command;
+use super::given::{flag, number, words};
+use super::undoing::Undoing;
+use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
+use crate::answers::Network;
+use crate::change::{Change, Risk};
+use crate::node::{At, Cmd, Output};
+use crate::pair::network::{self, Configuration, Edit};
+
+/// Where the step puts the script.
+const SCRIPT: &str = "/usr/local/sbin/hapair-bridge";
+
+/// A bridge on one node.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Bridge {
+    /// Its name.
+    pub name: String,
+    /// The network card or bond that it is on.
+    pub interface: String,
+    /// The VLAN there; 0: none.
+    #[serde(deserialize_with = "number")]
+    pub vlan: u16,
+    /// The node's address for DRBD. If that moves to the bridge, the node leaves a running cluster meanwhile.
+    pub cluster_address: String,
+    /// Whether stopping the cluster also releases the storage.
+    #[serde(deserialize_with = "flag")]
+    pub can_leave: bool,
+    /// The VMs, none of which may be stopped for that.
+    #[serde(deserialize_with = "words")]
+    pub vms: Vec<String>,
+    /// Addresses that have to answer afterwards if they did before, beside the gateways.
+    #[serde(deserialize_with = "words")]
+    pub neighbours: Vec<String>,
+}
+
+fn script<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+    [SCRIPT].into_iter().chain(words).map(str::to_owned).collect()
+}
+
+impl Bridge {
+    fn network(&self) -> Network {
+        Network {
+            bridge: self.name.clone(),
+            interface: self.interface.clone(),
+            vlan: Some(self.vlan).filter(|id| *id > 0),
+        }
+    }
+
+    fn must_leave(&self, node: &Configuration) -> bool {
+        node.get("cluster").is_some() && node.all("address").contains(&self.cluster_address.as_str())
+    }
+
+    fn change(&self, node: &Configuration, edit: &Edit) -> Change {
+        let diff = |(path, new): (&String, &String)| {
+            let (from, old) = node.files.get(path).map_or(("/dev/null", ""), |old| (path, old));
+            // Without context, which may have the password of another interface.
+            TextDiff::from_lines(old, new).unified_diff().context_radius(0).header(from, path).to_string()
+        };
+        let risk = if self.must_leave(node) { Risk::RestartsCluster } else { Risk::None };
+        let summary = format!("{}, with {}", self.title(), edit.manager.name());
+        Change::new(summary).diff(edit.files.iter().map(diff).collect::<String>()).risk(risk)
+    }
+}
+
+fn parse(at: At, seen: &ProbeOutputs<'_>) -> Configuration {
+    Configuration::parse(seen.outputs[at].first().unwrap_or(Output::NOT_ASKED))
+}
+
+impl Act for Bridge {
+    fn title(&self) -> String {
+        format!("create the bridge {} on {}", self.name, self.network().port())
+    }
+
+    fn reads(&self, _at: At) -> Vec<Cmd> {
+        vec![network::read(&self.network())]
+    }
+
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+        let node = parse(at, seen);
+        if node.get("busy").is_some() || node.get("pending").is_some() {
+            return State::drift("the node has not finished a change of its network");
+        }
+        if node.has(&self.network()) {
+            return State::Satisfied;
+        }
+        let edit = match node.edit(&self.network()) {
+            Ok(edit) => edit,
+            Err((what, next)) => return State::preflight(what, next).under("bridge"),
+        };
+        if self.must_leave(&node) && !self.can_leave {
+            let what = format!("{} carries the shared file system, which the cluster does not manage", self.interface);
+            return State::preflight(what, "put the bridge on another interface or on a VLAN").under("bridge");
+        }
+        match node.get("failed") {
+            Some(why) => State::failed(
+                format!("the node has restored its old network configuration: {}", why.trim()),
+                "`journalctl -u hapair-bridge` there has the details; a switch or a provider may not allow bridges on this port",
+            ),
+            None => State::Drift(self.change(&node, &edit)),
+        }
+    }
+
+    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+        let node = parse(at, seen);
+        let order = |words: &[&str]| Order::new(at, Cmd::write(script(words.iter().copied())));
+        match [node.get("busy"), node.get("pending"), node.get("applied")] {
+            [Some(_), _, Some(_)] => return Ok(vec![order(&["confirm", &self.name])]),
+            [Some(_), ..] => return Ok(Vec::new()),
+            [None, Some(_), _] => return Ok(vec![order(&["finish"])]),
+            _ => {}
+        }
+        let network = self.network();
+        let edit = node.edit(&network).map_err(|(what, _)| anyhow!(what))?;
+        let leave = Cmd::write(script(["leave"].into_iter().chain(self.vms.iter().map(String::as_str))));
+        let port = network.port();
+        let words = ["begin", &self.name, &port, edit.manager.name()];
+        let files: String =
+            edit.files.iter().map(|(path, text)| format!("{} {path}\n", STANDARD.encode(text))).collect();
+        let begin =
+            Cmd::write(script(words.into_iter().chain(self.neighbours.iter().map(String::as_str)))).stdin(files);
+        // As long as for the migration of large guests.
+        let leave = self.must_leave(&node).then(|| leave.timeout(Duration::from_secs(12 * 3600)));
+        Ok(leave.into_iter().chain([begin]).map(|cmd| Order::new(at, cmd)).collect())
+    }
+
+    fn by_hand(&self, _at: At) -> Result<ByHand> {
+        let what =
+            format!("The files differ from node to node: {} yourself, or run `hapair step network`.", self.title());
+        Ok(ByHand { decide: Some(what), ..ByHand::default() })
+    }
+
+    fn in_parts(&self) -> bool {
+        true
+    }
+
+    fn cuts_network(&self) -> bool {
+        true
+    }
+
+    fn settle(&self) -> Option<Settle> {
+        let shell = format!("[ -e /sys/class/net/{}/brif/{} ]", self.name, self.network().port());
+        // Long enough for a rollback, and for a reboot after that.
+        Some(Settle::within(900, format!("{} to carry a new connection", self.name), shell))
+    }
+
+    fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
+        let record = format!("/var/lib/hapair/network/{}/confirmed", self.name);
+        let gone = ["test", "!", "-e", &record].map(str::to_owned).to_vec();
+        let title = format!("remove the bridge {}", self.name);
+        vec![Command { title, wait: 180, ..Command::new(script(["remove", &self.name]), gone) }]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pair::refusal::RefusalKind;
+    use crate::plan::action::says;
+
+    fn outcome(facts: &str) -> (State, Vec<String>) {
+        let bridge: Bridge = serde_yaml::from_str(
+            "{name: br0, interface: eth0, vlan: 0, cluster_address: 10.0.0.1, can_leave: true, vms: web, neighbours: 10.0.0.2}",
+        )
+        .expect("parses");
+        let file = STANDARD.encode("iface eth0 inet static\n address 10.0.0.1/24\n");
+        let outputs = [says(format!("kind wired\naddress 10.0.0.1\nifupdown /i\nfile {file} /i\n{facts}"))];
+        let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
+        let orders = bridge.orders(At::First, &seen).unwrap_or_default();
+        (bridge.judge(At::First, &seen), orders.iter().map(|order| order.cmd.argv[1..].join(" ")).collect())
+    }
+
+    #[test]
+    fn a_bridge_counts_only_once_it_is_confirmed() {
+        let begin = "begin br0 eth0 ifupdown 10.0.0.2";
+        let (state, orders) = outcome("");
+        assert!(
+            matches!(state, State::Drift(change) if change.diff.as_ref().is_some_and(|it| it.contains("+auto br0")))
+        );
+        assert_eq!(orders, [begin]);
+        assert_eq!(outcome("cluster").1, ["leave web", begin]);
+        for (facts, expected) in
+            [("busy\npending", ""), ("busy\npending\napplied", "confirm br0"), ("pending", "finish")]
+        {
+            let (state, orders) = outcome(&format!("{facts}\nmaster br0"));
+            assert!(matches!(state, State::Drift(_)) && orders.concat() == expected, "{facts}: {state:?} {orders:?}");
+        }
+        assert_eq!(outcome("master br0").0, State::Satisfied);
+        // The next run tries again.
+        let (state, orders) = outcome("failed no new connection confirmed it");
+        assert!(matches!(state, State::Refused(refusal) if refusal.kind == RefusalKind::Failed) && orders == [begin]);
+    }
+}

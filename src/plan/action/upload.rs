@@ -1,0 +1,103 @@
+//! A file on the machine where hapair runs, on its way to a node in pieces. What is interrupted continues where it was.
+
+use std::io::{Read as _, Seek as _, SeekFrom};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+
+use super::State;
+use crate::change::{Change, Progress};
+use crate::node::{Cmd, Output};
+use crate::pair::device::bytes;
+
+/// `$1` the copy of a file on the node. Prints how much of it is there, when it was begun and last written, and the free space.
+const UPLOADED: &str = r#"
+stat -c 'there %s %W %Y' -- "$1" 2>/dev/null
+df -Pk /var/lib | awk 'NR == 2 { print "free", $4 }'
+"#;
+/// `$1` the same, `$2` its size so far. Appends standard input.
+const APPEND: &str = r#"
+umask 077
+mkdir -p "${1%/*}"
+size=$(stat -c %s -- "$1" 2>/dev/null)
+[ "${size:-0}" = "$2" ] || { echo "$1 has changed meanwhile" >&2; exit 1; }
+cat >>"$1"
+"#;
+/// What is copied to the node at once.
+const PIECE: u64 = 32 << 20;
+
+/// An upload that is not complete.
+pub(super) struct Upload<'a> {
+    local: &'a str,
+    there: u64,
+    all: u64,
+    seconds: u64,
+    free: Option<u64>,
+}
+
+/// The read for [`Upload::unfinished`].
+pub(super) fn read(remote: &str) -> Cmd {
+    Cmd::read_sh(UPLOADED, [remote])
+}
+
+/// The free bytes in /var/lib, from the output of [`read`].
+pub(super) fn free(output: &Output) -> Option<u64> {
+    numbers(output, "free ").first().map(|kib| kib << 10)
+}
+
+fn numbers(output: &Output, key: &str) -> Vec<u64> {
+    let text = output.text();
+    let line = text.lines().find_map(|line| line.strip_prefix(key)).unwrap_or_default();
+    line.split_whitespace().map(|word| word.parse().unwrap_or(0)).collect()
+}
+
+/// Of any copy.
+#[allow(clippy::cast_precision_loss)]
+pub(super) fn progress(copied: u64, all: u64, seconds: u64) -> Progress {
+    let rate = copied.checked_div(seconds).filter(|rate| *rate > 0);
+    Progress {
+        percent: (all > 0).then(|| copied as f64 * 100.0 / all as f64),
+        eta_seconds: rate.map(|rate| all.saturating_sub(copied) / rate),
+        detail: rate.map_or_else(String::new, |rate| format!("{:.1} MB/s", rate as f64 / 1e6)),
+    }
+}
+
+impl<'a> Upload<'a> {
+    /// `None` if all of it is on the node, or there is no such file.
+    pub(super) fn unfinished(local: &'a str, output: &Output) -> Option<Self> {
+        let all = std::fs::metadata(local).ok()?.len();
+        let (there, seconds) = match numbers(output, "there ")[..] {
+            [there, begun, written] if begun > 0 => (there, written.saturating_sub(begun)),
+            [there, ..] => (there, 0),
+            [] => (0, 0),
+        };
+        (there < all).then_some(Self { local, there, all, seconds, free: free(output) })
+    }
+
+    /// The change with its progress, unless the node has no room.
+    pub(super) fn state(&self, change: Change) -> State {
+        let (local, left) = (self.local, self.all - self.there);
+        match self.free {
+            Some(free) if free < left => State::preflight(
+                format!(
+                    "{local} is first copied to /var/lib/hapair on the first node, and needs {} there; {} are free",
+                    bytes(left),
+                    bytes(free)
+                ),
+                "free some space there; or put the file on a node yourself, and name it there",
+            ),
+            _ if self.there > 0 => State::Drift(change.progress(progress(self.there, self.all, self.seconds))),
+            _ => State::Drift(change),
+        }
+    }
+
+    /// The order that sends the next piece.
+    pub(super) fn next(&self, remote: &str) -> Result<Cmd> {
+        let reading = || format!("reading {}", self.local);
+        let mut piece = Vec::new();
+        let mut file = std::fs::File::open(self.local).with_context(reading)?;
+        file.seek(SeekFrom::Start(self.there))?;
+        file.take(PIECE).read_to_end(&mut piece).with_context(reading)?;
+        Ok(Cmd::write_sh(APPEND, [remote, &self.there.to_string()]).stdin(piece).timeout(Duration::from_secs(3600)))
+    }
+}

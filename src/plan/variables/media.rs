@@ -1,0 +1,75 @@
+//! The variables of what a VM has beside its disks: CDs, cloud-init's seed, and its TPM.
+
+use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
+
+use crate::answers::{Answers, CloudInit, HypervisorKind, Layout, Machine, Vm};
+
+/// On both nodes. Not below /var/lib/hapair, which QEMU's user can't enter, nor /etc, which libvirt's AppArmor profiles exclude.
+const FOLDER: &str = "/var/lib/hapair-media";
+
+/// Where a VM's agent starts swtpm: see `templates/vm/agent.tera`.
+pub(super) fn tpm_socket(answers: &Answers, vm: &Vm) -> Option<String> {
+    answers.mirrors_tpm(vm).then(|| format!("/run/hapair-tpm/{}/socket", vm.name))
+}
+
+/// Adds them to the variables of a VM, which has its UUID and MAC address by then.
+pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
+    let (own, folder) = (&vm.provisioning, format!("{FOLDER}/{}", vm.name));
+    let cds = own.iso.iter().zip("abcd".chars().zip("cdef".chars())).map(|(iso, (kvm, xen))| {
+        // Another CD is another file, which the running guest does not have open.
+        let name = format!("{:x}", Sha256::digest(iso.written(&answers.nodes)));
+        json!({
+            "path": format!("{folder}/cd-{}.iso", &name[..8]),
+            "source": iso.path,
+            "on_second": iso.machine == Machine::Second,
+            "here": iso.machine == Machine::Here,
+            "letter": if answers.hypervisor.kind == HypervisorKind::Xen { xen } else { kvm },
+        })
+    });
+    variables["cds"] = cds.collect();
+    variables["installing"] = json!(!own.iso.is_empty());
+    variables["os"] = own.os.map_or(json!(""), |os| json!(os));
+    variables["tpm"] = json!(own.tpm);
+    variables["tpm_socket"] = json!(tpm_socket(answers, vm).unwrap_or_default());
+    variables["seed"] = json!(own.cloud_init.as_ref().map(|_| format!("{folder}/seed.img")).unwrap_or_default());
+    // A demo guest from before there were screens has its kernel beside its configuration, and keeps it there.
+    let in_etc = answers.storage.layout == Layout::DrbdPerVm;
+    variables["kernel_dir"] =
+        if in_etc && variables["screen"] == true { json!(folder) } else { variables["dir"].clone() };
+    variables["media"] = json!(folder);
+    if let Some(cloud) = &own.cloud_init {
+        variables["cloud_init"] = seed(cloud, variables, answers.hypervisor.kind == HypervisorKind::Kvm);
+    }
+}
+
+/// The files of a NoCloud seed. They are JSON, which is YAML in which a user's text stays text. hapair's settings are vendor data, so that
+/// the user data is the user's alone.
+fn seed(cloud: &CloudInit, vm: &Value, kvm: bool) -> Value {
+    let name = vm["name"].as_str().unwrap_or_default().replace('_', "-");
+    let mut vendor = json!({"user": {"name": cloud.user}});
+    let subnet = if let Some((address, prefix)) = cloud.address {
+        let mut subnet = json!({"type": "static", "address": format!("{address}/{prefix}")});
+        if let Some(gateway) = cloud.gateway {
+            subnet["gateway"] = json!(gateway);
+        }
+        subnet["dns_nameservers"] = json!(Vec::from_iter(cloud.dns.or(cloud.gateway)));
+        subnet
+    } else {
+        if kvm {
+            // Nothing else would tell the address, and most images lack it.
+            vendor["packages"] = json!(["qemu-guest-agent"]);
+            vendor["runcmd"] = json!([["systemctl", "start", "--no-block", "qemu-guest-agent"]]);
+        }
+        json!({"type": "dhcp4"})
+    };
+    let card = json!({"type": "physical", "name": "eth0", "mac_address": vm["mac"], "subnets": [subnet]});
+    let cards = Vec::from_iter((vm["bridge"] != "").then_some(card));
+    let meta = json!({"instance-id": vm["uuid"], "local-hostname": name, "public-keys": cloud.ssh_keys});
+    json!({
+        "meta_data": format!("{meta:#}\n"),
+        "vendor_data": format!("#cloud-config\n{vendor:#}\n"),
+        "network_config": format!("{:#}\n", json!({"version": 1, "config": cards})),
+        "user_data": format!("{}\n", cloud.user_data.as_ref().map_or("#cloud-config\n{}", |own| &own.text)),
+    })
+}

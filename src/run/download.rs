@@ -1,0 +1,180 @@
+//! Fetches an image with curl, which has this machine's proxies and certificates. An interrupted download continues.
+
+use std::fs;
+use std::io::{self, IsTerminal as _};
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use indicatif::{ProgressBar, ProgressStyle};
+use sha2::{Digest as _, Sha256};
+
+use super::failure::{Failure, refused};
+use super::ticker;
+use crate::answers::Download;
+use crate::exit;
+use crate::node::{Output, interactive};
+
+/// curl's exit codes when the server does not send the rest of the file that was begun.
+const NOT_RESUMED: [i32; 2] = [33, 36];
+
+/// How often a download is continued after its connection broke.
+const TRIES: usize = 5;
+
+/// Makes sure that the file is at `path`. It gets there only if it is whole and has the right checksum.
+///
+/// # Errors
+/// A [`Failure`](super::failure::Failure) with exit code 4 that says why not.
+pub fn fetch(download: &Download, path: &Path) -> Result<()> {
+    if path.exists() {
+        return Ok(());
+    }
+    let (url, part, headers) = (&download.url, path.with_extension("part"), path.with_extension("headers"));
+    let folder = super::atomic::folder(path);
+    fs::create_dir_all(folder).with_context(|| format!("creating {}", folder.display()))?;
+    let mut output = Output::default();
+    for _ in 0..TRIES {
+        let before = size(&part);
+        output = curl(download, &part, &headers)?;
+        // 416: the part is as long as the file, or longer.
+        if NOT_RESUMED.contains(&output.code) || output.errors().contains("error: 416") {
+            fs::remove_file(&part).with_context(|| format!("removing {}", part.display()))?;
+        } else if output.ok() || size(&part) <= before || output.code == i32::from(exit::INTERRUPTED) {
+            break;
+        }
+    }
+    if !output.ok() {
+        let again = "the same command continues the download";
+        if output.code == i32::from(exit::INTERRUPTED) {
+            return Err(
+                Failure::new(exit::INTERRUPTED, None, "interrupted; nothing was changed".to_owned(), again).into()
+            );
+        }
+        let what = format!("{url} can't be downloaded: {}", output.errors().trim());
+        return Err(refused(None, what, &format!("check the URL and this machine's network; {again}")).into());
+    }
+    // Only a leftover.
+    let _ = fs::remove_file(&headers);
+    let mut file = fs::File::open(&part).with_context(|| format!("reading {}", part.display()))?;
+    if let Some(wanted) = &download.sha256 {
+        let mut hash = Sha256::new();
+        io::copy(&mut file, &mut hash).with_context(|| format!("reading {}", part.display()))?;
+        let found = format!("{:x}", hash.finalize());
+        if found != *wanted {
+            fs::remove_file(&part).with_context(|| format!("removing {}", part.display()))?;
+            let what = format!("{url} has the SHA-256 checksum {found}, not {wanted}");
+            return Err(refused(
+                None,
+                what,
+                "copy the checksum again from the publisher, who may have replaced the image",
+            )
+            .into());
+        }
+    }
+    file.sync_all().and_then(|()| fs::rename(&part, path)).with_context(|| format!("writing {}", path.display()))
+}
+
+fn size(path: &Path) -> u64 {
+    path.metadata().map_or(0, |file| file.len())
+}
+
+/// A header of the last answer that curl got.
+fn header(file: &Path, name: &str) -> Option<String> {
+    let text = String::from_utf8_lossy(&fs::read(file).ok()?).into_owned();
+    let last = text.rsplit("\nHTTP/").next()?;
+    let mut headers = last.lines().filter_map(|line| line.split_once(':'));
+    headers.find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value.trim().to_owned())
+}
+
+fn curl(download: &Download, part: &Path, headers: &Path) -> Result<Output> {
+    // The file may have been replaced since. Without a checksum, only the server can tell.
+    let version =
+        header(headers, "etag").filter(|tag| !tag.starts_with("W/")).or_else(|| header(headers, "last-modified"));
+    let resumes = part.exists() && (version.is_some() || download.sha256.is_some());
+    let redirects = if download.url.starts_with("https:") { "=https" } else { "=http,https" };
+    let fixed =
+        "--silent --show-error --fail --location --globoff --connect-timeout 30 --speed-limit 1 --speed-time 60";
+    let mut words: Vec<String> = fixed.split(' ').chain(["--proto-redir", redirects]).map(str::to_owned).collect();
+    for (option, path) in [("--output", part), ("--dump-header", headers)] {
+        words.extend([option.to_owned(), path.to_string_lossy().into_owned()]);
+    }
+    if resumes {
+        words.extend(["--continue-at", "-"].map(str::to_owned));
+        words.extend(version.into_iter().flat_map(|version| ["--header".to_owned(), format!("If-Range: {version}")]));
+    }
+    // A proxy would ask its own loopback.
+    if download.url.split(['/', ':']).nth(3).is_some_and(|host| ["127.0.0.1", "localhost"].contains(&host)) {
+        words.extend(["--noproxy", "*"].map(str::to_owned));
+    }
+    words.extend(["--url".to_owned(), download.url.clone()]);
+    let offset = if resumes { size(part) } else { 0 };
+    let style =
+        ProgressStyle::with_template("downloading {wide_bar} {bytes}/{total_bytes} {bytes_per_sec}, {eta} left")?;
+    let bar = if io::stderr().is_terminal() { ProgressBar::no_length() } else { ProgressBar::hidden() };
+    let bar = bar.with_style(style).with_position(offset);
+    let show = |_: Duration| {
+        if let Some(rest) = header(headers, "content-length").and_then(|bytes| bytes.parse::<u64>().ok()) {
+            bar.set_length(offset.saturating_add(rest));
+        }
+        bar.set_position(size(part));
+    };
+    let output = ticker::during(Duration::from_millis(250), show, || interactive::here("curl", &words));
+    bar.finish_and_clear();
+    Ok(output.map_err(|error| {
+        refused(None, format!("curl can't be started here: {error}"), "install it: apt install curl")
+    })?)
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+
+    use std::io::{BufRead as _, BufReader, Write as _};
+    use std::net::TcpListener;
+
+    use super::*;
+
+    /// Gives these answers, one to each connection, and returns the requests.
+    fn server(answers: &'static [&'static str]) -> (String, std::thread::JoinHandle<Vec<String>>) {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/a.img", listener.local_addr().unwrap());
+        let serve = move |answer: &&str| {
+            let mut stream = listener.accept().unwrap().0;
+            let lines = BufReader::new(&stream).lines().map(Result::unwrap).take_while(|line| !line.is_empty());
+            let request = lines.collect::<Vec<_>>().join("\n");
+            stream.write_all(format!("HTTP/1.1 {}", answer.replace('\n', "\r\n")).as_bytes()).unwrap();
+            request
+        };
+        (url, std::thread::spawn(move || answers.iter().map(serve).collect()))
+    }
+
+    fn fetched(answers: &'static [&'static str], sha256: Option<String>) -> (Result<String, String>, Vec<String>) {
+        let (folder, (url, server)) = (tempfile::tempdir().unwrap(), server(answers));
+        let path = folder.path().join("image");
+        let result = fetch(&Download { url, sha256 }, &path).map_err(|error| format!("{error:#}"));
+        assert_eq!(path.exists(), result.is_ok());
+        (result.map(|()| fs::read_to_string(&path).unwrap()), server.join().unwrap())
+    }
+
+    const BROKEN: &str = "200 OK\nContent-Length: 10\nETag: \"1\"\n\n01234";
+
+    #[test]
+    fn a_broken_download_continues_and_is_checked() {
+        let answers = &[BROKEN, "206 Partial\nContent-Length: 5\nContent-Range: bytes 5-9/10\n\n56789"];
+        let (text, requests) = fetched(answers, Some(format!("{:x}", Sha256::digest("0123456789"))));
+        assert_eq!(text.as_deref(), Ok("0123456789"));
+        assert!(requests[1].contains("Range: bytes=5-") && requests[1].contains("If-Range: \"1\""), "{requests:?}");
+        assert!(fetched(answers, Some("0".repeat(64))).0.unwrap_err().contains("has the SHA-256 checksum 84d898"));
+    }
+
+    #[test]
+    fn a_file_that_was_replaced_is_not_mixed_with_the_old_one() {
+        const NEW: &str = "200 OK\nContent-Length: 10\nETag: \"2\"\n\nabcdefghij";
+        assert_eq!(fetched(&[BROKEN, NEW, NEW], None).0.as_deref(), Ok("abcdefghij"));
+    }
+
+    #[test]
+    fn an_error_page_is_not_an_image() {
+        assert!(fetched(&["404 Not Found\nContent-Length: 2\n\nno"], None).0.unwrap_err().contains("404"));
+    }
+}
