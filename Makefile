@@ -48,7 +48,7 @@ SHARED = $(REHEARSE) --layout ocfs2
 EITHER = $(REHEARSE) --layout $(LAYOUT)
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
-	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade
+	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm
 
 .PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen figures bench guards drill test tests test-often check docs deny fresh \
 	deb try-deb try-install release \
@@ -114,6 +114,10 @@ part-away-12 part-away-13: part-away-%:
 part-away-with-bmc:
 	$(REHEARSE) --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform debian-12
 	$(REHEARSE) --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform debian-13
+part-bridges part-first-vm: part-%:
+	tests/tools guests
+	$(CARGO) build
+	tests/guests/$* $(BUILT)/debug/hapair
 part-upgrade:
 	$(CARGO) build
 	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair fd1e3de vms
