@@ -35,7 +35,7 @@ pub use networks::Network;
 pub use nodes::{NodeAnswers, Reach};
 pub use origin::{Download, Machine, Origin};
 pub use packages::Packages;
-pub use provisioning::{CloudInit, Os, Provisioning};
+pub use provisioning::{CloudInit, Os, Provisioning, UNMIRRORED_TPM};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
 pub use vms::{Definition, Disk, Firmware, Image, Interface, Vm, VmSource};
 
@@ -103,6 +103,11 @@ impl Answers {
     /// The names of the two nodes.
     pub fn names(&self) -> [&str; 2] {
         self.nodes.each_ref().map(|node| node.name.as_str())
+    }
+
+    /// The VM with this name.
+    pub fn vm(&self, name: &str) -> Option<&Vm> {
+        self.vms.iter().find(|vm| vm.name == name)
     }
 
     /// Reasons not to carry out these answers although they are valid, each a sentence for the user.

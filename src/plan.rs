@@ -154,13 +154,14 @@ impl Plan {
     /// Only the part of the plan that concerns one VM.
     #[must_use]
     pub fn of_vm(&self, name: &str) -> Self {
-        let own = |action: &&PlannedAction| {
-            action.vm.as_deref() == Some(name) || matches!(action.any(), Some(Action::ThinVolumes(_)))
-        };
-        let steps = self
-            .steps
-            .iter()
-            .map(|step| PlannedStep { actions: step.actions.iter().filter(own).cloned().collect(), ..step.clone() });
+        self.only(|action| action.vm.as_deref() == Some(name) || matches!(action.any(), Some(Action::ThinVolumes(_))))
+    }
+
+    /// The plan with just these actions, and without the steps that have none of them.
+    #[must_use]
+    pub fn only(&self, keep: impl Fn(&PlannedAction) -> bool) -> Self {
+        let kept = |step: &PlannedStep| step.actions.iter().filter(|action| keep(action)).cloned().collect();
+        let steps = self.steps.iter().map(|step| PlannedStep { actions: kept(step), ..step.clone() });
         Self { steps: steps.filter(|step| !step.actions.is_empty()).collect(), hash: self.hash.clone() }
     }
 

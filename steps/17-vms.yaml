@@ -118,10 +118,16 @@ actions:
     when: { tpm: true }
     for: vms
     on_rejoin: messaging
+  - file:
+      path: "{{ vm.dir }}/apparmor.sh"
+      template: vm/apparmor.tera
+    when: { tpm: true }
+    for: vms
+    on_rejoin: messaging
   - command:
       title: let QEMU connect to the TPMs of its guests
-      run: [sh, -c, 'echo "  /run/hapair-tpm/*/socket rw,  # hapair" >>"$0"', /etc/apparmor.d/local/abstractions/libvirt-qemu]
-      unless: [sh, -c, '[ ! -d "${0%/*}" ] || grep -qs hapair-tpm "$0"', /etc/apparmor.d/local/abstractions/libvirt-qemu]
+      run: [sh, "{{ vm.dir }}/apparmor.sh", allow]
+      unless: [sh, "{{ vm.dir }}/apparmor.sh", is-allowed]
     when: { tpm: true }
     for: vms
     on_rejoin: messaging

@@ -210,6 +210,10 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     found
 }
 
+/// The warning about a TPM that is not on a mirror.
+pub const UNMIRRORED_TPM: &str = "without `layout: drbd-per-vm` the TPM's state is not mirrored: it is kept through a live migration \
+                                  and a restart on the same node, but not when the VM starts on the other one";
+
 impl Answers {
     /// Whether the VM's TPM has its state on the VM's mirror.
     pub fn mirrors_tpm(&self, vm: &Vm) -> bool {

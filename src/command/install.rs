@@ -42,6 +42,9 @@ pub struct Run<'a> {
 /// # Errors
 /// An image that can't be used; otherwise as [`run`].
 pub fn run_with_images(mut setup: Setup, how: &Run<'_>) -> Result<u8> {
+    if !how.options.dry_run {
+        measure::download_images(setup.answers.vms.iter().flat_map(Vm::disks).filter(|disk| disk.bytes == 0))?;
+    }
     let measured = setup.measure()?;
     let code = run(&setup, how)?;
     for disk in measured.iter().filter(|_| code == exit::DONE && !how.options.dry_run) {
@@ -88,11 +91,10 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
         _ => runner.note(text),
     };
     let new: Vec<&Vm> = setup.answers.vms.iter().filter(|vm| !survey.found.defined.contains(&vm.name)).collect();
-    if plan.step("vms").is_some() && !run.options.dry_run {
-        for download in new.iter().flat_map(|vm| vm.disks()).filter_map(|disk| disk.image.origin()) {
-            measure::fetch(download)?;
-        }
-    }
+    let downloads = plan.step("vms").is_some() && !run.options.dry_run;
+    // An install that is continued may have defined its VMs already.
+    let history = runner.history()?;
+    let is_continued = journal::is_first_install_unfinished(&history);
     let mut operation = Operation::new(plan, None);
     operation.preflight = Some(Box::new(|| {
         if let Some(log) = runner.show() {
@@ -100,10 +102,11 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
                 log.say(&Event::NodeReached { node: pair.at(at).name.clone(), summary: facts.summary() })?;
             }
         }
-        for text in settled.into_iter().chain(taken).chain(notes(setup, survey, &runner.history()?)) {
+        for text in settled.into_iter().chain(taken).chain(notes(setup, survey, &history)) {
             warn(text)?;
         }
         check(&session, single, &packages, &warn)?;
+        measure::download_images(new.iter().filter(|_| downloads).flat_map(|vm| vm.disks()))?;
         if let Some(at) = continues_on.filter(|_| std::env::var_os("SSH_AUTH_SOCK").is_some()) {
             runner.note(format!(
                 "there is no SSH agent after the reboot: the login to {} must work with a key file (--identity)",
@@ -120,7 +123,8 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
             learn(&session)?;
         }
         let mut lines = summary(setup, &survey.platform.messaging, changed, single);
-        for vm in new.iter().filter(|_| changed > 0 && !single) {
+        let is_new = |vm: &&Vm| is_continued || !survey.found.defined.contains(&vm.name);
+        for vm in setup.answers.vms.iter().filter(is_new).filter(|_| changed > 0 && !single) {
             measure::forget_downloads(vm);
             lines.extend(first_login::advice(setup, vm).iter().flat_map(|text| text.lines().map(str::to_owned)));
         }

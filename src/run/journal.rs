@@ -26,7 +26,7 @@ use sha2::{Digest as _, Sha256};
 use crate::run::atomic;
 use crate::run::event::{Event, Sink};
 
-pub use pending::{begun, rebooted, unfinished};
+pub use pending::{begun, is_first_install_unfinished, rebooted, unfinished};
 
 const FILE: &str = "journal.jsonl";
 

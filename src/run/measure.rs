@@ -38,7 +38,7 @@ impl Setup {
         Ok(pair.insert(known).at(at).exec(read))
     }
 
-    /// Fetches the images of a new VM, and makes sure that they and its CDs can be copied. An image or a node that isn't there is left to the preflight.
+    /// Makes sure that the images and CDs of a new VM can be copied. An image or a node that isn't there is left to the preflight.
     ///
     /// # Errors
     /// A [`Failure`](super::failure::Failure) with exit code 4 when one can't.
@@ -54,7 +54,6 @@ impl Setup {
         }
         for disk in vm.disks() {
             let Image::From(origin) = &disk.image else { continue };
-            fetch(origin)?;
             let mut run = |read: &Cmd| self.read_where(origin.machine, &mut pair, read).map(Result::ok);
             let file = run(&Cmd::read_sh(image::READ, [origin.path.as_str()]))?.and_then(|output| File::parse(&output));
             let Some(source) = file.map(|file| disk_of(&file, origin)).transpose().map_err(refuse)? else { continue };
@@ -67,8 +66,8 @@ impl Setup {
         Ok(())
     }
 
-    /// Reads the images of VMs that have no `disk` in the answers; returns what was added to the answers. An answer that a file already
-    /// gives costs nothing.
+    /// Reads the images of VMs that have no `disk` in the answers; returns what was added to the answers. An image that has not been
+    /// downloaded is left out.
     ///
     /// # Errors
     /// A [`Failure`](super::failure::Failure) with exit code 4 when an image can't be used, or does not tell the size of its disk.
@@ -78,7 +77,9 @@ impl Setup {
         for (index, vm) in self.answers.vms.clone().iter().enumerate() {
             for (number, disk) in vm.disks().iter().enumerate() {
                 let Disk { bytes: 0, image: Image::From(origin) } = disk else { continue };
-                fetch(origin)?;
+                if origin.download.is_some() && !Path::new(&origin.path).exists() {
+                    continue;
+                }
                 let read = Cmd::read_sh(image::READ, [origin.path.as_str()]);
                 // Whatever the command does next reports a node that does not answer.
                 let Ok(output) = self.read_where(origin.machine, &mut pair, &read)? else { return Ok(measured) };
@@ -105,12 +106,17 @@ impl Setup {
     }
 }
 
-/// Downloads it, if it is a URL.
+/// Downloads the images of those disks that come from a URL.
 ///
 /// # Errors
 /// As [`download::fetch`].
-pub fn fetch(origin: &Origin) -> Result<()> {
-    origin.download.as_ref().map_or(Ok(()), |download| download::fetch(download, Path::new(&origin.path)))
+pub fn download_images<'a>(disks: impl IntoIterator<Item = &'a Disk>) -> Result<()> {
+    for origin in disks.into_iter().filter_map(|disk| disk.image.origin()) {
+        if let Some(download) = &origin.download {
+            download::fetch(download, Path::new(&origin.path))?;
+        }
+    }
+    Ok(())
 }
 
 /// Deletes a VM's downloads that have no checksum: the next VM from the same URL should get what is there by then.

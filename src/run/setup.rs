@@ -426,7 +426,7 @@ impl Setup {
         let unknown = |vm: &&Vm| vm.disks().iter().any(|disk| disk.bytes == 0);
         if let Some(vm) = answers.vms.iter().find(unknown) {
             let what = format!("the size of a disk of {} is unknown: its image has not been read", vm.name);
-            return Err(refused(None, what, "add the size to the VM in the answers").into());
+            return Err(refused(None, what, "add the size to the VM in the answers; with `vm add`: --disk SIZE").into());
         }
         for vm in &answers.vms {
             // A VM that the cluster has already stays as it is.

@@ -17,9 +17,14 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "peer": { "name": "node2" },
         "drbd": { "volumes": 1000 },
     });
-    for name in
-        ["vm/agent.tera", "vm/counter-agent.tera", "drbd/vm-fence-peer.tera", "network/bridge.tera", "vm/media.tera"]
-    {
+    for name in [
+        "vm/agent.tera",
+        "vm/counter-agent.tera",
+        "drbd/vm-fence-peer.tera",
+        "network/bridge.tera",
+        "vm/media.tera",
+        "vm/apparmor.tera",
+    ] {
         let script = templates.render(name, &values).unwrap();
         let shellcheck = duct::cmd!("shellcheck", "--severity=warning", "-").stdin_bytes(script);
         let output = shellcheck.stdout_capture().unchecked().run().unwrap();

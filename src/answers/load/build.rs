@@ -90,9 +90,7 @@ impl Reader<'_> {
         for (index, vm) in answers.vms.iter().enumerate() {
             let path = format!("vms[{index}].tpm");
             if let Some(value) = edit::at(root, &path).filter(|_| vm.provisioning.tpm && !answers.mirrors_tpm(vm)) {
-                let message = "without `layout: drbd-per-vm` the TPM's state is not mirrored: it is kept through a live migration \
-                               and a restart on the same node, but not when the VM starts on the other one";
-                self.warn(value.at, &path, message);
+                self.warn(value.at, &path, provisioning::UNMIRRORED_TPM);
             }
         }
         Some(answers)

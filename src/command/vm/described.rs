@@ -9,15 +9,18 @@ use super::existing::{self, Existing};
 use super::keys::{self, Beside, Files, Keys};
 use super::query;
 use crate::answers::load::{self, LoadError};
-use crate::answers::{Interface, Secret, edit};
+use crate::answers::{Interface, Secret, UNMIRRORED_TPM, edit};
 use crate::command::answers_file::{rewrite, text, with_disk, with_vm, write};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::{first_login, install, say, undo};
 use crate::encoding;
 use crate::exit::{self, WrongUsage};
+use crate::plan::Plan;
+use crate::plan::action::State;
 use crate::plan::vm::disk_is_gone;
 use crate::run::failure::refused;
 use crate::run::measure;
+use crate::run::session::Session;
 use crate::run::setup::Setup;
 
 /// What to do with a VM.
@@ -68,6 +71,9 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             let named = edit::set(&text, &format!("vms[{number}].name"), vm)?;
             let written = with_vm(&named, number, &keys)?;
             let next = validated(setup, file, &written, user_data.as_ref())?;
+            if !options.dry_run {
+                measure::download_images(next.answers.vms[number].disks())?;
+            }
             let Some(Existing { keys: own, file: definition }) =
                 existing::read(&next, &next.answers.vms[number], &keys)?
             else {
@@ -140,8 +146,13 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
             return Err(refused(None, what, "move that file away, or choose another name").into());
         }
     }
-    for warning in next.warnings.iter().filter(|warning| warning.contains(".tpm: ")) {
-        say(&format!("warning: {warning}"));
+    let (before, after) = (setup.answers.vm(vm), next.answers.vm(vm).context("the VM is not in the answers")?);
+    if before.is_some_and(|before| setup.answers.mirrors_tpm(before)) && !after.provisioning.tpm {
+        let what = format!("the TPM of {vm} can't be taken out: its state is a volume of the VM's mirror");
+        return Err(refused(None, what, "switch the TPM off in the guest; to empty it, clear it there").into());
+    }
+    if after.provisioning.tpm && !next.answers.mirrors_tpm(after) && !before.is_some_and(|it| it.provisioning.tpm) {
+        say(&format!("warning: {vm}: {UNMIRRORED_TPM}"));
     }
     if let (VmEdit::Add(..), Some(new)) = (change, next.answers.vms.last()) {
         next.inspect_images(new)?;
@@ -161,7 +172,10 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     query(&session, vm)?;
     let (whole, _) = runner.install_plan(&session)?;
     install::check(&session, true, &[], &|text| runner.note(text))?;
-    let own = next.answers.vms.iter().find(|known| known.name == vm).context("the VM is not in the answers")?;
+    let own = next.answers.vm(vm).context("the VM is not in the answers")?;
+    if own.provisioning.tpm || !own.provisioning.iso.is_empty() {
+        require_current_agent(&session, &whole)?;
+    }
     // The preflight accepts a bridge of `networks`, but only an install creates it.
     let exists =
         |bridge: &str| session.survey.facts.iter().all(|facts| facts.links.iter().any(|link| link.name == bridge));
@@ -197,6 +211,17 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
         measure::forget_downloads(own);
     }
     Ok(code)
+}
+
+/// The agent of an earlier release knows neither installers nor the TPM. Only an install replaces it, together with what it relies on.
+fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
+    let path = format!("{}/vm", session.survey.platform.path("agents"));
+    let agent = plan.only(|action| action.any().is_some_and(|it| it.files().iter().any(|file| file.path == path)));
+    if session.judge(&agent)?.iter().all(|judged| judged.state == State::Satisfied) {
+        return Ok(());
+    }
+    let what = "the nodes have another release's agent for the VMs".to_owned();
+    Err(refused(None, what, "run hapair install first; it restarts no guest").into())
 }
 
 fn remove(request: &Request<'_>, disk: bool, text: &str) -> Result<u8> {

@@ -12,7 +12,6 @@ use crate::pair::guest::taken::{self, Described, ovf};
 use crate::pair::image::{self, File};
 use crate::plan::variables::language;
 use crate::run::failure::refused;
-use crate::run::measure;
 use crate::run::setup::Setup;
 
 /// The size of the UEFI variables of the firmware that the nodes have.
@@ -39,7 +38,6 @@ fn refuse(vm: &Vm, what: impl std::fmt::Display, next: &str) -> anyhow::Error {
 /// A guest that can't be taken over, with what to do about it.
 pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result<Option<Existing>> {
     let Some(Image::From(origin)) = vm.disks().first().map(|disk| &disk.image) else { return Ok(None) };
-    measure::fetch(origin)?;
     let mut pair = None;
     let mut run = |words: &Cmd| setup.read_where(origin.machine, &mut pair, words);
     // A machine that does not answer is reported later, and so is a missing file.
