@@ -13,7 +13,7 @@
 #                    moved live and killed, the pair built by hand with the printed script (hours emulated)
 # make drill         the drill, all its parts, on two throw-away machines; its page is drill.html (an hour and a half)
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
-#                    before that, the commands that need no node
+#                    before that, the commands that need no node, and the overview of `hapair web`
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install
@@ -21,6 +21,7 @@
 # make try-deb       installs it in a new Debian 12 and 13, begins the wizard and removes it
 # make try-install   without a package: `cargo install --git`, and a rehearsal from another folder
 # make release       the package, the sources and their checksums, in target/dist/; of any commit
+# make screenshots   pictures of `hapair web` on simulated nodes, in target/tmp/screenshots; one of them is the README's
 # make deny          licences and bans of the dependencies
 
 CARGO ?= cargo
@@ -48,9 +49,9 @@ SHARED = $(REHEARSE) --layout ocfs2
 EITHER = $(REHEARSE) --layout $(LAYOUT)
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
-	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm
+	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web
 
-.PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen figures bench guards drill test tests test-often check docs deny fresh \
+.PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen figures bench guards drill test tests test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
 	$(PARTS:%=part-%) $(PROGRAMS:%=tests-%)
 
@@ -118,6 +119,10 @@ part-bridges part-first-vm: part-%:
 	tests/tools guests
 	$(CARGO) build
 	tests/guests/$* $(BUILT)/debug/hapair
+part-web:
+	$(CARGO) test --test program --no-run
+	CARGO="$(CARGO)" SEED=1 EVENTS=1 LAYOUT=drbd-per-vm PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair \
+		$(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
 part-upgrade:
 	$(CARGO) build
 	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair fd1e3de vms
@@ -149,9 +154,11 @@ drill:
 	$(EITHER) --preinstalled --drill --drill-report drill.html
 
 bench:
+	tests/tools test
 	tests/tools bench
 	$(CARGO) build --release
 	tests/bench/offline $(BUILT)/release/hapair $(ROUNDS)
+	PROGRAM=$(abspath $(BUILT))/release/hapair ROUNDS=$(ROUNDS) $(CARGO) test --quiet --test program -- --ignored --nocapture web::bench
 	tests/bench/run $(BUILT)/release/hapair $(ROUNDS)
 
 guards:
@@ -188,6 +195,11 @@ check:
 # Writes the generated pages anew; `make check` fails when they are stale.
 docs:
 	UPDATE_DOCS=1 $(CARGO) test --quiet --test files -- is_current
+
+screenshots:
+	tests/tools test
+	$(CARGO) test --quiet --test program -- --ignored --nocapture web::screenshots
+	cp $(BUILT)/tmp/screenshots/healthy-1200-light.png docs/web.png
 
 fresh:
 	tests/tools fresh

@@ -1,4 +1,4 @@
-//! Rebuilds when a step or template is added or removed: the folders are embedded in the binary, and
+//! Rebuilds when a step, a template or a page is added or removed: the folders are embedded in the binary, and
 //! the embedding macro alone does not notice a new file. Gives `--version` its words.
 
 // Built before there is a node or a transport.
@@ -10,6 +10,7 @@ use std::process::Command;
 fn main() {
     println!("cargo::rerun-if-changed=steps");
     println!("cargo::rerun-if-changed=templates");
+    println!("cargo::rerun-if-changed=src/web");
     println!("cargo::rerun-if-changed=build.rs");
     let version = std::env::var("CARGO_PKG_VERSION").unwrap_or_default();
     let words = commit().map_or_else(|| version.clone(), |commit| format!("{version} ({commit})"));

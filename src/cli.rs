@@ -17,6 +17,7 @@ use crate::drill::Part;
 use crate::lab;
 use crate::run::setup::GlobalOptions;
 use crate::ui::report::Format;
+use crate::web;
 
 /// The version, with the commit that it was built from, if known.
 pub const VERSION: &str = env!("HAPAIR_VERSION");
@@ -211,6 +212,17 @@ pub enum Command {
         /// Only the health: don't compare the nodes with the answers, which takes most of the time
         #[arg(long)]
         health: bool,
+    },
+    /// Watch and manage the pair in a browser
+    ///
+    /// Listens on 127.0.0.1 until Ctrl-C, and prints an address with a token. Whoever has that address is root on both nodes.
+    Web {
+        /// The answers file
+        #[command(flatten)]
+        answers: AnswersArg,
+        /// How to serve it
+        #[command(flatten)]
+        options: web::Options,
     },
     /// Manage VMs: add, change, start, stop, move, snapshot
     ///

@@ -19,3 +19,4 @@ pub mod random;
 pub mod run;
 pub mod terminal;
 pub mod ui;
+pub mod web;

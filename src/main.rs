@@ -114,6 +114,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let options = command::status::Options { json: format == Format::Json, watch, health_only: health };
             command::status::run(&setup, options)
         }
+        Command::Web { answers, options } => hapair::web::run(&needed(answers.answers, "web")?, places, options),
         Command::Vm { args, ignore, order } => {
             let answers = needed(args.answers.clone(), "vm")?;
             if let Some((vm, edit, confirm)) = order.described()? {

@@ -4,6 +4,7 @@
 //! [`ReadOnly`], which refuses everything that is not marked as a read. So the type system keeps a dry run safe.
 
 pub mod batch;
+pub mod child;
 pub mod host_key;
 pub mod interactive;
 pub mod local;

@@ -9,7 +9,7 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Set up", &["ask", "install", "step", "schema"]),
     ("Inspect", &["check", "plan", "render", "steps", "explain"]),
     ("Try out", &["rehearse"]),
-    ("Operate", &["status", "vm", "node", "recover", "drill"]),
+    ("Operate", &["status", "web", "vm", "node", "recover", "drill"]),
     ("Remove", &["undo"]),
 ];
 

@@ -1,8 +1,10 @@
 //! `hapair status`: whether the pair is healthy, and if not, what to do. Works with one node down; repairs nothing.
 
-mod checkpoints;
+pub mod checkpoints;
 mod drift;
 mod json;
+pub mod monitor;
+pub mod overview;
 mod text;
 
 use std::time::Duration;

@@ -24,7 +24,7 @@ use serde::Serialize;
 
 use crate::answers::{ANOTHER_WAY, Answers, GOES_WITH_THE_POWER, HypervisorKind};
 use crate::node::{At, Cmd, Lost, Output, Pair};
-use crate::pair::cluster::{ClusterView, OperationView, ResourceView};
+use crate::pair::cluster::{ClusterView, FencingView, OperationView, ResourceView};
 use crate::pair::drbd::mirror::Mirror;
 
 use loss::Loss;
@@ -269,9 +269,7 @@ fn fencing(answers: &Answers, view: Option<&ClusterView>, proved: Vec<Proved>) -
             }),
         }
     }
-    let history = view.iter().flat_map(|view| &view.fencings).take(3).map(|event| {
-        format!("{} of {} by {}: {}, {}", event.action, event.target, event.delegate, event.status, event.completed)
-    });
+    let history = view.iter().flat_map(|view| &view.fencings).take(3).map(FencingView::words);
     Fencing {
         method: method.name(),
         last_level: method.ends_in_a_person().then(|| {

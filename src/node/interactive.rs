@@ -4,7 +4,6 @@
 #![allow(clippy::disallowed_methods)]
 
 use std::io;
-use std::net::TcpStream;
 use std::os::fd::OwnedFd;
 use std::process::Command;
 
@@ -27,8 +26,8 @@ pub fn run(target: Option<&Target>, argv: &[String]) -> Result<i32> {
 ///
 /// # Errors
 /// When it can't be started.
-pub fn relay(target: Option<&Target>, argv: &[String], socket: TcpStream) -> Result<()> {
-    let (input, output) = (OwnedFd::from(socket.try_clone()?), OwnedFd::from(socket));
+pub fn relay(target: Option<&Target>, argv: &[String], socket: OwnedFd) -> Result<()> {
+    let (input, output) = (socket.try_clone()?, socket);
     command(target, argv, "-T").stdin(input).stdout(output).status().context("connecting to the node").map(drop)
 }
 

@@ -190,6 +190,13 @@ pub struct FencingView {
     pub completed: String,
 }
 
+impl FencingView {
+    /// The event as text.
+    pub fn words(&self) -> String {
+        format!("{} of {} by {}: {}, {}", self.action, self.target, self.delegate, self.status, self.completed)
+    }
+}
+
 /// A constraint that keeps a resource away from a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BanView {

@@ -27,6 +27,7 @@ use crate::run::atomic;
 use crate::run::event::{Event, Sink};
 
 pub use pending::{begun, is_first_install_unfinished, rebooted, unfinished};
+pub use trim::RUNS;
 
 const FILE: &str = "journal.jsonl";
 

@@ -9,4 +9,5 @@ mod resume;
 mod screen;
 mod ssh;
 mod sshd;
+mod web;
 mod wizard;

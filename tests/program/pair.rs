@@ -28,6 +28,8 @@ mount --bind local usr/local
 mount -t proc proc proc
 mount --bind boot_id proc/sys/kernel/random/boot_id
 mount --bind cpuinfo proc/cpuinfo
+# A test may have its own /proc, with links to the real one.
+if [ -e srv/proc ]; then mount --rbind proc mnt && mount --bind srv/proc proc; fi
 mount -t sysfs sysfs sys
 for folder in dev run tmp; do mount -t tmpfs tmpfs $folder; done
 mkdir dev/shm
@@ -45,6 +47,14 @@ exec chroot . sleep infinity
 /// Runs what SSH was asked for on one of the machines, told apart by their ports.
 const ENTER: &str = r#"#!/bin/sh
 root=${0%/*}/${SSH_CONNECTION##* }
+# Without power, a connection that exists falls silent, and a new one fails.
+connection=$root.from-$(echo "$SSH_CONNECTION" | cut -d ' ' -f 2)
+if [ -e "$root.off" ]; then
+    while [ -e "$root.off" ] && [ -e "$connection" ]; do sleep 0.2; done
+    kill -KILL $PPID
+    exit 1
+fi
+: >"$connection"
 machine=/proc/$(cat "$root.pid")
 exec nsenter --preserve-credentials --user="$machine/ns/user" --mount="$machine/ns/mnt" --uts="$machine/ns/uts" \
     --net="$machine/ns/net" --pid="$machine/ns/pid_for_children" chroot "$root" /usr/bin/env -i HOME=/root \
@@ -72,6 +82,11 @@ impl Drop for Pair {
 
 impl Pair {
     pub(crate) fn new() -> Self {
+        Self::with(|_, _| {})
+    }
+
+    /// `prepare` gets the number of each machine before it boots.
+    pub(crate) fn with(prepare: impl Fn(&Self, usize)) -> Self {
         let second = free_port();
         let sshd = Sshd::start(&format!("Port {second}\nForceCommand HERE/enter"));
         let mut pair = Self { ports: [sshd.port, second], sshd, machines: Vec::new() };
@@ -79,6 +94,7 @@ impl Pair {
         pair.program("enter", ENTER);
         for number in [1, 2] {
             pair.machine(number);
+            prepare(&pair, number);
             pair.boot(number);
         }
         let key = fs::read_to_string(pair.sshd.path("host.pub")).unwrap();
@@ -103,6 +119,11 @@ impl Pair {
     /// The folder of a machine.
     pub(crate) fn root(&self, number: usize) -> PathBuf {
         self.sshd.path(&self.ports[number - 1].to_string())
+    }
+
+    pub(crate) fn set_power(&self, number: usize, on: bool) {
+        let marker = self.root(number).with_extension("off");
+        if on { fs::remove_file(marker) } else { fs::write(marker, "") }.unwrap();
     }
 
     fn machine(&self, number: usize) {
@@ -178,7 +199,7 @@ impl Pair {
     }
 
     /// Writes a program by a process of its own: what this one writes may still be open in what another test starts, and can't be run then.
-    fn program(&self, name: &str, text: &str) {
+    pub(crate) fn program(&self, name: &str, text: &str) {
         fs::write(self.sshd.path("text"), text).unwrap();
         let (from, to) = (self.sshd.path("text"), self.sshd.path(name));
         assert!(Command::new("install").args(["-m", "755"]).arg(from).arg(to).status().unwrap().success());

@@ -20,7 +20,7 @@ pub(crate) struct Lab {
     program: String,
     /// The arguments of `ssh` for each node.
     logins: [Vec<String>; 2],
-    options: Vec<String>,
+    pub(crate) options: Vec<String>,
     switches: PathBuf,
     sockets: tempfile::TempDir,
 }

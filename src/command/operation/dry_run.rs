@@ -24,22 +24,26 @@ pub(super) fn show<S>(session: &Session<'_, S>, operation: &Operation<'_>, forma
             Some(State::Refused(why)) if why.kind == RefusalKind::Consent => refusal = refusal.or(Some(exit::CONSENT)),
             _ if operation.sequential && first_change.is_some_and(|index| index < entry.index) => {
                 // Without a state, the text has just the action's title.
-                entry.state =
-                    (format == Format::Json).then(|| State::Unknown("it depends on earlier actions".to_owned()));
+                entry.state = None;
             }
             Some(State::Satisfied) => {}
             _ => first_change = first_change.or(Some(entry.index)),
         }
     }
     let edited = operation.edit.as_ref().and(session.setup.file.as_ref()).map(|file| file.display().to_string());
+    let mut text = view.text();
     if format == Format::Json {
+        for entry in view.steps.iter_mut().flat_map(|(_, entries)| entries) {
+            entry.state.get_or_insert_with(|| State::Unknown("it depends on earlier actions".to_owned()));
+        }
         let mut value = view.json();
         value["preview"] = json!(operation.preview);
         value["confirm"] = json!(operation.consent.as_ref().map(|consent| consent.name));
+        value["question"] = json!(operation.consent.as_ref().map(|consent| &consent.question));
+        value["text"] = json!(text);
         value["updates"] = json!(edited);
         print_json(&format!("{value:#}\n"))?;
     } else {
-        let mut text = view.text();
         text.extend(edited.map(|file| format!("{file} would be updated.\n")));
         text.extend(operation.consent.iter().map(|consent| format!("You would be asked: {}\n", consent.question)));
         print(&text)?;

@@ -8,7 +8,7 @@ use serde::Serialize;
 use crate::plan::step::Step;
 use crate::run::event::Event;
 use crate::run::failure::Failure;
-use crate::run::journal::Journal;
+use crate::run::journal::{Journal, Line};
 use crate::run::setup::Setup;
 
 /// A step and how it last ended.
@@ -25,9 +25,14 @@ pub struct Checkpoint {
 /// All steps.
 pub(super) fn all(setup: &Setup) -> Result<Vec<Checkpoint>> {
     let lines = Journal::read(&setup.state, &setup.answers.cluster)?;
+    Ok(of_journal(setup, &lines))
+}
+
+/// The same from a journal that has been read already.
+pub fn of_journal(setup: &Setup, lines: &[Line]) -> Vec<Checkpoint> {
     let mut last: HashMap<&str, (String, bool)> = HashMap::new();
     let mut undoing = false;
-    for line in &lines {
+    for line in lines {
         let (step, state, open) = match &line.event {
             Event::RunStarted { command, .. } => {
                 undoing = command == "undo";
@@ -47,5 +52,5 @@ pub(super) fn all(setup: &Setup) -> Result<Vec<Checkpoint>> {
         let (state, open) = last.remove(step.id.as_str()).unwrap_or_else(|| ("not run from here".to_owned(), true));
         Checkpoint { step: step.id.clone(), state, open }
     };
-    Ok(setup.catalog.steps.iter().map(checkpoint).collect())
+    setup.catalog.steps.iter().map(checkpoint).collect()
 }

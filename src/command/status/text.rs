@@ -31,6 +31,9 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
     let [first, second] = &status.losses;
     for (loss, other) in [(first, second), (second, first)] {
         let _ = writeln!(text, "{}", of_loss(loss, other));
+        if !loss.lost_already && !other.lost_already {
+            text.extend(loss.obstacles.iter().map(|obstacle| format!("    {obstacle}\n")));
+        }
     }
     text.push_str(&drift(&shown.drift));
     text.push_str(&checkpoints(shown));
@@ -44,7 +47,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
     text
 }
 
-fn headline(shown: &Shown<'_>) -> String {
+pub(super) fn headline(shown: &Shown<'_>) -> String {
     let cluster = &shown.setup.answers.cluster;
     let status = &shown.status;
     match status.causes().count() {
@@ -137,7 +140,7 @@ fn table(shown: &Shown<'_>) -> String {
 }
 
 /// `SyncSource 48 %, 0:07 left, 36 MiB/s`
-fn of_sync(sync: &Sync) -> String {
+pub(super) fn of_sync(sync: &Sync) -> String {
     let mut text = format!("{:.0} %", sync.percent);
     if let Some(seconds) = sync.eta_seconds {
         let _ = write!(text, ", {}:{:02}:{:02} left", seconds / 3600, seconds / 60 % 60, seconds % 60);
@@ -188,8 +191,8 @@ fn fencing(shown: &Shown<'_>) -> String {
     text
 }
 
-/// `other`: what the loss of the other node would mean.
-fn of_loss(loss: &Loss, other: &Loss) -> String {
+/// Without the obstacles. `other`: what the loss of the other node would mean.
+pub(super) fn of_loss(loss: &Loss, other: &Loss) -> String {
     let (gone, left) = (&loss.node, &other.node);
     if loss.lost_already {
         return format!("{gone} is lost");
@@ -209,8 +212,7 @@ fn of_loss(loss: &Loss, other: &Loss) -> String {
         ("", stuck) => format!("{left} can't safely take over {stuck}:"),
         (starting, stuck) => format!("{starting} would start on {left}, but not {stuck}:"),
     };
-    let obstacles: String = loss.obstacles.iter().map(|obstacle| format!("\n    {obstacle}")).collect();
-    format!("if {gone} is lost: {what}{obstacles}")
+    format!("if {gone} is lost: {what}")
 }
 
 fn drift(drift: &Drift) -> String {

@@ -16,8 +16,9 @@ use crate::run::failure::{Failure, unreachable};
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
 
+/// The VMs, as `vm list --format json` prints them.
 #[derive(Debug, Serialize)]
-pub(in crate::command) struct Listing<'a> {
+pub struct Listing<'a> {
     vms: Vec<Row<'a>>,
     /// The nodes whose snapshots are missing from the list.
     unreachable: Vec<&'a str>,
@@ -87,7 +88,11 @@ fn addresses(reported: &str, vm: &str) -> Vec<IpAddr> {
     own.filter(useful).collect()
 }
 
-pub(in crate::command) fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failure> {
+/// Asks the nodes.
+///
+/// # Errors
+/// As [`run`].
+pub fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failure> {
     let mut reads = vec![("cluster", Cmd::read(CRM_MON))];
     if answers.storage.layout == Layout::DrbdPerVm {
         reads.push(("volumes", Cmd::read(["lvs", "--noheadings", "-o", "lv_name", GROUP])));

@@ -2,7 +2,8 @@
 //! the node where the guest runs at that moment, so nothing listens on the nodes' networks.
 
 use std::io;
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, TcpListener};
+use std::os::fd::OwnedFd;
 
 use anyhow::{Context as _, Result};
 
@@ -37,7 +38,10 @@ pub fn run(setup: &Setup, name: &str, port: Option<u16>) -> Result<u8> {
     std::thread::scope(|scope| {
         loop {
             let (viewer, _) = listener.accept().context("waiting for a viewer")?;
-            scope.spawn(|| serve(setup, name, viewer).unwrap_or_else(|error| say(&format!("{error:#}"))));
+            scope.spawn(|| match serve(setup, name, viewer.into()) {
+                Ok(()) => say(&format!("A viewer has left {name}. If the VM has moved, connect again.")),
+                Err(error) => say(&format!("{error:#}")),
+            });
         }
     })
 }
@@ -72,10 +76,12 @@ fn locate(setup: &Setup, name: &str) -> Result<(At, String)> {
     Ok((at, address))
 }
 
-fn serve(setup: &Setup, name: &str, viewer: TcpStream) -> Result<()> {
+/// Connects a viewer's socket to the screen, until either side ends.
+///
+/// # Errors
+/// A VM that is not running or has no screen (4), a node that can't be reached (5).
+pub fn serve(setup: &Setup, name: &str, viewer: OwnedFd) -> Result<()> {
     let (at, address) = locate(setup, name)?;
     let relay = ["perl", "-e", RELAY, &address].map(str::to_owned);
-    interactive::relay(setup.target(&setup.answers.nodes[at]).as_ref(), &relay, viewer)?;
-    say(&format!("A viewer has left {name}. If the VM has moved, connect again."));
-    Ok(())
+    interactive::relay(setup.target(&setup.answers.nodes[at]).as_ref(), &relay, viewer)
 }

@@ -6,10 +6,10 @@ use super::Line;
 use crate::run::event::Event;
 
 /// How many runs are kept completely.
-const RUNS: usize = 20;
+pub const RUNS: usize = 20;
 
 /// The lines to keep; `None` if that is all of them. Of the earlier runs these are the first start of each action, which `undo` needs,
-/// and the last end of each step, which `status` reports.
+/// the last end of each step, which `status` reports, and the result of the last drill.
 pub(super) fn trimmed(lines: &[Line]) -> Option<Vec<Line>> {
     let starts: Vec<usize> =
         (0..lines.len()).filter(|index| matches!(lines[*index].event, Event::RunStarted { .. })).collect();
@@ -27,6 +27,9 @@ pub(super) fn trimmed(lines: &[Line]) -> Option<Vec<Line>> {
             Event::StepDone { step, .. } | Event::StepSkipped { step, .. } => {
                 wanted.insert((step, "", None), index);
                 runs.insert(step, run);
+            }
+            Event::DrillDone { .. } => {
+                wanted.insert(("", "drill", None), index);
             }
             _ => {}
         }

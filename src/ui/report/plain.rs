@@ -28,9 +28,12 @@ pub struct Plain {
 impl Plain {
     /// Writes to stderr.
     pub fn stderr() -> Self {
-        Self::new(Box::new(io::stderr()), || {
-            Timestamp::now().to_zoned(TimeZone::system()).strftime("%H:%M:%S").to_string()
-        })
+        Self::to(Box::new(io::stderr()))
+    }
+
+    /// Writes to `out`, with the local time.
+    pub fn to(out: Box<dyn Write + Send>) -> Self {
+        Self::new(out, || Timestamp::now().to_zoned(TimeZone::system()).strftime("%H:%M:%S").to_string())
     }
 
     /// Writes to `out`. `clock` returns the time of day.

@@ -1,0 +1,281 @@
+//! The status as short phrases, each with a grade, for a page to lay out.
+
+use serde::Serialize;
+
+use super::{Drift, Shown, complete_advice, text};
+use crate::answers::{Layout, Vm};
+use crate::judge::status::ClusterStatus;
+use crate::judge::status::guest::GuestState;
+use crate::judge::status::proof::{Proved, State};
+use crate::judge::status::trouble::Trouble;
+use crate::judge::status::vm::VmStatus;
+use crate::node::At;
+use crate::pair::cluster::NodeView;
+use crate::pair::drbd::mirror::Mirror;
+use crate::run::setup::Setup;
+
+/// How much attention something needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Grade {
+    /// As it should be.
+    Good,
+    /// Switched off on purpose, or not known.
+    Idle,
+    /// Works, with a risk.
+    Warning,
+    /// Does not work.
+    Bad,
+}
+
+/// A state in words.
+#[derive(Debug, Clone, Serialize)]
+pub struct Graded {
+    /// Its grade.
+    pub grade: Grade,
+    /// The words.
+    pub text: String,
+}
+
+impl Grade {
+    /// With these words.
+    pub fn with(self, text: impl Into<String>) -> Graded {
+        Graded { grade: self, text: text.into() }
+    }
+
+    fn good_if(good: bool, otherwise: Self) -> Self {
+        if good { Self::Good } else { otherwise }
+    }
+}
+
+#[derive(Debug, Serialize)]
+struct Gauge {
+    label: String,
+    percent: u64,
+    text: String,
+}
+
+/// The whole pair.
+#[derive(Debug, Serialize)]
+pub struct Overview {
+    verdict: Graded,
+    /// Whether snapshots, rollbacks and growing are possible.
+    per_vm: bool,
+    problems: Vec<Problem>,
+    nodes: [NodeOverview; 2],
+    links: Vec<Graded>,
+    mirrors: Graded,
+    resyncs: Vec<Gauge>,
+    fencing: Graded,
+    fencing_warnings: Vec<String>,
+    /// As the cluster remembers them; `None` if it does not answer.
+    fencings: Option<Vec<Graded>>,
+    vms: Vec<VmOverview>,
+    /// How many of them have no node.
+    unplaced: usize,
+}
+
+#[derive(Debug, Serialize)]
+struct Problem {
+    cause: Trouble,
+    consequences: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct NodeOverview {
+    name: String,
+    state: Graded,
+    standby: bool,
+    /// Hypervisor and load, or why the node does not tell.
+    detail: String,
+    gauges: Vec<Gauge>,
+    loss: Graded,
+    obstacles: Vec<String>,
+    fencing: Graded,
+}
+
+#[derive(Debug, Serialize)]
+struct VmOverview {
+    name: String,
+    state: Graded,
+    node: Option<String>,
+    /// Where a move would take it.
+    peer: Option<String>,
+    since: Option<String>,
+    mobility: Graded,
+    mirror: Graded,
+    memory: Option<String>,
+    disks: Vec<String>,
+}
+
+impl Overview {
+    /// With the verdict of `hapair status --health`.
+    pub fn new(setup: &Setup, mut status: ClusterStatus) -> Self {
+        complete_advice(setup, &mut status, false);
+        let shown = Shown { setup, status, drift: Drift::NotLooked(String::new()), checkpoints: Vec::new() };
+        let (status, answers) = (&shown.status, &setup.answers);
+        let grade = if status.nodes.iter().any(Result::is_err) || status.view.is_none() {
+            Grade::Bad
+        } else {
+            Grade::good_if(status.troubles.is_empty(), Grade::Warning)
+        };
+        let problem = |cause: &Trouble| {
+            let follows = status.troubles.iter().filter(|trouble| trouble.because == Some(cause.as_cause()));
+            Problem { cause: cause.clone(), consequences: follows.map(|trouble| trouble.what.clone()).collect() }
+        };
+        let vms = answers.vms.iter().zip(&status.vms).map(|(own, vm)| of_vm(status, answers.names(), own, vm));
+        Self {
+            verdict: grade.with(text::headline(&shown)),
+            per_vm: answers.storage.layout == Layout::DrbdPerVm,
+            problems: status.causes().map(problem).collect(),
+            nodes: At::BOTH.map(|at| of_node(status, answers.names()[at], at)),
+            links: links(status),
+            mirrors: mirrors(status),
+            resyncs: status.mirrors.iter().filter_map(resync).collect(),
+            fencing: fencing(status),
+            fencing_warnings: status.fencing.warning.iter().chain(&status.fencing.last_level).cloned().collect(),
+            fencings: status.view.as_ref().map(|view| {
+                let events = view.fencings.iter();
+                events.map(|event| Grade::good_if(event.status == "success", Grade::Bad).with(event.words())).collect()
+            }),
+            vms: vms.collect(),
+            unplaced: status.vms.iter().filter(|vm| vm.node.is_none()).count(),
+        }
+    }
+}
+
+fn member<'a>(status: &'a ClusterStatus, name: &str) -> Option<&'a NodeView> {
+    status.view.as_ref()?.node(name)
+}
+
+fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
+    let member = member(status, name);
+    let (state, detail) = match &status.nodes[at] {
+        Err(lost) => {
+            let cluster = member.map(|node| format!("; in the cluster it is {}", node.word())).unwrap_or_default();
+            (Grade::Bad.with("can't be reached"), format!("{name} {lost}{cluster}"))
+        }
+        Ok(node) => {
+            let state = match member {
+                Some(node) if node.is_ready() => {
+                    Grade::good_if(!node.standby && !node.maintenance, Grade::Warning).with(node.word())
+                }
+                Some(node) => Grade::Bad.with(node.word()),
+                None => Grade::Bad.with("no cluster"),
+            };
+            (state, format!("hypervisor {}, load {}", node.hypervisor, node.load))
+        }
+    };
+    let node = status.nodes[at].as_ref().ok();
+    let memory = node.and_then(|node| node.memory).map(|memory| Gauge {
+        label: "Memory".to_owned(),
+        percent: (memory.total_mib.saturating_sub(memory.free_mib) * 100).checked_div(memory.total_mib).unwrap_or(0),
+        text: format!("{} of {} free", size(memory.free_mib), size(memory.total_mib)),
+    });
+    let pool = node.and_then(|node| node.pool).map(|room| {
+        let text = if room.metadata > room.data { "% of its metadata" } else { "% full" };
+        let percent = room.data.max(room.metadata);
+        Gauge { label: "Pool".to_owned(), percent, text: format!("{percent} {text}") }
+    });
+    let (loss, other) = (&status.losses[at], &status.losses[at.peer()]);
+    let is_alone = loss.lost_already || other.lost_already;
+    NodeOverview {
+        name: name.to_owned(),
+        state,
+        standby: member.is_some_and(|node| node.standby),
+        detail,
+        gauges: memory.into_iter().chain(pool).collect(),
+        loss: match status.view {
+            None => Grade::Idle.with(format!("if {name} is lost: unknown, since the cluster does not answer")),
+            Some(_) if is_alone => Grade::Bad.with(text::of_loss(loss, other)),
+            Some(_) => Grade::good_if(loss.obstacles.is_empty(), Grade::Warning).with(text::of_loss(loss, other)),
+        },
+        obstacles: if is_alone || status.view.is_none() { Vec::new() } else { loss.obstacles.clone() },
+        fencing: status.fencing.proved.iter().find(|proved| proved.node == name).map_or_else(
+            || Grade::Idle.with("unknown"),
+            |proved| Grade::good_if(proved.state == State::Proved, Grade::Warning).with(proved.words()),
+        ),
+    }
+}
+
+fn size(mib: u64) -> String {
+    if mib < 10 << 10 && !mib.is_multiple_of(1 << 10) { format!("{mib} MiB") } else { format!("{} GiB", mib >> 10) }
+}
+
+/// A link is as good as the worse of its ends.
+fn links(status: &ClusterStatus) -> Vec<Graded> {
+    let mut ends: Vec<_> = status.nodes.iter().flatten().flat_map(|node| &node.links).collect();
+    ends.sort_by_key(|link| (&link.number, link.is_up()));
+    ends.dedup_by_key(|link| &link.number);
+    if ends.is_empty() {
+        return vec![Grade::Idle.with("unknown")];
+    }
+    let graded = ends.iter().map(|link| (Grade::good_if(link.is_up(), Grade::Bad), link));
+    graded.map(|(grade, link)| grade.with(format!("link {} {}", link.number, link.state))).collect()
+}
+
+fn mirrors(status: &ClusterStatus) -> Graded {
+    let (all, healthy) = (status.mirrors.len(), status.mirrors.iter().filter(|mirror| mirror.healthy()).count());
+    match all {
+        _ if status.unreachable() => Grade::Idle.with("unknown"),
+        0 => Grade::Idle.with("none yet"),
+        _ => Grade::good_if(healthy == all, Grade::Warning).with(format!("{healthy} of {all} healthy")),
+    }
+}
+
+fn resync(mirror: &Mirror) -> Option<Gauge> {
+    let devices = mirror.replicas.iter().flatten().flat_map(|replica| replica.devices());
+    let sync = devices.filter_map(|device| device.sync.as_ref()).min_by(|a, b| a.percent.total_cmp(&b.percent))?;
+    #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "from 0 to 100")]
+    Some(Gauge { label: mirror.resource.clone(), percent: sync.percent as u64, text: text::of_sync(sync) })
+}
+
+fn fencing(status: &ClusterStatus) -> Graded {
+    let fencing = &status.fencing;
+    let method = fencing.method;
+    let all = |state: State| fencing.proved.iter().all(|proved: &Proved| proved.state == state);
+    match fencing.enabled {
+        None => Grade::Idle.with("unknown"),
+        Some(false) => Grade::Bad.with("switched off"),
+        Some(true) if fencing.devices.iter().any(|device| device.nodes.is_empty()) => {
+            Grade::Warning.with(format!("{method}, a device is stopped"))
+        }
+        Some(true) if all(State::Proved) => Grade::Good.with(format!("{method}, proved")),
+        Some(true) => Grade::Warning.with(format!("{method}, not proved")),
+    }
+}
+
+fn of_vm(status: &ClusterStatus, names: [&str; 2], own: &Vm, vm: &VmStatus) -> VmOverview {
+    let host = At::BOTH.into_iter().find(|at| vm.node.as_deref() == Some(names[*at]));
+    // Until a lost node is fenced, Pacemaker goes on calling its VMs started.
+    let is_silent = |at: At| status.nodes[at].is_err() || member(status, names[at]).is_some_and(|node| node.unclean);
+    let state = match (vm.role.as_str(), vm.guest.and_then(GuestState::fault)) {
+        _ if host.is_some_and(is_silent) => Grade::Bad.with("unknown"),
+        (_, Some(fault)) => Grade::Bad.with(fault),
+        ("Started", None) => Grade::Good.with("runs"),
+        ("Stopped", None) if vm.to_stop => Grade::Idle.with("off"),
+        ("Stopped", None) => Grade::Bad.with("stopped"),
+        ("unknown", None) => Grade::Idle.with("unknown"),
+        (role, None) => Grade::Warning.with(role.to_lowercase()),
+    };
+    let mirror = status.mirrors.iter().find(|mirror| mirror.vms.contains(&vm.name));
+    let copy =
+        |mirror: &Mirror, at: At| format!("{} on {}", mirror.on(at).map_or("unknown", |it| it.disk()), names[at]);
+    VmOverview {
+        name: vm.name.clone(),
+        state,
+        node: vm.node.clone(),
+        peer: host.map(|at| names[at.peer()].to_owned()),
+        since: vm.since.clone(),
+        mobility: match &vm.bound {
+            None => Grade::Good.with("can move"),
+            Some(why) => if host.is_some() { Grade::Warning } else { Grade::Idle }.with(format!("can't move: {why}")),
+        },
+        mirror: mirror.map_or_else(
+            || Grade::Idle.with("unknown"),
+            |it| Grade::good_if(it.healthy(), Grade::Warning).with(At::BOTH.map(|at| copy(it, at)).join(", ")),
+        ),
+        memory: vm.memory_mib.map(size),
+        disks: own.disks().iter().map(|disk| size(disk.bytes >> 20)).collect(),
+    }
+}

@@ -1,0 +1,69 @@
+//! hapair itself as a child process, which does exactly what it would do on the command line.
+
+// It runs on this machine, and not through a transport.
+#![allow(clippy::disallowed_methods)]
+
+use std::fs::File;
+use std::io::{self, PipeReader};
+use std::os::unix::process::CommandExt as _;
+use std::process::{Child, Command, Stdio};
+
+use rustix::process::{Pid, Signal, kill_process_group};
+use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
+use rustix::termios::{Winsize, tcsetwinsize};
+
+use super::Output;
+
+/// In a process group of its own, so that a Ctrl-C for the parent doesn't interrupt it.
+fn command(args: &[String]) -> Command {
+    // This path still works after a package upgrade has replaced the file.
+    let mut command = Command::new("/proc/self/exe");
+    command.arg0("hapair").args(args).process_group(0).stdin(Stdio::null());
+    command
+}
+
+/// Runs it to its end.
+///
+/// # Errors
+/// When it can't be started.
+pub fn output(args: &[String]) -> io::Result<Output> {
+    let output = command(args).output()?;
+    Ok(Output { code: output.status.code().unwrap_or(1), stdout: output.stdout, stderr: output.stderr })
+}
+
+/// Starts it, with stdout and stderr in one pipe. It outlives this process.
+///
+/// # Errors
+/// When it can't be started.
+pub fn start(args: &[String]) -> io::Result<(Child, PipeReader)> {
+    let (reader, writer) = io::pipe()?;
+    let child = command(args).stdout(writer.try_clone()?).stderr(writer).spawn()?;
+    Ok((child, reader))
+}
+
+/// A child that is killed, with all that it has started, when this is dropped.
+#[derive(Debug)]
+pub struct ProcessGroup(Child);
+
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        // It may have ended by itself.
+        let _ = kill_process_group(Pid::from_child(&self.0), Signal::KILL);
+        let _ = self.0.wait();
+    }
+}
+
+/// Starts it on a new terminal of 80 by 24 characters, and returns the terminal's other end.
+///
+/// # Errors
+/// When it can't be started.
+pub fn on_terminal(args: &[String]) -> io::Result<(ProcessGroup, File)> {
+    let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC;
+    let master = openpt(flags)?;
+    unlockpt(&master)?;
+    tcsetwinsize(&master, Winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 })?;
+    let slave = ioctl_tiocgptpeer(&master, flags)?;
+    let mut command = command(args);
+    command.env("TERM", "xterm").stdin(slave.try_clone()?).stdout(slave.try_clone()?).stderr(slave);
+    Ok((ProcessGroup(command.spawn()?), master.into()))
+}

@@ -1,0 +1,119 @@
+//! `hapair web`: the pair in a browser. It shows what `status` has judged, and its buttons run hapair's own commands.
+
+mod app;
+mod assets;
+mod console;
+mod forms;
+mod guard;
+mod history;
+mod operations;
+mod pages;
+mod poller;
+mod runs;
+
+use std::net::{Ipv4Addr, TcpListener};
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::Result;
+use axum::extract::DefaultBodyLimit;
+use axum::routing::{get, post};
+use axum::{Router, middleware};
+use tokio::signal::unix::{SignalKind, signal};
+
+use self::app::App;
+use crate::command::{print, say};
+use crate::exit::{self, WrongUsage};
+use crate::run::setup::GlobalOptions;
+
+const DEFAULT_PORT: u16 = 8642;
+
+/// The largest request body, in bytes.
+const BODY_LIMIT: usize = 16 << 10;
+
+/// The options of `hapair web`.
+#[derive(Debug, Clone, Copy, clap::Args)]
+#[group(id = "web")]
+pub struct Options {
+    /// The port on 127.0.0.1 [default: 8642, or any free one]
+    #[arg(long)]
+    pub port: Option<u16>,
+    /// Only show: refuse all operations and consoles
+    #[arg(long)]
+    pub read_only: bool,
+}
+
+/// Prints the address, and serves until Ctrl-C.
+///
+/// # Errors
+/// Invalid answers (3), a port that is in use (2).
+pub fn run(answers: &Path, places: GlobalOptions, options: Options) -> Result<u8> {
+    let app = Arc::new(App::new(answers, places, options.read_only)?);
+    let listener = listen(options.port)?;
+    let port = listener.local_addr()?.port();
+    listener.set_nonblocking(true)?;
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
+    runtime.block_on(async {
+        let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        poller::Poller::start(&app.poller);
+        announce(&app, port)?;
+        let server = axum::serve(tokio::net::TcpListener::from_std(listener)?, router(&app));
+        tokio::select! {
+            result = server.into_future() => result?,
+            _ = interrupt.recv() => {}
+            _ = terminate.recv() => {}
+        }
+        anyhow::Ok(())
+    })?;
+    // Drops the consoles, and doesn't wait for a preview.
+    runtime.shutdown_timeout(std::time::Duration::from_secs(1));
+    for run in app.runs.unfinished() {
+        say(&format!("This goes on to its end in the background: {}", run.command));
+    }
+    Ok(exit::DONE)
+}
+
+fn listen(port: Option<u16>) -> Result<TcpListener, WrongUsage> {
+    let bind = |port: u16| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
+    let bound = port.map_or_else(|| bind(DEFAULT_PORT).or_else(|_| bind(0)), bind);
+    bound.map_err(|error| {
+        WrongUsage(format!("can't listen on 127.0.0.1:{}: {error}; choose another --port", port.unwrap_or(0)))
+    })
+}
+
+fn announce(app: &App, port: u16) -> Result<()> {
+    let power = if app.read_only { "can see the state of the pair" } else { "is root on both nodes" };
+    say(&format!("Open this address in a browser. Whoever has it {power}. Ctrl-C ends this."));
+    print(&format!("http://127.0.0.1:{port}/{}/\n", app.token))?;
+    let user = std::env::var("SUDO_USER").or_else(|_| std::env::var("USER")).map(|user| user + "@").unwrap_or_default();
+    let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    say(&format!(
+        "If the browser is on another machine, run there first:\n  ssh -N -L {port}:127.0.0.1:{port} {user}{host}"
+    ));
+    Ok(())
+}
+
+fn router(app: &Arc<App>) -> Router {
+    let routes = [
+        ("", get(pages::overview)),
+        ("vm/{name}", get(pages::vm)),
+        ("node/{name}", get(pages::node)),
+        ("history", get(pages::history)),
+        ("runs/{id}", get(pages::run)),
+        ("form/{operation}", post(operations::form)),
+        ("preview/{operation}", post(operations::preview)),
+        ("run/{operation}", post(operations::run)),
+        ("vm/{name}/serial", get(console::serial)),
+        ("vm/{name}/screen", get(console::screen)),
+        ("assets/{name}", get(assets::own)),
+        ("xterm/{name}", get(assets::xterm)),
+        ("novnc/{*path}", get(assets::novnc)),
+    ];
+    let add = |router: Router<_>, (path, handler)| router.route(&format!("/{}/{path}", app.token), handler);
+    routes
+        .into_iter()
+        .fold(Router::new(), add)
+        .layer(DefaultBodyLimit::max(BODY_LIMIT))
+        .layer(middleware::from_fn_with_state(Arc::clone(app), guard::check))
+        .with_state(Arc::clone(app))
+}

@@ -1,0 +1,187 @@
+//! The operations that have a button, and the command line that a filled-in form stands for.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+pub(super) type Values = BTreeMap<String, String>;
+
+#[derive(Debug, Serialize)]
+pub(super) struct Form {
+    pub(super) id: &'static str,
+    /// The label of the button that runs it.
+    verb: &'static str,
+    #[serde(skip)]
+    command: &'static [&'static str],
+    /// The arguments that come from the button, in order. The first is the VM or the node.
+    #[serde(skip)]
+    given: &'static [&'static str],
+    /// What the user fills in.
+    pub(super) fields: &'static [Field],
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Field {
+    name: &'static str,
+    label: &'static str,
+    example: &'static str,
+    kind: Kind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+enum Kind {
+    /// Required, and passed by position.
+    Argument,
+    /// `--name VALUE`, unless it is empty.
+    Option,
+    /// `--name`.
+    Flag,
+}
+
+const fn argument(name: &'static str, label: &'static str, example: &'static str) -> Field {
+    Field { name, label, example, kind: Kind::Argument }
+}
+
+const fn option(name: &'static str, label: &'static str, example: &'static str) -> Field {
+    Field { name, label, example, kind: Kind::Option }
+}
+
+const fn flag(name: &'static str, label: &'static str) -> Field {
+    Field { name, label, example: "", kind: Kind::Flag }
+}
+
+const MEMORY: Field = option("memory", "Memory", "2G");
+const VCPUS: Field = option("vcpus", "Virtual CPUs", "2");
+const BRIDGE: Field = option("bridge", "Bridge", "br0");
+const PREFER: Field = option("prefer", "Preferred node", "");
+
+const ADD: &[Field] = &[
+    argument("name", "Name", "web"),
+    option("from", "Cloud image, disk or definition", "a file, NODE:/path or a URL"),
+    option("sha256", "SHA-256 of the download", ""),
+    option("iso", "Or the CD of an installer", "a file or NODE:/path"),
+    option("os", "System", "linux or windows"),
+    MEMORY,
+    VCPUS,
+    option("disk", "Disk", "20G"),
+    BRIDGE,
+    PREFER,
+    option("ssh-key", "File with a public SSH key", "/root/.ssh/id_ed25519.pub"),
+    option("address", "Address", "192.0.2.10/24"),
+    option("gateway", "Gateway", "192.0.2.1"),
+];
+
+const CHANGE: &[Field] = &[
+    MEMORY,
+    VCPUS,
+    BRIDGE,
+    PREFER,
+    option("shutdown-timeout", "Seconds to shut down", "120"),
+    flag("eject", "Take its CDs out"),
+];
+
+const GROW: &[Field] = &[argument("size", "New size", "40G"), option("disk", "Which disk", "1")];
+
+const fn form(id: &'static str, verb: &'static str, command: &'static [&'static str]) -> Form {
+    Form { id, verb, command, given: &["name"], fields: &[] }
+}
+
+const FORMS: &[Form] = &[
+    form("vm-start", "Start", &["vm", "start"]),
+    form("vm-stop", "Shut down", &["vm", "stop"]),
+    Form { given: &["name", "node"], ..form("vm-move", "Move", &["vm", "move"]) },
+    Form {
+        fields: &[argument("label", "Name of the snapshot", "")],
+        ..form("vm-snapshot", "Take snapshot", &["vm", "snapshot"])
+    },
+    Form {
+        given: &["name", "label"],
+        ..form("vm-snapshot-remove", "Remove snapshot", &["vm", "snapshot", "--remove"])
+    },
+    Form { given: &["name", "label"], ..form("vm-rollback", "Roll back", &["vm", "rollback"]) },
+    Form { fields: GROW, ..form("vm-grow", "Grow disk", &["vm", "grow"]) },
+    Form { fields: CHANGE, ..form("vm-change", "Change", &["vm", "change"]) },
+    Form { given: &[], fields: ADD, ..form("vm-add", "Add VM", &["vm", "add"]) },
+    Form {
+        fields: &[flag("delete-disk", "Also delete its disk, on both nodes")],
+        ..form("vm-remove", "Remove", &["vm", "remove"])
+    },
+    form("node-drain", "Drain", &["node", "drain"]),
+    form("node-resume", "Resume", &["node", "resume"]),
+    form("node-reboot", "Reboot", &["node", "reboot"]),
+];
+
+impl Form {
+    pub(super) fn named(id: &str) -> Option<&'static Self> {
+        FORMS.iter().find(|form| form.id == id)
+    }
+
+    /// `Move: web`
+    pub(super) fn title(&self, values: &Values) -> String {
+        values.get("name").map_or_else(|| self.verb.to_owned(), |name| format!("{}: {name}", self.verb))
+    }
+
+    /// The values that came from the button.
+    pub(super) fn given<'a>(&self, values: &'a Values) -> Vec<(&'a String, &'a String)> {
+        values.iter().filter(|(name, _)| self.given.contains(&name.as_str())).collect()
+    }
+
+    /// The words after `hapair`. Whether the values make sense is for that command to say.
+    pub(super) fn arguments(&self, values: &Values) -> Result<Vec<String>, String> {
+        let given = self.given.iter().map(|name| (*name, Kind::Argument));
+        let fields = self.fields.iter().map(|field| (field.name, field.kind));
+        let all: Vec<_> = given.chain(fields).chain([("confirm", Kind::Option)]).collect();
+        if let Some(name) = values.keys().find(|name| !all.iter().any(|(known, _)| known == name)) {
+            return Err(format!("{} has no field {name:?}", self.id));
+        }
+        let mut words: Vec<String> = self.command.iter().map(|word| (*word).to_owned()).collect();
+        for (name, kind) in all {
+            let value = values.get(name).map_or("", |value| value.trim());
+            // It would be taken for an option.
+            if value.starts_with('-') || value.contains(char::is_control) {
+                return Err(format!("{name}: a value can't begin with a hyphen, or contain control characters"));
+            }
+            match kind {
+                Kind::Argument if value.is_empty() => return Err(format!("{name} is missing")),
+                Kind::Argument => words.push(value.to_owned()),
+                _ if value.is_empty() => {}
+                Kind::Option => words.extend([format!("--{name}"), value.to_owned()]),
+                Kind::Flag => words.push(format!("--{name}")),
+            }
+        }
+        Ok(words)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn arguments(id: &str, values: &[(&str, &str)]) -> Result<String, String> {
+        let values = values.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        Form::named(id).expect("a form").arguments(&values).map(|words| words.join(" "))
+    }
+
+    #[test]
+    fn every_form_is_a_valid_command() {
+        for form in FORMS {
+            let names = form.given.iter().copied().chain(form.fields.iter().map(|field| field.name));
+            let values: Vec<_> = names.map(|name| (name, if name == "os" { "linux" } else { "1" })).collect();
+            let line = format!("hapair {}", arguments(form.id, &values).expect("complete"));
+            crate::cli::command().try_get_matches_from(line.split(' ')).expect(&line);
+        }
+    }
+
+    #[test]
+    fn a_value_never_becomes_an_option() {
+        assert_eq!(
+            arguments("vm-grow", &[("name", "web"), ("size", " 4G"), ("disk", "")]).as_deref(),
+            Ok("vm grow web 4G")
+        );
+        for bad in [("name", "--steps-dir=/tmp"), ("name", " -h"), ("name", "a\nb"), ("name", "")] {
+            assert!(arguments("vm-stop", &[bad]).is_err(), "{bad:?}");
+        }
+        assert!(arguments("vm-stop", &[("name", "web"), ("ignore", "pool-reserve")]).is_err());
+    }
+}

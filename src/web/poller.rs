@@ -1,0 +1,123 @@
+//! Asks the nodes in the background. All tabs get the last result, so no request waits for a node.
+
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use serde_json::{Value, json};
+
+use crate::answers::load::Secrets;
+use crate::command::status::monitor::Monitor;
+use crate::command::status::overview::Overview;
+use crate::command::vm::list;
+use crate::run::setup::{GlobalOptions, Setup};
+
+/// From the start of one look to the start of the next, unless the nodes take longer.
+const INTERVAL: Duration = Duration::from_secs(2);
+const REST: Duration = Duration::from_millis(300);
+/// The same for snapshots and addresses, which are only read while the page of a VM is open.
+const LIST_INTERVAL: Duration = Duration::from_secs(10);
+
+pub(super) struct Poller {
+    answers: PathBuf,
+    places: GlobalOptions,
+    latest: Mutex<Latest>,
+}
+
+#[derive(Clone)]
+pub(super) struct Latest {
+    pub(super) setup: Arc<Setup>,
+    /// Why the answers file can't be read any more; `setup` is then the last one that could.
+    pub(super) answers_error: Option<String>,
+    /// An [`Overview`], and when it was made; `None` before the first.
+    pub(super) overview: Option<(Arc<Value>, Instant)>,
+    /// As `vm list` has it; null if it is unknown.
+    pub(super) listing: Arc<Value>,
+    listing_is_wanted: bool,
+    listed: Option<Instant>,
+}
+
+impl Poller {
+    pub(super) fn new(answers: &Path, places: GlobalOptions) -> Result<Self> {
+        let latest = Latest {
+            setup: load(answers, &places)?,
+            answers_error: None,
+            overview: None,
+            listing: Arc::default(),
+            listing_is_wanted: false,
+            listed: None,
+        };
+        Ok(Self { answers: answers.to_owned(), places, latest: Mutex::new(latest) })
+    }
+
+    pub(super) fn start(poller: &Arc<Self>) {
+        for poll in [Self::poll_health, Self::poll_listing] {
+            let poller = Arc::clone(poller);
+            std::thread::spawn(move || poll(&poller));
+        }
+    }
+
+    pub(super) fn latest(&self) -> Latest {
+        self.lock().clone()
+    }
+
+    pub(super) fn want_listing(&self) {
+        self.lock().listing_is_wanted = true;
+    }
+
+    /// After a run, which may have changed it.
+    pub(super) fn expire_listing(&self) {
+        self.lock().listed = None;
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Latest> {
+        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn poll_health(&self) {
+        let mut setup = self.latest().setup;
+        let (mut monitor, mut loaded) = (Monitor::new(Arc::clone(&setup)), None);
+        loop {
+            let began = Instant::now();
+            let text = Some(std::fs::read(&self.answers).ok());
+            if text != loaded {
+                loaded = text;
+                let result = load(&self.answers, &self.places);
+                self.lock().answers_error = result.as_ref().err().map(|error| format!("{error:#}"));
+                if let Ok(new) = result {
+                    (monitor, setup) = (Monitor::new(Arc::clone(&new)), new);
+                }
+            }
+            let overview = Arc::new(json!(Overview::new(&setup, monitor.look())));
+            let mut latest = self.lock();
+            (latest.setup, latest.overview) = (Arc::clone(&setup), Some((overview, Instant::now())));
+            drop(latest);
+            std::thread::sleep(INTERVAL.saturating_sub(began.elapsed()).max(REST));
+        }
+    }
+
+    fn poll_listing(&self) {
+        loop {
+            std::thread::sleep(REST);
+            let mut latest = self.lock();
+            if !std::mem::take(&mut latest.listing_is_wanted)
+                || latest.listed.is_some_and(|at| at.elapsed() < LIST_INTERVAL)
+            {
+                continue;
+            }
+            latest.listed = Some(Instant::now());
+            let setup = Arc::clone(&latest.setup);
+            drop(latest);
+            // The overview says why the nodes don't answer.
+            let pair = setup.connect_what_answers().ok();
+            let listing = json!(pair.and_then(|pair| list::query(&setup.answers, &pair).ok()));
+            self.lock().listing = Arc::new(listing);
+        }
+    }
+}
+
+/// Without the secrets: what this process never reads can't reach a page.
+fn load(answers: &Path, places: &GlobalOptions) -> Result<Arc<Setup>> {
+    Ok(Arc::new(Setup::load(answers, places.clone(), Secrets::Leave)?))
+}

@@ -1,0 +1,11 @@
+//! `hapair web`, in Chromium and with plain requests.
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types, clippy::print_stdout)]
+
+mod bench;
+mod browser;
+mod machines;
+mod pages;
+mod refusals;
+mod screenshots;
+mod server;
+mod simulated;

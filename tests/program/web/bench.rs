@@ -1,0 +1,41 @@
+//! `make bench`: the overview with 50 VMs beside `status --health`, on simulated nodes, which answer faster than real ones.
+
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use super::server::Server;
+use super::simulated::Cluster;
+use crate::sshd::until;
+
+fn timed(work: impl FnOnce()) -> Duration {
+    let began = Instant::now();
+    work();
+    began.elapsed()
+}
+
+#[test]
+#[ignore = "a benchmark: make bench"]
+fn overview() {
+    let program = std::env::var("PROGRAM").expect("PROGRAM names the hapair to measure");
+    let rounds: usize = std::env::var("ROUNDS").map_or(5, |rounds| rounds.parse().unwrap());
+    let cluster = Cluster::with_vms(50);
+    let hapair = |words: &[&str]| {
+        let mut command = Command::new(&program);
+        command.args(cluster.pair.command(words).get_args());
+        command
+    };
+    let server = Server::start(hapair(&["web"]));
+    until("the nodes have been asked", || server.get("").text.contains("office: healthy"));
+    let round = |_| {
+        let page = timed(|| assert!(server.get("").text.contains("app43")));
+        (page, timed(|| assert!(hapair(&["status", "--health"]).output().unwrap().status.success())))
+    };
+    let (pages, statuses): (Vec<_>, Vec<_>) = (0..rounds).map(round).unzip();
+    let [page, status] = [pages, statuses].map(|mut times| {
+        times.sort();
+        times[rounds / 2]
+    });
+    println!("50 VMs on simulated nodes, medians of {rounds} rounds");
+    println!("hapair status --health      {status:9.1?}");
+    println!("the overview of hapair web  {page:9.1?}  {:.3} x", page.div_duration_f64(status));
+}

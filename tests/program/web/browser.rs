@@ -1,0 +1,182 @@
+//! Chromium without a window, driven through ChromeDriver.
+
+use std::net::TcpStream;
+use std::os::unix::process::CommandExt as _;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use base64::Engine as _;
+use rustix::process::{Pid, Signal, getuid, kill_process_group};
+use serde_json::{Value, json};
+
+use crate::screen::PATIENCE;
+use crate::sshd::{free_port, until};
+
+pub(super) const TAB: &str = "\u{e004}";
+pub(super) const ENTER: &str = "\u{e007}";
+pub(super) const ESCAPE: &str = "\u{e00c}";
+pub(super) const SHIFT: char = '\u{e008}';
+pub(super) const CONTROL: char = '\u{e009}';
+
+pub(super) struct Browser {
+    driver: Child,
+    session: String,
+    agent: ureq::Agent,
+    _profile: tempfile::TempDir,
+}
+
+impl Browser {
+    pub(super) fn start() -> Self {
+        let (port, profile) = (free_port(), tempfile::tempdir().unwrap());
+        let mut driver = Command::new("chromedriver");
+        driver.arg(format!("--port={port}")).env("TMPDIR", profile.path()).process_group(0);
+        let driver =
+            driver.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("chromedriver: run tests/tools test");
+        until("chromedriver listens", || TcpStream::connect(("127.0.0.1", port)).is_ok());
+        let quiet = "--headless --hide-scrollbars --disable-gpu --disable-quic --disable-dev-shm-usage --no-first-run --no-proxy-server \
+                     --disable-background-networking --disable-component-update --disable-sync --window-size=1280,900";
+        let mut args: Vec<&str> = quiet.split_whitespace().collect();
+        // Whatever else it would call at home.
+        args.push("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1");
+        args.extend(getuid().is_root().then_some("--no-sandbox"));
+        let agent = ureq::Agent::config_builder().proxy(None).http_status_as_error(false).build().into();
+        let mut browser =
+            Self { driver, session: format!("http://127.0.0.1:{port}/session"), agent, _profile: profile };
+        let wanted = json!({"goog:chromeOptions": {"args": args}, "goog:loggingPrefs": {"browser": "ALL"}});
+        let session = browser.call("", &json!({"capabilities": {"alwaysMatch": wanted}}));
+        browser.session = format!("{}/{}", browser.session, session["sessionId"].as_str().unwrap());
+        browser
+    }
+
+    fn call(&self, path: &str, body: &Value) -> Value {
+        let mut response = self.agent.post(format!("{}{path}", self.session)).send(body.to_string()).unwrap();
+        let text = response.body_mut().read_to_string().unwrap();
+        assert!(response.status().is_success(), "{path} {body}: {text}");
+        serde_json::from_str::<Value>(&text).unwrap()["value"].take()
+    }
+
+    pub(super) fn open(&self, url: &str) {
+        self.call("/url", &json!({"url": url}));
+    }
+
+    /// Opens the address in a new tab, and returns the handle of that.
+    pub(super) fn new_tab(&self, url: &str) -> Value {
+        let tab = self.call("/window/new", &json!({"type": "window"}));
+        self.switch_to(&tab);
+        self.open(url);
+        tab
+    }
+
+    pub(super) fn switch_to(&self, tab: &Value) {
+        self.call("/window", tab);
+    }
+
+    /// The value of a JavaScript expression.
+    pub(super) fn value(&self, expression: &str) -> Value {
+        self.call("/execute/sync", &json!({"script": format!("return {expression}"), "args": []}))
+    }
+
+    /// What is visible of the first element that matches.
+    pub(super) fn text(&self, selector: &str) -> String {
+        let text = self.value(&format!("document.querySelector({})?.innerText ?? ''", json!(selector)));
+        text.as_str().unwrap().replace('\u{a0}', " ")
+    }
+
+    fn wait(&self, what: &str, so: impl Fn() -> bool) {
+        let began = Instant::now();
+        while !so() {
+            assert!(began.elapsed() < PATIENCE, "not seen: {what}\n{}\n{:#?}", self.text("body"), self.errors());
+            std::thread::sleep(Duration::from_millis(150));
+        }
+    }
+
+    pub(super) fn wait_for(&self, selector: &str, text: &str) {
+        self.wait(&format!("{text:?} in {selector}"), || self.text(selector).contains(text));
+    }
+
+    pub(super) fn wait_until(&self, expression: &str) {
+        self.wait(expression, || self.value(expression) == true);
+    }
+
+    /// Clicks the button or link with this text as soon as there is one; while the dialog is open, only there.
+    pub(super) fn click(&self, label: &str) {
+        let all = "(document.querySelector('dialog[open]') ?? document).querySelectorAll('a, button')";
+        let find = format!("[...{all}].find((it) => it.innerText.trim() === {})", json!(label));
+        self.wait_until(&format!("!!{find}"));
+        let element = self.value(&find);
+        let id = element.as_object().unwrap().values().next().unwrap().as_str().unwrap();
+        self.call(&format!("/element/{id}/click"), &json!({}));
+    }
+
+    /// Presses the button of a preview, and waits until the run has succeeded.
+    pub(super) fn run(&self, label: &str) {
+        self.click(label);
+        self.wait_until("!!document.querySelector('#run .state:not(.idle)')");
+        assert_eq!(self.text("#run .state"), "done", "{}", self.text("#run"));
+        self.click("Close");
+    }
+
+    /// To whatever has the focus. Shift and Control stay down until the end.
+    pub(super) fn type_keys(&self, keys: &str) {
+        let event = |kind: &str, key: char| json!({"type": kind, "value": key});
+        let is_held = |key: &char| [SHIFT, CONTROL].contains(key);
+        let stroke = |key: char| [Some(event("keyDown", key)), (!is_held(&key)).then(|| event("keyUp", key))];
+        let released = keys.chars().filter(is_held).map(|key| event("keyUp", key));
+        let actions: Vec<Value> = keys.chars().flat_map(stroke).flatten().chain(released).collect();
+        self.call("/actions", &json!({"actions": [{"type": "key", "id": "keyboard", "actions": actions}]}));
+    }
+
+    /// Presses Tab until the focus is on something whose text begins like this.
+    pub(super) fn tab_to(&self, label: &str) {
+        for _ in 0..100 {
+            self.type_keys(TAB);
+            if self.text(":focus").starts_with(label) {
+                return;
+            }
+        }
+        panic!("{label} can't be reached by keyboard:\n{}", self.text("body"));
+    }
+
+    /// The errors in its console since the last call: exceptions, failed requests, and what the content security policy has blocked.
+    pub(super) fn errors(&self) -> Vec<String> {
+        let log = self.call("/se/log", &json!({"type": "browser"}));
+        log.as_array()
+            .unwrap()
+            .iter()
+            .filter(|entry| entry["level"] == "SEVERE")
+            .map(|entry| entry["message"].to_string())
+            .collect()
+    }
+
+    fn devtools(&self, command: &str, parameters: &Value) -> Value {
+        self.call("/goog/cdp/execute", &json!({"cmd": command, "params": parameters}))
+    }
+
+    pub(super) fn set_size(&self, width: u64, height: u64) {
+        let metrics = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false});
+        self.devtools("Emulation.setDeviceMetricsOverride", &metrics);
+    }
+
+    /// The whole page as a PNG file. `scheme` is `light` or `dark`.
+    pub(super) fn screenshot(&self, width: u64, scheme: &str) -> Vec<u8> {
+        self.devtools(
+            "Emulation.setEmulatedMedia",
+            &json!({"features": [{"name": "prefers-color-scheme", "value": scheme}]}),
+        );
+        self.set_size(width, 720);
+        self.set_size(
+            width,
+            self.value("document.querySelector('dialog').open ? 720 : document.body.scrollHeight").as_u64().unwrap(),
+        );
+        let picture = self.devtools("Page.captureScreenshot", &json!({}));
+        base64::engine::general_purpose::STANDARD.decode(picture["data"].as_str().unwrap()).unwrap()
+    }
+}
+
+impl Drop for Browser {
+    fn drop(&mut self) {
+        let _ = self.agent.delete(&self.session).call();
+        let _ = kill_process_group(Pid::from_child(&self.driver), Signal::KILL);
+        let _ = self.driver.wait();
+    }
+}

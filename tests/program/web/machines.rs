@@ -1,0 +1,127 @@
+//! `make matrix PART=web`: Chromium against a pair of the lab with a real guest. `tests/soak/run` starts it in the pair's network.
+
+#[allow(dead_code, reason = "the soak uses the rest")]
+#[path = "../../soak/lab.rs"]
+mod lab;
+
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use hapair::lab::recorder::Recorder;
+use hapair::node::At;
+
+use self::lab::{CLUSTER, Lab, NODES, VM};
+use super::browser::{Browser, CONTROL, ENTER};
+use super::server::Server;
+use crate::sshd::until;
+
+/// True once noVNC's canvas has more than one colour.
+const HAS_PICTURE: &str = "[...document.querySelectorAll('#console canvas')].some((it) => it.width > 0 && \
+                           new Set(new Uint32Array(it.getContext('2d').getImageData(0, 0, it.width, it.height).data.buffer)).size > 1)";
+
+/// Has the guest sync a record, and returns its boot id.
+fn write(guest: &mut Recorder) -> String {
+    let mut boot_id = None;
+    until("the guest answers", || {
+        boot_id = guest.write().ok();
+        boot_id.is_some()
+    });
+    boot_id.unwrap()
+}
+
+#[test]
+#[ignore = "needs two machines: make matrix PART=web"]
+fn a_real_guest_is_managed_from_the_page() {
+    let program = std::env::var("PROGRAM").unwrap();
+    let lab =
+        Lab::attach(program.clone(), &std::fs::read_to_string(std::env::var("MACHINES").unwrap()).unwrap()).unwrap();
+    let mut web = Command::new(program);
+    web.arg("web").args(&lab.options);
+    let (server, browser, mut guest) = (Server::start(web), Browser::start(), Recorder::new(1));
+    let healthy = format!("{CLUSTER}: healthy");
+    browser.open(&server.url(""));
+    browser.wait_for("#verdict", &healthy);
+    if std::env::var_os("INSTALL_FIRST").is_some() {
+        lab.hapair("install").unwrap();
+    }
+    until("the guest answers", || guest.resume().is_ok());
+    let boot_id = write(&mut guest);
+    let host = if lab.status().unwrap()["vms"][0]["node"] == NODES[0] { At::First } else { At::Second };
+    let target = NODES[host.peer()];
+
+    let page = server.url(&format!("vm/{VM}"));
+    let screen = browser.new_tab(&page);
+    browser.click("Screen");
+    browser.wait_until(HAS_PICTURE);
+    browser.value("window.before = document.querySelector('#console canvas')");
+    let serial = browser.new_tab(&page);
+    browser.click("Serial console");
+    browser.wait_for("#console", "demo guest: tick");
+    browser.type_keys("typed in the page");
+    browser.wait_for("#console", "typed in the page");
+    browser.click(&format!("Move to {target}…"));
+    browser.run("Move");
+    browser.wait_for("#content", &format!("runs on {target}"));
+    assert_eq!(write(&mut guest), boot_id);
+    println!("proof: {VM} was moved to {target} from the page, and has kept its boot id");
+
+    // Ctrl-R makes the guest's kernel repeat the line that is not finished yet: only the guest has it.
+    browser.wait_until(&format!("/console of {VM} on {target}[^]*tick/.test(document.querySelector('.xterm-rows').innerText.replaceAll('\\xa0', ' '))"));
+    browser.value("document.querySelector('#console textarea').focus()");
+    browser.type_keys(&format!("{CONTROL}r"));
+    browser.wait_until(r"/\^R\s*typed\sin\sthe\spage/.test(document.querySelector('.xterm-rows').innerText)");
+    browser.click("Serial console");
+    browser.switch_to(&screen);
+    browser.wait_until(&format!("!window.before.isConnected && {HAS_PICTURE}"));
+    browser.click("Screen");
+    println!("proof: both consoles have followed the move, and the guest has repeated what was typed before it");
+
+    browser.switch_to(&serial);
+    browser.click("Take snapshot…");
+    browser.click("Preview");
+    browser.run("Take snapshot");
+    browser.wait_for("#content", "Roll back…");
+    browser.click("Grow disk…");
+    browser.wait_for("dialog", "New size");
+    browser.type_keys(&format!("1100M{ENTER}"));
+    browser.run("Grow disk");
+    until("the guest sees its larger disk", || {
+        guest.ask("size").is_ok_and(|reply| reply.lines == [(1100 << 11).to_string()])
+    });
+    println!("proof: a snapshot, and a larger disk that the guest sees");
+
+    browser.open(&server.url(""));
+    browser.wait_for("#verdict", &healthy);
+    lab.machine("power-off", host.peer()).unwrap();
+    let cut = Instant::now();
+    let (by_status, by_page) = std::thread::scope(|scope| {
+        let status = scope.spawn(|| {
+            assert_eq!(lab.status().unwrap()["nodes"][host.peer().index()]["reachable"], false);
+            cut.elapsed()
+        });
+        browser.wait_for(&format!("[aria-label={target}]"), "can't be reached");
+        let by_page = cut.elapsed();
+        (status.join().unwrap(), by_page)
+    });
+    println!("proof: {target} has lost power; status said so after {by_status:.1?}, the page after {by_page:.1?}");
+    assert!(by_page < by_status + Duration::from_secs(5));
+    browser.wait_for(&format!("[aria-label={}] .vms", NODES[host]), "runs");
+    assert_ne!(write(&mut guest), boot_id);
+    assert_eq!(guest.lost().unwrap(), [0; 0]);
+    lab.machine("power-on", host.peer()).unwrap();
+    browser.wait_for("#verdict", &healthy);
+    browser.click("History");
+    browser.wait_for("main", &format!("of {target} by {}: success", NODES[host]));
+    println!("proof: the page has shown the takeover, the fencing and the healthy pair; the guest has all its records");
+
+    browser.open(&page);
+    browser.wait_for("#content", "Roll back…");
+    browser.click("Remove…");
+    browser.click("Preview");
+    browser.wait_for("dialog", "Type the cluster's name");
+    browser.type_keys(CLUSTER);
+    browser.run("Remove");
+    browser.wait_for("#content", &format!("There is no VM {VM}"));
+    assert!(guest.write().is_err());
+    println!("proof: {VM} was removed after its consent was typed");
+}

@@ -1,0 +1,138 @@
+//! What a user does in the browser, on simulated nodes.
+
+use super::browser::{Browser, ENTER, ESCAPE, SHIFT};
+use super::server::Server;
+use super::simulated::Cluster;
+use crate::sshd::until;
+
+const NODE1: &str = "[aria-label=node1]";
+const NODE2: &str = "[aria-label=node2]";
+
+#[test]
+fn the_overview_follows_the_pair_until_both_nodes_are_gone() {
+    let (cluster, browser) = (Cluster::new(), Browser::start());
+    let server = cluster.serve(&[]);
+    browser.open(&server.url(""));
+    browser.wait_for("#verdict", "office: healthy");
+    browser.wait_for(NODE1, "if node1 is lost: web, mail, dns, archive would start on node2");
+    browser.set_size(360, 700);
+    assert_eq!(browser.value("document.documentElement.scrollWidth <= innerWidth"), true);
+
+    cluster.edit_state("", "failure &lt;img id=injected src=x&gt;\n");
+    browser.wait_for(".problems", "<img id=injected src=x>");
+    assert_eq!(browser.value("document.querySelector('#injected')"), serde_json::Value::Null);
+
+    cluster.lose_node2();
+    browser.wait_for(NODE2, "can't be reached");
+    browser.wait_for(NODE2, "in the cluster it is UNCLEAN");
+    assert!(!browser.text(NODE2).contains("runs") && browser.text(NODE1).contains("runs"));
+    let agrees =
+        || cluster.pair.hapair(&["status", "--health"]).1.lines().next() == Some(browser.text("#verdict").trim());
+    until("the page has the verdict of status", agrees);
+
+    cluster.pair.set_power(1, false);
+    browser.wait_for("#verdict", "neither node can be reached");
+    cluster.pair.set_power(1, true);
+    browser.wait_for(NODE1, "online");
+
+    cluster.edit_answers("vms: [", "vms: [{ name: new }, ");
+    browser.wait_for("main", "not in the cib");
+    cluster.edit_answers("vms: [", "wms: [");
+    browser.wait_for("#notices", "wms");
+    assert_eq!(browser.errors(), [""; 0]);
+
+    drop(server);
+    browser.wait_for("#offline", "hapair web does not answer. This page is from");
+}
+
+#[test]
+fn a_move_by_keyboard_is_previewed_takes_the_lock_and_outlives_its_tab() {
+    let (cluster, browser) = (Cluster::new(), Browser::start());
+    let server = cluster.serve(&[]);
+    browser.open(&server.url(""));
+    browser.tab_to("web");
+    browser.type_keys(ENTER);
+    browser.wait_for("h1", "web");
+    browser.tab_to("Move to node2");
+    browser.type_keys(ENTER);
+    browser.wait_for("dialog", "hapair vm move web node2 --answers");
+    assert!(browser.text("dialog .log").contains("move web to node2"));
+    assert_eq!(cluster.calls("--ban"), 0);
+
+    cluster.edit_state("", "hold\n");
+    browser.tab_to("Move");
+    browser.type_keys(ENTER);
+    browser.wait_for("dialog #run .log", "node1  vm: move web to node2");
+    assert_eq!(cluster.pair.hapair(&["vm", "stop", "mail"]).0, 7);
+    browser.open("about:blank");
+    cluster.edit_state("hold\n", "");
+    until("the move is over", || server.get("runs/1").text.contains(">done<"));
+    assert!(cluster.state().contains("vm web node2"));
+
+    browser.open(&server.url("history"));
+    browser.wait_for("main", "done in");
+    assert!(browser.text("main").contains("Move web to node2"));
+    assert_eq!(browser.errors(), [""; 0]);
+}
+
+#[test]
+fn consent_and_refusals_are_those_of_the_command_line() {
+    let (cluster, browser) = (Cluster::new(), Browser::start());
+    let server = cluster.serve(&[]);
+    browser.open(&server.url("vm/archive"));
+    browser.click("Shut down…");
+    browser.run("Shut down");
+    browser.click("Roll back…");
+    browser.wait_for("dialog", "Type the cluster's name");
+    browser.type_keys(&format!("offce{ENTER}"));
+    browser.wait_for("dialog", "failed, exit code 2");
+    assert!(browser.text("dialog").contains("the name of this cluster is office; nothing was changed"));
+    browser.type_keys(ESCAPE);
+
+    browser.click("Grow disk…");
+    browser.wait_for("dialog", "New size");
+    browser.type_keys(&format!("<b>1G{ENTER}"));
+    browser.wait_for("dialog", "This can't be done");
+    assert!(browser.text("dialog .log").contains("<b>1G"));
+    browser.click("Back");
+    browser.wait_until("document.querySelector('dialog [name=size]:focus')?.value === '<b>1G'");
+    browser.click("Cancel");
+
+    browser.click("Start…");
+    browser.run("Start");
+    browser.wait_for("#content", "runs on node1");
+
+    cluster.lose_node2();
+    browser.open(&server.url("node/node1"));
+    browser.click("Drain…");
+    browser.wait_for("dialog", "This can't be done");
+    assert!(browser.text("dialog .log").contains("node2") && browser.text("dialog .actions").trim() == "Cancel");
+    assert_eq!(browser.errors(), [""; 0]);
+}
+
+#[test]
+fn the_serial_console_follows_a_move_and_a_missing_package_is_named() {
+    let (cluster, browser) = (Cluster::new(), Browser::start());
+    let server = cluster.serve(&[]);
+    browser.open(&server.url("vm/web"));
+    browser.click("Serial console");
+    browser.wait_for("#console", "web on node1 login:");
+    browser.type_keys(&format!("root{ENTER}"));
+    browser.wait_for("#console", "the guest got root");
+    cluster.edit_state("vm web node1", "vm web node2");
+    browser.wait_for("#console", "web on node2 login:");
+    browser.type_keys(&format!("{SHIFT}{ESCAPE}"));
+    assert_eq!(browser.text(":focus"), "Serial console");
+    assert_eq!(browser.errors(), [""; 0]);
+
+    browser.click("Screen");
+    browser.wait_for("#console-state", "web has no VNC screen");
+    let answers = cluster.pair.place().join("web.yaml");
+    let console = format!("console\0web\0--answers\0{}", answers.display());
+    until("the serial console has ended", || crate::sshd::with_argument(&console).is_empty());
+
+    let mut bare = cluster.pair.command(&["web"]);
+    bare.env("XDG_DATA_DIRS", cluster.pair.place());
+    let page = Server::start(bare).get("vm/web").text;
+    assert!(page.contains("apt install node-xterm") && page.contains("apt install novnc"), "{page}");
+}
