@@ -11,6 +11,7 @@
 # make matrix        all of them, one after the other (most of a day)
 # make matrix-xen    the power of each QEMU machine cut in the steps that need Xen, SBD there, the install on a node itself, VMs
 #                    moved live and killed, the pair built by hand with the printed script (hours emulated)
+# make xen-guest     one of those: a guest under Xen, on a bridge that hapair has made, and its console
 # make drill         the drill, all its parts, on two throw-away machines; its page is drill.html (an hour and a half)
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
 #                    before that, the commands that need no node, and the overview of `hapair web`
@@ -51,7 +52,7 @@ EITHER = $(REHEARSE) --layout $(LAYOUT)
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web
 
-.PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen figures bench guards drill test tests test-often check docs screenshots deny fresh \
+.PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test tests test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
 	$(PARTS:%=part-%) $(PROGRAMS:%=tests-%)
 
@@ -136,8 +137,13 @@ figures:
 	$(CARGO) test --quiet --test program ssh:: -- --nocapture
 	$(CARGO) test --quiet --test played simulated:: -- --nocapture
 
-matrix-xen:
+xen-guest:
 	QEMU="$(QEMU)" tests/tools rehearse-xen
+	tests/tools guests
+	$(CARGO) build
+	QEMU="$(QEMU)" tests/guests/xen $(BUILT)/debug/hapair
+
+matrix-xen: xen-guest
 	$(MATRIX) --engine qemu --layout ocfs2 --fault power --fault-in xen-boot,vms $(if $(QEMU),--qemu $(QEMU))
 	$(MATRIX) --engine qemu --preinstalled --answers tests/answers/good/sbd.yaml --drill migrate $(if $(QEMU),--qemu $(QEMU))
 	$(MATRIX) --engine qemu --layout ocfs2 --preinstalled --on-node --drill kill $(if $(QEMU),--qemu $(QEMU))

@@ -30,7 +30,8 @@ within() {
 
 if [ -z "${MACHINES-}" ]; then
 	MACHINES=$work/machines
-	"$program" rehearse --engine uml --answers "$here/machines.yaml" --machines >"$MACHINES" &
+	# shellcheck disable=SC2086 # A proof may set $machines to its own options.
+	"$program" rehearse ${machines:---engine uml --answers $here/machines.yaml} --machines >"$MACHINES" &
 	lab=$!
 	started() { grep -qs '^  the switches: ' "$MACHINES" || { kill -0 "$lab" || fail "the machines did not start"; false; }; }
 	within 3600 "the machines" started
