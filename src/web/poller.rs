@@ -117,7 +117,7 @@ impl Poller {
     }
 }
 
-/// Without the secrets: what this process never reads can't reach a page.
+/// Looking at a pair needs no secrets.
 fn load(answers: &Path, places: &GlobalOptions) -> Result<Arc<Setup>> {
     Ok(Arc::new(Setup::load(answers, places.clone(), Secrets::Leave)?))
 }

@@ -11,7 +11,7 @@ use hapair::lab::recorder::Recorder;
 use hapair::node::At;
 
 use self::lab::{CLUSTER, Lab, NODES, VM};
-use super::browser::{Browser, CONTROL, ENTER};
+use super::browser::{Browser, CONTROL, ENTER, TAB};
 use super::server::Server;
 use crate::sshd::until;
 
@@ -124,4 +124,21 @@ fn a_real_guest_is_managed_from_the_page() {
     browser.wait_for("#content", &format!("There is no VM {VM}"));
     assert!(guest.write().is_err());
     println!("proof: {VM} was removed after its consent was typed");
+
+    browser.open(&server.url(&format!("node/{target}")));
+    for (verb, state) in [("Drain", "standby"), ("Resume", "online")] {
+        browser.click(&format!("{verb}…"));
+        browser.run(verb);
+        browser.wait_for("#content .heading", state);
+    }
+    browser.click("Overview");
+    browser.click("Add VM…");
+    browser.wait_for("dialog", "Gateway");
+    browser.type_keys(&format!("second{}128M{TAB}{TAB}32M{ENTER}", TAB.repeat(5)));
+    browser.run("Add VM");
+    browser.open(&server.url("vm/second"));
+    browser.wait_for("#content", "runs on");
+    browser.click("Serial console");
+    browser.wait_for("#console", "demo guest: tick");
+    println!("proof: a node was drained and resumed, and a new VM has booted");
 }

@@ -1,5 +1,9 @@
 //! What a user does in the browser, on simulated nodes.
 
+use hapair::run::event::{Event, Sink as _};
+use hapair::run::journal::{Journal, RUNS};
+use hapair::run::outcome::{Outcome, Part, Verdict};
+
 use super::browser::{Browser, ENTER, ESCAPE, SHIFT};
 use super::server::Server;
 use super::simulated::Cluster;
@@ -135,4 +139,28 @@ fn the_serial_console_follows_a_move_and_a_missing_package_is_named() {
     bare.env("XDG_DATA_DIRS", cluster.pair.place());
     let page = Server::start(bare).get("vm/web").text;
     assert!(page.contains("apt install node-xterm") && page.contains("apt install novnc"), "{page}");
+}
+
+#[test]
+fn the_history_has_the_last_drill_long_after_its_run() {
+    let cluster = Cluster::new();
+    let server = cluster.serve(&[]);
+    let run = |command: &str, end: Event| {
+        let (mut journal, _) = Journal::open(&cluster.pair.place().join("state/office"), "office").unwrap();
+        let [version, cluster, plan] = [""; 3].map(str::to_owned);
+        let nodes = ["node1", "node2"].map(str::to_owned);
+        journal
+            .event(&Event::RunStarted { version, cluster, command: command.to_owned(), nodes, steps: Vec::new(), plan })
+            .unwrap();
+        journal.event(&end).unwrap();
+    };
+    let measured = Outcome { verdict: Verdict::Passed, acknowledged: 312, ..Outcome::skipped(Part::Power, "") };
+    let parts = vec![measured, Outcome::skipped(Part::Migrate, "no VM runs")];
+    run("drill", Event::DrillDone { passed: true, seconds: 90.0, parts, report: None });
+    for _ in 0..RUNS + 5 {
+        run("install", Event::RunDone { changed: 0, seconds: 1.0, summary: Vec::new() });
+    }
+    let page = server.get("history").text;
+    assert!(page.contains("0 of 312") && page.contains("skipped: no VM runs"), "{page}");
+    assert_eq!(page.matches("hapair install").count(), RUNS);
 }

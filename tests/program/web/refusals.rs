@@ -2,6 +2,7 @@
 
 use super::server::Server;
 use super::simulated::Cluster;
+use crate::sshd::until;
 
 const STOP: &str = "name=web";
 
@@ -49,7 +50,7 @@ fn every_request_needs_the_token_the_host_and_the_origin() {
     assert_eq!(server.get("runs/1").status, 404);
     // As through `ssh -L`, with another port.
     assert_eq!(statuses(&server, token, &with("localhost:9000", "http://localhost:9000")), [200, 200, 201, 101, 101]);
-    crate::sshd::until("web is off", || server.get("runs/1").text.contains(">done<"));
+    until("web is off", || server.get("runs/1").text.contains(">done<"));
 }
 
 #[test]
@@ -85,6 +86,9 @@ fn bad_input_starts_nothing() {
     }
     assert_eq!(server.get(&"a".repeat(2000)).status, 414);
     assert!(server.get("vm/%3Cb%3E").text.contains("There is no VM &lt;b&gt;"));
+    // The message quotes a line with a password, and every response is searched for those.
+    cluster.edit_answers("user: admin, password", "usr: admin, password");
+    until("the page says what is wrong", || server.get("").text.contains("usr"));
 }
 
 #[test]
