@@ -11,8 +11,11 @@ use crate::judge::status::trouble::Trouble;
 use crate::judge::status::vm::VmStatus;
 use crate::node::At;
 use crate::pair::cluster::NodeView;
-use crate::pair::drbd::mirror::Mirror;
+use crate::pair::drbd::mirror::{Mirror, Replica};
 use crate::run::setup::Setup;
+
+/// More VMs than this are only counted, if the same holds for all of them.
+const MOST_NAMED: usize = 6;
 
 /// How much attention something needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -188,6 +191,11 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
         loss: match status.view {
             None => Grade::Idle.with(format!("if {name} is lost: unknown, since the cluster does not answer")),
             Some(_) if is_alone => Grade::Bad.with(text::of_loss(loss, other)),
+            Some(_) if loss.obstacles.is_empty() && loss.would_start.len() > MOST_NAMED => Grade::Good.with(format!(
+                "if {name} is lost: all its {} VMs would start on {}",
+                loss.would_start.len(),
+                other.node
+            )),
             Some(_) => Grade::good_if(loss.obstacles.is_empty(), Grade::Warning).with(text::of_loss(loss, other)),
         },
         obstacles: if is_alone || status.view.is_none() { Vec::new() } else { loss.obstacles.clone() },
@@ -224,7 +232,7 @@ fn mirrors(status: &ClusterStatus) -> Graded {
 }
 
 fn resync(mirror: &Mirror) -> Option<Gauge> {
-    let devices = mirror.replicas.iter().flatten().flat_map(|replica| replica.devices());
+    let devices = mirror.replicas.iter().flatten().flat_map(Replica::devices);
     let sync = devices.filter_map(|device| device.sync.as_ref()).min_by(|a, b| a.percent.total_cmp(&b.percent))?;
     #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "from 0 to 100")]
     Some(Gauge { label: mirror.resource.clone(), percent: sync.percent as u64, text: text::of_sync(sync) })
