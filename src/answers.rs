@@ -37,7 +37,7 @@ pub use origin::{Download, Machine, Origin};
 pub use packages::Packages;
 pub use provisioning::{CloudInit, Os, Provisioning, UNMIRRORED_TPM};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
-pub use vms::{Definition, Disk, Firmware, Image, Interface, Vm, VmSource};
+pub use vms::{Disk, Firmware, Image, Interface, TextFile, Vm, VmSource};
 
 /// Shown in place of a secret, whatever its length.
 pub const MASK: &str = "********";

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::load::read::{Got, Reader, Section};
 use super::load::{form, net, value};
 use super::written::File;
-use super::{Answers, Definition, HypervisorKind, Image, Layout, NodeAnswers, Origin, Reach, Vm};
+use super::{Answers, HypervisorKind, Image, Layout, NodeAnswers, Origin, Reach, TextFile, Vm};
 
 /// The drives of a KVM guest. Xen emulates two beside two disks.
 const MOST_CDS: usize = 4;
@@ -55,7 +55,7 @@ pub struct CloudInit {
     /// The name server; `None`: the gateway.
     pub dns: Option<Ipv4Addr>,
     /// The user's own `user-data`.
-    pub user_data: Option<Definition>,
+    pub user_data: Option<TextFile>,
 }
 
 impl Provisioning {
@@ -147,10 +147,10 @@ impl Reader<'_> {
     }
 
     /// cloud-init ignores a file that it does not recognise, and says so only inside the guest.
-    fn user_data(&mut self, got: Got<String>) -> Option<Definition> {
+    fn user_data(&mut self, got: Got<String>) -> Option<TextFile> {
         const STARTS: [&str; 6] = ["#cloud-", "#!", "#include", "## template:", "Content-Type:", "MIME-Version:"];
         let (at, path) = (got.at, got.path.clone());
-        let file = self.definition(got)?;
+        let file = self.text_file(got)?;
         let yaml = || serde_yaml::from_str::<serde_yaml::Value>(&file.text).err();
         let problem = match file.text.lines().next().unwrap_or_default().trim_end() {
             // The parser's own message may quote a password.

@@ -73,7 +73,7 @@ pub enum VmSource {
         /// The file with the UEFI variables of an existing guest; `None`: it begins without any.
         uefi_variables: Option<Origin>,
         /// The configuration of an existing guest, for everything that is not in the answers.
-        definition: Option<Definition>,
+        definition: Option<TextFile>,
         /// Its disks, at least one; the guest boots from the first.
         disks: Vec<Disk>,
         /// Its network cards.
@@ -98,7 +98,7 @@ impl VmSource {
 
 /// A file beside the answers file, such as the configuration that an existing guest had before it was taken over.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Definition {
+pub struct TextFile {
     /// The file, relative to the answers file.
     pub path: String,
     /// Its content.
@@ -169,7 +169,7 @@ impl Vm {
     }
 
     /// The configuration that it had before it was taken over.
-    pub fn definition(&self) -> Option<&Definition> {
+    pub fn definition(&self) -> Option<&TextFile> {
         match &self.source {
             VmSource::Made { definition, .. } => definition.as_ref(),
             VmSource::Config { .. } => None,
@@ -321,7 +321,7 @@ impl Reader<'_> {
             None => None,
         };
         let definition = match self.read(section, "definition", value::line) {
-            Some(got) => Some(self.definition(got)?),
+            Some(got) => Some(self.text_file(got)?),
             None => None,
         };
         let disks = if section.has("disks") {
@@ -354,9 +354,9 @@ impl Reader<'_> {
         Some(Vm { name: name?, source, prefer, shutdown_timeout, provisioning: provisioning? })
     }
 
-    pub(super) fn definition(&mut self, got: Got<String>) -> Option<Definition> {
+    pub(super) fn text_file(&mut self, got: Got<String>) -> Option<TextFile> {
         match self.references.file(&got.value) {
-            Ok(text) => Some(Definition { path: got.value, text }),
+            Ok(text) => Some(TextFile { path: got.value, text }),
             Err(message) => {
                 self.problem(got.at, got.path, message);
                 None
