@@ -120,10 +120,11 @@ part-bridges part-first-vm: part-%:
 	tests/tools guests
 	$(CARGO) build
 	tests/guests/$* $(BUILT)/debug/hapair
+# Chromium needs a /proc in which it finds itself.
 part-web:
 	$(CARGO) test --test program --no-run
 	CARGO="$(CARGO)" SEED=1 EVENTS=1 LAYOUT=drbd-per-vm PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair \
-		$(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
+		unshare --pid --fork --kill-child --mount-proc $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
 part-upgrade:
 	$(CARGO) build
 	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair fd1e3de vms

@@ -6,6 +6,7 @@
 use std::fs::File;
 use std::io::{self, PipeReader};
 use std::os::unix::process::CommandExt as _;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -16,8 +17,9 @@ use super::Output;
 
 /// In a process group of its own, so that a Ctrl-C for the parent doesn't interrupt it.
 fn command(args: &[String]) -> Command {
-    // This path still works after a package upgrade has replaced the file.
-    let mut command = Command::new("/proc/self/exe");
+    // This path still works after a package upgrade has replaced the file. It does not exist in the namespace of a rehearsal.
+    let own = Path::new("/proc/self/exe");
+    let mut command = Command::new(std::env::args_os().next().filter(|_| !own.exists()).unwrap_or_else(|| own.into()));
     command.arg0("hapair").args(args).process_group(0).stdin(Stdio::null());
     command
 }
