@@ -27,7 +27,7 @@ pub(super) fn about(command: &Command) -> String {
 
 /// The help screen, generated from the definitions of the commands.
 pub fn text(cli: &Command) -> String {
-    let mut text = format!("{}\nUsage: hapair [COMMAND] [OPTIONS]      without a command: the wizard\n\n", about(cli));
+    let mut text = format!("{}\nUsage: hapair [COMMAND] [OPTIONS]      without a command: the wizard\n", about(cli));
     for (group, names) in GROUPS {
         let commands = names.iter().filter_map(|name| cli.find_subcommand(name));
         for (index, command) in commands.enumerate() {

@@ -37,7 +37,7 @@ done
 # The guest's drivers, with what they depend on, in the order in which they have to be loaded; unpacked where the
 # distribution compresses modules. A kernel that has them built in lists none.
 modules=$(
-    for driver in xen-blkfront; do
+    for driver in xen-blkfront xen-netfront; do
         modprobe --set-version "$kernel" --show-depends "$driver"
     done | sed -n 's/^insmod \([^ ]*\).*/\1/p' | awk '!seen[$0]++'
 )
