@@ -2,7 +2,7 @@
 // Keeps the page up to date, and shows forms, previews and runs in a dialog. All HTML comes from the server, which escapes it.
 
 const INTERVAL_MS = 500;
-const TIMEOUT_MS = 5000;
+const TIMEOUT_MS = 10000;
 
 const dialog = /** @type {HTMLDialogElement} */ (document.querySelector("dialog"));
 const offline = /** @type {HTMLElement} */ (document.getElementById("offline"));

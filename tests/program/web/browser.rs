@@ -49,10 +49,17 @@ impl Browser {
     }
 
     fn call(&self, path: &str, body: &Value) -> Value {
+        self.try_call(path, body).unwrap_or_else(|error| panic!("{path} {body}: {error}"))
+    }
+
+    fn try_call(&self, path: &str, body: &Value) -> Result<Value, String> {
         let mut response = self.agent.post(format!("{}{path}", self.session)).send(body.to_string()).unwrap();
         let text = response.body_mut().read_to_string().unwrap();
-        assert!(response.status().is_success(), "{path} {body}: {text}");
-        serde_json::from_str::<Value>(&text).unwrap()["value"].take()
+        if response.status().is_success() {
+            Ok(serde_json::from_str::<Value>(&text).unwrap()["value"].take())
+        } else {
+            Err(text)
+        }
     }
 
     pub(super) fn open(&self, url: &str) {
@@ -71,15 +78,16 @@ impl Browser {
         self.call("/window", tab);
     }
 
-    /// The value of a JavaScript expression.
+    /// The value of a JavaScript expression; null if it fails, as it can while the browser goes to another page.
     pub(super) fn value(&self, expression: &str) -> Value {
-        self.call("/execute/sync", &json!({"script": format!("return {expression}"), "args": []}))
+        self.try_call("/execute/sync", &json!({"script": format!("return {expression}"), "args": []}))
+            .unwrap_or_default()
     }
 
     /// What is visible of the first element that matches.
     pub(super) fn text(&self, selector: &str) -> String {
         let text = self.value(&format!("document.querySelector({})?.innerText ?? ''", json!(selector)));
-        text.as_str().unwrap().replace('\u{a0}', " ")
+        text.as_str().unwrap_or_default().replace('\u{a0}', " ")
     }
 
     fn wait(&self, what: &str, so: impl Fn() -> bool) {
@@ -102,10 +110,8 @@ impl Browser {
     pub(super) fn click(&self, label: &str) {
         let all = "(document.querySelector('dialog[open]') ?? document).querySelectorAll('a, button')";
         let find = format!("[...{all}].find((it) => it.innerText.trim() === {})", json!(label));
-        self.wait_until(&format!("!!{find}"));
-        let element = self.value(&find);
-        let id = element.as_object().unwrap().values().next().unwrap().as_str().unwrap();
-        self.call(&format!("/element/{id}/click"), &json!({}));
+        // In one step, because the page may change at any moment.
+        self.wait_until(&format!("[{find}].some((it) => it && !it.click())"));
     }
 
     /// Presses the button of a preview, and waits until the run has succeeded.

@@ -24,7 +24,7 @@ fn the_overview_follows_the_pair_until_both_nodes_are_gone() {
 
     cluster.edit_state("", "failure &lt;img id=injected src=x&gt;\n");
     browser.wait_for(".problems", "<img id=injected src=x>");
-    assert_eq!(browser.value("document.querySelector('#injected')"), serde_json::Value::Null);
+    assert_eq!(browser.value("document.querySelector('#injected') === null"), true);
 
     cluster.lose_node2();
     browser.wait_for(NODE2, "can't be reached");
