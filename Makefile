@@ -124,7 +124,7 @@ part-bridges part-first-vm: part-%:
 part-web:
 	$(CARGO) test --test program --no-run
 	CARGO="$(CARGO)" SEED=1 EVENTS=1 LAYOUT=drbd-per-vm PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair \
-		unshare --pid --fork --kill-child --mount-proc $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
+		unshare --pid --fork --kill-child --mount-proc --wd=$(CURDIR) $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
 part-upgrade:
 	$(CARGO) build
 	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair fd1e3de vms
