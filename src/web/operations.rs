@@ -75,7 +75,7 @@ pub(super) async fn run(
     let (words, line) = command(&app, form, &values)?;
     let poller = Arc::clone(&app.poller);
     let id = app.runs.start(form.title(&values), line, &words, move || {
-        poller.expire_listing();
+        poller.refresh();
         drop(slot);
     })?;
     Ok((StatusCode::CREATED, format!("/{}/runs/{id}", app.token)))

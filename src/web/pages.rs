@@ -12,7 +12,7 @@ use super::{assets, history};
 use crate::command::vm::label;
 
 /// From this age on, in seconds, the page warns that its data may no longer be true.
-const STALE: u64 = 20;
+const STALE: u64 = 30;
 
 /// The values that every page has. `pair` is null until the nodes have answered for the first time.
 fn frame(app: &App, nonce: &Nonce) -> Value {

@@ -11,13 +11,16 @@ use crate::answers::load::Secrets;
 use crate::command::status::monitor::Monitor;
 use crate::command::status::overview::Overview;
 use crate::command::vm::list;
+use crate::judge::status::ClusterStatus;
 use crate::run::setup::{GlobalOptions, Setup};
 
 /// From the start of one look to the start of the next, unless the nodes take longer.
 const INTERVAL: Duration = Duration::from_secs(2);
-const REST: Duration = Duration::from_millis(300);
-/// The same for snapshots and addresses, which are only read while the page of a VM is open.
-const LIST_INTERVAL: Duration = Duration::from_secs(10);
+/// After a look, slow nodes rest three times as long as it took, up to this.
+const LONGEST_REST: Duration = Duration::from_secs(15);
+/// Between two reads of the snapshots and addresses, which are only made while the page of a VM is open.
+const LIST_INTERVAL: Duration = Duration::from_secs(60);
+const TICK: Duration = Duration::from_millis(200);
 
 pub(super) struct Poller {
     answers: PathBuf,
@@ -34,6 +37,7 @@ pub(super) struct Latest {
     pub(super) overview: Option<(Arc<Value>, Instant)>,
     /// As `vm list` has it; null if it is unknown.
     pub(super) listing: Arc<Value>,
+    is_outdated: bool,
     listing_is_wanted: bool,
     listed: Option<Instant>,
 }
@@ -45,6 +49,7 @@ impl Poller {
             answers_error: None,
             overview: None,
             listing: Arc::default(),
+            is_outdated: false,
             listing_is_wanted: false,
             listed: None,
         };
@@ -66,9 +71,10 @@ impl Poller {
         self.lock().listing_is_wanted = true;
     }
 
-    /// After a run, which may have changed it.
-    pub(super) fn expire_listing(&self) {
-        self.lock().listed = None;
+    /// After a run: has the nodes asked again at once.
+    pub(super) fn refresh(&self) {
+        let mut latest = self.lock();
+        (latest.is_outdated, latest.listed) = (true, None);
     }
 
     fn lock(&self) -> MutexGuard<'_, Latest> {
@@ -89,17 +95,29 @@ impl Poller {
                     (monitor, setup) = (Monitor::new(Arc::clone(&new)), new);
                 }
             }
-            let overview = Arc::new(json!(Overview::new(&setup, monitor.look())));
-            let mut latest = self.lock();
-            (latest.setup, latest.overview) = (Arc::clone(&setup), Some((overview, Instant::now())));
-            drop(latest);
-            std::thread::sleep(INTERVAL.saturating_sub(began.elapsed()).max(REST));
+            let status = monitor.look();
+            let (looked, took) = (Instant::now(), began.elapsed());
+            self.publish(&setup, status, looked);
+            let rest = INTERVAL.saturating_sub(took).max(3 * took).min(LONGEST_REST);
+            while looked.elapsed() < rest && !std::mem::take(&mut self.lock().is_outdated) {
+                std::thread::sleep(TICK);
+                if let Some(status) = monitor.ping() {
+                    self.publish(&setup, status, looked);
+                    break;
+                }
+            }
         }
+    }
+
+    fn publish(&self, setup: &Arc<Setup>, status: ClusterStatus, looked: Instant) {
+        let overview = Arc::new(json!(Overview::new(setup, status)));
+        let mut latest = self.lock();
+        (latest.setup, latest.overview) = (Arc::clone(setup), Some((overview, looked)));
     }
 
     fn poll_listing(&self) {
         loop {
-            std::thread::sleep(REST);
+            std::thread::sleep(TICK);
             let mut latest = self.lock();
             if !std::mem::take(&mut latest.listing_is_wanted)
                 || latest.listed.is_some_and(|at| at.elapsed() < LIST_INTERVAL)

@@ -1,10 +1,11 @@
-//! Looks at a pair again and again, over connections that are kept, and notices a dead node as soon as a new `hapair status` would.
+//! Looks at a pair again and again, over connections that are kept, and notices a dead node about as soon as a new `hapair status` would.
 //!
-//! A kept connection to a machine without power only falls silent. So a node that is late is tried over a new one, and a node that is lost
-//! is retried in the background, where it can't hold up the news from the other one.
+//! A look is work for a node, so a slow one gets few of them. In between it only has to answer a ping, which is the command `true`. A kept
+//! connection to a machine without power just falls silent, so a node whose ping is late is tried over a new one. A node that is lost is
+//! retried in the background, where it can't hold up the news from the other one.
 
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::judge::status::ClusterStatus;
@@ -12,10 +13,12 @@ use crate::judge::status::node::NodeStatus;
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::run::setup::Setup;
 
-/// How much longer than last time a node may take before it counts as late.
-const SLACK: Duration = Duration::from_millis(500);
-/// How long to wait after a late node has accepted a new connection.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// The shortest pause between two pings, and the shortest time after which one is late.
+const PING: Duration = Duration::from_secs(1);
+/// The longest of either, however slow the last ping was.
+const SLOWEST_PING: Duration = Duration::from_secs(10);
+/// How long a look waits for a node that is lost.
+const GLANCE: Duration = Duration::from_millis(500);
 
 /// The connections to both nodes of one setup.
 pub struct Monitor {
@@ -25,17 +28,17 @@ pub struct Monitor {
 
 enum Connection {
     New,
-    /// With the time that the last look took.
-    Up(Arc<Pair>, Duration),
+    /// With what the node has last reported.
+    Up(Kept, Box<NodeStatus>),
     /// With the attempt to connect again, if one is under way.
-    Down(Lost, Option<Receiver<Probe>>),
+    Down(Lost, Option<Receiver<Result<Pair, Lost>>>),
 }
 
-type Probe = Result<Pair, Lost>;
-
-enum Reply {
-    Look(Box<Result<NodeStatus, Lost>>),
-    Probe(Probe),
+struct Kept {
+    pair: Arc<Pair>,
+    /// Both the pause between pings and the time after which one is late.
+    patience: Duration,
+    pinged: Instant,
 }
 
 impl Monitor {
@@ -46,65 +49,103 @@ impl Monitor {
 
     /// The same as [`ClusterStatus::look`].
     pub fn look(&self) -> ClusterStatus {
-        let nodes = At::both(|at| self.node(at, &mut self.nodes[at].lock().unwrap_or_else(PoisonError::into_inner)));
-        ClusterStatus::judge(&self.setup.answers, nodes)
+        ClusterStatus::judge(&self.setup.answers, At::both(|at| self.look_at(at)))
     }
 
-    fn node(&self, at: At, connection: &mut Connection) -> Result<NodeStatus, Lost> {
-        let connected = match std::mem::replace(connection, Connection::New) {
-            Connection::New => probe(&self.setup, at).map(|pair| (Arc::new(pair), PATIENCE)),
-            Connection::Up(pair, usual) => Ok((pair, usual)),
+    /// Pings the nodes that are due. If one has just been lost, returns the status with that, and with the other's last report.
+    pub fn ping(&self) -> Option<ClusterStatus> {
+        let is_lost = At::both(|at| {
+            let mut connection = self.connection(at);
+            let Connection::Up(kept, _) = &mut *connection else { return false };
+            kept.ping_if_due(&self.setup, at).map_err(|lost| *connection = Connection::Down(lost, None)).is_err()
+        });
+        if !is_lost.contains(&true) {
+            return None;
+        }
+        let [first, second] = At::BOTH.map(|at| match &*self.connection(at) {
+            Connection::New => None,
+            Connection::Up(_, last) => Some(Ok((**last).clone())),
+            Connection::Down(lost, _) => Some(Err(lost.clone())),
+        });
+        Some(ClusterStatus::judge(&self.setup.answers, [first?, second?]))
+    }
+
+    fn connection(&self, at: At) -> MutexGuard<'_, Connection> {
+        self.nodes[at].lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn look_at(&self, at: At) -> Result<NodeStatus, Lost> {
+        let mut connection = self.connection(at);
+        let kept = match std::mem::replace(&mut *connection, Connection::New) {
+            Connection::New => connect(&self.setup, at).map(Kept::new),
+            Connection::Up(kept, _) => Ok(kept),
             Connection::Down(lost, attempt) => {
                 let attempt = attempt.unwrap_or_else(|| {
-                    let (sender, receiver) = channel();
-                    self.probe_in_background(at, sender, |probe| probe);
+                    let ((sender, receiver), setup) = (channel(), Arc::clone(&self.setup));
+                    in_background(sender, move || connect(&setup, at));
                     receiver
                 });
-                let Ok(probe) = attempt.recv_timeout(SLACK) else {
+                let Ok(result) = attempt.recv_timeout(GLANCE) else {
                     *connection = Connection::Down(lost.clone(), Some(attempt));
                     return Err(lost);
                 };
-                probe.map(|pair| (Arc::new(pair), PATIENCE))
+                result.map(Kept::new)
             }
         };
-        let began = Instant::now();
-        let result = connected.and_then(|(pair, usual)| Ok((self.ask(at, &pair, usual)?, pair)));
-        *connection = match &result {
-            Ok((_, pair)) => Connection::Up(Arc::clone(pair), began.elapsed().min(PATIENCE)),
-            Err(lost) => Connection::Down(lost.clone(), None),
+        let (next, result) = match kept.and_then(|mut kept| Ok((kept.look(&self.setup, at)?, kept))) {
+            Ok((status, kept)) => (Connection::Up(kept, Box::new(status.clone())), Ok(status)),
+            Err(lost) => (Connection::Down(lost.clone(), None), Err(lost)),
         };
-        result.map(|(status, _)| status)
-    }
-
-    fn ask(&self, at: At, pair: &Arc<Pair>, usual: Duration) -> Result<NodeStatus, Lost> {
-        let (sender, replies) = channel();
-        let (setup, pair, look) = (Arc::clone(&self.setup), Arc::clone(pair), sender.clone());
-        std::thread::spawn(move || drop(look.send(Reply::Look(Box::new(NodeStatus::look(&setup.answers, &pair, at))))));
-        let mut wait = usual + SLACK;
-        loop {
-            match replies.recv_timeout(wait) {
-                Ok(Reply::Look(result)) => return *result,
-                Ok(Reply::Probe(Err(lost))) => return Err(lost),
-                Ok(Reply::Probe(Ok(_))) => wait = PATIENCE,
-                Err(RecvTimeoutError::Timeout | RecvTimeoutError::Disconnected) => {
-                    self.probe_in_background(at, sender.clone(), Reply::Probe);
-                    // The probe has a timeout of its own.
-                    wait = Duration::MAX;
-                }
-            }
-        }
-    }
-
-    fn probe_in_background<T: Send + 'static>(&self, at: At, sender: Sender<T>, wrap: fn(Probe) -> T) {
-        let setup = Arc::clone(&self.setup);
-        // Nobody may be waiting for the result any more.
-        std::thread::spawn(move || drop(sender.send(wrap(probe(&setup, at)))));
+        *connection = next;
+        result
     }
 }
 
+impl Kept {
+    fn new(pair: Pair) -> Self {
+        Self { pair: Arc::new(pair), patience: PING, pinged: Instant::now() }
+    }
+
+    fn look(&mut self, setup: &Arc<Setup>, at: At) -> Result<NodeStatus, Lost> {
+        let ((sender, receiver), own, pair) = (channel(), Arc::clone(setup), Arc::clone(&self.pair));
+        in_background(sender, move || NodeStatus::look(&own.answers, &pair, at));
+        loop {
+            if let Ok(result) = receiver.recv_timeout(PING / 4) {
+                self.pinged = Instant::now();
+                return result;
+            }
+            self.ping_if_due(setup, at)?;
+        }
+    }
+
+    fn ping_if_due(&mut self, setup: &Arc<Setup>, at: At) -> Result<(), Lost> {
+        if self.pinged.elapsed() < self.patience {
+            return Ok(());
+        }
+        let (began, (sender, receiver), pair) = (Instant::now(), channel(), Arc::clone(&self.pair));
+        in_background(sender.clone(), move || ping(&pair, at));
+        let result = receiver.recv_timeout(self.patience).unwrap_or_else(|_| {
+            let setup = Arc::clone(setup);
+            in_background(sender, move || connect(&setup, at).map(drop));
+            // Both have timeouts of their own.
+            receiver.recv().unwrap_or_else(|error| Err(Lost::Dropped(error.to_string())))
+        });
+        (self.patience, self.pinged) = ((3 * began.elapsed()).clamp(PING, SLOWEST_PING), Instant::now());
+        result
+    }
+}
+
+fn in_background<T: Send + 'static>(sender: Sender<T>, work: impl FnOnce() -> T + Send + 'static) {
+    // Nobody may be waiting for the result any more.
+    std::thread::spawn(move || drop(sender.send(work())));
+}
+
+fn ping(pair: &Pair, at: At) -> Result<(), Lost> {
+    pair.at(at).exec(&Cmd::read(["true"])).map(drop)
+}
+
 /// New connections, of which the one to this node works.
-fn probe(setup: &Setup, at: At) -> Probe {
+fn connect(setup: &Setup, at: At) -> Result<Pair, Lost> {
     let pair = setup.connect_what_answers().map_err(|error| Lost::Unreachable(format!("{error:#}")))?;
-    pair.at(at).exec(&Cmd::read(["true"]))?;
-    Ok(pair)
+    ping(&pair, at).map(|()| pair)
 }

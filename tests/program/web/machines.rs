@@ -19,6 +19,9 @@ use crate::sshd::until;
 const HAS_PICTURE: &str = "[...document.querySelectorAll('#console canvas')].some((it) => it.width > 0 && \
                            new Set(new Uint32Array(it.getContext('2d').getImageData(0, 0, it.width, it.height).data.buffer)).size > 1)";
 
+/// The text of the serial console, without the blanks, which each version of xterm.js draws in its own way.
+const ROWS: &str = r"document.querySelector('.xterm-rows').innerText.replace(/\s/g, '')";
+
 /// Has the guest sync a record, and returns its boot id.
 fn write(guest: &mut Recorder) -> String {
     let mut boot_id = None;
@@ -66,10 +69,10 @@ fn a_real_guest_is_managed_from_the_page() {
     println!("proof: {VM} was moved to {target} from the page, and has kept its boot id");
 
     // Ctrl-R makes the guest's kernel repeat the line that is not finished yet: only the guest has it.
-    browser.wait_until(&format!("/console of {VM} on {target}[^]*tick/.test(document.querySelector('.xterm-rows').innerText.replaceAll('\\xa0', ' '))"));
+    browser.wait_until(&format!("/{VM}on{target}.*tick/.test({ROWS})"));
     browser.value("document.querySelector('#console textarea').focus()");
     browser.type_keys(&format!("{CONTROL}r"));
-    browser.wait_until(r"/\^R\s*typed\sin\sthe\spage/.test(document.querySelector('.xterm-rows').innerText)");
+    browser.wait_until(&format!("{ROWS}.includes('^Rtypedinthepage')"));
     browser.click("Serial console");
     browser.switch_to(&screen);
     browser.wait_until(&format!("!window.before.isConnected && {HAS_PICTURE}"));
