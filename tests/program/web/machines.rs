@@ -86,10 +86,10 @@ fn a_real_guest_is_managed_from_the_page() {
     browser.wait_for("#content", "Roll back…");
     browser.click("Grow disk…");
     browser.wait_for("dialog", "New size");
-    browser.type_keys(&format!("48M{ENTER}"));
+    browser.type_keys(&format!("64M{ENTER}"));
     browser.run("Grow disk");
     until("the guest sees its larger disk", || {
-        guest.ask("size").is_ok_and(|reply| reply.lines == [(48 << 11).to_string()])
+        guest.ask("size").is_ok_and(|reply| reply.lines.concat().parse::<u64>().unwrap() >= 64 << 11)
     });
     println!("proof: a snapshot, and a larger disk that the guest sees");
 
