@@ -95,16 +95,19 @@ impl Poller {
                     (monitor, setup) = (Monitor::new(Arc::clone(&new)), new);
                 }
             }
-            let status = monitor.look();
+            // The other node's report is as old as it was.
+            let on_loss = |status: ClusterStatus| {
+                let looked = self.latest().overview.map_or(began, |(_, looked)| looked);
+                self.publish(&setup, status, looked);
+                self.lock().is_outdated = true;
+            };
+            let status = monitor.look(&on_loss);
             let (looked, took) = (Instant::now(), began.elapsed());
             self.publish(&setup, status, looked);
             let rest = INTERVAL.saturating_sub(took).max(3 * took).min(LONGEST_REST);
             while looked.elapsed() < rest && !std::mem::take(&mut self.lock().is_outdated) {
                 std::thread::sleep(TICK);
-                if let Some(status) = monitor.ping() {
-                    self.publish(&setup, status, looked);
-                    break;
-                }
+                monitor.ping(&on_loss);
             }
         }
     }

@@ -16,7 +16,10 @@ use crate::run::setup::Setup;
 /// The shortest pause between two pings, and the shortest time after which one is late.
 const PING: Duration = Duration::from_secs(1);
 /// The longest of either, however slow the last ping was.
-const SLOWEST_PING: Duration = Duration::from_secs(10);
+const SLOWEST_PING: Duration = Duration::from_secs(2);
+/// Between two new connections to a node that is silent. One that was made just as the node died fails only at its timeout.
+const RETRY: Duration = Duration::from_secs(2);
+const RETRIES: usize = 5;
 /// How long a look waits for a node that is lost.
 const GLANCE: Duration = Duration::from_millis(500);
 
@@ -24,12 +27,15 @@ const GLANCE: Duration = Duration::from_millis(500);
 pub struct Monitor {
     setup: Arc<Setup>,
     nodes: [Mutex<Connection>; 2],
+    /// What each node has last reported.
+    reports: Mutex<[Option<Result<NodeStatus, Lost>>; 2]>,
 }
+
+type OnLoss<'a> = dyn Fn(ClusterStatus) + Sync + 'a;
 
 enum Connection {
     New,
-    /// With what the node has last reported.
-    Up(Kept, Box<NodeStatus>),
+    Up(Kept),
     /// With the attempt to connect again, if one is under way.
     Down(Lost, Option<Receiver<Result<Pair, Lost>>>),
 }
@@ -44,30 +50,39 @@ struct Kept {
 impl Monitor {
     /// Does not connect yet.
     pub fn new(setup: Arc<Setup>) -> Self {
-        Self { setup, nodes: At::BOTH.map(|_| Mutex::new(Connection::New)) }
+        Self { setup, nodes: At::BOTH.map(|_| Mutex::new(Connection::New)), reports: Mutex::default() }
     }
 
-    /// The same as [`ClusterStatus::look`].
-    pub fn look(&self) -> ClusterStatus {
-        ClusterStatus::judge(&self.setup.answers, At::both(|at| self.look_at(at)))
+    /// The same as [`ClusterStatus::look`]. It doesn't keep the loss of one node to itself while the other is slow: see [`Monitor::ping`].
+    pub fn look(&self, on_loss: &OnLoss<'_>) -> ClusterStatus {
+        let nodes = At::both(|at| {
+            let result = self.look_at(at);
+            self.report(at, result.clone(), on_loss);
+            result
+        });
+        ClusterStatus::judge(&self.setup.answers, nodes)
     }
 
-    /// Pings the nodes that are due. If one has just been lost, returns the status with that, and with the other's last report.
-    pub fn ping(&self) -> Option<ClusterStatus> {
-        let is_lost = At::both(|at| {
+    /// Pings the nodes that are due. If one has just been lost, `on_loss` gets the status with that, and with the other's last report.
+    pub fn ping(&self, on_loss: &OnLoss<'_>) {
+        At::both(|at| {
             let mut connection = self.connection(at);
-            let Connection::Up(kept, _) = &mut *connection else { return false };
-            kept.ping_if_due(&self.setup, at).map_err(|lost| *connection = Connection::Down(lost, None)).is_err()
+            if let Connection::Up(kept) = &mut *connection
+                && let Err(lost) = kept.ping_if_due(&self.setup, at)
+            {
+                *connection = Connection::Down(lost.clone(), None);
+                self.report(at, Err(lost), on_loss);
+            }
         });
-        if !is_lost.contains(&true) {
-            return None;
+    }
+
+    fn report(&self, at: At, result: Result<NodeStatus, Lost>, on_loss: &OnLoss<'_>) {
+        let mut reports = self.reports.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_loss = result.is_err() && matches!(reports[at], Some(Ok(_)));
+        reports[at] = Some(result);
+        if is_loss && let [Some(first), Some(second)] = reports.clone() {
+            on_loss(ClusterStatus::judge(&self.setup.answers, [first, second]));
         }
-        let [first, second] = At::BOTH.map(|at| match &*self.connection(at) {
-            Connection::New => None,
-            Connection::Up(_, last) => Some(Ok((**last).clone())),
-            Connection::Down(lost, _) => Some(Err(lost.clone())),
-        });
-        Some(ClusterStatus::judge(&self.setup.answers, [first?, second?]))
     }
 
     fn connection(&self, at: At) -> MutexGuard<'_, Connection> {
@@ -78,7 +93,7 @@ impl Monitor {
         let mut connection = self.connection(at);
         let kept = match std::mem::replace(&mut *connection, Connection::New) {
             Connection::New => connect(&self.setup, at).map(Kept::new),
-            Connection::Up(kept, _) => Ok(kept),
+            Connection::Up(kept) => Ok(kept),
             Connection::Down(lost, attempt) => {
                 let attempt = attempt.unwrap_or_else(|| {
                     let ((sender, receiver), setup) = (channel(), Arc::clone(&self.setup));
@@ -93,7 +108,7 @@ impl Monitor {
             }
         };
         let (next, result) = match kept.and_then(|mut kept| Ok((kept.look(&self.setup, at)?, kept))) {
-            Ok((status, kept)) => (Connection::Up(kept, Box::new(status.clone())), Ok(status)),
+            Ok((status, kept)) => (Connection::Up(kept), Ok(status)),
             Err(lost) => (Connection::Down(lost.clone(), None), Err(lost)),
         };
         *connection = next;
@@ -124,12 +139,16 @@ impl Kept {
         }
         let (began, (sender, receiver), pair) = (Instant::now(), channel(), Arc::clone(&self.pair));
         in_background(sender.clone(), move || ping(&pair, at));
-        let result = receiver.recv_timeout(self.patience).unwrap_or_else(|_| {
+        let retry = |_| {
             let setup = Arc::clone(setup);
-            in_background(sender, move || connect(&setup, at).map(drop));
-            // Both have timeouts of their own.
-            receiver.recv().unwrap_or_else(|error| Err(Lost::Dropped(error.to_string())))
-        });
+            in_background(sender.clone(), move || connect(&setup, at).map(drop));
+            receiver.recv_timeout(RETRY).ok()
+        };
+        let early = receiver.recv_timeout(self.patience).ok().or_else(|| (0..RETRIES).find_map(retry));
+        drop(sender);
+        // Each has a timeout of its own.
+        let result =
+            early.unwrap_or_else(|| receiver.recv().unwrap_or_else(|error| Err(Lost::Dropped(error.to_string()))));
         (self.patience, self.pinged) = ((3 * began.elapsed()).clamp(PING, SLOWEST_PING), Instant::now());
         result
     }
