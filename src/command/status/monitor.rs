@@ -53,7 +53,7 @@ impl Monitor {
         Self { setup, nodes: At::BOTH.map(|_| Mutex::new(Connection::New)), reports: Mutex::default() }
     }
 
-    /// The same as [`ClusterStatus::look`]. It doesn't keep the loss of one node to itself while the other is slow: see [`Monitor::ping`].
+    /// The same as [`ClusterStatus::look`]. If a node is lost meanwhile, `on_loss` is called at once, as in [`Monitor::ping`].
     pub fn look(&self, on_loss: &OnLoss<'_>) -> ClusterStatus {
         let nodes = At::both(|at| {
             let result = self.look_at(at);

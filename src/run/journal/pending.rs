@@ -66,9 +66,9 @@ pub fn begun(lines: &[Line]) -> BTreeSet<Begun> {
     lines.iter().filter_map(one).collect()
 }
 
-/// Whether an install has changed something, and none has ever reached its last step.
+/// Whether an install was begun, and none has ever reached its last step.
 pub fn is_first_install_unfinished(lines: &[Line]) -> bool {
-    lines.iter().any(|line| matches!(line.event, Event::ActionStarting { .. }))
+    lines.iter().any(|line| matches!(&line.event, Event::RunStarted { command, .. } if command == "install"))
         && !lines.iter().any(|line| matches!(&line.event, Event::StepDone { step, .. } if step == "verify"))
 }
 
