@@ -37,11 +37,11 @@ if [ -z "${MACHINES-}" ]; then
 	within 3600 "the machines" started
 fi
 line() { sed -n "/^The machines keep running/,\$s/^  $1: //p" "$MACHINES"; }
-inside=$(line node1 | sed 's/ ssh .*//')
+inside=$(line node1 | sed 's/\bssh .*//')
 identity=$(line node1 | sed 's/.* -i \([^ ]*\).*/\1/')
 
 on() { # on 1|2 COMMAND
-	$(line "node$1" | sed 's/ ssh / ssh -o ConnectTimeout=5 -o BatchMode=yes /') "$2"
+	$(line "node$1" | sed 's/\bssh /ssh -o ConnectTimeout=5 -o ServerAliveInterval=10 -o BatchMode=yes /') "$2"
 }
 answers() { on "$1" true 2>/dev/null </dev/null; }
 
