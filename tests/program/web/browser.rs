@@ -22,6 +22,8 @@ pub(super) struct Browser {
     driver: Child,
     session: String,
     agent: ureq::Agent,
+    /// How long it waits for something to appear.
+    pub(super) patience: Duration,
     _profile: tempfile::TempDir,
 }
 
@@ -40,8 +42,13 @@ impl Browser {
         args.push("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1");
         args.extend(getuid().is_root().then_some("--no-sandbox"));
         let agent = ureq::Agent::config_builder().proxy(None).http_status_as_error(false).build().into();
-        let mut browser =
-            Self { driver, session: format!("http://127.0.0.1:{port}/session"), agent, _profile: profile };
+        let mut browser = Self {
+            driver,
+            session: format!("http://127.0.0.1:{port}/session"),
+            agent,
+            patience: PATIENCE,
+            _profile: profile,
+        };
         let wanted = json!({"goog:chromeOptions": {"args": args}, "goog:loggingPrefs": {"browser": "ALL"}});
         let session = browser.call("", &json!({"capabilities": {"alwaysMatch": wanted}}));
         browser.session = format!("{}/{}", browser.session, session["sessionId"].as_str().unwrap());
@@ -93,7 +100,7 @@ impl Browser {
     fn wait(&self, what: &str, so: impl Fn() -> bool) {
         let began = Instant::now();
         while !so() {
-            assert!(began.elapsed() < PATIENCE, "not seen: {what}\n{}\n{:#?}", self.text("body"), self.errors());
+            assert!(began.elapsed() < self.patience, "not seen: {what}\n{}\n{:#?}", self.text("body"), self.errors());
             std::thread::sleep(Duration::from_millis(150));
         }
     }

@@ -40,7 +40,9 @@ fn a_real_guest_is_managed_from_the_page() {
         Lab::attach(program.clone(), &std::fs::read_to_string(std::env::var("MACHINES").unwrap()).unwrap()).unwrap();
     let mut web = Command::new(program);
     web.arg("web").args(&lab.options);
-    let (server, browser, mut guest) = (Server::start(web), Browser::start(), Recorder::new(1));
+    let (server, mut browser, mut guest) = (Server::start(web), Browser::start(), Recorder::new(1));
+    // On a busy host, these machines need more than five minutes for a new VM.
+    browser.patience *= 3;
     let healthy = format!("{CLUSTER}: healthy");
     browser.open(&server.url(""));
     browser.wait_for("#verdict", &healthy);
