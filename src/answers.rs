@@ -4,6 +4,7 @@
 //! each with its line and column. [`fields`] is the one table of keys: defaults, the JSON Schema
 //! and the reference page come from it.
 
+mod alerts;
 mod cib;
 pub mod edit;
 pub(crate) mod fencing;
@@ -25,6 +26,7 @@ pub mod written;
 
 use serde::Serialize;
 
+pub use alerts::{Alerts, Verify};
 pub use cib::{Cib, Score};
 pub(crate) use fencing::no_secret;
 pub use fencing::{ANOTHER_WAY, Bmc, Fencing, FencingMethod, GOES_WITH_THE_POWER};
@@ -94,6 +96,9 @@ pub struct Answers {
     pub networks: Vec<Network>,
     /// The virtual machines.
     pub vms: Vec<Vm>,
+    /// Who is told when the pair is not healthy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub alerts: Option<Alerts>,
     /// Set only in a rehearsal; an answers file can't set it.
     #[serde(skip)]
     pub lab: Option<LabProfile>,

@@ -1,9 +1,11 @@
 //! The command line. Scripts rely on it: commands, options and their values stay as they are.
 
+pub mod alerts;
 pub mod completions;
 pub mod man;
 pub mod node;
 pub mod order;
+pub mod pool;
 pub mod recover;
 pub mod screen;
 pub mod vm;
@@ -12,7 +14,7 @@ use std::path::PathBuf;
 
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
-use crate::command::plan;
+use crate::command::{plan, status};
 use crate::drill::Part;
 use crate::lab;
 use crate::run::setup::GlobalOptions;
@@ -205,7 +207,7 @@ pub enum Command {
         answers: AnswersArg,
         /// Output format
         #[arg(long, value_enum, default_value = "text")]
-        format: Format,
+        format: status::Format,
         /// Refresh at this interval until Ctrl-C; without a number, every 2 seconds
         #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "2", value_parser = clap::value_parser!(u64).range(1..=3600))]
         watch: Option<u64>,
@@ -238,7 +240,7 @@ pub enum Command {
         #[command(subcommand)]
         order: vm::Order,
     },
-    /// Drain, resume or reboot a node
+    /// Drain, resume, reboot or replace a node
     ///
     /// For planned work: the VMs keep running on the other node.
     Node {
@@ -251,6 +253,58 @@ pub enum Command {
         /// What to do
         #[command(subcommand)]
         order: node::NodeCommand,
+    },
+    /// Update the packages of both nodes, one node after the other
+    ///
+    /// Shows the packages and asks for confirmation. Each node is drained, upgraded, and restarted through its fencing device; the VMs
+    /// keep running. Run it again to continue after an interruption.
+    Update {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// Skip this check; can be repeated
+        #[arg(long, value_name = "NAME")]
+        ignore: Vec<String>,
+        /// Confirm without a prompt: the name of the cluster
+        #[arg(long, value_name = "CLUSTER")]
+        confirm: Option<String>,
+    },
+    /// Enlarge the pool of the VMs' disks
+    Pool {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// What to do
+        #[command(subcommand)]
+        order: pool::PoolCommand,
+    },
+    /// Shut the VMs down, and power both nodes off
+    ///
+    /// The VMs start by themselves once both nodes have booted again.
+    Shutdown {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// Confirm without a prompt: the name of the cluster
+        #[arg(long, value_name = "CLUSTER")]
+        confirm: Option<String>,
+    },
+    /// Switch both nodes on, and wait until the VMs run
+    Startup {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+    },
+    /// Test the alerts by mail and webhook
+    ///
+    /// They are set up by `install`, from the section `alerts` of the answers file.
+    Alerts {
+        /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml]
+        #[arg(long, value_name = "FILE", global = true)]
+        answers: Option<PathBuf>,
+        /// What to do
+        #[command(subcommand)]
+        order: alerts::AlertsCommand,
     },
     /// Recover from a lost node or a split brain
     ///

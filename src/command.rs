@@ -1,5 +1,6 @@
 //! The commands of the command line, one per file.
 
+pub mod alerts;
 pub mod answers_file;
 pub mod ask;
 pub mod check;
@@ -12,13 +13,17 @@ pub mod manual;
 pub mod node;
 pub mod operation;
 pub mod plan;
+pub mod pool;
+pub mod power;
 pub mod recover;
 pub mod render;
+pub mod replace;
 pub mod script;
 pub mod status;
 pub mod step;
 pub mod steps;
 pub mod undo;
+pub mod update;
 pub mod vm;
 
 use std::io::Write as _;

@@ -4,6 +4,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use hapair::answers::load::{LoadError, Secrets};
+use hapair::cli::alerts::AlertsCommand;
+use hapair::cli::node::NodeRequest;
 use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
 use hapair::command::ask::{self, Then};
 use hapair::command::operation::Options;
@@ -111,7 +113,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Status { answers, format, watch, health } => {
             let setup = load(&needed(answers.answers, "status")?, places)?;
             let watch = watch.map(std::time::Duration::from_secs);
-            let options = command::status::Options { json: format == Format::Json, watch, health_only: health };
+            let options = command::status::Options { format, watch, health_only: health };
             command::status::run(&setup, options)
         }
         Command::Web { answers, options } => hapair::web::run(&needed(answers.answers, "web")?, places, options),
@@ -140,9 +142,45 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         }
         Command::Node { args, ignore, order } => {
             let answers = needed(args.answers.clone(), "node")?;
-            let setup = load_live(&answers, places, ignore, command::node::CHECKS)?;
-            let (node, request) = order.request();
-            operate(&answers, &args, None, |how| command::node::run(&setup, &node, request, how))
+            match order.request() {
+                (node, NodeRequest::Planned(request)) => {
+                    let setup = load_live(&answers, places, ignore, command::node::CHECKS)?;
+                    operate(&answers, &args, None, |how| command::node::run(&setup, &node, request, how))
+                }
+                (node, NodeRequest::Replace(new)) => {
+                    may_ignore(&ignore)?;
+                    let setup = Setup { ignore, ..load(&answers, places)? };
+                    operate(&answers, &args, None, |how| command::replace::run(&setup, &node, &new, how))
+                }
+            }
+        }
+        Command::Update { args, ignore, confirm } => {
+            let answers = needed(args.answers.clone(), "update")?;
+            let setup = load_live(&answers, places, ignore, command::update::CHECKS)?;
+            operate(&answers, &args, confirm, |how| command::update::run(&setup, how))
+        }
+        Command::Pool { args, order: cli::pool::PoolCommand::Grow { devices, erase } } => {
+            let answers = needed(args.answers.clone(), "pool")?;
+            let setup = load_live(&answers, places, Vec::new(), &[])?;
+            operate(&answers, &args, None, |how| command::pool::grow(&setup, &devices, &erase, how))
+        }
+        Command::Shutdown { args, confirm } => {
+            let answers = needed(args.answers.clone(), "shutdown")?;
+            let setup = load_live(&answers, places, Vec::new(), &[])?;
+            operate(&answers, &args, confirm, |how| command::power::shutdown(&setup, how))
+        }
+        Command::Startup { args } => {
+            let answers = needed(args.answers.clone(), "startup")?;
+            let setup = Setup::load(&answers, places, Secrets::Resolve)?;
+            operate(&answers, &args, None, |how| command::power::startup(&setup, how))
+        }
+        Command::Alerts { answers, order } => {
+            let setup = load_live(&needed(answers, "alerts")?, places, Vec::new(), &[])?;
+            match order {
+                AlertsCommand::Test => command::alerts::test(&setup),
+                AlertsCommand::Send => command::alerts::send(&setup).map(|()| exit::DONE),
+                AlertsCommand::Check => command::alerts::check(&setup).map(|()| exit::DONE),
+            }
         }
         Command::Recover { args, case } => {
             let answers = needed(args.answers.clone(), "recover")?;

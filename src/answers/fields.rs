@@ -410,6 +410,20 @@ pub static FIELDS: &[Field] = &[
         Default("200"),
         "Seconds that the guest gets to shut down before its power is cut.",
     ),
+    field("alerts", Kind::Section, Optional, "Who is told when the pair is not healthy; a timer on each node checks."),
+    text("alerts.mail", &form::MAIL, Optional, "The address that gets a mail for each change."),
+    secret(
+        "alerts.smtp",
+        Optional,
+        "The mail server, as smtp://HOST or smtps://USER:PASSWORD@HOST; without it, `sendmail`.",
+    ),
+    secret("alerts.webhook", Optional, "A URL that gets each change as a POST with JSON."),
+    secret(
+        "alerts.heartbeat",
+        Optional,
+        "A URL that is fetched every minute, for a service that notices when that stops.",
+    ),
+    text("alerts.verify", &form::VERIFY, Default("monthly"), "How often both copies of each mirror are compared."),
 ];
 
 /// The field at a path of this table, such as `nodes[].ssh`.

@@ -13,8 +13,20 @@ use super::edit;
 /// # Errors
 /// When a value can't be written; no answers are known to cause this.
 pub fn text(answers: &Answers) -> Result<String> {
-    let Answers { cluster, platform, nodes, storage, hypervisor, packages, fencing, cib, networks, vms, lab: _ } =
-        answers;
+    let Answers {
+        cluster,
+        platform,
+        nodes,
+        storage,
+        hypervisor,
+        packages,
+        fencing,
+        cib,
+        networks,
+        vms,
+        alerts,
+        lab: _,
+    } = answers;
     let mut file = File::default();
     file.set("cluster", cluster)?;
     file.set("platform", platform)?;
@@ -31,6 +43,9 @@ pub fn text(answers: &Answers) -> Result<String> {
     }
     for (index, vm) in vms.iter().enumerate() {
         vm.write(&mut file, &format!("vms[{index}]"), nodes)?;
+    }
+    if let Some(alerts) = alerts {
+        alerts.write(&mut file)?;
     }
     Ok(file.0)
 }

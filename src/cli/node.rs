@@ -1,8 +1,9 @@
 //! The subcommands of `hapair node`.
 
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 
 use crate::command::node::NodeOperation;
+use crate::command::replace::{Part, Replacement};
 
 /// What to do with a node.
 #[derive(Debug, Subcommand)]
@@ -24,15 +25,64 @@ pub enum NodeCommand {
         /// Name of the node
         node: String,
     },
+    /// Make a new machine take the place of a lost node
+    ///
+    /// It must run the same release, with the old node's addresses and the settings of its BMC. The VMs keep running on the other node,
+    /// whose data is copied to the new one. At the end the new machine is fenced once, and a VM is moved there and back.
+    Replace {
+        /// Name of the node
+        node: String,
+        /// Fingerprint of the new machine's SSH host key [default: ask]
+        #[arg(long, value_name = "SHA256:...")]
+        host_key: Option<String>,
+        /// Its disk
+        #[command(flatten)]
+        disk: NewDisk,
+    },
+    /// Fill a node's new disk with the other node's data
+    ///
+    /// Power the node off, change the disk, and boot it first. The VMs keep running on the other node.
+    ReplaceDisk {
+        /// Name of the node
+        node: String,
+        /// The disk
+        #[command(flatten)]
+        disk: NewDisk,
+    },
+}
+
+/// How a new disk differs from the one in the answers.
+#[derive(Debug, Args)]
+pub struct NewDisk {
+    /// The partition for the mirror [default: the one in the answers; ask if there is no such device]
+    #[arg(long, value_name = "PATH")]
+    device: Option<String>,
+    /// Your consent to destroy what it holds: the disk's serial number or by-id name
+    #[arg(long, value_name = "SERIAL")]
+    erase: Option<String>,
+}
+
+/// What `hapair node` is asked for.
+#[derive(Debug)]
+pub enum NodeRequest {
+    /// Planned work.
+    Planned(NodeOperation),
+    /// New hardware.
+    Replace(Replacement),
 }
 
 impl NodeCommand {
     /// The node's name, and what to do with it.
-    pub fn request(self) -> (String, NodeOperation) {
+    pub fn request(self) -> (String, NodeRequest) {
+        let replace = |part, host_key, NewDisk { device, erase }| {
+            NodeRequest::Replace(Replacement { part, host_key, device, erase })
+        };
         match self {
-            Self::Drain { node } => (node, NodeOperation::Drain),
-            Self::Resume { node } => (node, NodeOperation::Resume),
-            Self::Reboot { node } => (node, NodeOperation::Reboot),
+            Self::Drain { node } => (node, NodeRequest::Planned(NodeOperation::Drain)),
+            Self::Resume { node } => (node, NodeRequest::Planned(NodeOperation::Resume)),
+            Self::Reboot { node } => (node, NodeRequest::Planned(NodeOperation::Reboot)),
+            Self::Replace { node, host_key, disk } => (node, replace(Part::Machine, host_key, disk)),
+            Self::ReplaceDisk { node, disk } => (node, replace(Part::Disk, None, disk)),
         }
     }
 }

@@ -10,15 +10,16 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Inspect", &["check", "plan", "render", "steps", "explain"]),
     ("Try out", &["rehearse"]),
     ("Operate", &["status", "web", "vm", "node", "recover", "drill"]),
+    (BY_NAME, &["update", "pool", "shutdown", "startup", "alerts"]),
     ("Remove", &["undo"]),
 ];
 
+/// The group for which the short screen has just one line.
+const BY_NAME: &str = "Maintain";
+
 /// Commands to start with.
-pub const EXAMPLES: &[(&str, &str)] = &[
-    ("hapair", "asks, previews, installs"),
-    ("hapair rehearse", "try it out first"),
-    ("hapair install --answers hapair.yaml", "unattended"),
-];
+pub const EXAMPLES: &[(&str, &str)] =
+    &[("hapair", "asks, previews, installs"), ("hapair install --answers hapair.yaml", "unattended")];
 
 /// What a command does, in one line.
 pub(super) fn about(command: &Command) -> String {
@@ -27,8 +28,16 @@ pub(super) fn about(command: &Command) -> String {
 
 /// The help screen, generated from the definitions of the commands.
 pub fn text(cli: &Command) -> String {
+    commands(cli, true)
+}
+
+fn commands(cli: &Command, short: bool) -> String {
     let mut text = format!("{}\nUsage: hapair [COMMAND] [OPTIONS]      without a command: the wizard\n", about(cli));
     for (group, names) in GROUPS {
+        if short && *group == BY_NAME {
+            let _ = writeln!(text, "{group:13} {}", names.join(", "));
+            continue;
+        }
         let commands = names.iter().filter_map(|name| cli.find_subcommand(name));
         for (index, command) in commands.enumerate() {
             let group = if index == 0 { group } else { "" };
@@ -45,7 +54,7 @@ pub fn text(cli: &Command) -> String {
 /// The output of `hapair --help`: that screen, and the options of `hapair` without a command.
 pub fn with_options(cli: &Command) -> String {
     let options = Command::new("hapair").version(super::VERSION).args(cli.get_arguments().cloned());
-    format!("{}\n{}", text(cli), options.max_term_width(100).help_template("{all-args}").render_long_help())
+    format!("{}\n{}", commands(cli, false), options.max_term_width(100).help_template("{all-args}").render_long_help())
 }
 
 #[cfg(test)]

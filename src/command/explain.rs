@@ -188,9 +188,12 @@ mod tests {
         for step in &setup().catalog.steps {
             let page = page(setup(), &step.id).expect("a page");
             assert!(!page.contains("{{") && !page.contains("{%"), "{page}");
-            // The tutorial's pair has no bridge.
-            let what =
-                if step.id == "network" { "Skipped for this pair" } else { "What it ensures on node1 and node2" };
+            // The tutorial's pair has no bridge and no alerts.
+            let what = if ["network", "alerts"].contains(&step.id.as_str()) {
+                "Skipped for this pair"
+            } else {
+                "What it ensures on node1 and node2"
+            };
             assert!(page.contains(what) && page.contains("\nTakes: "), "{page}");
         }
         let page = page(setup(), "drbd-resource").expect("a page");

@@ -14,8 +14,8 @@ use crate::run::failure::{Failure, refused, unreachable};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
-const LIVE_MIGRATION: &str = "live-migration";
-const MEMORY_SHORT: &str = "memory-short";
+pub(super) const LIVE_MIGRATION: &str = "live-migration";
+pub(super) const MEMORY_SHORT: &str = "memory-short";
 const RESYNC: &str = "resync";
 /// The preconditions that `--ignore` can waive. None of them protects data.
 pub const CHECKS: &[&str] = &[LIVE_MIGRATION, MEMORY_SHORT, RESYNC];
@@ -49,7 +49,6 @@ pub(super) fn run_on(
     connect: Connect<'_>,
 ) -> Result<u8> {
     let at = node_named(&setup.answers, name)?;
-    let peer = setup.answers.names()[at.peer()];
     let (verb, needs) = match request {
         NodeOperation::Drain => ("drain", Needs::Both("a node is drained only while both are up")),
         NodeOperation::Resume => ("resume", Needs::Either),
@@ -62,12 +61,26 @@ pub(super) fn run_on(
     let runner = Runner::begin(setup, &format!("node {verb} {name}"), options)?;
     let session = runner.live(connect, needs)?;
     let status = ClusterStatus::look(&setup.answers, &session.pair);
+    let (invocation, ignored) = prepare(setup, &status, at, request, &format!("node-{verb}"))?;
+    runner.execute(&session, Operation { preview: ignored, ..Operation::load(setup, &invocation)? })
+}
+
+/// Checks the preconditions of a request. Returns the invocation of `file` with the variables for its steps, and what `--ignore` has
+/// waived.
+pub(super) fn prepare(
+    setup: &Setup,
+    status: &ClusterStatus,
+    at: At,
+    request: NodeOperation,
+    file: &str,
+) -> Result<(Invocation, Option<String>), Failure> {
+    let [name, peer] = [at, at.peer()].map(|at| setup.answers.names()[at]);
     status.nodes[at].as_ref().map_err(|lost| unreachable(name, lost))?;
     let view = status.view.as_ref().ok_or_else(|| refusal("the cluster does not answer on either node".to_owned()))?;
     if view.maintenance || view.node(name).is_some_and(|node| node.maintenance) {
-        return Err(refusal("in maintenance mode the cluster neither starts nor moves anything".to_owned()).into());
+        return Err(refusal("in maintenance mode the cluster neither starts nor moves anything".to_owned()));
     }
-    let mut checks = Preconditions { setup, status: &status, view, at, name, peer, ignored: Vec::new() };
+    let mut checks = Preconditions { setup, status, view, at, name, peer, ignored: Vec::new() };
     let vms = if request == NodeOperation::Resume { Vec::new() } else { checks.drain()? };
     let minors = if request == NodeOperation::Drain { None } else { checks.resync()? };
     let first = mirrors_in_standby(&setup.answers);
@@ -80,9 +93,7 @@ pub(super) fn run_on(
         "resync_last": minors.is_some() && !first,
         "minors": minors.unwrap_or_default().join(" "),
     });
-    let mut operation = Operation::load(setup, &Invocation::new(&format!("node-{verb}"), variables))?;
-    operation.preview = (!checks.ignored.is_empty()).then(|| checks.ignored.join("\n"));
-    runner.execute(&session, operation)
+    Ok((Invocation::new(file, variables), (!checks.ignored.is_empty()).then(|| checks.ignored.join("\n"))))
 }
 
 /// Whether DRBD goes on running on a node in standby.

@@ -198,6 +198,12 @@ impl<'a> Runner<'a> {
         Engine { local: self.setup.local(), ..engine }
     }
 
+    /// The dry run of an operation whose nodes can't be asked yet.
+    pub(super) fn show_offline(&self, operation: &Operation<'_>) -> Result<u8> {
+        operation.preview.iter().for_each(|preview| say(preview));
+        dry_run::show::<()>(self.setup, None, operation, self.options.format)
+    }
+
     /// Runs an operation, or shows it in a dry run, and returns the exit code. The failure of a step has been shown by then.
     pub(super) fn execute<S>(&self, session: &Session<'_, S>, mut operation: Operation<'_>) -> Result<u8> {
         let Options { confirm, format, .. } = self.options;
@@ -206,7 +212,7 @@ impl<'a> Runner<'a> {
         }
         let Some(log) = &self.log else {
             call(operation.preflight.take())?;
-            return dry_run::show(session, &operation, *format);
+            return dry_run::show(self.setup, Some(session), &operation, *format);
         };
         let mut began = self.began;
         if let Some(consent) = operation.consent {

@@ -5,6 +5,7 @@ mod drift;
 mod json;
 pub mod monitor;
 pub mod overview;
+mod prometheus;
 mod text;
 
 use std::time::Duration;
@@ -22,11 +23,22 @@ use crate::run::setup::Setup;
 pub use checkpoints::Checkpoint;
 pub use drift::Drift;
 
+/// The values of `status --format`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Format {
+    /// For people
+    Text,
+    /// For programs: one object
+    Json,
+    /// Metrics, for the textfile collector of node_exporter
+    Prometheus,
+}
+
 /// How to show the status.
 #[derive(Debug, Clone, Copy)]
 pub struct Options {
-    /// As JSON.
-    pub json: bool,
+    /// Output format.
+    pub format: Format,
     /// Repeat, with this pause.
     pub watch: Option<Duration>,
     /// Leave out the comparison with the answers.
@@ -65,7 +77,7 @@ impl Shown<'_> {
 pub fn run(setup: &Setup, options: Options) -> Result<u8> {
     let Some(pause) = options.watch else {
         let shown = look(setup, &setup.connect_what_answers()?, options)?;
-        show(&shown, options.json)?;
+        show(&shown, options.format)?;
         return Ok(shown.code());
     };
     let term = Term::stdout();
@@ -76,10 +88,10 @@ pub fn run(setup: &Setup, options: Options) -> Result<u8> {
         if shown.status.nodes.iter().all(Result::is_ok) {
             connected = Some(pair);
         }
-        if term.is_term() && !options.json {
+        if term.is_term() && options.format == Format::Text {
             term.clear_screen()?;
         }
-        show(&shown, options.json)?;
+        show(&shown, options.format)?;
         // Ctrl-C may end this at any point, since nothing is being changed.
         std::thread::sleep(pause);
     }
@@ -87,7 +99,7 @@ pub fn run(setup: &Setup, options: Options) -> Result<u8> {
 
 fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>> {
     let mut status = ClusterStatus::look(&setup.answers, pair);
-    complete_advice(setup, &mut status, options.json);
+    complete_advice(setup, &mut status, options.format == Format::Json);
     // Drift needs both nodes, and with one of them down there is something more urgent.
     let drift = if options.health_only {
         Drift::NotLooked("--health".to_owned())
@@ -112,13 +124,17 @@ fn complete_advice(setup: &Setup, status: &mut ClusterStatus, for_a_program: boo
     }
 }
 
-fn show(shown: &Shown<'_>, as_json: bool) -> Result<()> {
-    let text = render(shown, as_json);
-    if as_json { print_json(&text) } else { print(&text) }
+fn show(shown: &Shown<'_>, format: Format) -> Result<()> {
+    let text = render(shown, format);
+    if format == Format::Json { print_json(&text) } else { print(&text) }
 }
 
-fn render(shown: &Shown<'_>, as_json: bool) -> String {
-    if as_json { format!("{:#}\n", json::render(shown)) } else { text::render(shown) }
+fn render(shown: &Shown<'_>, format: Format) -> String {
+    match format {
+        Format::Text => text::render(shown),
+        Format::Json => format!("{:#}\n", json::render(shown)),
+        Format::Prometheus => prometheus::render(shown),
+    }
 }
 
 #[cfg(test)]

@@ -250,6 +250,32 @@ pub fn meet(target: &Target) -> Result<Meeting, Lost> {
     Ok(Meeting::Unknown(shown.into_iter().map(|key| route.named(key)).collect()))
 }
 
+/// The keys that a target presents now, whatever is known of it, the best one first. They are ready for [`replace`].
+///
+/// # Errors
+/// As [`meet`].
+pub fn presented(target: &Target) -> Result<Vec<HostKey>, Lost> {
+    let route = Route::to(target);
+    if route.proxied {
+        return Err(Lost::HostKey(behind_proxy(target, &route)));
+    }
+    Ok(scan(&route.address, route.port, target.connect_timeout)?.into_iter().map(|key| route.named(key)).collect())
+}
+
+/// Makes this the target's only key in the run's list. Returns the user's own files that have another one: they stay as they are.
+///
+/// # Errors
+/// As [`accept`].
+pub fn replace(target: &Target, key: &HostKey) -> Result<Vec<PathBuf>, Lost> {
+    let route = Route::to(target);
+    // It fails only if there is no list yet.
+    let list = target.known_hosts.as_os_str();
+    let _ = local(&["ssh-keygen".as_ref(), "-R".as_ref(), route.name.as_ref(), "-f".as_ref(), list], b"");
+    accept(&target.known_hosts, key)?;
+    let is_old = |old: &HostKey| old.kind == key.kind && old.fingerprint != key.fingerprint;
+    Ok(route.files.iter().filter(|file| known(file, &route.name).iter().any(is_old)).cloned().collect())
+}
+
 fn behind_proxy(target: &Target, route: &Route) -> String {
     format!(
         "the host key of {} is unknown and can't be scanned through a proxy: log in once with `ssh {}`, compare the \

@@ -22,6 +22,7 @@ pub const NOT_CONNECTED: i32 = 102;
 
 /// The cluster as one node sees it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[allow(clippy::struct_excessive_bools, reason = "crm_mon's own attributes, in any combination")]
 pub struct ClusterView {
     /// Name of the designated controller, once one is elected.
     pub dc: Option<String>,
@@ -31,6 +32,8 @@ pub struct ClusterView {
     pub fencing_enabled: bool,
     /// `maintenance-mode`: the cluster monitors, but changes nothing.
     pub maintenance: bool,
+    /// `stop-all-resources`.
+    pub stop_all: bool,
     /// The nodes.
     pub nodes: Vec<NodeView>,
     /// Every resource, including each instance of a clone.
@@ -229,6 +232,7 @@ impl ClusterView {
         if let Some(options) = child(summary, "cluster_options") {
             view.fencing_enabled = truth(options, "stonith-enabled");
             view.maintenance = truth(options, "maintenance-mode");
+            view.stop_all = truth(options, "stop-all-resources");
         }
         view.nodes = children(root, "nodes", "node").map(node).collect();
         if let Some(resources) = child(root, "resources") {

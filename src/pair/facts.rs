@@ -60,7 +60,10 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/product_uuid",
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/product_name",
+    ALERTS_TIMER,
 ];
+
+const ALERTS_TIMER: &str = "/etc/systemd/system/hapair-alerts.timer";
 
 /// The facts about a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -99,6 +102,8 @@ pub struct Facts {
     pub volumes: Vec<disk::Volume>,
     /// What already exists.
     pub presence: presence::Presence,
+    /// An install has set up the alerts.
+    pub has_alerts: bool,
     /// UUIDs and machine types of VMs.
     pub vm_identities: vm_identity::VmIdentities,
     /// The package manager, and the disk space it has.
@@ -304,6 +309,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         links: link::parse(links),
         disks: blocks.disks,
         volumes: blocks.volumes,
+        has_alerts: !file(ALERTS_TIMER).is_empty(),
         vm_identities: vm_identity::parse(vms),
         software: software::parse(software),
         firewall: firewall::parse(firewall, &file("/etc/ufw/ufw.conf"), presence.running("firewalld")),

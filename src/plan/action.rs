@@ -40,8 +40,10 @@ pub mod no_standby;
 pub mod node_reboot;
 pub mod node_record;
 pub mod node_wait;
+pub mod own_program;
 pub mod packages;
 pub mod partition;
+pub mod pool_device;
 mod probe;
 pub mod reboot;
 pub mod ring;
@@ -112,6 +114,8 @@ kinds! {
     "packages" => packages::Packages on Node;
     /// A whole file.
     "file" => file::File on Node;
+    /// A copy of hapair itself.
+    "own-program" => own_program::OwnProgram on Node;
     /// A node's name and the names of both in /etc/hosts.
     "host-names" => host_names::HostNames on Node;
     /// A bridge for the VMs.
@@ -134,6 +138,8 @@ kinds! {
     "partition" => partition::Partition on Pair;
     /// The thin pool under the disks of VMs that each have their own mirror.
     "thin-pool" => thin_pool::ThinPool on Node;
+    /// One more device in it.
+    "pool-device" => pool_device::PoolDevice on Node;
     /// Its volumes, with DRBD's metadata.
     "thin-volumes" => thin_volumes::ThinVolumes on Pair;
     /// A kernel module, loaded now and at boot.

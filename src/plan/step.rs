@@ -176,6 +176,7 @@ mod tests {
                 "stonith",
                 "boot",
                 "vms",
+                "alerts",
                 "verify"
             ]
         );

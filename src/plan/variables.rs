@@ -2,6 +2,7 @@
 //!
 //! Nothing here depends on what is running, so a plan that was rendered before a reboot is still valid after it.
 
+mod alerts;
 mod media;
 mod vm;
 
@@ -48,6 +49,8 @@ pub struct Found {
     pub vm_identities: BTreeMap<String, VmIdentity>,
     /// The resources that the cluster already has.
     pub defined: BTreeSet<String>,
+    /// An earlier install has set up the alerts.
+    pub has_alerts: bool,
 }
 
 /// Everything that the variables are built from.
@@ -102,6 +105,7 @@ impl Source<'_> {
             "cib": cib(&answers.cib),
             "networks": answers.networks.iter().map(network).collect::<Vec<_>>(),
             "vms": self.vms(),
+            "alerts": alerts::variables(answers, at),
             "platform": self.platform,
             "secrets": self.secrets,
         })
@@ -241,6 +245,7 @@ impl Source<'_> {
                 ("initial_sync", word(answers.storage.initial_sync)),
                 ("ssh_port", if self.found.ssh_ports == [None; 2] { "usual" } else { "other" }.to_owned()),
                 ("networks", if answers.networks.is_empty() { "none" } else { "set" }.to_owned()),
+                ("alerts", alerts::choice(answers, self.found.has_alerts).to_owned()),
                 ("mirror", if answers.packages.mirror.is_some() { "set" } else { "none" }.to_owned()),
             ]
             .map(|(key, value)| (key.to_owned(), value)),

@@ -83,6 +83,11 @@ const CHANGE: &[Field] = &[
 
 const GROW: &[Field] = &[argument("size", "New size", "40G"), option("disk", "Which disk", "1")];
 
+const DEVICE: Field = option("device", "Partition for the mirror, if its name differs", "/dev/sda3");
+const ERASE: Field = option("erase", "Serial number of its disk, to destroy what it holds", "");
+const MACHINE: &[Field] = &[option("host-key", "Fingerprint of the new host key", "SHA256:…"), DEVICE, ERASE];
+const POOL: &[Field] = &[argument("device", "Empty disk or partition, on both nodes", "/dev/sdb")];
+
 const fn form(id: &'static str, verb: &'static str, command: &'static [&'static str]) -> Form {
     Form { id, verb, command, given: &["name"], fields: &[] }
 }
@@ -110,6 +115,12 @@ const FORMS: &[Form] = &[
     form("node-drain", "Drain", &["node", "drain"]),
     form("node-resume", "Resume", &["node", "resume"]),
     form("node-reboot", "Reboot", &["node", "reboot"]),
+    Form { fields: MACHINE, ..form("node-replace", "Replace machine", &["node", "replace"]) },
+    Form { fields: &[DEVICE, ERASE], ..form("node-replace-disk", "Replace disk", &["node", "replace-disk"]) },
+    Form { given: &[], ..form("update", "Update", &["update"]) },
+    Form { given: &[], fields: POOL, ..form("pool-grow", "Grow pool", &["pool", "grow"]) },
+    Form { given: &[], ..form("shutdown", "Shut the pair down", &["shutdown"]) },
+    Form { given: &[], ..form("startup", "Start the pair", &["startup"]) },
 ];
 
 impl Form {

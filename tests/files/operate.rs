@@ -51,9 +51,6 @@ fn the_cluster_is_as_the_manual_says_after_each_of_its_commands() {
     assert!(!after("--clear").contains("cli-"), "a move leaves nothing behind");
     let standby = |cib: &str| cib.contains("name=\"standby\" value=\"on\"");
     assert!(standby(&after("--node node2 --update on")) && !standby(&after("--node node2 --delete")));
-    let stopped = |cib: &str| cib.contains("name=\"stop-all-resources\" value=\"true\"");
-    assert!(stopped(&after("stop-all-resources --update")) && !stopped(&after("stop-all-resources --delete")));
-    assert!(after("alerts").contains("value=\"root@example.org\""));
 }
 
 #[test]

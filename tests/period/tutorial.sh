@@ -2265,6 +2265,10 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 # To check that it worked: `crm_mon -1` shows each VM Started on one node; `crm_resource --move --resource vm01` moves it, `crm_resource --clear` removes the constraint that the move leaves behind (Ubuntu 7.10: `crm_resource -M -r vm01`, and `-U` removes it)
 
 
+# === alerts: Let the nodes report when the pair is not healthy
+# skipped: only with `alerts` in the answers
+
+
 # === verify: Check the whole stack
 #
 # Each step has checked its own part. This one checks the current state of the whole, from both nodes: DRBD Primary and

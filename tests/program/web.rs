@@ -8,4 +8,4 @@ mod pages;
 mod refusals;
 mod screenshots;
 mod server;
-mod simulated;
+pub(crate) mod simulated;

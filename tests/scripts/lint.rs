@@ -10,6 +10,8 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
     let values = json!({
         "version": "test",
         "pace": 1,
+        "alerts": { "lab": "" },
+        "storage": { "resource": "r0" },
         "hypervisor": { "kind": "kvm" },
         "vm": { "name": "web", "media": "/var/lib/hapair-media/web" },
         "platform": { "paths": { "fence_peer": "/usr/local/sbin/hapair-fence-peer" } },
@@ -24,6 +26,8 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "network/bridge.tera",
         "vm/media.tera",
         "vm/apparmor.tera",
+        "alerts/run.tera",
+        "alerts/verify.tera",
     ] {
         let script = templates.render(name, &values).unwrap();
         let shellcheck = duct::cmd!("shellcheck", "--severity=warning", "-").stdin_bytes(script);

@@ -25,6 +25,13 @@ impl Link {
     }
 }
 
+/// Whether hapair is killed half way through its command, which is then run again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Run {
+    Straight,
+    Killed,
+}
+
 /// docs/soak.md says what each one does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Event {
@@ -40,8 +47,8 @@ pub(crate) enum Event {
     Cut(Link),
     Restore(Link),
     DiskFail(At),
-    ReplaceDisk(At),
-    ReplaceNode(At),
+    ReplaceDisk(At, Run),
+    ReplaceNode(At, Run),
     Blackout(At),
     Upgrade(At),
     Resync,
@@ -53,6 +60,9 @@ pub(crate) enum Event {
     GuestPause,
     GuestBusy,
     Install,
+    Update(Run),
+    Shutdown(Run),
+    PoolGrow(Run),
 }
 
 /// Every event with its name, and its weight in the draw among those that are possible.
@@ -70,8 +80,10 @@ fn table() -> Vec<(Event, String, u64)> {
             (Event::ClusterStop(at), "cluster-stop", 3),
             (Event::ClusterStart(at), "cluster-start", REPAIR),
             (Event::DiskFail(at), "disk-fail", 1),
-            (Event::ReplaceDisk(at), "replace-disk", REPAIR),
-            (Event::ReplaceNode(at), "replace-node", 4),
+            (Event::ReplaceDisk(at, Run::Straight), "replace-disk", REPAIR / 2),
+            (Event::ReplaceDisk(at, Run::Killed), "replace-disk-killed", REPAIR / 2),
+            (Event::ReplaceNode(at, Run::Straight), "replace-node", 2),
+            (Event::ReplaceNode(at, Run::Killed), "replace-node-killed", 2),
             (Event::Blackout(at), "blackout", 1),
             (Event::Upgrade(at), "upgrade", 1),
         ];
@@ -93,6 +105,11 @@ fn table() -> Vec<(Event, String, u64)> {
         (Event::Install, "install", 1),
     ];
     rows.extend(others.map(|(event, name, weight)| (event, name.to_owned(), weight)));
+    for (run, suffix) in [(Run::Straight, ""), (Run::Killed, "-killed")] {
+        let commands =
+            [(Event::Update(run), "update"), (Event::Shutdown(run), "shutdown"), (Event::PoolGrow(run), "pool-grow")];
+        rows.extend(commands.map(|(event, name)| (event, format!("{name}{suffix}"), 1)));
+    }
     rows
 }
 
@@ -163,7 +180,7 @@ impl Faults {
             Event::Online(at) => (None, vec![Fault::Standby(at)]),
             Event::ClusterStart(at) | Event::Reboot(at) => (None, vec![Fault::Stopped(at)]),
             Event::Restore(link) => (None, vec![Fault::Cut(link)]),
-            Event::ReplaceDisk(at) | Event::ReplaceNode(at) => (None, vec![Fault::Off(at), Fault::Disk(at)]),
+            Event::ReplaceDisk(at, _) | Event::ReplaceNode(at, _) => (None, vec![Fault::Off(at), Fault::Disk(at)]),
             _ => (None, vec![]),
         };
         self.open.retain(|fault| !closed.contains(fault));
@@ -198,18 +215,20 @@ impl Faults {
             Event::Cut(link) => can_open(Fault::Cut(link)),
             Event::Restore(link) => self.has(Fault::Cut(link)),
             Event::DiskFail(at) => on(at) && can_open(Fault::Disk(at)) && !self.behind.contains(&at.peer()),
-            Event::ReplaceDisk(at) => {
+            Event::ReplaceDisk(at, _) => {
                 self.has(Fault::Disk(at)) && only_of(at) && (on(at) || !self.behind.contains(&at.peer()))
             }
-            Event::ReplaceNode(at) => !on(at) && only_of(at) && !self.behind.contains(&at.peer()),
+            Event::ReplaceNode(at, _) => !on(at) && only_of(at) && !self.behind.contains(&at.peer()),
             Event::Upgrade(at) => member(at),
             Event::Blackout(_)
             | Event::NodeReboot(_)
             | Event::Resync
             | Event::GuestPause
             | Event::GuestBusy
+            | Event::Update(_)
+            | Event::Shutdown(_)
             | Event::Install => self.is_empty(),
-            Event::SplitBrain => per_vm && self.is_empty(),
+            Event::SplitBrain | Event::PoolGrow(_) => per_vm && self.is_empty(),
             Event::Grow | Event::Snapshot => per_vm && At::BOTH.into_iter().all(member),
             Event::Move => At::BOTH.into_iter().all(member),
             Event::GuestReboot => self.open.len() < 2,
@@ -222,7 +241,7 @@ impl Faults {
             Fault::Off(at) => Event::PowerOn(at),
             Fault::Stopped(at) => Event::ClusterStart(at),
             Fault::Standby(at) => Event::Online(at),
-            Fault::Disk(at) => Event::ReplaceDisk(at),
+            Fault::Disk(at) => Event::ReplaceDisk(at, Run::Straight),
         });
         repair.or(self.loaded.then_some(Event::Move))
     }

@@ -7,7 +7,7 @@ use crate::event::{Event, Fault, Faults, Link};
 use crate::lab::{CLUSTER, Lab, NODES, VM};
 use crate::observe::{PairState, until};
 use crate::rules::Snapshot;
-use crate::{advice, guest};
+use crate::{advice, guest, maintenance};
 
 const GROWTH_MIB: u64 = 4;
 
@@ -41,16 +41,15 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
                 Ok(())
             })
         }
-        Event::ReplaceDisk(at) | Event::ReplaceNode(at) => {
+        Event::ReplaceDisk(at, run) | Event::ReplaceNode(at, run) => {
             if !before.faults.has(Fault::Off(at)) {
                 poweroff(lab, at)?;
             }
-            lab.machine(if event == Event::ReplaceDisk(at) { "replace-disk" } else { "replace-machine" }, at)?;
-            lab.accept_new_host_key()?;
-            lab.machine("power-on", at)?;
-            until("the machine", || ssh(at, "systemctl is-system-running --wait; :"))?;
-            lab.hapair("install").map(drop)
+            maintenance::replace(lab, at, matches!(event, Event::ReplaceNode(..)), run)
         }
+        Event::Update(run) => maintenance::update(lab, run),
+        Event::Shutdown(run) => maintenance::shutdown(lab, run),
+        Event::PoolGrow(run) => maintenance::grow_pool(lab, run),
         Event::Blackout(lost) => {
             for at in At::BOTH {
                 lab.machine("power-off", at)?;

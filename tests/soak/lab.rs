@@ -1,10 +1,10 @@
 //! The running pair, as `hapair rehearse --machines` describes it: logins, hapair's options, and the switches.
 
-use std::io::{Read as _, Write as _};
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use hapair::node::At;
 use serde_json::Value;
 
@@ -82,11 +82,19 @@ impl Lab {
         checked(&run(&words)?)
     }
 
-    /// What the manual has an administrator do for a new machine.
-    pub(crate) fn accept_new_host_key(&self) -> Result<()> {
-        let current = self.logins[0].iter().find_map(|word| word.strip_prefix("UserKnownHostsFile="));
-        std::fs::copy(current.context("the machines' host keys")?, self.answers().with_file_name("known_hosts"))?;
-        Ok(())
+    /// Runs a command until one of its events has this text, and kills it.
+    pub(crate) fn kill_hapair(&self, command: &str, text: &str) -> Result<()> {
+        let words =
+            command.split_whitespace().chain(self.options.iter().map(String::as_str)).chain(["--format", "json"]);
+        let events = duct::cmd(&self.program, words).stdin_null().stderr_to_stdout().unchecked().reader()?;
+        let mut last = String::new();
+        for line in BufReader::new(&events).lines() {
+            last = line?;
+            if last.contains(text) && !last.contains("run-started") {
+                return Ok(events.kill()?);
+            }
+        }
+        bail!("hapair {command} has ended before {text}: {last}")
     }
 
     fn run_hapair(&self, command: &str) -> Result<std::process::Output> {

@@ -7,6 +7,7 @@ mod event;
 mod guest;
 mod inject;
 mod lab;
+mod maintenance;
 mod observe;
 mod rules;
 

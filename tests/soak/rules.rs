@@ -66,6 +66,12 @@ impl Checker {
         match event {
             Event::PowerCut(_) | Event::Blackout(_) | Event::Cut(Link::Cluster) | Event::GuestReboot => {}
             Event::Cut(Link::Second) if before.faults.has(Fault::Cut(Link::Cluster)) => {}
+            Event::Shutdown(_) => {
+                let (old, new) = (before.guest.as_ref(), after.guest.as_ref());
+                let clean = old.is_none_or(|old| new.is_some_and(|new| new.shut_down.as_ref() == Some(&old.boot_id)));
+                ensure!(clean, "rule 2: the guest was not shut down cleanly, or has not started again");
+                return Ok(());
+            }
             _ => return self.check_planned(before, event, after),
         }
         self.interrupted = None;
@@ -86,13 +92,14 @@ impl Checker {
             Event::Poweroff(at)
             | Event::Reboot(at)
             | Event::NodeReboot(at)
-            | Event::ReplaceDisk(at)
-            | Event::ReplaceNode(at) => Some(at),
+            | Event::ReplaceDisk(at, _)
+            | Event::ReplaceNode(at, _) => Some(at),
             _ => None,
         };
         for at in At::BOTH.into_iter().filter(|at| rebooted != Some(*at)) {
             if let (Some(old), Some(new)) = (&before.pair.0[at], &after.pair.0[at]) {
-                ensure!(old.boot_id == new.boot_id, "rule 2: {} was reset", NODES[at]);
+                let (was, should) = (old.boot_id != new.boot_id, matches!(event, Event::Update(_)));
+                ensure!(was == should, "rule 2: {} was reset: {was}", NODES[at]);
             }
         }
         if let (Some(host), Some(guest)) = (before.pair.host(), &before.guest) {

@@ -55,6 +55,7 @@ impl Reader<'_> {
         let cib = self.cib(&file);
         let networks = self.networks(&file);
         let vms = self.vms(&file);
+        let alerts = self.alerts(&file);
         if let (Some(platform), Some(hypervisor), Some(fencing)) = (&platform, &hypervisor, &fencing) {
             for (section, key, message) in unsupported(platform, hypervisor.kind, &fencing.method) {
                 self.problem(file.place(section), format!("{section}.{key}"), message);
@@ -83,6 +84,7 @@ impl Reader<'_> {
             cib: cib?,
             networks: networks?,
             vms: vms?,
+            alerts,
         };
         for (path, message) in provisioning::conflicts(&answers) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);

@@ -110,5 +110,7 @@ forms! {
     INTERFACE: "a network card or a bond", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,14}$"), net::interface;
     VLAN: "a VLAN", Integer(1, 4094), net::vlan;
     MAC: "a MAC address", Pattern("^[0-9A-Fa-f]{2}([:-][0-9A-Fa-f]{2}){5}$"), value::mac;
+    MAIL: "a mail address", Pattern("^[A-Za-z0-9._+=-]+@[A-Za-z0-9._+=-]+$"), net::mail_address;
+    VERIFY: "`monthly` or `never`", OneOf(&["monthly", "never"]), |text| VERIFY.choice(text);
     CONFIG: "file:PATH", Pattern("^file:/.+$"), value::config;
 }

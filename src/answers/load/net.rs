@@ -223,3 +223,11 @@ pub(crate) fn cidr(text: &str) -> Result<(Ipv4Addr, u8), String> {
     }
     Ok((address, prefix))
 }
+
+pub(crate) fn mail_address(text: &str) -> Result<String, String> {
+    let plain = |part: &str| !part.is_empty() && part.chars().all(|c| c.is_ascii_alphanumeric() || "._+-=".contains(c));
+    match text.split_once('@') {
+        Some((user, domain)) if plain(user) && plain(domain) && !text.starts_with('-') => Ok(text.to_owned()),
+        _ => Err("is not one plain mail address; write it as root@example.org".to_owned()),
+    }
+}

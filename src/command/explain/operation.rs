@@ -21,6 +21,7 @@ pub(super) fn page(setup: &Setup, library: &Library, name: &str) -> Result<Strin
         "vms": vm,
         "mirror": mirror(vm),
         "group": GROUP,
+        "nodes": names,
         "node": node,
         "peer": peer,
         "host": peer,

@@ -10,11 +10,18 @@ use crate::exit;
 use crate::pair::refusal::RefusalKind;
 use crate::plan::action::State;
 use crate::run::session::Session;
+use crate::run::setup::Setup;
 use crate::ui::report::Format;
 
 /// Prints what would be done. Returns the exit code with which the run would be refused, or 0.
-pub(super) fn show<S>(session: &Session<'_, S>, operation: &Operation<'_>, format: Format) -> Result<u8> {
-    let mut view = View::new(session.setup, &operation.plan, &operation.plan, Some(session), None)?;
+pub(super) fn show<S>(
+    setup: &Setup,
+    session: Option<&Session<'_, S>>,
+    operation: &Operation<'_>,
+    format: Format,
+) -> Result<u8> {
+    let mut view = View::new(setup, &operation.plan, &operation.plan, session, None)?;
+    view.offline = "The nodes were not asked, so some of this may not be needed. Nothing was changed.";
     let (mut first_change, mut refusal) = (None, None);
     for entry in view.steps.iter_mut().flat_map(|(_, entries)| entries) {
         match &entry.state {
@@ -30,7 +37,7 @@ pub(super) fn show<S>(session: &Session<'_, S>, operation: &Operation<'_>, forma
             _ => first_change = first_change.or(Some(entry.index)),
         }
     }
-    let edited = operation.edit.as_ref().and(session.setup.file.as_ref()).map(|file| file.display().to_string());
+    let edited = operation.edit.as_ref().and(setup.file.as_ref()).map(|file| file.display().to_string());
     let mut text = view.text();
     if format == Format::Json {
         for entry in view.steps.iter_mut().flat_map(|(_, entries)| entries) {

@@ -46,6 +46,8 @@ pub struct View<'a> {
     pub memory: Memory,
     /// How long the first copy takes, if there is one.
     pub first_copy: Option<FirstCopy>,
+    /// The last line if no node was asked.
+    pub offline: &'static str,
 }
 
 impl<'a> View<'a> {
@@ -77,7 +79,8 @@ impl<'a> View<'a> {
             }
             viewed.push((shown, entries));
         }
-        Ok(Self { names: setup.names(), steps: viewed, looked, memory, first_copy: None })
+        let offline = "No node was contacted: this is what a new pair needs.";
+        Ok(Self { names: setup.names(), steps: viewed, looked, memory, first_copy: None, offline })
     }
 
     /// Whether a step is shown and would change something.
@@ -128,7 +131,7 @@ impl<'a> View<'a> {
             }
         }
         if self.looked.is_none() {
-            let _ = writeln!(text, "\nNo node was contacted: this is what a new pair needs.");
+            let _ = writeln!(text, "\n{}", self.offline);
         } else if changes == 0 {
             let _ = writeln!(text, "\n{NOTHING_TO_DO}");
         } else {

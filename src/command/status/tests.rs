@@ -7,7 +7,7 @@ use crate::node::scripted::{Scripted, says};
 use crate::node::{Cmd, Lost, Node, ReadOnly};
 use crate::run::setup::GlobalOptions;
 
-const EVERYTHING: Options = Options { json: false, watch: None, health_only: false };
+const EVERYTHING: Options = Options { format: Format::Text, watch: None, health_only: false };
 
 fn setup(state: &std::path::Path) -> Setup {
     Setup::new(answers(), GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() }).unwrap()
@@ -24,7 +24,7 @@ fn sound() -> NodeStatus {
 
 /// Exit code, text and JSON.
 fn told(shown: &Shown<'_>) -> (u8, String, serde_json::Value) {
-    (shown.code(), render(shown, false), serde_json::from_str(&render(shown, true)).unwrap())
+    (shown.code(), render(shown, Format::Text), serde_json::from_str(&render(shown, Format::Json)).unwrap())
 }
 
 #[test]

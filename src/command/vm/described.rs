@@ -15,9 +15,10 @@ use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::{first_login, install, say, undo};
 use crate::encoding;
 use crate::exit::{self, WrongUsage};
-use crate::plan::Plan;
 use crate::plan::action::State;
+use crate::plan::secrets::Secrets;
 use crate::plan::vm::disk_is_gone;
+use crate::plan::{Plan, PlannedStep};
 use crate::run::failure::refused;
 use crate::run::measure;
 use crate::run::session::Session;
@@ -101,8 +102,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
         }
         (VmEdit::Remove { disk }, Some(number)) => {
             let left = edit::remove(&text, &format!("vms[{number}]"))?;
-            validated(setup, file, &left, None)?;
-            remove(&request, *disk, &left)
+            remove(&request, *disk, &left, &validated(setup, file, &left, None)?)
         }
         (VmEdit::Change { .. } | VmEdit::Remove { .. }, None) => Err(super::unknown(setup, vm).into()),
     }
@@ -122,7 +122,7 @@ fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> 
 }
 
 /// The setup for the changed answers. Nothing is written before they are valid, not even the file that they name `beside` them.
-fn validated(setup: &Setup, file: &Path, text: &str, beside: Option<&Beside>) -> Result<Setup> {
+pub(in crate::command) fn validated(setup: &Setup, file: &Path, text: &str, beside: Option<&Beside>) -> Result<Setup> {
     let base = file.parent().unwrap_or(Path::new("."));
     let kept: BTreeMap<_, _> =
         beside.iter().map(|(name, text)| (name.clone(), Secret::new(text.trim_end_matches(['\r', '\n'])))).collect();
@@ -206,11 +206,18 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
         say(&format!("updated {}", file.display()));
         Ok(())
     }));
-    let code = runner.execute(&session, Operation { edit: Some(edit), ..Operation::new(whole.of_vm(vm), summary) })?;
+    let mut plan = whole.of_vm(vm);
+    plan.steps.extend(alerts_step(&next, &whole));
+    let code = runner.execute(&session, Operation { edit: Some(edit), ..Operation::new(plan, summary) })?;
     if code == exit::DONE && !options.dry_run {
         measure::forget_downloads(own);
     }
     Ok(code)
+}
+
+/// The nodes check the pair against their own list of its VMs.
+fn alerts_step(setup: &Setup, plan: &Plan) -> Option<PlannedStep> {
+    setup.answers.alerts.as_ref().and(plan.step("alerts")).cloned()
 }
 
 /// The agent of an earlier release knows neither installers nor the TPM. Only an install replaces it, together with what it relies on.
@@ -224,7 +231,7 @@ fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
     Err(refused(None, what, "run hapair install first; it restarts no guest").into())
 }
 
-fn remove(request: &Request<'_>, disk: bool, text: &str) -> Result<u8> {
+fn remove(request: &Request<'_>, disk: bool, text: &str, next: &Setup) -> Result<u8> {
     let Request { setup, vm, options, file, .. } = *request;
     let runner = Runner::begin(setup, &format!("vm remove {vm}"), options)?;
     let (session, _) = runner.survey()?;
@@ -233,6 +240,9 @@ fn remove(request: &Request<'_>, disk: bool, text: &str) -> Result<u8> {
     // With the whole plan, more would be undone than what belongs to the VM.
     let first = plan.steps.first().map(|step| step.step.id.clone()).unwrap_or_default();
     let mut back = undo::prepared(&session.pair, &plan, Some(&first), &runner.history()?)?.plan;
+    let survey = &session.survey;
+    let alerts = alerts_step(next, &next.plan(&survey.platform, &survey.found, &Secrets::placeholders())?);
+    back.steps.splice(..0, alerts);
     if disk {
         back.steps.extend(disk_is_gone(&setup.answers, vm).steps);
     }

@@ -146,6 +146,10 @@ fn failed_unit(unit: &str, name: &str) -> String {
 }
 
 fn check_maintenance(view: &ClusterView, found: &mut Vec<Trouble>) {
+    if view.stop_all {
+        let what = "the cluster is set to stop all resources, by hand or by a shutdown that was interrupted";
+        found.push(Trouble::new("all-stopped", None, what).hapair("startup", "the VMs start"));
+    }
     if view.maintenance {
         found.push(
             Trouble::new("maintenance", None, "the cluster is in maintenance mode: nothing is taken over").mend(

@@ -29,10 +29,11 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
     let fencing = |id: &String| seen.view.is_some_and(|view| view.fencing_devices().any(|device| device.id == *id));
     let shared = seen.answers.storage.layout == Layout::Ocfs2 && !effect.resource.as_ref().is_some_and(fencing);
     match (cause.name, effect.name) {
-        ("no-quorum", "node-unclean" | "resource-down" | "copy-unconfirmed") | ("node-unclean", "resource-down") => {
-            true
+        ("no-quorum", "node-unclean" | "resource-down" | "copy-unconfirmed")
+        | ("node-unclean" | "all-stopped", "resource-down") => true,
+        ("no-quorum" | "cluster-down" | "all-stopped", "drbd-down" | "not-mounted") => {
+            cluster_runs_storage(seen.answers)
         }
-        ("no-quorum" | "cluster-down", "drbd-down" | "not-mounted") => cluster_runs_storage(seen.answers),
         ("standalone" | "drbd-down", "disconnected") => same_resource,
         // Both ends of one broken link.
         ("disconnected", "disconnected") => same_resource && cause.node.as_deref() == Some(seen.names[0]),

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::trouble::Trouble;
+use super::trouble::{PAIR_OPTIONS, Trouble};
 use crate::node::{Cmd, Output};
 use crate::pair::lvm::{GROUP, POOL};
 
@@ -74,22 +74,17 @@ pub(super) fn trouble(name: &str, room: Room) -> Option<Trouble> {
         let what = format!("the pool of the VMs' disks on {name} is {fullest} % full, and a full pool stops the VMs");
         Trouble::new("pool-filling", Some(name), what)
     };
-    let (on, more) = if room.metadata > room.data {
-        (name.to_owned(), more_metadata)
+    let trouble = trouble.hapair(
+        "vm list",
+        "none: read-only; it lists the snapshots, and `hapair vm snapshot --remove` frees their space",
+    );
+    let trouble = if room.metadata > room.data {
+        trouble.mend(name, more_metadata, "none; extend the pool on both nodes by the same amount")
     } else {
-        // Only from the new disk, and not all of it: what is free in the group is the reserve for the metadata.
-        let extend = format!("vgextend {GROUP} DISK && lvextend -l +99%PVS {GROUP}/{POOL} DISK");
-        (format!("{name}, with a new DISK"), extend)
+        let grow = format!("hapair pool grow DISK {PAIR_OPTIONS}");
+        trouble.mend("here, with a new DISK in each node", grow, "none: a disk that holds anything is refused")
     };
-    Some(
-        trouble
-            .hapair(
-                "vm list",
-                "none: read-only; it lists the snapshots, and `hapair vm snapshot --remove` frees their space",
-            )
-            .mend(&on, more, "none; extend the pool on both nodes by the same amount")
-            .look(name, usage),
-    )
+    Some(trouble.look(name, usage))
 }
 
 #[cfg(test)]
@@ -120,7 +115,7 @@ mod tests {
     fn full_data_and_full_metadata_get_different_advice() {
         let of = |usage: &str| trouble("node1", room(&format!("0 3072000 thin-pool 1 {usage}\n")).unwrap()).unwrap();
         let data = of("10/4096 24000/24000 - out_of_data_space");
-        assert!(data.what.contains("Do NOT stop") && data.mend[1].command.contains("+99%PVS"), "{data:?}");
+        assert!(data.what.contains("Do NOT stop") && data.mend[1].command.contains("pool grow"), "{data:?}");
         let metadata = of("4090/4096 120/24000 - ro");
         assert!(metadata.name == "pool-full" && metadata.what.contains("writes to new blocks fail"), "{metadata:?}");
         assert!(metadata.mend[1].command.contains("--poolmetadatasize"));

@@ -8,6 +8,7 @@ use roxmltree::Document;
 use serde::{Deserialize, Serialize};
 
 use super::given::flag;
+use super::no_standby::without_idle_devices;
 use super::wait::views;
 use super::{Order, ProbeOutputs, State, join_ban};
 use crate::node::named::Reads;
@@ -40,6 +41,9 @@ pub struct Trial {
     /// `true`: the proof is skipped, and that is recorded.
     #[serde(default, deserialize_with = "flag")]
     pub skip: bool,
+    /// To renew a proof while the victim is in standby: the boot id with which it came back from that proof, which no longer counts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub renews: Option<String>,
 }
 
 /// What both nodes report about it.
@@ -156,7 +160,7 @@ impl Trial {
         }
         let (xml, salt) = (cib.text(), &kept[by].install);
         let cib = hash(&xml, salt).map_err(State::Unknown)?;
-        let views = views(seen, 1)?;
+        let views = views(seen, 1)?.map(|view| if self.renews.is_some() { without_idle_devices(view) } else { view });
         let told = At::BOTH.map(|at| sbd::parse(&outputs[at]["sbd"]));
         let parts = by_sbd(&xml).then(|| told.each_ref().map(|sbd| sbd.as_ref().map_err(Clone::clone)));
         let names = self.nodes.each_ref().map(String::as_str);
@@ -239,7 +243,8 @@ impl Observation<'_> {
 
     /// The proof that is valid for the current configuration, from whichever node has it.
     fn proof_of(&self, node: &str) -> Option<&Proof> {
-        let mut proofs = self.kept.iter().filter_map(|kept| kept.proofs.get(node));
+        let proofs = self.kept.iter().filter_map(|kept| kept.proofs.get(node));
+        let mut proofs = proofs.filter(|proof| Some(&proof.new_boot) != self.trial.renews.as_ref());
         let at = if node == self.trial.victim { self.victim } else { self.victim.peer() };
         proofs.find(|proof| proof.configuration == self.configuration && proof.is_for(&self.kept[at]))
     }
@@ -279,7 +284,7 @@ impl Observation<'_> {
         if let Some(proof) = self.proof_of(&self.trial.victim) {
             return Stage::Proved(proof.clone());
         }
-        if At::BOTH.into_iter().any(|at| self.skipped(at)) {
+        if self.trial.renews.is_none() && At::BOTH.into_iter().any(|at| self.skipped(at)) {
             return Stage::Skipped;
         }
         let Some(attempt) = self.attempt() else { return Stage::Open };
@@ -320,7 +325,8 @@ impl Observation<'_> {
     /// What is not as it was before the attempt.
     fn missing(&self, attempt: &Fields) -> Vec<String> {
         let mut missing = self.missing_members();
-        for at in At::BOTH {
+        // After a renewal, the end of the standby waits for the storage.
+        for at in At::BOTH.into_iter().filter(|_| self.trial.renews.is_none()) {
             let node = &self.trial.nodes[at];
             let field = |key: &str| attempt.get(&format!("{key}-{}", at.index() + 1)).map_or("", String::as_str);
             let drbd = &self.drbd[at];
@@ -350,7 +356,9 @@ impl Observation<'_> {
         } else if starting.is_empty() {
             found.push("the CIB has no fencing device".to_owned());
         }
-        for at in At::BOTH {
+        // With OCFS2 a node in standby runs no DRBD, so its peer can't depend on it.
+        let is_detached = self.trial.renews.is_some() && self.drbd[self.victim] == "-";
+        for at in At::BOTH.into_iter().filter(|_| !is_detached) {
             let drbd = &self.drbd[at];
             // Something precedes the roles: it is not connected, or a disk is not UpToDate.
             if drbd.contains(' ') {

@@ -64,6 +64,9 @@ impl Act for FencingShot {
             }
             Stage::Open => {
                 let vms = found.vms_on_victim();
+                if !vms.is_empty() && self.0.renews.is_some() {
+                    return State::Unknown(format!("{victim} has not been drained: {} runs there", vms.join(", ")));
+                }
                 // A refusal now would prevent the first node's proof, for which the VMs had to move here.
                 if !vms.is_empty() && found.waits_for_other() {
                     let vms = vms.join(", ");

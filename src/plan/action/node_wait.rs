@@ -20,6 +20,8 @@ pub enum Goal {
     Online,
     /// The resources run, on whichever node.
     Resources,
+    /// Everything runs that is not stopped on request.
+    Started,
     /// The node is in standby and runs nothing.
     Drained,
     /// The DRBD devices are connected.
@@ -56,6 +58,7 @@ impl NodeWait {
         match self.goal {
             Goal::Online => format!("{node} to join the cluster"),
             Goal::Resources => format!("{} to run", self.resources.join(", ")),
+            Goal::Started => "all resources to run".to_owned(),
             Goal::Drained => format!("all resources to leave {node}"),
             Goal::Connected => "DRBD to connect".to_owned(),
             Goal::Synced => "the resync".to_owned(),
@@ -111,6 +114,11 @@ impl NodeWait {
                 let off = view.resources.iter().filter(|it| self.resources.contains(&it.id) && it.is_to_stop());
                 missing.extend(off.map(|resource| format!("{} is off", resource.id)));
                 failures = view.hopeless(&self.resources, &[]);
+            }
+            Goal::Started => {
+                missing = view.missing_resources(&[]);
+                let wanted = view.resources.iter().filter(|it| it.clone.is_none() && !it.is_to_stop());
+                failures = view.hopeless(&wanted.map(|it| it.id.clone()).collect::<Vec<_>>(), &[]);
             }
             Goal::Drained => {
                 missing.extend((!node.standby || !node.is_ready()).then(|| state.clone()));

@@ -55,6 +55,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("media", &["true", "false"]),
     ("tpm", &["true", "false"]),
     ("networks", &["none", "set"]),
+    ("alerts", &["none", "set", "removed"]),
     ("mirror", &["none", "set"]),
     ("ssh_port", &["usual", "other"]),
 ];

@@ -24,8 +24,8 @@ const FEW: [(&str, &str); 7] = [
     ("archive", "node1"),
 ];
 
-pub(super) struct Cluster {
-    pub(super) pair: Pair,
+pub(crate) struct Cluster {
+    pub(crate) pair: Pair,
     vms: Vec<(String, String)>,
 }
 
@@ -35,7 +35,7 @@ fn write(root: &Path, path: &str, text: &str) {
 }
 
 impl Cluster {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self::with_vms(FEW.len())
     }
 
@@ -108,7 +108,7 @@ impl Cluster {
     }
 
     /// node2 loses power, and node1 notices.
-    pub(super) fn lose_node2(&self) {
+    pub(crate) fn lose_node2(&self) {
         self.pair.set_power(2, false);
         self.edit_state("", "lost node2\n");
         self.set_mirrors(|_, _| Some("cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C r-----\n    oos:0"));

@@ -93,6 +93,7 @@ pub(in crate::plan::action) fn trial(skip: bool) -> Trial {
         method: "ipmi".to_owned(),
         mount: "/drbd0".to_owned(),
         skip,
+        renews: None,
     }
 }
 

@@ -1,0 +1,113 @@
+//! The section `alerts`: who is told when the pair is not healthy.
+
+use anyhow::Result;
+use serde::{Deserialize, Serialize};
+
+use super::load::read::{Reader, Section};
+use super::load::{form, net};
+use super::written::File;
+use super::{Answers, Disk, Image, MASK, Provisioning, Reach, Secret, VmSource};
+
+/// Where alerts go. URLs often have a token or a password in them, so all are secrets.
+#[derive(Debug, Clone, Serialize)]
+pub struct Alerts {
+    /// The recipient of mails.
+    pub mail: Option<String>,
+    /// The mail server; `None`: the nodes' own `sendmail`.
+    pub smtp: Option<Secret>,
+    /// Gets each alert as JSON.
+    pub webhook: Option<Secret>,
+    /// Is fetched after each check.
+    pub heartbeat: Option<Secret>,
+    /// How often both copies are compared.
+    pub verify: Verify,
+}
+
+/// How often both copies of each mirror are compared.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Verify {
+    /// Once a month.
+    Monthly,
+    /// Not at all.
+    Never,
+}
+
+impl Reader<'_> {
+    /// `None` if there is no such section, or it has a problem.
+    pub(super) fn alerts(&mut self, file: &Section<'_>) -> Option<Alerts> {
+        file.entry("alerts")?;
+        let section = self.section(file, "alerts");
+        let mut refuse = |key: &str, message: &str| self.problem(section.place(key), section.path_of(key), message);
+        if section.has("smtp") && !section.has("mail") {
+            refuse("smtp", "needs a recipient; add `mail`");
+        } else if !section.broken && !["mail", "webhook", "heartbeat"].iter().any(|key| section.has(key)) {
+            refuse("mail", "nobody would be told; give `mail`, `webhook` or `heartbeat`, or delete `alerts`");
+        }
+        if self.legacy {
+            self.problem(file.place("alerts"), "alerts", "alerts need systemd, which ubuntu-7.10 lacks; delete them");
+        }
+        Some(Alerts {
+            mail: self.take(&section, "mail", net::mail_address),
+            smtp: self.url(&section, "smtp", "smtp"),
+            webhook: self.url(&section, "webhook", "http"),
+            heartbeat: self.url(&section, "heartbeat", "http"),
+            verify: self.one_of(&section, "verify", &form::VERIFY)?,
+        })
+    }
+
+    fn url(&mut self, section: &Section<'_>, key: &str, scheme: &str) -> Option<Secret> {
+        let (entry, path) = (section.entry(key)?, section.path_of(key));
+        let url = self.secret(entry, &path)?;
+        // A reference that was not looked up is checked when it is.
+        let starts = [format!("{scheme}://"), format!("{scheme}s://"), "env:".to_owned(), "file:".to_owned()];
+        let text = url.reveal();
+        if !starts.iter().any(|start| text.starts_with(start)) || (text.contains("://") && text.contains(' ')) {
+            self.problem(
+                entry.value.at,
+                path,
+                format!("is not a URL; it begins with {scheme}:// or {scheme}s://, and has no spaces"),
+            );
+        }
+        Some(url)
+    }
+}
+
+impl Alerts {
+    pub(super) fn write(&self, file: &mut File) -> Result<()> {
+        file.optional("alerts.mail", self.mail.as_deref())?;
+        for (key, url) in [("smtp", &self.smtp), ("webhook", &self.webhook), ("heartbeat", &self.heartbeat)] {
+            file.optional(&format!("alerts.{key}"), url.as_ref().map(Secret::reveal))?;
+        }
+        file.keyword("alerts.verify", self.verify)
+    }
+
+    /// A copy with placeholders for its URLs, for display.
+    #[must_use]
+    pub fn masked(self) -> Self {
+        let mask = |url: Option<Secret>| url.map(|_| Secret::new(MASK));
+        Self { smtp: mask(self.smtp), webhook: mask(self.webhook), heartbeat: mask(self.heartbeat), ..self }
+    }
+}
+
+impl Answers {
+    /// The answers with which the node of this index checks the pair's health: without the fencing's passwords, the files beside the
+    /// answers, and whatever changes while it makes no difference to that.
+    #[must_use]
+    pub fn for_monitoring(&self, index: usize) -> Self {
+        let mut answers = Self { networks: Vec::new(), ..self.clone() };
+        answers.fencing.method = answers.fencing.method.masked();
+        for (number, node) in answers.nodes.iter_mut().enumerate() {
+            let peer = Reach::Ssh { user: "root".to_owned(), host: node.name.clone(), port: None };
+            (node.ssh, node.host_key, node.erase) = (if number == index { Reach::Local } else { peer }, None, None);
+        }
+        for vm in &mut answers.vms {
+            vm.provisioning = Provisioning { tpm: vm.provisioning.tpm, ..Provisioning::default() };
+            if let VmSource::Made { uefi_variables, definition, disks, .. } = &mut vm.source {
+                (*uefi_variables, *definition) = (None, None);
+                disks.fill(Disk { bytes: 1 << 30, image: Image::Blank });
+            }
+        }
+        answers
+    }
+}

@@ -1,0 +1,100 @@
+//! Sends an alert from the machine that this runs on, with curl or sendmail. URLs reach curl on its standard input, never as arguments.
+
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::answers::{Alerts, Secret};
+use crate::node::local::Local;
+use crate::node::{Cmd, Transport as _};
+use crate::ui::report::words::harmless;
+
+/// What a webhook gets. Chat services show the field `text`.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Message {
+    pub(super) cluster: String,
+    /// The node that sends it.
+    pub(super) from: String,
+    pub(super) healthy: bool,
+    pub(super) subject: String,
+    pub(super) text: String,
+    pub(super) new: Vec<super::Problem>,
+    pub(super) resolved: Vec<super::Problem>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Channel {
+    Mail,
+    Webhook,
+}
+
+impl Channel {
+    /// Those that the answers have.
+    pub(super) fn all(alerts: &Alerts) -> Vec<Self> {
+        [alerts.mail.as_ref().map(|_| Self::Mail), alerts.webhook.as_ref().map(|_| Self::Webhook)]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
+    pub(super) fn send(self, alerts: &Alerts, message: &Message) -> Result<(), String> {
+        let cmd = match (self, &alerts.mail, &alerts.smtp, &alerts.webhook) {
+            (Self::Mail, Some(to), None, _) => {
+                Cmd::write_sh(r#"PATH=$PATH:/usr/sbin; exec sendmail -i "$1""#, [to]).stdin(mail(to, message))
+            }
+            (Self::Mail, Some(to), Some(url), _) => {
+                // A password must not travel in clear text.
+                let tls = if url.reveal().contains('@') { "ssl-reqd\n" } else { "" };
+                let options = config(&[("url", url.reveal()), ("mail-from", to), ("mail-rcpt", to)]);
+                Cmd::write_sh(include_str!("smtp.sh"), [mail(to, message)]).stdin(format!("{options}{tls}"))
+            }
+            (Self::Webhook, _, _, Some(url)) => {
+                let json = serde_json::to_string(message).map_err(|error| error.to_string())?;
+                curl(&[("url", url.reveal()), ("header", "Content-Type: application/json"), ("data-raw", &json)])
+            }
+            _ => return Ok(()),
+        };
+        run(cmd).map_err(|why| format!("{}: {why}", if self == Self::Mail { "mail" } else { "webhook" }))
+    }
+}
+
+pub(super) fn heartbeat(url: &Secret) -> Result<(), String> {
+    run(curl(&[("url", url.reveal())])).map_err(|why| format!("heartbeat: {why}"))
+}
+
+fn curl(options: &[(&str, &str)]) -> Cmd {
+    let words = "curl --disable --silent --show-error --fail --globoff --max-time 20 --output /dev/null --config -";
+    Cmd::write(words.split(' ')).stdin(config(options))
+}
+
+/// Lines for `curl --config`.
+fn config(options: &[(&str, &str)]) -> String {
+    options.iter().fold(String::new(), |mut text, (name, value)| {
+        let _ = writeln!(text, "{name} = \"{}\"", value.replace('\\', r"\\").replace('"', "\\\""));
+        text
+    })
+}
+
+fn mail(to: &str, message: &Message) -> String {
+    let subject: String =
+        message.subject.chars().map(|c| if c.is_ascii_graphic() { c } else { ' ' }).take(200).collect();
+    let date = jiff::fmt::rfc2822::to_string(&jiff::Zoned::now()).unwrap_or_default();
+    format!(
+        "From: \"hapair on {}\" <{to}>\nTo: {to}\nDate: {date}\nSubject: {subject}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\n\
+         Content-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit\n\n{}\n",
+        message.from,
+        harmless(&message.text)
+    )
+}
+
+fn run(cmd: Cmd) -> Result<(), String> {
+    let output =
+        Local::new().exec(&cmd.secret(true).timeout(Duration::from_secs(60))).map_err(|lost| lost.to_string())?;
+    match output.code {
+        0 => Ok(()),
+        127 => Err(format!("{}; for mail, install dma or set alerts.smtp", output.errors().trim())),
+        code => Err(output.errors().lines().last().map_or_else(|| format!("exit code {code}"), str::to_owned)),
+    }
+}

@@ -1,0 +1,166 @@
+//! `hapair shutdown` and `hapair startup`: the whole pair off, and on again.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::operation::{Operation, Options, Runner};
+use super::say;
+use crate::answers::{FencingMethod, Vm};
+use crate::exit;
+use crate::judge::status::ClusterStatus;
+use crate::node::local::Local;
+use crate::node::{At, Cmd, Lost, Pair, Transport};
+use crate::plan::operation::Invocation;
+use crate::run::failure::{Failure, failed, refused, unreachable};
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+
+/// Servers take minutes to boot.
+const LIMIT: Duration = Duration::from_secs(1200);
+const BETWEEN: Duration = Duration::from_secs(3);
+
+/// Shuts the VMs down and powers the nodes off. Returns the exit code once they no longer answer.
+///
+/// # Errors
+/// A state in which it is not safe (4), no node that answers (5), a held lock (7).
+pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+    let (answers, names) = (&setup.answers, setup.answers.names());
+    let runner = Runner::begin(setup, "shutdown", options)?;
+    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
+    let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
+    let unsafe_now = ["pool-full", "maintenance", "node-maintenance"];
+    let mut obstacles = status.troubles.iter().filter(|it| unsafe_now.contains(&it.name)).map(|it| it.what.clone());
+    // Without quorum the cluster runs nothing, and would not carry out a stop either.
+    let cluster = status.cluster().filter(|(_, view)| view.quorum);
+    let unclean = cluster.and_then(|(_, view)| view.nodes.iter().find(|node| node.unclean));
+    if let Some(what) = obstacles.next().or(unclean.map(|node| format!("{} has not been fenced yet", node.name))) {
+        return Err(refused(None, what, "`hapair status` says what to do").into());
+    }
+    let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
+    // The cluster may stop them one after the other.
+    let limit: u64 = answers.vms.iter().map(|vm| vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT)).sum();
+    let is_up = At::BOTH.map(|at| session.absent != Some(at));
+    let variables = json!({
+        "nodes": names,
+        "members": members.map(|node| &node.name).collect::<Vec<_>>(),
+        "cluster_runs": cluster.is_some(),
+        "cluster_node": cluster.map(|(at, _)| names[at]),
+        "first_is_up": is_up[0],
+        "second_is_up": is_up[1],
+        "limit": limit + 900,
+    });
+    let code = runner.execute(&session, Operation::load(setup, &Invocation::new("shutdown", variables))?)?;
+    if code != exit::DONE || options.dry_run || setup.local().is_some() {
+        return Ok(code);
+    }
+    let began = Instant::now();
+    for at in At::BOTH.into_iter().filter(|at| is_up[*at]) {
+        while ping(&session.pair, at).is_ok() && !options.cancel.requested() {
+            if began.elapsed() > LIMIT {
+                let what = format!("it still answers after {} minutes", LIMIT.as_secs() / 60);
+                return Err(failed(Some(names[at]), what, "`systemctl list-jobs` there shows what it waits for").into());
+            }
+            std::thread::sleep(BETWEEN);
+        }
+    }
+    if options.cancel.requested() {
+        return Ok(exit::INTERRUPTED);
+    }
+    say("The nodes no longer answer. Give them a minute before you cut the power.");
+    Ok(code)
+}
+
+/// Switches the nodes on, and waits until the VMs run. Returns the exit code.
+///
+/// # Errors
+/// A node that does not come up (5), a held lock (7).
+pub fn startup(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+    let names = setup.answers.names();
+    let runner = Runner::begin(setup, "startup", options)?;
+    let mut operation = Operation::load(setup, &Invocation::new("startup", json!({"nodes": names})))?;
+    let pair = setup.connect_even_one(!options.dry_run)?;
+    let off = silent(&pair)?;
+    if options.dry_run && !off.is_empty() {
+        let lines: Vec<String> = off.iter().map(|(at, _)| format!("{} would be switched on.", names[*at])).collect();
+        operation.preview = Some(lines.join("\n"));
+        return runner.show_offline(&operation);
+    }
+    for (at, _) in &off {
+        let peer = (off.len() == 1).then(|| &*pair.at(at.peer()).transport);
+        runner.note(match switch_on(&setup.answers.fencing.method, *at, peer) {
+            Ok(()) => format!("{} is switched on; waiting for it to boot", names[*at]),
+            Err(why) => format!("hapair can't switch {} on: {why}. Press its power button; waiting for it", names[*at]),
+        })?;
+    }
+    let began = Instant::now();
+    // Anew each time: a host key that is given as a fingerprint can only be fetched from a node that is up.
+    while let Some((at, lost)) = silent(&setup.connect_what_answers()?)?.first() {
+        if options.cancel.requested() {
+            return Ok(exit::INTERRUPTED);
+        }
+        if began.elapsed() > LIMIT {
+            let next = format!("check its console; to go on without it: hapair recover alone {}", names[at.peer()]);
+            return Err(Failure { next, ..unreachable(names[*at], lost) }.into());
+        }
+        std::thread::sleep(BETWEEN);
+    }
+    let session = runner.live(&Setup::connect_even_one, Needs::Both("the pair is started on both nodes"))?;
+    runner.execute(&session, operation)
+}
+
+fn ping(pair: &Pair, at: At) -> Result<(), Lost> {
+    let node = pair.at(at);
+    node.transport.reset();
+    node.exec(&Cmd::read(["true"])).map(drop)
+}
+
+/// The nodes that don't answer. One that refuses the login is not off.
+fn silent(pair: &Pair) -> Result<Vec<(At, Lost)>, Failure> {
+    let mut off = Vec::new();
+    for (at, reply) in At::BOTH.into_iter().zip(At::both(|at| ping(pair, at))) {
+        match reply {
+            Ok(()) => {}
+            Err(lost @ (Lost::Unreachable(_) | Lost::Dropped(_))) => off.push((at, lost)),
+            Err(lost) => return Err(unreachable(&pair.at(at).name, &lost)),
+        }
+    }
+    Ok(off)
+}
+
+/// Uses every device of the node, since both an outlet and the BMC may be off. Each is tried from the peer, and then from here.
+fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Transport>) -> Result<(), String> {
+    let order = |method: &FencingMethod| match method {
+        FencingMethod::Ipmi { nodes } => {
+            let bmc = &nodes[at];
+            let arguments = [&bmc.address, &bmc.user, bmc.privilege.as_deref().unwrap_or_default()];
+            Some(Cmd::write_sh(include_str!("power_on.sh"), arguments).stdin(format!("{}\n", bmc.password.reveal())))
+        }
+        FencingMethod::Agent { name, nodes } => {
+            let lines: String = nodes[at].iter().map(|(key, value)| format!("{key}={}\n", value.reveal())).collect();
+            Some(Cmd::write_sh(r#"PATH=$PATH:/usr/sbin; exec "$1""#, [name]).stdin(format!("{lines}action=on\n")))
+        }
+        _ => None,
+    };
+    let here = Local::new();
+    let mut result = Err("its fencing device can't do that".to_owned());
+    for cmd in fencing.single().iter().rev().filter_map(order).map(|cmd| cmd.secret(true)) {
+        for from in peer.into_iter().chain([&here as &dyn Transport]) {
+            let tried = match from.exec(&cmd) {
+                Ok(output) if output.ok() => Ok(()),
+                Ok(output) if output.code == 127 => Err("its fence agent is not installed here".to_owned()),
+                // A fence agent may repeat its parameters.
+                Ok(output) if cmd.stdin.ends_with(b"action=on\n") => Err(format!("exit code {}", output.code)),
+                Ok(output) => Err(output.errors().lines().last().unwrap_or("no reason given").to_owned()),
+                Err(lost) => Err(lost.to_string()),
+            };
+            let worked = tried.is_ok();
+            result = result.or(tried);
+            if worked {
+                break;
+            }
+        }
+    }
+    result
+}

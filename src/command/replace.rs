@@ -1,0 +1,235 @@
+//! `hapair node replace` and `replace-disk`. The install does the work; this makes sure of the direction, and records what differs.
+
+use std::io::IsTerminal as _;
+
+use anyhow::{Context as _, Result};
+use console::Term;
+use dialoguer::Input;
+use serde_json::json;
+
+use super::operation::{Operation, Options, Runner, node_named};
+use super::vm::described::validated;
+use super::{answers_file, install, say, vm};
+use crate::answers::edit;
+use crate::exit;
+use crate::judge::status::ClusterStatus;
+use crate::node::{At, Lost, host_key};
+use crate::pair::device::bytes;
+use crate::pair::drbd::mirror::{Mirror, Replica};
+use crate::pair::facts::{Depth, Facts};
+use crate::plan::operation::Invocation;
+use crate::plan::vm::VmOperation;
+use crate::run::failure::{Failure, refused, unreachable};
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+use crate::ui::report::style::Style;
+use crate::ui::theme::Theme;
+
+/// What is new.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Part {
+    /// The whole machine.
+    Machine,
+    /// The disk of the mirrors.
+    Disk,
+}
+
+/// New hardware, and how it differs from the answers.
+#[derive(Debug, Clone)]
+pub struct Replacement {
+    /// What is new.
+    pub part: Part,
+    /// Fingerprint of the new host key.
+    pub host_key: Option<String>,
+    /// The new backing device.
+    pub device: Option<String>,
+    /// Consent to destroy what it holds.
+    pub erase: Option<String>,
+}
+
+/// Runs it, and returns the exit code.
+///
+/// # Errors
+/// An unknown node (2), a value that is not valid (3), a state in which it is not safe (4), a node that does not answer or whose new host
+/// key is not confirmed (5), a held lock (7).
+pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) -> Result<u8> {
+    let at = node_named(&setup.answers, name)?;
+    let file = setup.file.as_deref().context("there is no answers file")?;
+    let command = format!("node {} {name}", if new.part == Part::Machine { "replace" } else { "replace-disk" });
+    let old_text = answers_file::text(file)?;
+    let set = |text: String, key: &str, value: Option<&str>| match value {
+        Some(value) => edit::set(&text, &format!("nodes[{}].{key}", at.index()), value),
+        None => Ok(text),
+    };
+    let mut text = set(set(old_text.clone(), "device", new.device.as_deref())?, "erase", new.erase.as_deref())?;
+    validated(setup, file, &text, None)?;
+
+    let runner = Runner::begin(setup, &command, options)?;
+    let session = runner.live(&Setup::connect_even_one, Needs::Only(at.peer()))?;
+    let status = ClusterStatus::look(&setup.answers, &session.pair);
+    // Half way through, the node looks healthy.
+    let marker = setup.state.join(format!("replacing-{name}"));
+    check_direction(setup, &status, at, marker.exists())?;
+    let variables = json!({"node": name, "peer": setup.answers.names()[at.peer()]});
+    let mut unstandby = Operation::load(setup, &Invocation::new("node-replace", variables))?;
+    match &status.nodes[at] {
+        Err(Lost::HostKey(_)) if new.part == Part::Machine && options.dry_run => {
+            unstandby.preview = Some(format!(
+                "{name} has a new host key, which you would have to confirm. Then the install would run: it copies all data to \
+                 {name}, and fences it once."
+            ));
+            return runner.show_offline(&unstandby);
+        }
+        Err(Lost::HostKey(_)) if new.part == Part::Machine => {
+            let fingerprint = accept_host_key(setup, at, new.host_key.as_deref())?;
+            text = set(text, "host_key", setup.answers.nodes[at].host_key.as_ref().and(Some(&fingerprint)))?;
+        }
+        Err(lost) => return Err(unreachable(name, lost).into()),
+        Ok(_) => {}
+    }
+
+    let mut next = validated(setup, file, &text, None)?;
+    let (facts, _) = next.read(&next.connect(false)?, Depth::Whole)?;
+    if device_size(&next, &facts, at).is_none() && new.device.is_none() && std::io::stdin().is_terminal() {
+        text = set(text, "device", Some(&ask_for_device(&next, &facts[at], at)?))?;
+        next = validated(setup, file, &text, None)?;
+    }
+    check_size(&next, &facts, at)?;
+    next.measure()?;
+    if !options.dry_run {
+        answers_file::write(&marker, b"")?;
+        if text != old_text {
+            answers_file::rewrite(file, text.as_bytes())?;
+            say(&format!("updated {}", file.display()));
+        }
+    }
+    if status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
+        let code = runner.execute(&session, unstandby)?;
+        // The install's own preview would stop at the standby.
+        if code != exit::DONE || options.dry_run {
+            return Ok(code);
+        }
+    }
+    drop((session, runner));
+
+    let options = options.clone();
+    let install = install::Run { command, steps: None, with_needs: false, continue_after_reboot: false, options };
+    let mut code = install::run(&next, &install)?;
+    if code == exit::DONE && !install.options.dry_run {
+        code = try_a_vm(&next, at, &install.options)?;
+        if code == exit::DONE {
+            std::fs::remove_file(&marker).with_context(|| format!("removing {}", marker.display()))?;
+        }
+    }
+    Ok(code)
+}
+
+/// The other node must have all data, and this one must not.
+fn check_direction(setup: &Setup, status: &ClusterStatus, at: At, continued: bool) -> Result<(), Failure> {
+    let [name, peer] = [at, at.peer()].map(|at| setup.answers.names()[at]);
+    let ours = || status.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty());
+    let disk = |mirror: &Mirror, at| mirror.on(at).map_or("not up", Replica::disk).to_owned();
+    let is_online = status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.online);
+    if !continued && is_online && ours().next().is_some() && ours().all(|mirror| disk(mirror, at) == "UpToDate") {
+        let what = format!("{name} is a member of the cluster, and its copies are up to date");
+        let next = format!("check the name; to change working hardware: hapair node drain {name}, then power it off");
+        return Err(refused(None, what, &next));
+    }
+    if let Some(mirror) = ours().find(|mirror| disk(mirror, at.peer()) != "UpToDate") {
+        let what =
+            format!("{peer} can't be copied from: its copy of {} is {}", mirror.resource, disk(mirror, at.peer()));
+        return Err(refused(None, what, "`hapair status` says what to do; keep the old disk until then"));
+    }
+    if !status.nodes[at.peer()].as_ref().is_ok_and(|node| node.cluster.as_ref().is_ok_and(|view| view.quorum)) {
+        return Err(refused(None, format!("{peer} has no quorum"), &format!("hapair recover alone {peer}")));
+    }
+    Ok(())
+}
+
+/// Replaces the known host key by the one that the user confirms, and returns its fingerprint.
+fn accept_host_key(setup: &Setup, at: At, given: Option<&str>) -> Result<String> {
+    let node = &setup.answers.nodes[at];
+    let lost = |lost: Lost| unreachable(&node.name, &lost);
+    let target = setup.target(node).context("this machine has no host key to check")?;
+    let keys = host_key::presented(&target).map_err(lost)?;
+    let best = keys.first().context("it presents no host key")?;
+    let shown = format!(
+        "it presents {}. On its own console, `ssh-keygen -lf {}` must print that",
+        best.fingerprint,
+        best.file()
+    );
+    let confirmed = match given {
+        Some(given) => keys.iter().find(|key| key.fingerprint == given.trim()),
+        None if std::io::stdin().is_terminal() => {
+            say(&format!("{} has a new host key: {shown}.", node.name));
+            say("Type yes if it does:");
+            (typed()? == "yes").then_some(best)
+        }
+        None => None,
+    };
+    let key = confirmed.ok_or_else(|| lost(Lost::HostKey(format!("{shown}; then give it with --host-key"))))?;
+    for file in host_key::replace(&target, key).map_err(lost)? {
+        say(&format!(
+            "warning: {} still has the old host key of {}; remove it with ssh-keygen -R",
+            file.display(),
+            node.name
+        ));
+    }
+    Ok(key.fingerprint.clone())
+}
+
+fn device_size(setup: &Setup, facts: &[Facts; 2], at: At) -> Option<u64> {
+    facts[at].size(&setup.answers.nodes[at].device, setup.answers.storage.create)
+}
+
+fn ask_for_device(setup: &Setup, facts: &Facts, at: At) -> Result<String> {
+    let node = &setup.answers.nodes[at];
+    say(&format!("{} has no {}. It has:", node.name, node.device));
+    for disk in &facts.disks {
+        say(&format!("  {} ({})", disk.path(), bytes(disk.bytes)));
+        disk.parts.iter().for_each(|part| say(&format!("    {} ({})", part.path, bytes(part.bytes))));
+    }
+    say("Which device is for the mirror?");
+    typed()
+}
+
+fn typed() -> Result<String> {
+    let line: String = Input::with_theme(&Theme::new(Style::here())).report(false).interact_on(&Term::stderr())?;
+    Ok(line.trim().to_owned())
+}
+
+fn check_size(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failure> {
+    let (node, peer) = (&setup.answers.nodes[at], &setup.answers.nodes[at.peer()].name);
+    let what = match [at, at.peer()].map(|at| device_size(setup, facts, at)) {
+        [None, _] => format!("there is no {}", node.device),
+        // Disks of the same nominal size differ a little; whether the data fits is for the install to say.
+        [Some(new), Some(old)] if new < old - old / 100 => {
+            format!("{} has {}, but the device of {peer} has {}", node.device, bytes(new), bytes(old))
+        }
+        _ => return Ok(()),
+    };
+    Err(refused(Some(&node.name), what, "create a partition that is large enough, and name it with --device"))
+}
+
+/// Moves the smallest VM that can move to the node, and back.
+fn try_a_vm(setup: &Setup, at: At, options: &Options<'_>) -> Result<u8> {
+    let name = setup.answers.names()[at];
+    let status = ClusterStatus::look(&setup.answers, &setup.connect(false)?);
+    if let Some(vm) = status.losses[at].taken_over.first() {
+        say(&format!("{vm} runs on {name}."));
+        return Ok(exit::DONE);
+    }
+    let movable = status.vms.iter().filter(|vm| vm.node.is_some() && vm.bound.is_none());
+    let Some(smallest) = movable.min_by_key(|vm| vm.memory_mib.unwrap_or(u64::MAX)) else {
+        say(&format!("warning: no running VM can move live, so none was tried on {name}; see `hapair status`"));
+        return Ok(exit::DONE);
+    };
+    for to in [at, at.peer()] {
+        match vm::run(setup, &smallest.name, &VmOperation::Move(to), options)? {
+            exit::DONE => {}
+            code => return Ok(code),
+        }
+    }
+    say(&format!("{} has run on {name}, which can take over again.", smallest.name));
+    Ok(exit::DONE)
+}

@@ -1,0 +1,93 @@
+//! The status in Prometheus' text format. `docs/hapair.rules.yml` has the alerts that go with it.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use super::Shown;
+use crate::exit;
+use crate::node::At;
+
+const HELP: &[(&str, &str)] = &[
+    ("healthy", "Whether hapair status finds nothing wrong."),
+    ("status_timestamp_seconds", "When the nodes were asked."),
+    ("troubles", "Problems that are not the consequence of another one."),
+    ("node_reachable", "Whether the node answers over SSH."),
+    ("node_online", "Whether the node is a member of the cluster and takes VMs."),
+    ("node_memory_free_bytes", "Memory that is available to VMs that start now."),
+    ("link_up", "Whether the node reaches its peer over this link of Corosync."),
+    ("pool_used_ratio", "How full the data or the metadata of the thin pool is."),
+    ("mirror_healthy", "Whether both copies are connected and up to date."),
+    ("vm_running", "Whether the cluster runs the VM on this node."),
+    ("vm_failover_ready", "Whether the running VM would start on the other node if its own were lost."),
+];
+
+/// The samples of each gauge.
+struct Gauges<'a> {
+    cluster: &'a str,
+    samples: BTreeMap<&'static str, String>,
+}
+
+impl Gauges<'_> {
+    fn set(&mut self, name: &'static str, labels: &[(&str, &str)], value: impl std::fmt::Display) {
+        let label = |(key, text): &(&str, &str)| {
+            format!("{key}=\"{}\"", text.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n"))
+        };
+        let labels: Vec<String> = [("cluster", self.cluster)].iter().chain(labels).map(label).collect();
+        let _ = writeln!(self.samples.entry(name).or_default(), "hapair_{name}{{{}}} {value}", labels.join(","));
+    }
+
+    fn flag(&mut self, name: &'static str, labels: &[(&str, &str)], value: bool) {
+        self.set(name, labels, u8::from(value));
+    }
+}
+
+pub(super) fn render(shown: &Shown<'_>) -> String {
+    let (status, answers) = (&shown.status, &shown.setup.answers);
+    let mut gauges = Gauges { cluster: &answers.cluster, samples: BTreeMap::new() };
+    gauges.flag("healthy", &[], shown.code() == exit::DONE);
+    gauges.set("status_timestamp_seconds", &[], jiff::Timestamp::now().as_second());
+    // Two samples must not have the same labels.
+    let mut troubles: BTreeMap<_, usize> = BTreeMap::new();
+    for trouble in status.causes() {
+        *troubles.entry((trouble.name, trouble.node.as_deref(), trouble.resource.as_deref())).or_default() += 1;
+    }
+    for ((name, node, resource), count) in troubles {
+        let labels = [("name", name), ("node", node.unwrap_or_default()), ("resource", resource.unwrap_or_default())];
+        gauges.set("troubles", &labels, count);
+    }
+    for (at, name) in At::BOTH.into_iter().zip(answers.names()) {
+        let node = ("node", name);
+        gauges.flag("node_reachable", &[node], status.nodes[at].is_ok());
+        if let Some(view) = &status.view {
+            let online = view.node(name).is_some_and(|it| it.is_ready() && !it.standby && !it.maintenance);
+            gauges.flag("node_online", &[node], online);
+            for vm in &status.vms {
+                let runs = vm.role == "Started" && vm.node.as_deref() == Some(name);
+                gauges.flag("vm_running", &[("vm", &vm.name), node], runs);
+            }
+        }
+        let loss = &status.losses[at];
+        for vm in &loss.taken_over {
+            gauges.flag("vm_failover_ready", &[("vm", vm)], loss.would_start.contains(vm));
+        }
+        let Ok(reported) = &status.nodes[at] else { continue };
+        if let Some(memory) = reported.memory {
+            gauges.set("node_memory_free_bytes", &[node], memory.free_mib << 20);
+        }
+        for link in &reported.links {
+            gauges.flag("link_up", &[node, ("link", &link.number)], link.is_up());
+        }
+        for (part, percent) in reported.pool.iter().flat_map(|pool| [("data", pool.data), ("metadata", pool.metadata)])
+        {
+            gauges.set("pool_used_ratio", &[node, ("part", part)], format!("{}.{:02}", percent / 100, percent % 100));
+        }
+    }
+    for mirror in &status.mirrors {
+        gauges.flag("mirror_healthy", &[("resource", &mirror.resource)], mirror.healthy());
+    }
+    let family = |(name, help): &(&str, &str)| {
+        let samples = gauges.samples.get(name)?;
+        Some(format!("# HELP hapair_{name} {help}\n# TYPE hapair_{name} gauge\n{samples}"))
+    };
+    HELP.iter().filter_map(family).collect()
+}

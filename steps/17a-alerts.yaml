@@ -1,0 +1,61 @@
+id: alerts
+title: Let the nodes report when the pair is not healthy
+section: Monitoring tool
+why: |
+  A pair that has lost a node, a disk or a link goes on working, so nobody notices until the second failure. With `alerts`
+  in the answers, each node gets a copy of hapair, and a timer that judges the pair as `hapair status --health` does. Each
+  change is reported once. If you delete `alerts`, this step removes it all again.
+tutorial: |
+  The page has no alerts.
+trouble:
+  - "Nothing arrives: `hapair alerts test` shows the error of each node, and `journalctl -u hapair-alerts` that of the timer."
+  - "`this hapair does not run here`: it was built for a newer release or another processor. Use the Debian package."
+verify: "`hapair alerts test`, and `systemctl list-timers 'hapair-*'` on both nodes"
+needs: [vms]
+when: { alerts: [set, removed] }
+takes: half a minute
+actions:
+  - packages:
+      names: curl ca-certificates
+    when: &set { alerts: set }
+  - own-program: { path: /usr/local/lib/hapair/hapair }
+    when: *set
+  - file:
+      path: /etc/hapair/alerts.yaml
+      content: "{{ alerts.answers }}"
+      mode: "0600"
+      secret: "true"
+    when: *set
+  - file:
+      path: /usr/local/sbin/hapair-alerts
+      template: alerts/run.tera
+      mode: "0755"
+    when: *set
+  - file:
+      path: /usr/local/sbin/hapair-verify
+      template: alerts/verify.tera
+      mode: "0755"
+    when: *set
+  - file: { path: /etc/systemd/system/hapair-alerts.service, template: alerts/alerts.service.tera }
+    when: *set
+  - file: { path: /etc/systemd/system/hapair-alerts.timer, template: alerts/alerts.timer.tera }
+    when: *set
+  - file: { path: /etc/systemd/system/hapair-verify.service, template: alerts/verify.service.tera }
+    when: *set
+  - file: { path: /etc/systemd/system/hapair-verify.timer, template: alerts/verify.timer.tera }
+    when: *set
+  - service: { name: hapair-alerts.timer, enabled: "true", active: "true" }
+    when: *set
+  - service: { name: hapair-verify.timer, enabled: "{{ alerts.verify }}", active: "{{ alerts.verify }}" }
+    when: *set
+  - command:
+      title: stop the alerts
+      run:
+        - sh
+        - -c
+        - |
+          systemctl disable --now hapair-alerts.timer hapair-verify.timer
+          rm -f /etc/systemd/system/hapair-verify.* /usr/local/sbin/hapair-alerts /usr/local/sbin/hapair-verify \
+            /usr/local/lib/hapair/hapair /var/lib/hapair/alerts /etc/hapair/alerts.yaml /etc/systemd/system/hapair-alerts.*
+      unless: [test, "!", -e, /etc/systemd/system/hapair-alerts.timer]
+    when: { alerts: removed }

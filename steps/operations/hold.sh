@@ -1,0 +1,22 @@
+# Keeps everything stopped by a standby of the nodes "$@" that ends with their reboot. stop-all-resources would outlast it, and no VM
+# would start by itself when the power is back.
+in_standby() {
+	for node; do
+		[ "$(crm_attribute --node "$node" --name standby --lifetime reboot --query --quiet 2>/dev/null)" = on ] || return 1
+	done
+}
+
+apply() {
+	for node; do crm_attribute --node "$node" --name standby --lifetime reboot --update on || exit 1; done
+	tries=0
+	until in_standby "$@"; do
+		tries=$((tries + 1))
+		[ $tries -le 60 ] || { echo "the cluster has not recorded the standby" >&2; exit 1; }
+		sleep 1
+	done
+	crm_attribute --name stop-all-resources --delete
+}
+
+check() {
+	in_standby "$@" && [ "$(crm_attribute --name stop-all-resources --query --quiet --default false)" = false ]
+}

@@ -1,0 +1,31 @@
+usage: hapair shutdown
+title: Shut the pair down
+why: |
+  Shuts the VMs down where they run, and then powers both nodes off: nothing is moved, nobody is fenced,
+  and both copies are equal. Once both nodes have booted, the VMs start by themselves. Works while one
+  node is down.
+consent: All VMs are shut down, and the nodes are powered off.
+refused:
+  - a pool is full, because the stop would hang and the node would be fenced
+  - the cluster is in maintenance mode, or a lost node has not been fenced yet
+example: { limit: 900, members: [], cluster_runs: true, first_is_up: true, second_is_up: true }
+actions:
+  - on: "{{ cluster_node }}"
+    if: cluster_runs
+    script:
+      title: shut all VMs down
+      files: [stop_all.sh]
+      wait: "{{ limit }}"
+  - on: "{{ cluster_node }}"
+    if: cluster_runs
+    script:
+      title: keep them off until the next boot
+      files: [hold.sh]
+      more_args: members
+  - on: "{{ nodes[1] }}"
+    if: second_is_up
+    script: { title: power off, files: [poweroff.sh] }
+  - on: "{{ nodes[0] }}"
+    if: first_is_up
+    script: { title: power off, files: [poweroff.sh] }
+summary: The VMs are off, and the nodes are powering off. `hapair startup` switches them on again.

@@ -1,0 +1,37 @@
+usage: hapair update
+title: "Update {{ node }}"
+why: |
+  One node's turn in an update. The restart goes through the fencing device, which renews the proof that
+  it works. Where there is no valid proof, the node is rebooted instead.
+refused:
+  - the pair is not healthy, or `hapair node drain` would be refused
+example: { run: "1", minors: "0", resync: true, modules: [drbd], method: ipmi, proof: "1", fence: true, reboot: false }
+actions:
+  - on: "{{ node }}"
+    script: { title: note that the update has begun, files: [update_note.sh], args: ["{{ proof }}"] }
+  - include: node-drain
+  - on: "{{ node }}"
+    script: { title: upgrade the packages, files: [apt.sh, upgrade.sh], timeout: 14400 }
+  - on: "{{ node }}"
+    script: { title: check that the newest kernel has what the pair needs, files: [kernel.sh], more_args: modules }
+  - on: "{{ node }}"
+    if: fence
+    script: { title: write everything to disk, files: [flush.sh], args: ["{{ run }}"] }
+  - if: fence
+    action:
+      fencing-shot: &trial
+        nodes: ["{{ nodes[0] }}", "{{ nodes[1] }}"]
+        victim: "{{ node }}"
+        method: "{{ method }}"
+        renews: "{{ proof }}"
+  - if: fence
+    action:
+      fencing-proof: *trial
+  - on: "{{ node }}"
+    if: reboot
+    action:
+      node-reboot: { limit: 1800 }
+  - include: node-resume
+  - on: "{{ node }}"
+    script: { title: note that the update is complete, files: [update_note.sh] }
+summary: "{{ node }} is up to date, and back in the pair."

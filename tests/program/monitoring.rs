@@ -1,0 +1,117 @@
+//! Metrics as promtool judges them, and alerts as a mail server and a webhook receive them.
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
+
+use std::io::{BufRead as _, BufReader, Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
+use std::path::Path;
+use std::thread::JoinHandle;
+
+use crate::web::simulated::Cluster;
+
+fn promtool(arguments: &[&str], input: &str) {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let run = duct::cmd(root.join("target/tools/promtool/usr/bin/promtool"), arguments).dir(root).stdin_bytes(input);
+    let output = run.stderr_to_stdout().stdout_capture().unchecked().run().expect("promtool: run tests/tools test");
+    assert!(output.status.success(), "{}\n{input}", String::from_utf8_lossy(&output.stdout));
+}
+
+#[test]
+fn metrics_and_rules_pass_promtool() {
+    let cluster = Cluster::new();
+    let metrics = || {
+        let output = cluster.pair.command(&["status", "--health", "--format", "prometheus"]).output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        promtool(&["check", "metrics"], &text);
+        text
+    };
+    let healthy = metrics();
+    assert!(
+        healthy.contains("\nhapair_healthy{cluster=\"office\"} 1\n") && !healthy.contains("hapair_troubles"),
+        "{healthy}"
+    );
+    cluster.lose_node2();
+    let degraded = metrics();
+    for line in ["hapair_healthy{cluster=\"office\"} 0", "hapair_node_reachable{cluster=\"office\",node=\"node2\"} 0"] {
+        assert!(degraded.lines().any(|found| found == line), "{line}: {degraded}");
+    }
+    promtool(&["check", "rules", "docs/hapair.rules.yml"], "");
+    let rules = include_str!("../../docs/hapair.rules.yml");
+    for name in rules.split(|c: char| !c.is_ascii_lowercase() && c != '_').filter(|word| word.starts_with("hapair_")) {
+        assert!(format!("{healthy}{degraded}").contains(&format!("\n{name}{{")), "the rules use {name}");
+    }
+}
+
+/// A server for one connection: its port, and what it has received.
+fn serve(talk: fn(BufReader<&TcpStream>) -> String) -> (u16, JoinHandle<String>) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    (port, std::thread::spawn(move || talk(BufReader::new(&listener.accept().unwrap().0))))
+}
+
+fn read_until(client: &mut BufReader<&TcpStream>, end: &str) -> String {
+    let mut text = String::new();
+    while !text.ends_with(end) && client.read_line(&mut text).unwrap() > 0 {}
+    text
+}
+
+fn smtp(mut client: BufReader<&TcpStream>) -> String {
+    let mut heard = String::new();
+    for reply in ["220 test", "250 test", "250 sender", "250 recipient", "354 go on", "250 queued"] {
+        client.get_mut().write_all(format!("{reply}\r\n").as_bytes()).unwrap();
+        heard += &read_until(&mut client, if reply.starts_with("354") { "\r\n.\r\n" } else { "\r\n" });
+    }
+    heard
+}
+
+fn http(mut client: BufReader<&TcpStream>) -> String {
+    let mut heard = read_until(&mut client, "\r\n\r\n");
+    let length = heard.lines().find_map(|line| line.strip_prefix("Content-Length: ")?.parse().ok()).unwrap_or(0);
+    client.by_ref().take(length).read_to_string(&mut heard).unwrap();
+    client.get_mut().write_all(b"HTTP/1.1 204 No Content\r\n\r\n").unwrap();
+    heard
+}
+
+/// Sends the test message as the first node would; the other one does not exist.
+fn send(alerts: &str) -> (i32, String) {
+    let folder = tempfile::tempdir().unwrap();
+    let answers = format!(
+        "cluster: office\nnodes:\n  - {{ name: a, ssh: local, address: 10.0.0.1 }}\n  - {{ name: b, ssh: 'root@127.0.0.1:9', address: 10.0.0.2 }}\n\
+         storage: {{ device: /dev/sda3 }}\nfencing: {{ method: ssh }}\nalerts: {alerts}\n"
+    );
+    std::fs::write(folder.path().join("hapair.yaml"), answers).unwrap();
+    let run = duct::cmd!(env!("CARGO_BIN_EXE_hapair"), "alerts", "send", "--state-dir", "state").dir(folder.path());
+    let output = run.env("no_proxy", "*").stderr_to_stdout().stdout_capture().unchecked().run().unwrap();
+    (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
+}
+
+#[test]
+fn a_message_arrives_by_mail_and_webhook() {
+    let [(mail_port, mail), (hook_port, hook), (beat_port, beat)] = [serve(smtp), serve(http), serve(http)];
+    let (code, said) = send(&format!(
+        "{{ mail: root@example.org, smtp: 'smtp://127.0.0.1:{mail_port}', webhook: 'http://127.0.0.1:{hook_port}/t0ken', \
+         heartbeat: 'http://127.0.0.1:{beat_port}/beat' }}"
+    ));
+    assert_eq!(code, 0, "{said}");
+    let [mail, hook, beat] = [mail, hook, beat].map(|server| server.join().unwrap());
+    assert!(
+        mail.contains("RCPT TO:<root@example.org>") && mail.contains("\r\nSubject: office: a test from a\r\n"),
+        "{mail}"
+    );
+    let (head, body) = hook.split_once("\r\n\r\n").unwrap();
+    assert!(head.starts_with("POST /t0ken ") && beat.starts_with("GET /beat "), "{head}\n{beat}");
+    assert_eq!(serde_json::from_str::<serde_json::Value>(body).unwrap()["from"], "a");
+}
+
+#[test]
+fn errors_name_the_channel_and_never_the_url() {
+    for (alerts, wanted, cause) in [
+        ("{ webhook: 'http://127.0.0.1:9/t0ken' }", 1, "webhook: curl: (7)"),
+        ("{ webhook: 't0ken' }", 3, "is not a URL"),
+        ("{ smtp: 'smtp://me:t0ken@127.0.0.1' }", 3, "needs a recipient"),
+        ("{ mail: '-oQ/tmp@example.org' }", 3, "not one plain mail address"),
+        ("{ verify: never }", 3, "nobody would be told"),
+    ] {
+        let (code, said) = send(alerts);
+        assert!(code == wanted && said.contains(cause) && !said.contains("t0ken"), "{alerts}: {code}: {said}");
+    }
+}

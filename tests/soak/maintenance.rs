@@ -1,0 +1,84 @@
+//! The events that are a longer command of hapair, straight through or killed half way.
+
+use anyhow::{Context, Result, ensure};
+use hapair::node::At;
+
+use crate::event::Run;
+use crate::lab::{CLUSTER, Lab, NODES};
+use crate::observe::until;
+
+/// `half_way` is text of the event at which it is killed.
+fn command(lab: &Lab, command: &str, run: Run, half_way: &str) -> Result<()> {
+    if run == Run::Straight {
+        return lab.hapair(command).map(drop);
+    }
+    lab.kill_hapair(command, half_way)?;
+    // A node may be booting. Only a refusal is tried again: a step that fails must not pass at the second attempt.
+    until("the command to continue", || match lab.hapair(command) {
+        Err(error) if ["exit status: 4", "exit status: 5"].iter().any(|it| format!("{error:#}").contains(it)) => {
+            Err(error)
+        }
+        result => Ok(result),
+    })?
+    .map(drop)
+}
+
+/// The node is off.
+pub(crate) fn replace(lab: &Lab, at: At, whole_machine: bool, run: Run) -> Result<()> {
+    lab.machine(if whole_machine { "replace-machine" } else { "replace-disk" }, at)?;
+    lab.machine("power-on", at)?;
+    until("the machine", || lab.ssh(at, "systemctl is-system-running --wait; :"))?;
+    let words = if whole_machine {
+        let key = lab.ssh(at, "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub | cut -d ' ' -f 2")?;
+        format!("node replace {} --host-key {key}", NODES[at])
+    } else {
+        format!("node replace-disk {}", NODES[at])
+    };
+    command(lab, &words, run, r#""step":"drbd-sync""#)
+}
+
+pub(crate) fn update(lab: &Lab, run: Run) -> Result<()> {
+    for at in At::BOTH {
+        lab.ssh(at, include_str!("publish.sh"))?;
+    }
+    let proofs = || Ok::<_, anyhow::Error>(lab.status()?["fencing"]["proved"].take());
+    let before = proofs()?;
+    command(lab, &format!("update --confirm {CLUSTER}"), run, "to come back as before")?;
+    let after = proofs()?;
+    for at in At::BOTH {
+        let version = lab.ssh(at, "dpkg-query -W -f '${Version}' soak")?;
+        ensure!(version == "2", "{} has the version {version}", NODES[at]);
+        let (old, new) = (&before[at.index()], &after[at.index()]);
+        ensure!(new["state"] == "proved" && new["last"] != old["last"], "the proof was not renewed: {new}");
+    }
+    Ok(())
+}
+
+pub(crate) fn shutdown(lab: &Lab, run: Run) -> Result<()> {
+    command(lab, &format!("shutdown --confirm {CLUSTER}"), run, "keep them off")?;
+    for at in At::BOTH {
+        until("the shutdown", || (lab.machine("is-on", at)? == "off").then_some(()).context("the node is still on"))?;
+    }
+    command(lab, "startup", run, "to join the cluster")
+}
+
+/// The new device takes the place of the two small partitions at the start of the data disk.
+pub(crate) fn grow_pool(lab: &Lab, run: Run) -> Result<()> {
+    const JOIN: &str = r"if [ -e /dev/ubdb2 ]; then
+        sfdisk -q --no-reread --no-tell-kernel --delete /dev/ubdb 2 && delpart /dev/ubdb 2 &&
+        echo ,128MiB | sfdisk -q --no-reread --no-tell-kernel -N 1 /dev/ubdb && resizepart /dev/ubdb 1 262144 && echo new; fi";
+    let sectors =
+        |at: At| -> Result<u64> { Ok(lab.ssh(at, "blockdev --getsz /dev/mapper/hapair-pool_tdata")?.trim().parse()?) };
+    let mut new = Vec::new();
+    for at in At::BOTH {
+        if !lab.ssh(at, JOIN)?.is_empty() {
+            new.push((at, sectors(at)?));
+        }
+    }
+    let run = if new.is_empty() { Run::Straight } else { run };
+    command(lab, "pool grow /dev/ubdb1", run, "lvextend")?;
+    for (at, before) in new {
+        ensure!(sectors(at)? > before + (100 << 11), "the pool of {} has not grown", NODES[at]);
+    }
+    Ok(())
+}
