@@ -102,7 +102,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
         }
         (VmEdit::Remove { disk }, Some(number)) => {
             let left = edit::remove(&text, &format!("vms[{number}]"))?;
-            remove(&request, *disk, &left, &validated(setup, file, &left, None)?)
+            remove(&request, *disk, &left, validated(setup, file, &left, None)?)
         }
         (VmEdit::Change { .. } | VmEdit::Remove { .. }, None) => Err(super::unknown(setup, vm).into()),
     }
@@ -231,7 +231,7 @@ fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
     Err(refused(None, what, "run hapair install first; it restarts no guest").into())
 }
 
-fn remove(request: &Request<'_>, disk: bool, text: &str, next: &Setup) -> Result<u8> {
+fn remove(request: &Request<'_>, disk: bool, text: &str, mut next: Setup) -> Result<u8> {
     let Request { setup, vm, options, file, .. } = *request;
     let runner = Runner::begin(setup, &format!("vm remove {vm}"), options)?;
     let (session, _) = runner.survey()?;
@@ -240,9 +240,11 @@ fn remove(request: &Request<'_>, disk: bool, text: &str, next: &Setup) -> Result
     // With the whole plan, more would be undone than what belongs to the VM.
     let first = plan.steps.first().map(|step| step.step.id.clone()).unwrap_or_default();
     let mut back = undo::prepared(&session.pair, &plan, Some(&first), &runner.history()?)?.plan;
-    let survey = &session.survey;
-    let alerts = alerts_step(next, &next.plan(&survey.platform, &survey.found, &Secrets::placeholders())?);
-    back.steps.splice(..0, alerts);
+    if next.answers.alerts.is_some() {
+        next.measure()?;
+        let without = next.plan(&session.survey.platform, &session.survey.found, &Secrets::placeholders())?;
+        back.steps.splice(..0, alerts_step(&next, &without));
+    }
     if disk {
         back.steps.extend(disk_is_gone(&setup.answers, vm).steps);
     }
