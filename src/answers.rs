@@ -5,6 +5,7 @@
 //! and the reference page come from it.
 
 mod alerts;
+mod backup;
 mod cib;
 pub mod edit;
 pub(crate) mod fencing;
@@ -27,11 +28,13 @@ pub mod written;
 use serde::Serialize;
 
 pub use alerts::{Alerts, Verify};
+pub use backup::{Backup, Schedule};
 pub use cib::{Cib, Score};
 pub(crate) use fencing::no_secret;
 pub use fencing::{ANOTHER_WAY, Bmc, Fencing, FencingMethod, GOES_WITH_THE_POWER};
 pub use hypervisor::{Accelerator, Hypervisor, HypervisorKind};
 pub use lab::LabProfile;
+pub use load::repository::Repository;
 pub use load::{LoadError, Loaded, Problem, Problems, Secrets, file, text};
 pub use networks::Network;
 pub use nodes::{NodeAnswers, Reach};
@@ -99,6 +102,9 @@ pub struct Answers {
     /// Who is told when the pair is not healthy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub alerts: Option<Alerts>,
+    /// The backups of the VMs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backup: Option<Backup>,
     /// Set only in a rehearsal; an answers file can't set it.
     #[serde(skip)]
     pub lab: Option<LabProfile>,
@@ -113,6 +119,14 @@ impl Answers {
     /// The VM with this name.
     pub fn vm(&self, name: &str) -> Option<&Vm> {
         self.vms.iter().find(|vm| vm.name == name)
+    }
+
+    /// Each secret, with a description.
+    pub fn secrets(&mut self) -> Vec<(String, &mut Secret)> {
+        let mut all = self.fencing.method.secrets();
+        all.extend(self.alerts.iter_mut().flat_map(Alerts::secrets));
+        all.extend(self.backup.iter_mut().flat_map(Backup::secrets));
+        all
     }
 
     /// Reasons not to carry out these answers although they are valid, each a sentence for the user.

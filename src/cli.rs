@@ -1,6 +1,7 @@
 //! The command line. Scripts rely on it: commands, options and their values stay as they are.
 
 pub mod alerts;
+pub mod backup;
 pub mod completions;
 pub mod man;
 pub mod node;
@@ -259,6 +260,9 @@ pub enum Command {
     /// Shows the packages and asks for confirmation. Each node is drained, upgraded, and restarted through its fencing device; the VMs
     /// keep running. Run it again to continue after an interruption.
     Update {
+        /// Upgrade to this release, the one after the nodes'; under Xen each guest is restarted once
+        #[arg(long, value_name = "ID")]
+        release: Option<String>,
         /// How to run it
         #[command(flatten)]
         args: OperationArgs,
@@ -268,6 +272,20 @@ pub enum Command {
         /// Confirm without a prompt: the name of the cluster
         #[arg(long, value_name = "CLUSTER")]
         confirm: Option<String>,
+    },
+    /// Back up, restore and verify VMs
+    ///
+    /// The repository and the schedule are set up by `install`, from the section `backup` of the answers file.
+    Backup {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// Skip this check of the preflight; can be repeated
+        #[arg(long, value_name = "NAME", global = true)]
+        ignore: Vec<String>,
+        /// What to do
+        #[command(subcommand)]
+        order: backup::BackupCommand,
     },
     /// Enlarge the pool of the VMs' disks
     Pool {
@@ -299,9 +317,9 @@ pub enum Command {
     ///
     /// They are set up by `install`, from the section `alerts` of the answers file.
     Alerts {
-        /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml]
-        #[arg(long, value_name = "FILE", global = true)]
-        answers: Option<PathBuf>,
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
         /// What to do
         #[command(subcommand)]
         order: alerts::AlertsCommand,

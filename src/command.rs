@@ -3,6 +3,7 @@
 pub mod alerts;
 pub mod answers_file;
 pub mod ask;
+pub mod backup;
 pub mod check;
 pub mod consent;
 pub mod drill;

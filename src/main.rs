@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use hapair::answers::load::{LoadError, Secrets};
 use hapair::cli::alerts::AlertsCommand;
+use hapair::cli::backup::BackupCommand;
 use hapair::cli::node::NodeRequest;
 use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
 use hapair::command::ask::{self, Then};
@@ -154,11 +155,12 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                 }
             }
         }
-        Command::Update { args, ignore, confirm } => {
+        Command::Update { release: _, args, ignore, confirm } => {
             let answers = needed(args.answers.clone(), "update")?;
             let setup = load_live(&answers, places, ignore, command::update::CHECKS)?;
             operate(&answers, &args, confirm, |how| command::update::run(&setup, how))
         }
+        Command::Backup { args, ignore, order } => backup(&args, places, ignore, order),
         Command::Pool { args, order: cli::pool::PoolCommand::Grow { devices, erase } } => {
             let answers = needed(args.answers.clone(), "pool")?;
             let setup = load_live(&answers, places, Vec::new(), &[])?;
@@ -174,10 +176,11 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = Setup::load(&answers, places, Secrets::Resolve)?;
             operate(&answers, &args, None, |how| command::power::startup(&setup, how))
         }
-        Command::Alerts { answers, order } => {
-            let setup = load_live(&needed(answers, "alerts")?, places, Vec::new(), &[])?;
+        Command::Alerts { args, order } => {
+            let answers = needed(args.answers.clone(), "alerts")?;
+            let setup = load_live(&answers, places, Vec::new(), &[])?;
             match order {
-                AlertsCommand::Test => command::alerts::test(&setup),
+                AlertsCommand::Test => operate(&answers, &args, None, |how| command::alerts::test(&setup, how)),
                 AlertsCommand::Send => command::alerts::send(&setup).map(|()| exit::DONE),
                 AlertsCommand::Check => command::alerts::check(&setup).map(|()| exit::DONE),
             }
@@ -208,6 +211,26 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Man { dir } => {
             cli::man::write(&dir)?;
             Ok(exit::DONE)
+        }
+    }
+}
+
+fn backup(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: BackupCommand) -> anyhow::Result<u8> {
+    use command::backup::{self, Choice, restore, verify};
+    let answers = needed(args.answers.clone(), "backup")?;
+    may_ignore(&ignore)?;
+    let is_restore = matches!(order, BackupCommand::Restore { .. });
+    let setup = if is_restore { Setup { ignore, ..load(&answers, places)? } } else { load_live(&answers, places, ignore, &[])? };
+    match order {
+        BackupCommand::Run { vms } => operate(&answers, args, None, |how| backup::run(&setup, &vms, how)),
+        BackupCommand::List { vm } => backup::list(&setup, vm.as_deref(), args.format),
+        BackupCommand::Verify { which, timeout } => {
+            operate(&answers, args, None, |how| verify::run(&setup, &which.into(), timeout, how))
+        }
+        BackupCommand::Restore { which, name, bridge, confirm } => {
+            let choice = Choice::from(which);
+            let request = restore::Request { name: name.unwrap_or_else(|| choice.vm.clone()), choice, bridge };
+            operate(&answers, args, confirm, |how| restore::run(&setup, &request, how))
         }
     }
 }

@@ -1,5 +1,6 @@
 //! What is known about the two machines: disks, links, DRBD, the cluster, fencing, guests.
 
+pub mod backup;
 pub mod cluster;
 pub mod device;
 pub mod drbd;

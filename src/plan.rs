@@ -190,7 +190,7 @@ fn reason(step: &Step, choices: &Choices) -> String {
     if choices.get("hypervisor").is_some_and(|kind| kind == "stand-in") && step.when.contains_key("hypervisor") {
         return "not rehearsed by this engine: it has no hypervisor".to_owned();
     }
-    if let Some(section) = ["networks", "alerts"].into_iter().find(|key| step.when.contains_key(*key)) {
+    if let Some(section) = ["networks", "alerts", "backup"].into_iter().find(|key| step.when.contains_key(*key)) {
         return format!("only with `{section}` in the answers");
     }
     let wanted: Vec<String> = step.when.iter().map(|(key, any)| format!("{key}: {}", any.0.join(" or "))).collect();

@@ -82,21 +82,23 @@ impl Alerts {
         file.keyword("alerts.verify", self.verify)
     }
 
-    /// A copy with placeholders for its URLs, for display.
-    #[must_use]
-    pub fn masked(self) -> Self {
-        let mask = |url: Option<Secret>| url.map(|_| Secret::new(MASK));
-        Self { smtp: mask(self.smtp), webhook: mask(self.webhook), heartbeat: mask(self.heartbeat), ..self }
+    /// Each URL, with a description.
+    pub(super) fn secrets(&mut self) -> Vec<(String, &mut Secret)> {
+        let urls = [("smtp", &mut self.smtp), ("webhook", &mut self.webhook), ("heartbeat", &mut self.heartbeat)];
+        urls.into_iter().filter_map(|(key, url)| Some((format!("the URL of alerts.{key}"), url.as_mut()?))).collect()
     }
 }
 
 impl Answers {
-    /// The answers with which the node of this index checks the pair's health: without the fencing's passwords, the files beside the
+    /// The answers with which the node of this index checks the pair's health: without the passwords of fencing and backups, the files beside the
     /// answers, and whatever changes while it makes no difference to that.
     #[must_use]
     pub fn for_monitoring(&self, index: usize) -> Self {
         let mut answers = Self { networks: Vec::new(), ..self.clone() };
         answers.fencing.method = answers.fencing.method.masked();
+        for (_, secret) in answers.backup.iter_mut().flat_map(super::Backup::secrets) {
+            *secret = Secret::new(MASK);
+        }
         for (number, node) in answers.nodes.iter_mut().enumerate() {
             let peer = Reach::Ssh { user: "root".to_owned(), host: node.name.clone(), port: None };
             (node.ssh, node.host_key, node.erase) = (if number == index { Reach::Local } else { peer }, None, None);

@@ -75,6 +75,8 @@ const fn secret(path: &'static str, need: Need, doc: &'static str) -> Field {
 }
 
 const BY_METHOD: Need = When("`method: ipmi` or `method: agent`");
+const BACKUP: Need = When("`backup`");
+const S3: Need = When("a repository on S3");
 const IPMI: Need = When("`method: ipmi`");
 
 /// Every key, in the order of the wizard's questions and of the reference page.
@@ -424,6 +426,20 @@ pub static FIELDS: &[Field] = &[
         "A URL that is fetched every minute, for a service that notices when that stops.",
     ),
     text("alerts.verify", &form::VERIFY, Default("monthly"), "How often both copies of each mirror are compared."),
+    field("backup", Kind::Section, Optional, "Backups of all VMs with restic; a timer on each node runs them."),
+    text("backup.repository", &form::REPOSITORY, BACKUP, "A folder that both nodes mount, sftp:USER@HOST:/folder, or s3:URL/BUCKET."),
+    secret("backup.password", BACKUP, "What the backups are encrypted with; keep a copy outside the pair."),
+    text("backup.host_key", &form::HOST_KEY, Optional, "Fingerprint of the SFTP server, unless root on both nodes knows its key."),
+    secret("backup.access_key", S3, "The access key."),
+    secret("backup.secret_key", S3, "The secret key."),
+    text("backup.schedule", &form::SCHEDULE, Default("daily"), "How often each VM is backed up; `weekly` is on Sundays."),
+    text("backup.at", &form::TIME, Default("02:00"), "When, by the nodes' clock; with `hourly` only the minute counts."),
+    text("backup.freeze", &form::FLAG, Default("true"), "Whether a guest agent freezes the guest's file systems for a moment."),
+    field("backup.keep", Kind::Section, Optional, "Which backups of each VM are kept; one rule is enough to keep one."),
+    text("backup.keep.last", &form::COUNT, Default("3"), "So many of the latest."),
+    text("backup.keep.daily", &form::COUNT, Default("7"), "The last one of so many days."),
+    text("backup.keep.weekly", &form::COUNT, Default("4"), "The last one of so many weeks."),
+    text("backup.keep.monthly", &form::COUNT, Default("6"), "The last one of so many months."),
 ];
 
 /// The field at a path of this table, such as `nodes[].ssh`.

@@ -7,6 +7,7 @@ pub(crate) mod net;
 pub(super) mod read;
 mod release;
 mod report;
+pub(super) mod repository;
 pub(super) mod secret;
 pub(crate) mod size;
 mod slip;

@@ -3,8 +3,7 @@
 use anyhow::{Context, Result};
 use serde::Serialize;
 
-use super::Answers;
-use super::edit;
+use super::{Answers, NodeAnswers, Vm, edit};
 
 /// An answers file with the content of `answers`. Its secrets are in clear text, so only its owner may have access to the file.
 ///
@@ -25,6 +24,7 @@ pub fn text(answers: &Answers) -> Result<String> {
         networks,
         vms,
         alerts,
+        backup,
         lab: _,
     } = answers;
     let mut file = File::default();
@@ -47,16 +47,30 @@ pub fn text(answers: &Answers) -> Result<String> {
     if let Some(alerts) = alerts {
         alerts.write(&mut file)?;
     }
-    Ok(file.0)
+    if let Some(backup) = backup {
+        backup.write(&mut file)?;
+    }
+    file.0.iter().try_fold(String::new(), |text, (path, value)| edit::set(&text, path, value))
 }
 
-/// The text so far.
+/// The keys of a VM with their values, as `hapair vm add` would set them.
+///
+/// # Errors
+/// As [`text`].
+pub fn vm_keys(vm: &Vm, nodes: &[NodeAnswers; 2]) -> Result<Vec<(String, String)>> {
+    let mut file = File::default();
+    vm.write(&mut file, "", nodes)?;
+    Ok(file.0.into_iter().map(|(path, value)| (path.trim_start_matches('.').to_owned(), value)).collect())
+}
+
+/// The paths and values so far.
 #[derive(Default)]
-pub(super) struct File(String);
+pub(super) struct File(Vec<(String, String)>);
 
 impl File {
+    #[allow(clippy::unnecessary_wraps, reason = "like the methods beside it, with which it is chained")]
     pub(super) fn set(&mut self, path: &str, value: &str) -> Result<()> {
-        self.0 = edit::set(&self.0, path, value)?;
+        self.0.push((path.to_owned(), value.to_owned()));
         Ok(())
     }
 

@@ -11,20 +11,21 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use self::deliver::{Channel, Message};
-use super::say;
+use super::operation::{Operation, Options, Runner};
 use crate::answers::Alerts;
-use crate::exit::{self, WrongUsage};
+use crate::exit::WrongUsage;
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::trouble::{PAIR_OPTIONS, Trouble};
 use crate::node::{At, Cmd, Pair};
+use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
+use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
 const RECORD: &str = "/var/lib/hapair/alerts";
-/// What the step `alerts` installs.
-const ON_NODE: &str = "/usr/local/sbin/hapair-alerts";
 /// After this many seconds without a check of the first node, the second takes over.
 const OVERDUE: i64 = 150;
 
@@ -69,19 +70,15 @@ fn this_node(setup: &Setup) -> Result<At, WrongUsage> {
 ///
 /// # Errors
 /// Answers without `alerts` (4).
-pub fn test(setup: &Setup) -> Result<u8> {
+pub fn test(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
-    let pair = setup.connect_even_one(true)?;
-    let results = At::both(|at| match pair.at(at).exec(&Cmd::write([ON_NODE, "send"])) {
-        Ok(output) if output.ok() => Ok(()),
-        Ok(output) if output.code == 127 => Err("the alerts are not set up there; run hapair install".to_owned()),
-        Ok(output) => Err(output.errors().trim().trim_start_matches("hapair: ").to_owned()),
-        Err(lost) => Err(lost.to_string()),
-    });
-    for (name, result) in setup.answers.names().into_iter().zip(&results) {
-        say(&format!("{name}: {}", result.as_ref().map_or_else(String::as_str, |()| "sent")));
+    let runner = Runner::begin(setup, "alerts test", options)?;
+    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
+    let mut operation = Operation::load(setup, &Invocation::new("alerts-test", json!({"run": run_id()})))?;
+    if let Some(absent) = session.absent {
+        operation.plan.steps.iter_mut().flat_map(|step| &mut step.actions).for_each(|it| it.instances[absent] = None);
     }
-    Ok(if results.iter().all(Result::is_ok) { exit::DONE } else { exit::STEP_FAILED })
+    runner.execute(&session, operation)
 }
 
 /// On a node: sends the test message.

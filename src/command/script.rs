@@ -185,7 +185,7 @@ fn passwords(setup: &Setup) -> Result<Vec<(String, String)>> {
             (format!("{words}, which it asks for"), "''".to_owned())
         }
     };
-    Ok(answers.fencing.method.secrets().into_iter().map(word).collect())
+    Ok(answers.secrets().into_iter().map(word).collect())
 }
 
 /// The part of the script that reads or generates the secrets that the steps use.

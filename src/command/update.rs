@@ -24,7 +24,7 @@ const HEALTH: &str = "health";
 pub const CHECKS: &[&str] = &[HEALTH, LIVE_MIGRATION, MEMORY_SHORT];
 
 /// Troubles that a pair may live with, or that the drain judges itself.
-const TOLERATED: &[&str] = &["vm-stopped", "fencing-not-proved", "pool-filling", MEMORY_SHORT];
+const TOLERATED: &[&str] = &["vm-stopped", "fencing-not-proved", "pool-filling", "backup-overdue", "backup-not-pruned", MEMORY_SHORT];
 /// How long the pair gets to become healthy after the first node's turn.
 const SETTLE: Duration = Duration::from_secs(180);
 const NEEDS: Needs = Needs::Both("an update needs both nodes");

@@ -82,7 +82,7 @@ fn forced_off(pair: &Pair, vm: &VmState<'_>) -> Option<String> {
     })
 }
 
-fn unknown(setup: &Setup, name: &str) -> WrongUsage {
+pub(super) fn unknown(setup: &Setup, name: &str) -> WrongUsage {
     let names: Vec<&str> = setup.answers.vms.iter().map(|vm| vm.name.as_str()).collect();
     let known = if names.is_empty() { "nor any other".to_owned() } else { format!("only {}", names.join(", ")) };
     WrongUsage(format!("there is no VM {name} in the answers, {known}"))
@@ -94,7 +94,7 @@ fn no_cluster(why: Option<&String>) -> Failure {
 }
 
 /// One VM's part of the pair's live state, with the volumes in the pools: one round trip to each node.
-fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<VmState<'a>, Failure> {
+pub(super) fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<VmState<'a>, Failure> {
     let (answers, nodes) = (&session.setup.answers, session.setup.answers.names());
     let per_vm = answers.storage.layout == Layout::DrbdPerVm;
     let (status, pools) = ClusterStatus::quick_look(answers, &session.pair, per_vm.then(|| lvm::look("")).as_ref());

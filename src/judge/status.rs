@@ -1,5 +1,6 @@
 //! The current state of a pair: what was found, what is wrong, and how to fix it. Nothing here changes anything.
 
+pub mod backup;
 mod checks;
 pub mod corosync;
 mod follows;
@@ -48,6 +49,8 @@ pub struct ClusterStatus {
     pub fencing: Fencing,
     /// What would happen if a node were lost now.
     pub losses: [Loss; 2],
+    /// The backups of each VM; empty if the answers ask for none.
+    pub backups: Vec<backup::BackupStatus>,
     /// Everything that is wrong.
     pub troubles: Vec<Trouble>,
 }
@@ -215,9 +218,11 @@ impl ClusterStatus {
             }
         }
         troubles.extend(unproved);
+        let backups = backup::all(seen);
+        troubles.extend(backup::troubles(seen, &backups));
         follows::mark(seen, &mut troubles);
         name_the_working_node(seen, &mut troubles);
-        Self { nodes, view, vms, mirrors, fencing, losses, troubles }
+        Self { nodes, view, vms, mirrors, fencing, losses, backups, troubles }
     }
 
     /// The troubles that are not caused by another one.

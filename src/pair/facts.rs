@@ -61,9 +61,11 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/product_name",
     ALERTS_TIMER,
+    BACKUP_TIMER,
 ];
 
 const ALERTS_TIMER: &str = "/etc/systemd/system/hapair-alerts.timer";
+const BACKUP_TIMER: &str = "/etc/systemd/system/hapair-backup.timer";
 
 /// The facts about a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -104,6 +106,8 @@ pub struct Facts {
     pub presence: presence::Presence,
     /// An install has set up the alerts.
     pub has_alerts: bool,
+    /// An install has set up the backups.
+    pub has_backup: bool,
     /// UUIDs and machine types of VMs.
     pub vm_identities: vm_identity::VmIdentities,
     /// The package manager, and the disk space it has.
@@ -310,6 +314,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         disks: blocks.disks,
         volumes: blocks.volumes,
         has_alerts: !file(ALERTS_TIMER).is_empty(),
+        has_backup: !file(BACKUP_TIMER).is_empty(),
         vm_identities: vm_identity::parse(vms),
         software: software::parse(software),
         firewall: firewall::parse(firewall, &file("/etc/ufw/ufw.conf"), presence.running("firewalld")),

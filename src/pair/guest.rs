@@ -5,8 +5,10 @@
 //! pure: it only parses text.
 
 mod domain;
+pub mod isolated;
 mod password;
 pub mod taken;
+mod tree;
 mod xl;
 
 use serde::{Deserialize, Serialize};

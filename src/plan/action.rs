@@ -7,6 +7,7 @@
 //!
 //! A judgement covers *everything* that the orders set; otherwise a half-done action would count as done.
 
+pub mod backup_job;
 pub mod boot_entry;
 pub mod bridge;
 pub mod cd;
@@ -198,6 +199,8 @@ kinds! {
     "no-standby" => no_standby::NoStandby on Pair;
     /// No probe result from before an agent was installed.
     "stale-probes" => stale_probes::StaleProbes on Pair;
+    /// A backup, restore or test of a backup, which runs by itself on a node.
+    "backup-job" => backup_job::BackupJob on Node;
     /// A planned reboot.
     "node-reboot" => node_reboot::NodeReboot on Node;
     /// A state of the cluster or of DRBD, as one node sees it.

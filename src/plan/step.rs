@@ -177,6 +177,7 @@ mod tests {
                 "boot",
                 "vms",
                 "alerts",
+                "backups",
                 "verify"
             ]
         );

@@ -3,6 +3,7 @@
 //! Nothing here depends on what is running, so a plan that was rendered before a reboot is still valid after it.
 
 mod alerts;
+pub mod backup;
 mod media;
 mod vm;
 
@@ -28,7 +29,7 @@ use crate::plan::step::when::Choices;
 
 pub(crate) use vm::{UEFI_VOLUME, UPLOADS, backing, vm_folder, vm_macs, volume_mib, volumes};
 use vm::{image, mirrored, vm_variables};
-pub use vm::{mirror, vm_disk};
+pub use vm::{mirror, uuid, vm_disk};
 
 /// Facts that were found on the nodes and stay the same for a run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -51,6 +52,8 @@ pub struct Found {
     pub defined: BTreeSet<String>,
     /// An earlier install has set up the alerts.
     pub has_alerts: bool,
+    /// An earlier install has set up the backups.
+    pub has_backup: bool,
 }
 
 /// Everything that the variables are built from.
@@ -106,6 +109,7 @@ impl Source<'_> {
             "networks": answers.networks.iter().map(network).collect::<Vec<_>>(),
             "vms": self.vms(),
             "alerts": alerts::variables(answers, at),
+            "backup": backup::variables(answers),
             "platform": self.platform,
             "secrets": self.secrets,
         })
@@ -154,6 +158,7 @@ impl Source<'_> {
         variables["secret"] = json!(masked(&text).is_some());
         variables["text"] = json!(text);
         variables["packages"] = json!(self.guest_packages(vm).join(" "));
+        variables["backup"] = backup::of_vm(self.answers, vm, &variables);
         variables
     }
 
@@ -245,7 +250,8 @@ impl Source<'_> {
                 ("initial_sync", word(answers.storage.initial_sync)),
                 ("ssh_port", if self.found.ssh_ports == [None; 2] { "usual" } else { "other" }.to_owned()),
                 ("networks", if answers.networks.is_empty() { "none" } else { "set" }.to_owned()),
-                ("alerts", alerts::choice(answers, self.found.has_alerts).to_owned()),
+                ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
+                ("backup", presence(answers.backup.is_some(), self.found.has_backup)),
                 ("mirror", if answers.packages.mirror.is_some() { "set" } else { "none" }.to_owned()),
             ]
             .map(|(key, value)| (key.to_owned(), value)),
@@ -300,6 +306,16 @@ fn given(section: impl Serialize) -> Value {
         }
     }
     variables
+}
+
+/// For `when`: whether the answers have a section, or no longer have one that is installed.
+fn presence(in_answers: bool, installed: bool) -> String {
+    match (in_answers, installed) {
+        (true, _) => "set",
+        (false, true) => "removed",
+        (false, false) => "none",
+    }
+    .to_owned()
 }
 
 fn network(network: &Network) -> Value {

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use clap::ValueEnum as _;
 
 use crate::answers::load::Secrets as SecretValues;
-use crate::answers::{Alerts, Answers, HypervisorKind, LabProfile, NodeAnswers, Reach, Secret, Vm, VmSource, load};
+use crate::answers::{Answers, HypervisorKind, LabProfile, MASK, NodeAnswers, Reach, Secret, Vm, VmSource, load};
 use crate::exit::WrongUsage;
 use crate::node::local::Local;
 use crate::node::ssh::{self, Ssh};
@@ -369,6 +369,7 @@ impl Setup {
             vm_identities: facts::vm_identity::of_pair(facts.each_ref().map(|facts| &facts.vm_identities)),
             defined: facts.iter().flat_map(|facts| facts.vm_identities.defined.iter().cloned()).collect(),
             has_alerts: facts.iter().any(|facts| facts.has_alerts),
+            has_backup: facts.iter().any(|facts| facts.has_backup),
             ssh_ports: At::BOTH.map(port),
             // Both nodes have the same files, but in the middle of an install only one may have them.
             drbd_minors: facts.iter().rev().flat_map(|facts| facts.presence.drbd_minors.iter().cloned()).collect(),
@@ -405,10 +406,9 @@ impl Setup {
     /// As [`Setup::plan`].
     pub fn plan_by_hand(&self, platform: &Platform, found: &Found) -> Result<Plan> {
         let mut answers = self.answers.clone();
-        for (number, (_, secret)) in answers.fencing.method.secrets().into_iter().enumerate() {
+        for (number, (_, secret)) in answers.secrets().into_iter().enumerate() {
             *secret = Secret::new(format!("{}{}", Secrets::NAMED, number + 1));
         }
-        answers.alerts = answers.alerts.map(Alerts::masked);
         hide_guest_secrets(&mut answers);
         self.plan_of(&answers, platform, found, &Secrets::placeholders())
     }
@@ -420,7 +420,7 @@ impl Setup {
     pub fn shown_plan(&self, platform: &Platform, found: &Found) -> Result<Plan> {
         let mut answers = self.answers.clone();
         answers.fencing.method = answers.fencing.method.masked();
-        answers.alerts = answers.alerts.map(Alerts::masked);
+        answers.secrets().into_iter().for_each(|(_, secret)| *secret = Secret::new(MASK));
         hide_guest_secrets(&mut answers);
         self.plan_of(&answers, platform, found, &Secrets::placeholders())
     }

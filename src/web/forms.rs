@@ -87,6 +87,9 @@ const DEVICE: Field = option("device", "Partition for the mirror, if its name di
 const ERASE: Field = option("erase", "Serial number of its disk, to destroy what it holds", "");
 const MACHINE: &[Field] = &[option("host-key", "Fingerprint of the new host key", "SHA256:…"), DEVICE, ERASE];
 const POOL: &[Field] = &[argument("device", "Empty disk or partition, on both nodes", "/dev/sdb")];
+const ID: Field = option("id", "Id of the backup, if not the latest", "0ff78386");
+const AS: Field = option("as", "Name of a new VM", "web-copy");
+const RELEASE: Field = option("release", "Next release, for an upgrade to it", "debian-13");
 
 const fn form(id: &'static str, verb: &'static str, command: &'static [&'static str]) -> Form {
     Form { id, verb, command, given: &["name"], fields: &[] }
@@ -117,7 +120,17 @@ const FORMS: &[Form] = &[
     form("node-reboot", "Reboot", &["node", "reboot"]),
     Form { fields: MACHINE, ..form("node-replace", "Replace machine", &["node", "replace"]) },
     Form { fields: &[DEVICE, ERASE], ..form("node-replace-disk", "Replace disk", &["node", "replace-disk"]) },
-    Form { given: &[], ..form("update", "Update", &["update"]) },
+    Form { given: &[], fields: &[RELEASE], ..form("update", "Update", &["update"]) },
+    Form { given: &[], ..form("backup-run", "Back up all VMs", &["backup", "run"]) },
+    form("backup-vm", "Back up", &["backup", "run"]),
+    Form { fields: &[ID], ..form("backup-verify", "Verify a backup", &["backup", "verify"]) },
+    Form { fields: &[ID, AS, BRIDGE], ..form("backup-restore", "Restore", &["backup", "restore"]) },
+    Form {
+        given: &[],
+        fields: &[argument("name", "Name of the VM in the backup", "web"), ID, AS, BRIDGE],
+        ..form("backup-restore-any", "Restore", &["backup", "restore"])
+    },
+    Form { given: &[], ..form("alerts-test", "Test the alerts", &["alerts", "test"]) },
     Form { given: &[], fields: POOL, ..form("pool-grow", "Grow pool", &["pool", "grow"]) },
     Form { given: &[], ..form("shutdown", "Shut the pair down", &["shutdown"]) },
     Form { given: &[], ..form("startup", "Start the pair", &["startup"]) },

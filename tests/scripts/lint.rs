@@ -11,11 +11,16 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "version": "test",
         "pace": 1,
         "alerts": { "lab": "" },
-        "storage": { "resource": "r0" },
+        "cluster": "office",
+        "backup": {
+            "user": "save", "host": "nas", "port": 22, "host_key": "", "schedule": "daily", "at": "02:00", "keep": "--keep-last 1",
+            "freeze": true,
+        },
+        "storage": { "resource": "r0", "shared_mount": "" },
         "hypervisor": { "kind": "kvm" },
         "vm": { "name": "web", "media": "/var/lib/hapair-media/web" },
         "platform": { "paths": { "fence_peer": "/usr/local/sbin/hapair-fence-peer" } },
-        "node": { "name": "node1" },
+        "node": { "name": "node1", "number": 0 },
         "peer": { "name": "node2" },
         "drbd": { "volumes": 1000 },
     });
@@ -26,6 +31,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "network/bridge.tera",
         "vm/media.tera",
         "vm/apparmor.tera",
+        "backup/program.tera",
         "alerts/run.tera",
         "alerts/verify.tera",
     ] {

@@ -56,6 +56,7 @@ impl Reader<'_> {
         let networks = self.networks(&file);
         let vms = self.vms(&file);
         let alerts = self.alerts(&file);
+        let backup = self.backup(&file);
         if let (Some(platform), Some(hypervisor), Some(fencing)) = (&platform, &hypervisor, &fencing) {
             for (section, key, message) in unsupported(platform, hypervisor.kind, &fencing.method) {
                 self.problem(file.place(section), format!("{section}.{key}"), message);
@@ -85,6 +86,7 @@ impl Reader<'_> {
             networks: networks?,
             vms: vms?,
             alerts,
+            backup,
         };
         for (path, message) in provisioning::conflicts(&answers) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);

@@ -1,6 +1,6 @@
 //! The forms of single values: a description, a JSON Schema, and a function that checks them.
 
-use super::{net, release, size, value};
+use super::{net, release, repository, size, value};
 
 /// The form of a single value.
 #[derive(Debug)]
@@ -112,5 +112,9 @@ forms! {
     MAC: "a MAC address", Pattern("^[0-9A-Fa-f]{2}([:-][0-9A-Fa-f]{2}){5}$"), value::mac;
     MAIL: "a mail address", Pattern("^[A-Za-z0-9._+=-]+@[A-Za-z0-9._+=-]+$"), net::mail_address;
     VERIFY: "`monthly` or `never`", OneOf(&["monthly", "never"]), |text| VERIFY.choice(text);
+    REPOSITORY: "a folder, sftp:... or s3:...", Pattern("^(/|sftp:|s3:).+$"), repository::parse;
+    SCHEDULE: "`hourly`, `daily`, `weekly` or `never`", OneOf(&["hourly", "daily", "weekly", "never"]), |text| SCHEDULE.choice(text);
+    TIME: "a time of day", Pattern("^[0-9]{1,2}:[0-9]{2}$"), repository::time_of_day;
+    COUNT: "a number of backups", Integer(0, 9999), repository::count;
     CONFIG: "file:PATH", Pattern("^file:/.+$"), value::config;
 }

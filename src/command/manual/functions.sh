@@ -121,10 +121,11 @@ secret() {
     [ -n "$value" ] && printf '%s' "$value"
 }
 
-# filled: replaces the names of secrets in a text with their values, escaped for XML
+# filled: replaces the names of secrets in a text with their values; in an attribute of XML they are escaped
 filled() {
     awk 'function value(name,  text) {
         text = ENVIRON[name]
+        if ($0 !~ /="/) return text
         gsub(/&/, "\\&amp;", text); gsub(/</, "\\&lt;", text); gsub(/>/, "\\&gt;", text); gsub(/"/, "\\&quot;", text)
         return text
     }

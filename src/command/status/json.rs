@@ -24,6 +24,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
         "mirrors": status.mirrors.iter().map(|mirror| of_mirror(mirror, answers.names())).collect::<Vec<_>>(),
         "fencing": status.fencing,
         "losses": status.losses,
+        "backups": status.backups,
         "drift": shown.drift,
         "troubles": status.troubles,
         "checkpoints": shown.checkpoints,

@@ -64,6 +64,8 @@ pub struct Overview {
     verdict: Graded,
     /// Whether snapshots, rollbacks and growing are possible.
     per_vm: bool,
+    has_backup: bool,
+    has_alerts: bool,
     problems: Vec<Problem>,
     nodes: [NodeOverview; 2],
     links: Vec<Graded>,
@@ -109,6 +111,8 @@ struct VmOverview {
     mirror: Graded,
     memory: Option<String>,
     disks: Vec<String>,
+    /// `None` without `backup` in the answers.
+    backup: Option<Graded>,
 }
 
 impl Overview {
@@ -130,6 +134,8 @@ impl Overview {
         Self {
             verdict: grade.with(text::headline(&shown)),
             per_vm: answers.storage.layout == Layout::DrbdPerVm,
+            has_backup: answers.backup.is_some(),
+            has_alerts: answers.alerts.is_some(),
             problems: status.causes().map(problem).collect(),
             nodes: At::BOTH.map(|at| of_node(status, answers.names()[at], at)),
             links: links(status),
@@ -283,6 +289,10 @@ fn of_vm(status: &ClusterStatus, names: [&str; 2], own: &Vm, vm: &VmStatus) -> V
             || Grade::Idle.with("unknown"),
             |it| Grade::good_if(it.healthy(), Grade::Warning).with(At::BOTH.map(|at| copy(it, at)).join(", ")),
         ),
+        backup: status.backups.iter().find(|it| it.vm == vm.name).map(|it| {
+            let is_good = it.last.is_some() && it.failed.is_none() && !it.overdue;
+            Grade::good_if(is_good, Grade::Warning).with(it.words())
+        }),
         memory: vm.memory_mib.map(size),
         disks: own.disks().iter().map(|disk| size(disk.bytes >> 20)).collect(),
     }

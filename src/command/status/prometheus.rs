@@ -19,6 +19,7 @@ const HELP: &[(&str, &str)] = &[
     ("mirror_healthy", "Whether both copies are connected and up to date."),
     ("vm_running", "Whether the cluster runs the VM on this node."),
     ("vm_failover_ready", "Whether the running VM would start on the other node if its own were lost."),
+    ("backup_timestamp_seconds", "When the latest backup of the VM was taken."),
 ];
 
 /// The samples of each gauge.
@@ -84,6 +85,9 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
     }
     for mirror in &status.mirrors {
         gauges.flag("mirror_healthy", &[("resource", &mirror.resource)], mirror.healthy());
+    }
+    for (vm, time) in status.backups.iter().filter_map(|backup| Some((&backup.vm, backup.last?))) {
+        gauges.set("backup_timestamp_seconds", &[("vm", vm)], time.as_second());
     }
     let family = |(name, help): &(&str, &str)| {
         let samples = gauges.samples.get(name)?;

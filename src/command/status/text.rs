@@ -26,6 +26,12 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
             let _ = writeln!(text, "  {:14} {}", vm.name, of_vm(vm));
         }
     }
+    if !status.backups.is_empty() {
+        text.push_str("\nLatest backups\n");
+        for backup in &status.backups {
+            let _ = writeln!(text, "  {:14} {}", backup.vm, backup.words());
+        }
+    }
     text.push_str(&fencing(shown));
     text.push('\n');
     let [first, second] = &status.losses;

@@ -134,18 +134,23 @@ pub(in crate::command) fn validated(setup: &Setup, file: &Path, text: &str, besi
     Ok(next)
 }
 
+/// Refuses to replace a file beside the answers that has another content.
+pub(in crate::command) fn refuse_other_file(file: &Path, vm: &str, beside: Option<&Beside>) -> Result<()> {
+    let Some((name, text)) = beside else { return Ok(()) };
+    let place = file.with_file_name(name);
+    let differs = |there: Vec<u8>| !encoding::decode(&there).is_ok_and(|there| there.trim_end() == text.trim_end());
+    if std::fs::read(&place).is_ok_and(differs) {
+        let what = format!("{vm}: its configuration would replace {}, which is another one", place.display());
+        return Err(refused(None, what, "move that file away, or choose another name").into());
+    }
+    Ok(())
+}
+
 /// Applies a new or changed description of a VM: does what an install does for this VM, and nothing else.
 fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u8> {
     let Request { setup, vm, change, options, file } = *request;
     let mut next = validated(setup, file, text, beside)?;
-    if let Some((name, text)) = beside {
-        let place = file.with_file_name(name);
-        let differs = |there: Vec<u8>| !encoding::decode(&there).is_ok_and(|there| there.trim_end() == text.trim_end());
-        if std::fs::read(&place).is_ok_and(differs) {
-            let what = format!("{vm}: its configuration would replace {}, which is another one", place.display());
-            return Err(refused(None, what, "move that file away, or choose another name").into());
-        }
-    }
+    refuse_other_file(file, vm, beside)?;
     let (before, after) = (setup.answers.vm(vm), next.answers.vm(vm).context("the VM is not in the answers")?);
     if before.is_some_and(|before| setup.answers.mirrors_tpm(before)) && !after.provisioning.tpm {
         let what = format!("the TPM of {vm} can't be taken out: its state is a volume of the VM's mirror");
@@ -216,7 +221,7 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
 }
 
 /// The nodes check the pair against their own list of its VMs.
-fn alerts_step(setup: &Setup, plan: &Plan) -> Option<PlannedStep> {
+pub(in crate::command) fn alerts_step(setup: &Setup, plan: &Plan) -> Option<PlannedStep> {
     setup.answers.alerts.as_ref().and(plan.step("alerts")).cloned()
 }
 

@@ -80,7 +80,7 @@ pub struct NodeStatus {
     pub forecast: Option<Result<Forecast, String>>,
     /// Its guests; `None` if the hypervisor was not asked.
     pub guests: Option<Guests>,
-    /// What the VMs' agent and `hapair recover` have noted, by the name of the file.
+    /// What the VMs' agent, `hapair recover` and the backups have noted, by the name of the file.
     pub notes: BTreeMap<String, String>,
 }
 

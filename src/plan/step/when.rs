@@ -56,6 +56,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("tpm", &["true", "false"]),
     ("networks", &["none", "set"]),
     ("alerts", &["none", "set", "removed"]),
+    ("backup", &["none", "set", "removed"]),
     ("mirror", &["none", "set"]),
     ("ssh_port", &["usual", "other"]),
 ];

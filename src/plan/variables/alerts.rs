@@ -6,15 +6,6 @@ use serde_json::{Value, json};
 use crate::answers::{Answers, LabProfile, Verify, written};
 use crate::node::At;
 
-/// The value of `alerts` in `when`.
-pub(super) fn choice(answers: &Answers, installed: bool) -> &'static str {
-    match (&answers.alerts, installed) {
-        (Some(_), _) => "set",
-        (None, true) => "removed",
-        (None, false) => "none",
-    }
-}
-
 /// Null without `alerts` in the answers.
 pub(super) fn variables(answers: &Answers, at: At) -> Value {
     let Some(alerts) = &answers.alerts else { return Value::Null };

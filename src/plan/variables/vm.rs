@@ -219,7 +219,7 @@ pub(super) fn mac(cluster: &str, vm: &str) -> String {
 }
 
 /// A UUID of version 8 (RFC 9562), the same in each run and different for each VM.
-pub(super) fn uuid(cluster: &str, vm: &str) -> String {
+pub fn uuid(cluster: &str, vm: &str) -> String {
     let mut hash = Sha256::digest(format!("{cluster}/{vm}/uuid"));
     hash[6] = hash[6] & 0x0f | 0x80;
     hash[8] = hash[8] & 0x3f | 0x80;

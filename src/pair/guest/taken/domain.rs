@@ -1,7 +1,6 @@
 //! What the domain of an existing guest of libvirt says about it.
 
 mod adapt;
-mod tree;
 
 pub(super) use adapt::adapt;
 

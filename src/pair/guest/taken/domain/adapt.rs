@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use tera::{Context, Tera};
 use xot::Node;
 
-use super::tree::Tree;
 use crate::pair::guest::taken::Place;
+use crate::pair::guest::tree::Tree;
 
 /// The same disks, network cards and TPM as in hapair's own domains.
 const DISK: &str = include_str!("../../../../../templates/kvm/disk.xml.tera");

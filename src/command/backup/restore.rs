@@ -1,0 +1,313 @@
+//! `hapair backup restore`. A new VM enters the answers and the cluster only when its disks are complete: until then nothing can start it.
+
+use anyhow::{Context as _, Result};
+use serde_json::json;
+
+use super::{Choice, configured, describe, jobs};
+use crate::answers::load::value;
+use crate::answers::{Layout, Vm, edit};
+use crate::command::answers_file::{self, with_disk, with_vm};
+use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
+use crate::command::vm::described::{alerts_step, refuse_other_file, validated};
+use crate::command::{install, say, vm};
+use crate::exit;
+use crate::node::{At, Cmd, Pair};
+use crate::pair::backup::{Manifest, Saved, TPM_FILE};
+use crate::pair::cluster::ResourceView;
+use crate::pair::device::bytes;
+use crate::pair::drbd::Device;
+use crate::pair::facts::vm_identity::VmIdentity;
+use crate::pair::lvm::GROUP;
+use crate::plan::action::Action;
+use crate::plan::operation::{Invocation, run_id};
+use crate::plan::secrets::Secrets;
+use crate::plan::variables::{Source, UEFI_VOLUME, backing, backup, mirror, vm_disk};
+use crate::run::failure::{refused, unanswered};
+use crate::run::session::Session;
+use crate::run::setup::Setup;
+
+/// What to restore, and as what.
+#[derive(Debug, Clone)]
+pub struct Request {
+    /// The backup.
+    pub choice: Choice,
+    /// The VM's name on this pair.
+    pub name: String,
+    /// The bridge for all network cards of a new VM, or `none`.
+    pub bridge: Option<String>,
+}
+
+/// What `restore_note.sh` has noted of a restore that has not finished.
+#[derive(Debug)]
+struct Note {
+    id: String,
+    token: String,
+    written: bool,
+}
+
+impl Note {
+    fn read(pair: &Pair, vm: &str) -> Result<Option<Self>> {
+        let read = [Cmd::read(["cat", &format!("/var/lib/hapair/restore-{vm}")])];
+        let outputs = pair.read_both([&read, &read]).map_err(unanswered(pair))?;
+        let parse = |text: String| match text.split(' ').collect::<Vec<_>>()[..] {
+            [id, _, token, stage] => Some(Self { id: id.to_owned(), token: token.to_owned(), written: stage == "written" }),
+            _ => None,
+        };
+        Ok(outputs.iter().filter_map(|output| parse(output[0].line())).max_by_key(|note| note.written))
+    }
+}
+
+/// Runs it, and returns the exit code.
+///
+/// # Errors
+/// No such backup (2), a VM that would not be valid on this pair (3), a state in which it is not safe (4), a node that does not answer
+/// (5), a held lock (7).
+pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
+    configured(setup)?;
+    let (name, file) = (request.name.as_str(), setup.file.as_deref().context("there is no answers file")?);
+    value::vm_name(name).map_err(exit::WrongUsage)?;
+    let pair = setup.connect(false)?;
+    let note = Note::read(&pair, name)?;
+    // A backup that was made meanwhile must not take the place of the one that was begun.
+    let id = request.choice.id.clone().or(note.as_ref().map(|note| note.id.clone()));
+    let (saved, manifest) = Choice { id, ..request.choice.clone() }.find(setup, &pair)?;
+    let note = note.filter(|note| note.id == saved.id);
+    let restore = Restore { request, saved, manifest, token: note.as_ref().map(|note| note.token.clone()), options };
+    match setup.answers.vm(name) {
+        Some(_) if note.is_some_and(|note| note.written) => {
+            say(&format!("The disks of {name} were written by a run that was interrupted; this finishes it."));
+            restore.start(setup)
+        }
+        Some(vm) => restore.overwrite(setup, vm),
+        None => {
+            let (text, beside) = restore.answers_with_vm(setup, &answers_file::text(file)?)?;
+            let mut next = validated(setup, file, &text, beside.as_ref())
+                .with_context(|| format!("{name} would not be valid on this pair"))?;
+            refuse_other_file(file, name, beside.as_ref())?;
+            next.measure()?;
+            let keep = Edit::After(Box::new(|| {
+                if let Some((name, text)) = &beside {
+                    answers_file::write(&file.with_file_name(name), text.as_bytes())?;
+                }
+                answers_file::rewrite(file, text.as_bytes())?;
+                say(&format!("updated {}", file.display()));
+                Ok(())
+            }));
+            match restore.create(&next, keep)? {
+                exit::DONE if !options.dry_run => restore.start(&next),
+                code => Ok(code),
+            }
+        }
+    }
+}
+
+struct Restore<'a> {
+    request: &'a Request,
+    saved: Saved,
+    manifest: Manifest,
+    /// That of the job of an interrupted run, whose work is not repeated.
+    token: Option<String>,
+    options: &'a Options<'a>,
+}
+
+impl Restore<'_> {
+    fn command(&self) -> String {
+        format!("backup restore {}", self.request.name)
+    }
+
+    /// Whether it is to be the computer that was saved, and not a second one beside it.
+    fn keeps_identity(&self, setup: &Setup) -> bool {
+        self.request.name == self.saved.vm || setup.answers.vm(&self.saved.vm).is_none()
+    }
+
+    /// The answers with the new VM, and the file that it has beside them.
+    fn answers_with_vm(&self, setup: &Setup, text: &str) -> Result<(String, Option<(String, String)>)> {
+        let (answers, description, name) = (&setup.answers, &self.manifest.description, &self.request.name);
+        let (number, same) = (answers.vms.len(), self.keeps_identity(setup));
+        // A second computer with the first one's addresses would disturb it.
+        let bridge = self.request.bridge.as_deref().or((!same).then_some("none"));
+        let (mut keys, mut beside, mut macs) = (Vec::new(), None, description.macs.iter());
+        for (key, value) in &description.keys {
+            let last = key.rsplit('.').next().unwrap_or(key);
+            let is_addressing = key.starts_with("cloud_init.") && ["address", "gateway", "dns"].contains(&last);
+            match last {
+                "name" | "mac" => {}
+                "prefer" if !answers.names().contains(&value.as_str()) => {}
+                _ if bridge == Some("none") && (last == "bridge" || is_addressing) => {}
+                "bridge" => {
+                    keys.push((key.clone(), bridge.unwrap_or(value).to_owned()));
+                    keys.extend(macs.next().filter(|_| same).map(|mac| (key.replace("bridge", "mac"), mac.clone())));
+                }
+                "definition" | "user_data" => {
+                    let own = format!("{name}.{}", if last == "user_data" { "user-data" } else { value.rsplit('.').next().unwrap_or("xml") });
+                    let content = description.file.clone().unwrap_or_default();
+                    // The hypervisor refuses two guests with one UUID.
+                    let lines = content.lines().filter(|line| same || last == "user_data" || !is_uuid_line(line));
+                    beside = Some((own.replace('/', "-"), lines.map(|line| format!("{line}\n")).collect()));
+                    keys.push((key.clone(), own.replace('/', "-")));
+                }
+                _ => keys.push((key.clone(), value.clone())),
+            }
+        }
+        let mut text = with_vm(&edit::set(text, &format!("vms[{number}].name"), name)?, number, &keys)?;
+        for volume in self.manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME) {
+            // A mirror is a little larger than the answers say; this gives one of exactly the old size.
+            let mirrored = description.mirrored && answers.storage.layout == Layout::DrbdPerVm;
+            let mib = if mirrored { (volume.bytes >> 20).saturating_sub(1) } else { volume.bytes.div_ceil(1 << 20) };
+            text = with_disk(&text, number, volume.number as usize, mib << 20)?;
+        }
+        Ok((text, beside))
+    }
+
+    /// The operation that writes the volumes.
+    fn writing<'s>(&self, session: &Session<'s>, is_new: bool) -> Result<Operation<'s>> {
+        let Session { setup, survey, pair, .. } = session;
+        let (answers, name) = (&setup.answers, self.request.name.as_str());
+        let source = Source { answers, platform: &survey.platform, secrets: &Secrets::placeholders(), found: &survey.found };
+        let (vm, variables) = answers.vms.iter().zip(source.vms()).find(|(vm, _)| vm.name == name).context("the VM is not in the answers")?;
+        let targets = backup::targets(answers, vm, &variables);
+        let (mut volumes, mut peer_volumes, mut preview) = (String::new(), String::new(), describe(&self.saved));
+        for volume in &self.manifest.volumes {
+            let Some((_, target)) = targets.iter().find(|(number, _)| *number == volume.number) else {
+                let what = match volume.number {
+                    UEFI_VOLUME => "UEFI variables",
+                    UEFI_VOLUME.. => "TPM",
+                    number => {
+                        let what = format!("the backup has a disk {}, and {name} has not", number + 1);
+                        return Err(refused(None, what, "restore it as a new VM, with --as NAME").into());
+                    }
+                };
+                preview.push_str(&format!("\nwarning: the saved {what} can't be used here; what the guest kept there is missing."));
+                continue;
+            };
+            let arguments = volume.arguments(&self.saved.vm, target);
+            // Each node has a file of its own.
+            if volume.number == TPM_FILE {
+                peer_volumes.push_str(&arguments);
+            }
+            volumes.push_str(&arguments);
+        }
+        let token = self.token.clone().unwrap_or_else(run_id);
+        let jobs = jobs(pair, name);
+        let at = At::BOTH.into_iter().find(|at| jobs[*at].as_ref().is_some_and(|job| job.token == token)).unwrap_or(At::First);
+        let variables = json!({
+            "vm": name,
+            "id": self.saved.id,
+            "source": self.saved.vm,
+            "token": token,
+            "node": answers.names()[at],
+            "peer": answers.names()[at.peer()],
+            "volumes": volumes,
+            "peer_volumes": peer_volumes,
+            "is_new": is_new,
+            "overwrites": !is_new,
+        });
+        Ok(Operation { preview: Some(preview), ..Operation::load(setup, &Invocation::new("backup-restore", variables))? })
+    }
+
+    fn consent(&self, whose_disks: &str) -> Consent<'_> {
+        let question = format!("{whose_disks} are overwritten, and what they hold now is lost. Type the VM's name to continue");
+        Consent { name: &self.request.name, whose: "the VM", question, replan: None }
+    }
+
+    fn overwrite(&self, setup: &Setup, vm: &Vm) -> Result<u8> {
+        let name = &vm.name;
+        let as_new = "restore it as a new VM, with --as NAME";
+        if vm.config().is_some() {
+            return Err(refused(None, format!("{name} has a configuration of your own"), as_new).into());
+        }
+        if self.request.bridge.is_some() {
+            return Err(exit::WrongUsage(format!("--bridge is for a new VM; {name} exists, and keeps its network cards")).into());
+        }
+        let runner = Runner::begin(setup, &self.command(), self.options)?;
+        let (session, _) = runner.survey()?;
+        let state = vm::query(&session, name)?;
+        let resource = state.view.resources.iter().find(|resource| resource.id == *name);
+        if state.runs_on().is_some() || !resource.is_some_and(ResourceView::is_to_stop) {
+            let next = format!("to overwrite it, first: hapair vm stop {name}; to keep it, {as_new}");
+            return Err(refused(None, format!("there is a VM {name}, and it has not been stopped"), &next).into());
+        }
+        if let Some(disks) = &state.disks {
+            if !disks.drbd.iter().flatten().all(|device| device.as_ref().is_some_and(Device::whole)) {
+                return Err(refused(None, format!("the two copies of {name} are not equal"), "`hapair status` says what to do").into());
+            }
+            let size = |number: u32| Some(disks.lvm[0].volume(&backing(name, number))?.bytes);
+            if let Some(larger) = self.manifest.volumes.iter().find(|it| size(it.number).is_some_and(|size| size <= it.bytes)) {
+                let what = format!("disk {} of {name} is smaller than the {} in the backup", larger.number + 1, bytes(larger.bytes));
+                return Err(refused(None, what, &format!("enlarge it with `hapair vm grow`, or {as_new}")).into());
+            }
+        }
+        let consent = Some(self.consent(&format!("The disks of {name}")));
+        runner.execute(&session, Operation { consent, ..self.writing(&session, false)? })
+    }
+
+    /// Creates the VM's disks and files, and fills the disks.
+    fn create(&self, next: &Setup, keep: Edit<'_>) -> Result<u8> {
+        let (name, description) = (self.request.name.as_str(), &self.manifest.description);
+        let runner = Runner::begin(next, &self.command(), self.options)?;
+        let (mut session, _) = runner.survey()?;
+        if session.survey.found.defined.contains(name) {
+            let what = format!("the cluster has a resource {name}, which is not in the answers");
+            return Err(refused(None, what, "choose another name with --as").into());
+        }
+        let number = |version: &str| version.split('.').map(|part| part.parse().unwrap_or(0)).collect::<Vec<u32>>();
+        let is_known = number(&description.machine_version) <= number(session.survey.platform.machine_version());
+        let identity = VmIdentity {
+            uuid: self.keeps_identity(next).then(|| description.uuid.clone()),
+            machine_version: is_known.then(|| description.machine_version.clone()),
+            screen: description.screen,
+        };
+        session.survey.found.vm_identities.insert(name.to_owned(), identity);
+        let has_disk = has_disk(next, &session.pair, name)?;
+        let (whole, _) = runner.install_plan(&session)?;
+        install::check(&session, true, &[], &|text| runner.note(text))?;
+        let mut plan = whole.of_vm(name);
+        plan.steps.truncate(plan.steps.iter().position(|step| step.step.id == "vms").context("there is no step vms")? + 1);
+        if let Some(last) = plan.steps.last_mut() {
+            let defines = last.actions.iter().position(|action| matches!(action.any(), Some(Action::Cib(_))));
+            last.actions.truncate(defines.unwrap_or(last.actions.len()));
+        }
+        let mut operation = self.writing(&session, true)?;
+        // The note comes first: by it a later run knows whose disks these are.
+        let mut writing = operation.plan.steps.remove(0);
+        let mut noting = writing.clone();
+        writing.actions = noting.actions.split_off(1);
+        "restore".clone_into(&mut writing.step.id);
+        operation.plan.steps = [vec![noting], plan.steps, vec![writing]].concat();
+        operation.consent = (has_disk && self.token.is_none()).then(|| self.consent(&format!("The disks that an earlier VM {name} has left")));
+        operation.edit = Some(keep);
+        let cardless = !self.keeps_identity(next) && self.request.bridge.is_none() && !description.macs.is_empty();
+        if let Some(preview) = operation.preview.as_mut().filter(|_| cardless) {
+            preview.push_str(&format!("\n{name} gets no network card, since {} has the same addresses; --bridge gives it one.", self.saved.vm));
+        }
+        runner.execute(&session, operation)
+    }
+
+    /// Gives the VM to the cluster.
+    fn start(&self, next: &Setup) -> Result<u8> {
+        let name = self.request.name.as_str();
+        let runner = Runner::begin(next, &self.command(), self.options)?;
+        let (session, _) = runner.survey()?;
+        let cluster_node = next.answers.names()[vm::query(&session, name)?.cluster_node];
+        let (whole, _) = runner.install_plan(&session)?;
+        let mut operation = Operation::load(next, &Invocation::new("backup-restored", json!({"vm": name, "cluster_node": cluster_node})))?;
+        let mut steps = whole.of_vm(name).steps;
+        steps.extend(alerts_step(next, &whole));
+        operation.plan.steps.splice(..0, steps);
+        runner.execute(&session, operation)
+    }
+}
+
+fn is_uuid_line(line: &str) -> bool {
+    let line = line.trim();
+    (line.starts_with("<uuid>") && line.ends_with("</uuid>")) || line.split('=').next().is_some_and(|key| key.trim() == "uuid")
+}
+
+/// Whether a VM that was removed has left its disk.
+fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
+    let read = [match setup.answers.storage.layout {
+        Layout::DrbdPerVm => Cmd::read(["lvs", &format!("{GROUP}/{}", mirror(vm))]),
+        Layout::Ocfs2 => Cmd::read(["test", "-e", &vm_disk(&setup.answers, vm, 0)]),
+    }];
+    Ok(pair.read_both([&read, &read]).map_err(unanswered(pair))?.iter().any(|outputs| outputs[0].ok()))
+}

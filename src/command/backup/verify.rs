@@ -1,0 +1,92 @@
+//! `hapair backup verify`: boots a backup on the idle node, without a network.
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::{Choice, configured, describe, jobs, result, running};
+use crate::answers::{Answers, Layout};
+use crate::command::operation::{Operation, Options, Runner};
+use crate::judge::status::ClusterStatus;
+use crate::node::At;
+use crate::pair::backup::{TPM_FILE, tpm_file};
+use crate::pair::guest::Guest;
+use crate::pair::guest::isolated::Isolation;
+use crate::pair::lvm::GROUP;
+use crate::plan::operation::{Invocation, run_id};
+use crate::plan::variables::{UEFI_VOLUME, language, uuid};
+use crate::run::failure::{Failure, refused};
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+
+/// What QEMU and restic take beside the guest's memory.
+const OVERHEAD_MIB: u64 = 256;
+
+/// Runs it, and returns the exit code: 1 if the guest has not come up within `timeout` seconds.
+///
+/// # Errors
+/// No such backup (2), no node with room for it (4), no node that answers (5), a held lock (7).
+pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) -> Result<u8> {
+    configured(setup)?;
+    let (answers, vm) = (&setup.answers, choice.vm.as_str());
+    let runner = Runner::begin(setup, &format!("backup verify {vm}"), options)?;
+    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
+    let (saved, manifest) = choice.find(setup, &session.pair)?;
+    let hypervisor = &manifest.description.hypervisor;
+    if json!(answers.hypervisor.kind) != json!(hypervisor) || hypervisor == "stand-in" {
+        let what = format!("the backup is of a guest of {hypervisor}, which this pair can't boot as it is");
+        return Err(refused(None, what, &format!("restore it as a VM: hapair backup restore {vm} --as NAME")).into());
+    }
+    // The job on the node knows this name too.
+    let name = format!("_verify-{vm}");
+    let uuid = uuid(&answers.cluster, &name);
+    let target = |number: u32| match (number, answers.storage.layout) {
+        (TPM_FILE, _) => tpm_file(&uuid),
+        (UEFI_VOLUME.., _) => format!("/var/lib/hapair-media/{name}.{number}"),
+        (_, Layout::DrbdPerVm) => format!("/dev/{GROUP}/verify.{vm}.{number}"),
+        (_, Layout::Ocfs2) => format!("{}/.verify.{vm}.{number}", answers.storage.mount),
+    };
+    let targets: Vec<(u32, String)> = manifest.volumes.iter().map(|it| (it.number, target(it.number))).collect();
+    let disks = targets.iter().filter(|(number, _)| *number < UEFI_VOLUME);
+    let isolation = Isolation {
+        name: &name,
+        uuid: &uuid,
+        disks: disks.filter_map(|(number, copy)| Some((manifest.description.paths.get(number)?.as_str(), copy.as_str()))).collect(),
+        uefi_variables: targets.iter().find(|(number, _)| *number == UEFI_VOLUME).map(|(_, path)| path.as_str()),
+    };
+    let config = isolation.apply(language(answers), &manifest.config)?;
+    let own = |(_, token): &(At, String)| token.starts_with(&saved.id);
+    let (at, token) = match running(&jobs(&session.pair, vm), "verify").filter(own) {
+        Some(job) => job,
+        None => {
+            let memory = Guest::read(language(answers), &config).ok().and_then(|guest| guest.memory_mib).unwrap_or(0);
+            let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
+            (idle_node(answers, &status, vm, memory)?, format!("{}-{}", saved.id, run_id()))
+        }
+    };
+    let volumes: String = manifest.volumes.iter().zip(&targets).map(|(it, (_, path))| it.arguments(vm, path)).collect();
+    let args = format!("{timeout} {} {volumes}", saved.guest == "frozen");
+    let node = answers.names()[at];
+    let variables = json!({"vm": vm, "id": saved.id, "node": node, "token": token, "args": args, "config": config});
+    let mut operation = Operation::load(setup, &Invocation::new("backup-verify", variables))?;
+    operation.preview = Some(describe(&saved));
+    operation.summary = Box::new(|_| {
+        let line = |(seconds, sign)| format!("The backup {} of {vm} has come up on {node} after {seconds} s: {sign}.", saved.id);
+        Ok(result(&session.pair, at, vm).map(line).into_iter().collect())
+    });
+    runner.execute(&session, operation)
+}
+
+/// The node where the VM does not run; if it runs nowhere, the one with more free memory.
+fn idle_node(answers: &Answers, status: &ClusterStatus, vm: &str, memory_mib: u64) -> Result<At, Failure> {
+    let host = status.vms.iter().find(|it| it.name == vm).and_then(|it| it.node.as_deref());
+    let free = |at: At| Some((status.nodes[at].as_ref().ok()?.memory?.free_mib, at));
+    let idle = At::BOTH.into_iter().filter(|at| host != Some(answers.names()[*at])).filter_map(free).max();
+    match idle {
+        Some((free, at)) if free >= memory_mib + OVERHEAD_MIB => Ok(at),
+        Some((free, at)) => {
+            let what = format!("it has {free} MiB of free memory, and the copy of {vm} needs {} MiB", memory_mib + OVERHEAD_MIB);
+            Err(refused(Some(answers.names()[at]), what, "move a VM away from it: hapair vm move"))
+        }
+        None => Err(refused(None, format!("the node where {vm} does not run is down"), "`hapair status` says what to do")),
+    }
+}

@@ -1,0 +1,94 @@
+//! A job of `hapair-backup` on a node. It runs in a unit of its own: hapair starts it and watches, and may leave and come back.
+
+use anyhow::Result;
+use serde::{Deserialize, Serialize};
+
+use super::given::words;
+use super::upload::progress;
+use super::{Act, Order, ProbeOutputs, Settle, State};
+use crate::change::Change;
+use crate::node::{At, Cmd};
+use crate::pair::backup::{Job, JobState, PROGRAM};
+
+/// A backup, a restore, or the test of a backup.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct BackupJob {
+    /// One line for the user.
+    pub title: String,
+    /// `backup`, `restore` or `verify`.
+    pub kind: String,
+    /// The VM.
+    pub vm: String,
+    /// Tells this job from earlier ones.
+    pub token: String,
+    /// The arguments of its kind.
+    #[serde(default, deserialize_with = "words")]
+    pub args: Vec<String>,
+    /// Its standard input.
+    #[serde(default)]
+    pub input: String,
+}
+
+impl Act for BackupJob {
+    fn title(&self) -> String {
+        self.title.clone()
+    }
+
+    fn reads(&self, _at: At) -> Vec<Cmd> {
+        vec![Job::read(&self.vm)]
+    }
+
+    fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+        let Some(job) = Job::parse(&seen.get(at, 0).text()) else { return State::drift(self.title()) };
+        match (job.token == self.token, job.state) {
+            (true, JobState::Done(_)) => State::Satisfied,
+            (true, JobState::Running([done, all, seconds])) => {
+                State::Drift(Change::new(self.title()).progress(progress(done, all, seconds)))
+            }
+            (true, JobState::Failed(text)) => {
+                let (cause, next) = text.rsplit_once("; ").unwrap_or((&text, "correct that"));
+                State::failed(cause, next)
+            }
+            (false, JobState::Running(_)) => State::preflight(
+                format!("another job for {} is running here: a {}", self.vm, job.kind),
+                format!("wait for it, or end it there: systemctl stop hapair-backup-job-{}.service", self.vm),
+            ),
+            (false, _) => State::drift(self.title()),
+        }
+    }
+
+    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+        if Job::parse(&seen.get(at, 0).text()).is_some_and(|job| job.runs(&self.kind)) {
+            return Ok(Vec::new());
+        }
+        let words = [PROGRAM, "start", &self.kind, &self.vm, &self.token].into_iter().chain(self.args.iter().map(String::as_str));
+        Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])
+    }
+
+    fn settle(&self) -> Option<Settle> {
+        let shell = format!("{PROGRAM} state {} | grep -q '^done '", self.vm);
+        Some(Settle::within(30 * 24 * 3600, format!("the {} job of {}", self.kind, self.vm), shell))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::action::says;
+
+    #[test]
+    fn only_its_own_job_counts_and_a_running_one_is_not_started_again() {
+        let job: BackupJob = serde_yaml::from_str("{title: save, kind: backup, vm: web, token: '7'}").expect("an action");
+        let judge = |state: &str| {
+            let outputs = [says(state)];
+            let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
+            (job.judge(At::First, &seen), job.orders(At::First, &seen).expect("orders").len())
+        };
+        assert_eq!([judge(""), judge("6 backup\ndone aa off\n")], [(State::drift("save"), 1), (State::drift("save"), 1)]);
+        assert_eq!(judge("7 backup\ndone aa off\n").0, State::Satisfied);
+        assert!(matches!(judge("7 backup\nrunning 1 4 2\n"), (State::Drift(Change { progress: Some(_), .. }), 0)));
+        assert_eq!(judge("7 backup\nfailed it is full; make room\n"), (State::failed("it is full", "make room"), 1));
+        assert!(matches!(judge("6 verify\nrunning 1 4 2\n").0, State::Refused(_)));
+    }
+}

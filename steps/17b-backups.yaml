@@ -1,0 +1,67 @@
+id: backups
+title: Set up the backups of the VMs
+section: Backups
+why: |
+  A mirror is no backup: what a guest deletes is deleted on both nodes. With `backup` in the answers, each node gets restic,
+  the repository's password, and a timer. The repository is created unless it exists. If you delete `backup`, this step
+  removes it all again; the repository stays as it is.
+tutorial: |
+  The page has no backups.
+warnings:
+  - Keep a copy of the repository's password outside the pair. Without it, no backup can be read.
+trouble:
+  - "`the nodes don't see the same repository`: a folder has to be on storage that both nodes mount, such as NFS."
+  - "`the server refuses the login`: add the public key of each node's root, which the message shows, to the server's authorized_keys."
+verify: "`hapair backup run`, then `hapair backup verify VM`"
+needs: [vms]
+when: { backup: [set, removed] }
+takes: a minute
+actions:
+  - packages:
+      names: restic ca-certificates
+    when: &set { backup: set }
+  - file:
+      path: /etc/hapair/backup/settings
+      content: "{{ backup.settings }}"
+      mode: "0600"
+      secret: "true"
+    when: *set
+  - file: { path: /etc/hapair/backup/copy.pl, content: "{{ backup.copy_program }}" }
+    when: *set
+  - file: { path: /usr/local/sbin/hapair-backup, template: backup/program.tera, mode: "0755" }
+    when: *set
+  # First on one node, so that only one creates it.
+  - command:
+      title: open the repository, or create it
+      run: &connect [/usr/local/sbin/hapair-backup, connect]
+      unless: &connected [/usr/local/sbin/hapair-backup, is_connected]
+      timeout: "900"
+      scope: pair
+    when: *set
+  - command: { title: check that both nodes reach the same repository, run: *connect, unless: *connected, timeout: "900" }
+    when: *set
+  - file:
+      path: "/etc/hapair/backup/vms/{{ vm.name }}"
+      template: backup/vm.tera
+      mode: "0600"
+      secret: "true"
+    when: { backup: set, image: [demo, file, from, blank] }
+    for: vms
+  - file: { path: /etc/systemd/system/hapair-backup.service, template: backup/backup.service.tera }
+    when: *set
+  - file: { path: /etc/systemd/system/hapair-backup.timer, template: backup/backup.timer.tera }
+    when: *set
+  - service: { name: hapair-backup.timer, enabled: "true", active: "true" }
+    when: *set
+  - command:
+      title: stop the backups
+      run:
+        - sh
+        - -c
+        - |
+          systemctl disable --now hapair-backup.timer
+          systemctl stop hapair-backup.service 'hapair-backup-job-*'
+          rm -rf /etc/hapair/backup /var/cache/hapair-backup /var/lib/hapair/backup-* /usr/local/sbin/hapair-backup \
+            /etc/systemd/system/hapair-backup.*
+      unless: [test, "!", -e, /etc/systemd/system/hapair-backup.timer]
+    when: { backup: removed }
