@@ -14,7 +14,7 @@
 # make xen-guest     one of those: a guest under Xen, on a bridge that hapair has made, and its console
 # make drill         the drill, all its parts, on two throw-away machines; its page is drill.html (an hour and a half)
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
-#                    before that, the commands that need no node, and the overview of `hapair web`
+#                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install
@@ -50,7 +50,8 @@ SHARED = $(REHEARSE) --layout ocfs2
 EITHER = $(REHEARSE) --layout $(LAYOUT)
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
-	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web
+	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
+	backups maintenance release
 
 .PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test tests test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
@@ -125,6 +126,12 @@ part-web:
 	$(CARGO) test --test program --no-run
 	CARGO="$(CARGO)" SEED=1 EVENTS=1 LAYOUT=drbd-per-vm PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair \
 		unshare --pid --fork --kill-child --mount-proc --wd=$(CURDIR) $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
+part-backups:
+	$(MAKE) soak REPLAY='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
+part-maintenance:
+	$(MAKE) soak REPLAY='update update-killed update-faults shutdown shutdown-killed disk-fail:1 replace-disk:1 power-cut:2 replace-node-killed:2 new-bmc'
+part-release:
+	$(MAKE) soak PLATFORM=debian-12 REPLAY='release power-cut:1 power-on:1 power-cut:2 power-on:2'
 part-upgrade:
 	$(CARGO) build
 	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair fd1e3de vms
@@ -152,7 +159,7 @@ matrix-xen: xen-guest
 	$(MATRIX) --engine qemu --preinstalled --answers tests/answers/good/kvm-per-vm.yaml --platform debian-13 $(if $(QEMU),--qemu $(QEMU))
 
 soak:
-	tests/tools rehearse
+	tests/tools soak
 	$(CARGO) build
 	CARGO="$(CARGO)" SEED="$(SEED)" EVENTS="$(EVENTS)" LAYOUT="$(LAYOUT)" PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair
 
@@ -167,6 +174,7 @@ bench:
 	tests/bench/offline $(BUILT)/release/hapair $(ROUNDS)
 	PROGRAM=$(abspath $(BUILT))/release/hapair ROUNDS=$(ROUNDS) $(CARGO) test --quiet --test program -- --ignored --nocapture web::bench
 	tests/bench/run $(BUILT)/release/hapair $(ROUNDS)
+	CARGO="$(CARGO)" SEED=1 EVENTS=1 LAYOUT=drbd-per-vm PLATFORM=debian-12 ROUNDS=$(ROUNDS) tests/soak/run $(BUILT)/release/hapair tests/bench/backup
 
 guards:
 	tests/tools test

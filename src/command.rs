@@ -16,6 +16,7 @@ pub mod operation;
 pub mod plan;
 pub mod pool;
 pub mod power;
+mod prove;
 pub mod recover;
 pub mod render;
 pub mod replace;

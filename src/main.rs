@@ -155,10 +155,14 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                 }
             }
         }
-        Command::Update { release: _, args, ignore, confirm } => {
+        Command::Update { release, args, ignore, confirm } => {
             let answers = needed(args.answers.clone(), "update")?;
-            let setup = load_live(&answers, places, ignore, command::update::CHECKS)?;
-            operate(&answers, &args, confirm, |how| command::update::run(&setup, how))
+            let setup = load_live(&answers, places.clone(), ignore, command::update::CHECKS)?;
+            let Some(id) = release else {
+                return operate(&answers, &args, confirm, |how| command::update::run(&setup, how));
+            };
+            let setup = Setup { ignore: setup.ignore, ..load(&answers, places)? };
+            operate(&answers, &args, confirm, |how| command::update::release::run(setup, &id, how))
         }
         Command::Backup { args, ignore, order } => backup(&args, places, ignore, order),
         Command::Pool { args, order: cli::pool::PoolCommand::Grow { devices, erase } } => {
@@ -215,12 +219,21 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
     }
 }
 
-fn backup(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: BackupCommand) -> anyhow::Result<u8> {
+fn backup(
+    args: &OperationArgs,
+    places: GlobalOptions,
+    ignore: Vec<String>,
+    order: BackupCommand,
+) -> anyhow::Result<u8> {
     use command::backup::{self, Choice, restore, verify};
     let answers = needed(args.answers.clone(), "backup")?;
     may_ignore(&ignore)?;
     let is_restore = matches!(order, BackupCommand::Restore { .. });
-    let setup = if is_restore { Setup { ignore, ..load(&answers, places)? } } else { load_live(&answers, places, ignore, &[])? };
+    let setup = if is_restore {
+        Setup { ignore, ..load(&answers, places)? }
+    } else {
+        load_live(&answers, places, ignore, &[])?
+    };
     match order {
         BackupCommand::Run { vms } => operate(&answers, args, None, |how| backup::run(&setup, &vms, how)),
         BackupCommand::List { vm } => backup::list(&setup, vm.as_deref(), args.format),

@@ -20,13 +20,14 @@ actions:
   - packages:
       names: restic ca-certificates
     when: &set { backup: set }
+  # By this file a later install knows that there is something to remove.
+  - file: { path: /etc/hapair/backup/copy.pl, content: "{{ backup.copy_program }}" }
+    when: *set
   - file:
-      path: /etc/hapair/backup/settings
+      path: /etc/hapair/backup/wanted
       content: "{{ backup.settings }}"
       mode: "0600"
       secret: "true"
-    when: *set
-  - file: { path: /etc/hapair/backup/copy.pl, content: "{{ backup.copy_program }}" }
     when: *set
   - file: { path: /usr/local/sbin/hapair-backup, template: backup/program.tera, mode: "0755" }
     when: *set
@@ -38,7 +39,12 @@ actions:
       timeout: "900"
       scope: pair
     when: *set
-  - command: { title: check that both nodes reach the same repository, run: *connect, unless: *connected, timeout: "900" }
+  - command:
+      title: check that both nodes reach the same repository
+      run: *connect
+      unless: *connected
+      undo: [rm, -f, /etc/hapair/backup/settings]
+      timeout: "900"
     when: *set
   - file:
       path: "/etc/hapair/backup/vms/{{ vm.name }}"
@@ -63,5 +69,5 @@ actions:
           systemctl stop hapair-backup.service 'hapair-backup-job-*'
           rm -rf /etc/hapair/backup /var/cache/hapair-backup /var/lib/hapair/backup-* /usr/local/sbin/hapair-backup \
             /etc/systemd/system/hapair-backup.*
-      unless: [test, "!", -e, /etc/systemd/system/hapair-backup.timer]
+      unless: [test, "!", -e, /etc/hapair/backup]
     when: { backup: removed }

@@ -73,7 +73,9 @@ impl Reader<'_> {
         let is_s3 = matches!(repository, Some(Repository::S3(_)));
         let s3_keys = is_s3.then(|| secret("access_key").zip(secret("secret_key"))).flatten();
         let is_sftp = matches!(repository, Some(Repository::Sftp { .. }));
-        for (key, fits, kind) in [("access_key", is_s3, "s3"), ("secret_key", is_s3, "s3"), ("host_key", is_sftp, "sftp")] {
+        for (key, fits, kind) in
+            [("access_key", is_s3, "s3"), ("secret_key", is_s3, "s3"), ("host_key", is_sftp, "sftp")]
+        {
             if section.has(key) && repository.is_some() && !fits {
                 let message = format!("has no effect unless the repository begins with {kind}:; delete this line");
                 self.problem(section.place(key), section.path_of(key), message);
@@ -86,7 +88,11 @@ impl Reader<'_> {
         let kept = self.section(&section, "keep");
         let keep = Backup::KEEP.map(|key| self.take(&kept, key, repository::count).unwrap_or(1));
         if keep == [0; 4] {
-            self.problem(section.place("keep"), "backup.keep", "would keep no backup at all; set one of them to 1 or more");
+            self.problem(
+                section.place("keep"),
+                "backup.keep",
+                "would keep no backup at all; set one of them to 1 or more",
+            );
         }
         let (repository, password) = (repository?, password?);
         Some(Backup { repository, password, host_key, s3_keys, schedule: schedule?, at: at?, keep, freeze: freeze? })
@@ -119,7 +125,8 @@ impl Backup {
 
     /// Each secret, with a description.
     pub(super) fn secrets(&mut self) -> Vec<(String, &mut Secret)> {
-        let keys = self.s3_keys.iter_mut().flat_map(|(access, secret)| [("S3 access key", access), ("S3 secret key", secret)]);
+        let keys =
+            self.s3_keys.iter_mut().flat_map(|(access, secret)| [("S3 access key", access), ("S3 secret key", secret)]);
         let all = [("password", &mut self.password)].into_iter().chain(keys);
         all.map(|(what, secret)| (format!("the {what} of the backups' repository"), secret)).collect()
     }

@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 
 use crate::command::node::NodeOperation;
-use crate::command::replace::{Part, Replacement};
+use crate::command::replace::{NewBmc, Part, Replacement};
 
 /// What to do with a node.
 #[derive(Debug, Subcommand)]
@@ -27,7 +27,7 @@ pub enum NodeCommand {
     },
     /// Make a new machine take the place of a lost node
     ///
-    /// It must run the same release, with the old node's addresses and the settings of its BMC. The VMs keep running on the other node,
+    /// It must run the same release, with the old node's addresses. The VMs keep running on the other node,
     /// whose data is copied to the new one. At the end the new machine is fenced once, and a VM is moved there and back.
     Replace {
         /// Name of the node
@@ -38,6 +38,9 @@ pub enum NodeCommand {
         /// Its disk
         #[command(flatten)]
         disk: NewDisk,
+        /// Its BMC
+        #[command(flatten)]
+        bmc: NewBmc,
     },
     /// Fill a node's new disk with the other node's data
     ///
@@ -74,15 +77,15 @@ pub enum NodeRequest {
 impl NodeCommand {
     /// The node's name, and what to do with it.
     pub fn request(self) -> (String, NodeRequest) {
-        let replace = |part, host_key, NewDisk { device, erase }| {
-            NodeRequest::Replace(Replacement { part, host_key, device, erase })
+        let replace = |part, host_key, NewDisk { device, erase }, bmc| {
+            NodeRequest::Replace(Replacement { part, host_key, device, erase, bmc })
         };
         match self {
             Self::Drain { node } => (node, NodeRequest::Planned(NodeOperation::Drain)),
             Self::Resume { node } => (node, NodeRequest::Planned(NodeOperation::Resume)),
             Self::Reboot { node } => (node, NodeRequest::Planned(NodeOperation::Reboot)),
-            Self::Replace { node, host_key, disk } => (node, replace(Part::Machine, host_key, disk)),
-            Self::ReplaceDisk { node, disk } => (node, replace(Part::Disk, None, disk)),
+            Self::Replace { node, host_key, disk, bmc } => (node, replace(Part::Machine, host_key, disk, bmc)),
+            Self::ReplaceDisk { node, disk } => (node, replace(Part::Disk, None, disk, NewBmc::default())),
         }
     }
 }

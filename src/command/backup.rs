@@ -31,7 +31,13 @@ pub struct Choice {
 }
 
 fn configured(setup: &Setup) -> Result<(), Failure> {
-    let missing = || refused(None, "the answers have no `backup`".to_owned(), "add its repository and password, and run hapair install");
+    let missing = || {
+        refused(
+            None,
+            "the answers have no `backup`".to_owned(),
+            "add its repository and password, and run hapair install",
+        )
+    };
     setup.answers.backup.as_ref().map(drop).ok_or_else(missing)
 }
 
@@ -49,7 +55,8 @@ fn ask_repository(pair: &Pair, read: &Cmd) -> Result<String, Failure> {
         0 => Ok(output.text()),
         127 => Err(not_installed(name)),
         _ => {
-            let (cause, next) = errors.trim().rsplit_once("; ").unwrap_or(("the repository does not answer", "check the server"));
+            let (cause, next) =
+                errors.trim().rsplit_once("; ").unwrap_or(("the repository does not answer", "check the server"));
             Err(failed(Some(name), cause.to_owned(), next))
         }
     }
@@ -77,7 +84,9 @@ impl Choice {
         let (vm, list) = (&self.vm, "`hapair backup list` shows them");
         let mut of_vm = all.iter().rev().filter(|saved| saved.vm == *vm);
         if let Some(id) = &self.id {
-            return of_vm.find(|saved| saved.id == *id).ok_or_else(|| WrongUsage(format!("{vm} has no backup {id}; {list}")));
+            return of_vm
+                .find(|saved| saved.id == *id)
+                .ok_or_else(|| WrongUsage(format!("{vm} has no backup {id}; {list}")));
         }
         let latest = of_vm.clone().next().ok_or_else(|| WrongUsage(format!("there is no backup of {vm}; {list}")))?;
         let only = of_vm.clone().all(|saved| saved.cluster == latest.cluster).then_some(latest);
@@ -88,15 +97,21 @@ impl Choice {
     fn find(&self, setup: &Setup, pair: &Pair) -> Result<(Saved, Manifest)> {
         let all = Saved::parse(&ask_repository(pair, &Saved::read())?)?;
         let saved = self.select(&all, &setup.answers.cluster)?;
-        let manifest = Manifest::parse(&ask_repository(pair, &saved.read_manifest())?)
-            .map_err(|why| refused(None, format!("the backup {} can't be used: {why:#}", saved.id), "choose another with --id"))?;
+        let manifest = Manifest::parse(&ask_repository(pair, &saved.read_manifest())?).map_err(|why| {
+            refused(None, format!("the backup {} can't be used: {why:#}", saved.id), "choose another with --id")
+        })?;
         Ok((saved.clone(), manifest))
     }
 }
 
 fn describe(saved: &Saved) -> String {
     let Saved { id, vm, cluster, .. } = saved;
-    format!("Backup {id}: {vm} of {cluster}, {}, {}, {}.", local_time(saved.time), bytes(saved.bytes), consistency(&saved.guest))
+    format!(
+        "Backup {id}: {vm} of {cluster}, {}, {}, {}.",
+        local_time(saved.time),
+        bytes(saved.bytes),
+        consistency(&saved.guest)
+    )
 }
 
 /// Prints the backups in the repository, or those of one VM.
@@ -108,7 +123,14 @@ pub fn list(setup: &Setup, vm: Option<&str>, format: Format) -> Result<u8> {
     let mut all = Saved::parse(&ask_repository(&setup.connect_what_answers()?, &Saved::read())?)?;
     all.retain(|saved| vm.is_none_or(|vm| saved.vm == vm));
     let row = |it: &Saved| {
-        [it.id.clone(), it.vm.clone(), it.cluster.clone(), local_time(it.time), bytes(it.bytes), consistency(&it.guest).to_owned()]
+        [
+            it.id.clone(),
+            it.vm.clone(),
+            it.cluster.clone(),
+            local_time(it.time),
+            bytes(it.bytes),
+            consistency(&it.guest).to_owned(),
+        ]
     };
     if format == Format::Json {
         print_json(&format!("{:#}\n", json!({"backups": all})))?;
@@ -131,7 +153,12 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
     let own_config = |name: &str| format!("{name} has a configuration of your own, so hapair does not know its disks");
     for name in names {
         if answers.vm(name).ok_or_else(|| vm::unknown(setup, name))?.config().is_some() {
-            return Err(refused(None, own_config(name), "take it over with `hapair vm add --from`, or back it up from inside").into());
+            return Err(refused(
+                None,
+                own_config(name),
+                "take it over with `hapair vm add --from`, or back it up from inside",
+            )
+            .into());
         }
     }
     let wanted = answers.vms.iter().filter(|vm| names.is_empty() || names.contains(&vm.name));
@@ -151,7 +178,8 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
             None => plan.steps = steps,
             Some(step) => {
                 let id = format!("{}-backup", readers.len());
-                step.actions.extend(steps.remove(0).actions.into_iter().map(|it| PlannedAction { id: id.clone(), ..it }));
+                step.actions
+                    .extend(steps.remove(0).actions.into_iter().map(|it| PlannedAction { id: id.clone(), ..it }));
             }
         }
     }
@@ -176,7 +204,11 @@ fn reader(pair: &Pair, vm: &str) -> Result<(At, String), Failure> {
     let jobs = replies.each_ref().map(|reply| Job::parse(&reply.as_ref()?[0].text()));
     let free = At::BOTH.into_iter().find(|at| replies[*at].as_ref().is_some_and(|it| it[1].ok()));
     running(&jobs, "backup").or(free.map(|at| (at, run_id()))).ok_or_else(|| {
-        refused(None, format!("no node has a copy of {vm} that is known to be up to date"), "`hapair status` says what to do")
+        refused(
+            None,
+            format!("no node has a copy of {vm} that is known to be up to date"),
+            "`hapair status` says what to do",
+        )
     })
 }
 
@@ -199,7 +231,13 @@ mod tests {
             let choice = Choice { vm: "web".to_owned(), id: id.map(str::to_owned) };
             choice.select(all, cluster).map_or_else(|_| "none".to_owned(), |saved| saved.id.clone())
         };
-        assert_eq!([chosen(&all, None, "office"), chosen(&all[..2], None, "new"), chosen(&all, Some("3"), "office")], ["2", "2", "3"]);
-        assert_eq!([chosen(&all, None, "new"), chosen(&all, Some("4"), "office"), chosen(&[], None, "office")], ["none"; 3]);
+        assert_eq!(
+            [chosen(&all, None, "office"), chosen(&all[..2], None, "new"), chosen(&all, Some("3"), "office")],
+            ["2", "2", "3"]
+        );
+        assert_eq!(
+            [chosen(&all, None, "new"), chosen(&all, Some("4"), "office"), chosen(&[], None, "office")],
+            ["none"; 3]
+        );
     }
 }

@@ -135,23 +135,25 @@ fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Transport>) -> R
         FencingMethod::Ipmi { nodes } => {
             let bmc = &nodes[at];
             let arguments = [&bmc.address, &bmc.user, bmc.privilege.as_deref().unwrap_or_default()];
-            Some(Cmd::write_sh(include_str!("power_on.sh"), arguments).stdin(format!("{}\n", bmc.password.reveal())))
+            let password = format!("{}\n", bmc.password.reveal());
+            Some((Cmd::write_sh(include_str!("power_on.sh"), arguments).stdin(password).secret(true), false))
         }
         FencingMethod::Agent { name, nodes } => {
             let lines: String = nodes[at].iter().map(|(key, value)| format!("{key}={}\n", value.reveal())).collect();
-            Some(Cmd::write_sh(r#"PATH=$PATH:/usr/sbin; exec "$1""#, [name]).stdin(format!("{lines}action=on\n")))
+            let agent = Cmd::write_sh(r#"PATH=$PATH:/usr/sbin; exec "$1""#, [name]);
+            Some((agent.stdin(format!("{lines}action=on\n")).secret(true), true))
         }
         _ => None,
     };
     let here = Local::new();
     let mut result = Err("its fencing device can't do that".to_owned());
-    for cmd in fencing.single().iter().rev().filter_map(order).map(|cmd| cmd.secret(true)) {
+    for (cmd, is_agent) in fencing.single().iter().rev().filter_map(order) {
         for from in peer.into_iter().chain([&here as &dyn Transport]) {
             let tried = match from.exec(&cmd) {
                 Ok(output) if output.ok() => Ok(()),
                 Ok(output) if output.code == 127 => Err("its fence agent is not installed here".to_owned()),
                 // A fence agent may repeat its parameters.
-                Ok(output) if cmd.stdin.ends_with(b"action=on\n") => Err(format!("exit code {}", output.code)),
+                Ok(output) if is_agent => Err(format!("exit code {}", output.code)),
                 Ok(output) => Err(output.errors().lines().last().unwrap_or("no reason given").to_owned()),
                 Err(lost) => Err(lost.to_string()),
             };

@@ -1,5 +1,7 @@
 //! `hapair node replace` and `replace-disk`. The install does the work; this makes sure of the direction, and records what differs.
 
+mod bmc;
+
 use std::io::IsTerminal as _;
 
 use anyhow::{Context as _, Result};
@@ -7,9 +9,10 @@ use console::Term;
 use dialoguer::Input;
 use serde_json::json;
 
+pub use self::bmc::NewBmc;
 use super::operation::{Operation, Options, Runner, node_named};
 use super::vm::described::validated;
-use super::{answers_file, install, say, vm};
+use super::{answers_file, install, prove, say, vm};
 use crate::answers::edit;
 use crate::exit;
 use crate::judge::status::ClusterStatus;
@@ -24,6 +27,9 @@ use crate::run::session::Needs;
 use crate::run::setup::Setup;
 use crate::ui::report::style::Style;
 use crate::ui::theme::Theme;
+
+/// In the marker of a replacement.
+const PROVES_BOTH: &[u8] = b"prove both\n";
 
 /// What is new.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,6 +51,8 @@ pub struct Replacement {
     pub device: Option<String>,
     /// Consent to destroy what it holds.
     pub erase: Option<String>,
+    /// The new BMC.
+    pub bmc: NewBmc,
 }
 
 /// Runs it, and returns the exit code.
@@ -62,6 +70,7 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
         None => Ok(text),
     };
     let mut text = set(set(old_text.clone(), "device", new.device.as_deref())?, "erase", new.erase.as_deref())?;
+    text = new.bmc.apply(setup, at, &text)?;
     validated(setup, file, &text, None)?;
 
     let runner = Runner::begin(setup, &command, options)?;
@@ -88,6 +97,13 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
         Ok(_) => {}
     }
 
+    // Another BMC is another configuration of the fencing, for which both nodes need a new proof.
+    let mut proves_both = std::fs::read(&marker).is_ok_and(|noted| noted == PROVES_BOTH);
+    if new.part == Part::Machine {
+        let is_new;
+        (text, is_new) = bmc::settle(setup, file, &session.pair, at, text, !options.dry_run)?;
+        proves_both |= is_new;
+    }
     let mut next = validated(setup, file, &text, None)?;
     let (facts, _) = next.read(&next.connect(false)?, Depth::Whole)?;
     if device_size(&next, &facts, at).is_none() && new.device.is_none() && std::io::stdin().is_terminal() {
@@ -97,7 +113,7 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
     check_size(&next, &facts, at)?;
     next.measure()?;
     if !options.dry_run {
-        answers_file::write(&marker, b"")?;
+        answers_file::write(&marker, if proves_both { PROVES_BOTH } else { b"" })?;
         if text != old_text {
             answers_file::rewrite(file, text.as_bytes())?;
             say(&format!("updated {}", file.display()));
@@ -114,7 +130,11 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
 
     let options = options.clone();
     let install = install::Run { command, steps: None, with_needs: false, continue_after_reboot: false, options };
+    next.answers.fencing.skip_proof = proves_both;
     let mut code = install::run(&next, &install)?;
+    if code == exit::DONE && !install.options.dry_run && proves_both {
+        code = prove::both_nodes(&next, &install.options)?;
+    }
     if code == exit::DONE && !install.options.dry_run {
         code = try_a_vm(&next, at, &install.options)?;
         if code == exit::DONE {
@@ -130,7 +150,8 @@ fn check_direction(setup: &Setup, status: &ClusterStatus, at: At, continued: boo
     let ours = || status.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty());
     let disk = |mirror: &Mirror, at| mirror.on(at).map_or("not up", Replica::disk).to_owned();
     let is_online = status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.online);
-    if !continued && is_online && ours().next().is_some() && ours().all(|mirror| disk(mirror, at) == "UpToDate") {
+    let has_storage = ours().next().is_some() || status.nodes[at].as_ref().is_ok_and(|node| node.pool.is_some());
+    if !continued && is_online && has_storage && ours().all(|mirror| disk(mirror, at) == "UpToDate") {
         let what = format!("{name} is a member of the cluster, and its copies are up to date");
         let next = format!("check the name; to change working hardware: hapair node drain {name}, then power it off");
         return Err(refused(None, what, &next));

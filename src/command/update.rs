@@ -1,21 +1,24 @@
 //! `hapair update`: upgrades the packages of one node after the other. The download and each node's turn are runs of their own, so that
 //! each begins with a look at the pair.
 
+mod pending;
+pub mod release;
+
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use serde_json::json;
 
+use self::pending::Pending;
 use super::node::{self, LIVE_MIGRATION, MEMORY_SHORT, NodeOperation};
 use super::operation::{Operation, Options, Runner};
-use super::steps::columns;
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::exit;
 use crate::judge::status::{ClusterStatus, proof};
-use crate::node::{At, Cmd, Pair};
+use crate::node::At;
 use crate::plan::Plan;
 use crate::plan::operation::{Invocation, run_id};
-use crate::run::failure::{Failure, refused, unreachable};
+use crate::run::failure::{Failure, refused};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
@@ -24,65 +27,11 @@ const HEALTH: &str = "health";
 pub const CHECKS: &[&str] = &[HEALTH, LIVE_MIGRATION, MEMORY_SHORT];
 
 /// Troubles that a pair may live with, or that the drain judges itself.
-const TOLERATED: &[&str] = &["vm-stopped", "fencing-not-proved", "pool-filling", "backup-overdue", "backup-not-pruned", MEMORY_SHORT];
+const TOLERATED: &[&str] =
+    &["vm-stopped", "fencing-not-proved", "pool-filling", "backup-overdue", "backup-not-pruned", MEMORY_SHORT];
 /// How long the pair gets to become healthy after the first node's turn.
 const SETTLE: Duration = Duration::from_secs(180);
 const NEEDS: Needs = Needs::Both("an update needs both nodes");
-
-/// What there is to do on a node.
-#[derive(Debug, Default, PartialEq, Eq)]
-struct Pending {
-    /// Name, installed version and new version.
-    packages: Vec<[String; 3]>,
-    /// The note of an unfinished update: the boot id in the proof that it renews.
-    begun: Option<String>,
-    /// dpkg has work left.
-    broken: bool,
-}
-
-impl Pending {
-    fn read(pair: &Pair, at: At) -> Result<Self, Failure> {
-        let node = pair.at(at);
-        let read = Cmd::read_sh(include_str!("update.sh"), [""; 0]).timeout(Duration::from_secs(900));
-        let output = node.exec(&read).map_err(|lost| unreachable(&node.name, &lost))?;
-        if !output.ok() {
-            let what = format!("apt can't tell what there is to upgrade: {}", output.errors().trim());
-            return Err(refused(Some(&node.name), what, "make `apt-get update` and `apt-get check` succeed there"));
-        }
-        Ok(Self::parse(&output.text()))
-    }
-
-    /// apt prints `Inst NAME [OLD] (NEW ORIGIN [ARCH])`, without `[OLD]` for a new package.
-    fn parse(text: &str) -> Self {
-        let package = |line: &str| {
-            let (name, rest) = line.strip_prefix("Inst ")?.split_once(' ')?;
-            let (old, new) = rest.split_once('(')?;
-            Some([name, old.trim().trim_matches(['[', ']']), new.split(' ').next()?].map(str::to_owned))
-        };
-        Self {
-            packages: text.lines().filter_map(package).collect(),
-            begun: text.lines().find_map(|line| line.strip_prefix("begun ")).map(str::to_owned),
-            broken: text.lines().any(|line| line == "broken"),
-        }
-    }
-
-    fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
-
-    fn describe(&self, name: &str) -> String {
-        let state = match (&self.begun, self.packages.len()) {
-            (Some(_), _) => "an interrupted update is continued".to_owned(),
-            _ if self.is_empty() => "up to date".to_owned(),
-            (None, 1) => "1 package".to_owned(),
-            (None, count) => format!("{count} packages"),
-        };
-        let row = |[name, old, new]: &[String; 3]| {
-            [format!("  {name}"), if old.is_empty() { "(new)".to_owned() } else { old.clone() }, format!("-> {new}")]
-        };
-        format!("{name}: {state}\n{}", columns(&self.packages.iter().map(row).collect::<Vec<_>>()))
-    }
-}
 
 /// Runs it, and returns the exit code.
 ///
@@ -90,14 +39,12 @@ impl Pending {
 /// A state in which it is not safe (4), a node that does not answer (5), a held lock (7).
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let names = setup.answers.names();
-    if let Some(at) = setup.local() {
-        let what = "hapair itself runs on this node, and would not see it come back".to_owned();
-        return Err(refused(Some(names[at]), what, "run the update from a third machine").into());
-    }
+    refuse_local(setup)?;
     let runner = Runner::begin(setup, "update", options)?;
     let session = runner.live(&Setup::connect_even_one, NEEDS)?;
-    let [first, second] = At::both(|at| Pending::read(&session.pair, at));
+    let [first, second] = At::both(|at| Pending::read(&session.pair, at, &[]));
     let pending = [first?, second?];
+    release::refuse_unfinished(&session.pair, &pending)?;
     let status = ClusterStatus::look(&setup.answers, &session.pair);
     let mut turns: Vec<At> = At::BOTH.into_iter().filter(|at| !pending[*at].is_empty()).collect();
     // The node with fewer VMs first: that takes the fewest moves.
@@ -123,18 +70,7 @@ pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     }
     drop((session, runner));
     for (number, at) in turns.into_iter().enumerate() {
-        let runner = Runner::begin(setup, &format!("update {}", names[at]), options)?;
-        let session = runner.live(&Setup::connect_even_one, NEEDS)?;
-        let began = Instant::now();
-        let operation = loop {
-            match turn(setup, &ClusterStatus::look(&setup.answers, &session.pair), at, &pending[at]) {
-                Err(_) if options.cancel.requested() => return Ok(exit::INTERRUPTED),
-                Err(_) if number > 0 && began.elapsed() < SETTLE => std::thread::sleep(Duration::from_secs(10)),
-                Err(error) => return Err(error.context(format!("{} was left alone", names[at]))),
-                Ok(operation) => break operation,
-            }
-        };
-        match runner.execute(&session, operation)? {
+        match take_turn(setup, at, number > 0, options, &|status| turn(setup, status, at, &pending[at]))? {
             exit::DONE => {}
             code => return Ok(code),
         }
@@ -142,15 +78,55 @@ pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     Ok(exit::DONE)
 }
 
+fn refuse_local(setup: &Setup) -> Result<(), Failure> {
+    let Some(at) = setup.local() else { return Ok(()) };
+    let what = "hapair itself runs on this node, and would not see it come back".to_owned();
+    Err(refused(Some(setup.answers.names()[at]), what, "run the update from a third machine"))
+}
+
+/// Runs a node's turn. `is_patient`: the pair may still be settling after the other node's.
+fn take_turn<'a>(
+    setup: &'a Setup,
+    at: At,
+    is_patient: bool,
+    options: &'a Options<'a>,
+    prepare: &dyn Fn(&ClusterStatus) -> Result<Operation<'a>>,
+) -> Result<u8> {
+    let name = setup.answers.names()[at];
+    let runner = Runner::begin(setup, &format!("update {name}"), options)?;
+    let session = runner.live(&Setup::connect_even_one, NEEDS)?;
+    let began = Instant::now();
+    loop {
+        match prepare(&ClusterStatus::look(&setup.answers, &session.pair)) {
+            Err(_) if options.cancel.requested() => return Ok(exit::INTERRUPTED),
+            Err(_) if is_patient && began.elapsed() < SETTLE => std::thread::sleep(Duration::from_secs(10)),
+            Err(error) => return Err(error.context(format!("{name} was left alone"))),
+            Ok(operation) => return runner.execute(&session, operation),
+        }
+    }
+}
+
+/// Before a node's turn begins. One that was interrupted has left troubles of its own.
+fn require_health(setup: &Setup, status: &ClusterStatus, at: At) -> Result<(), Failure> {
+    let name = setup.answers.names()[at];
+    // The turn would end a standby that somebody has set for a reason.
+    if status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
+        return Err(refused(None, format!("{name} is in standby"), &format!("hapair node resume {name}")));
+    }
+    let troubles: Vec<&str> =
+        status.causes().filter(|it| !TOLERATED.contains(&it.name)).map(|it| it.what.as_str()).collect();
+    if !troubles.is_empty() && !setup.ignores(HEALTH) {
+        let what = format!("the pair is not healthy: {}", troubles.join("; "));
+        return Err(refused(None, what, "`hapair status` says what to do; --ignore health updates all the same"));
+    }
+    Ok(())
+}
+
 /// Checks the preconditions of a node's turn.
 fn turn<'a>(setup: &'a Setup, status: &ClusterStatus, at: At, pending: &Pending) -> Result<Operation<'a>> {
     let answers = &setup.answers;
-    let troubles: Vec<&str> =
-        status.causes().filter(|it| !TOLERATED.contains(&it.name)).map(|it| it.what.as_str()).collect();
-    // An interrupted turn has left troubles of its own.
-    if !troubles.is_empty() && pending.begun.is_none() && !setup.ignores(HEALTH) {
-        let what = format!("the pair is not healthy: {}", troubles.join("; "));
-        return Err(refused(None, what, "`hapair status` says what to do; --ignore health updates all the same").into());
+    if pending.begun.is_none() {
+        require_health(setup, status, at)?;
     }
     let (invocation, ignored) = node::prepare(setup, status, at, NodeOperation::Reboot, "update-node")?;
     let proved = status.fencing.proved.iter().find(|it| it.node == answers.nodes[at].name);
@@ -176,28 +152,4 @@ fn modules(answers: &Answers) -> Vec<&'static str> {
         _ => None,
     };
     ["drbd", storage].into_iter().chain(hypervisor).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn upgraded_and_new_packages_are_listed() {
-        let pending = Pending::parse(
-            "Reading package lists...\nInst libc6 [2.36-9] (2.36-9+deb12u4 Debian:12.5/stable [amd64]) []\n\
-             Inst linux-image-6.1.0-18-amd64 (6.1.76-1 Debian:12.5/stable [amd64])\nConf libc6 (2.36-9+deb12u4 Debian:12.5/stable [amd64])\n",
-        );
-        assert_eq!(
-            pending.packages,
-            [["libc6", "2.36-9", "2.36-9+deb12u4"], ["linux-image-6.1.0-18-amd64", "", "6.1.76-1"]]
-        );
-        assert!(pending.describe("a").starts_with("a: 2 packages\n  libc6 "));
-    }
-
-    #[test]
-    fn a_node_without_packages_may_still_need_its_turn() {
-        let empty = ["0 upgraded\n", "begun 1234\n", "broken\n"].map(|text| Pending::parse(text).is_empty());
-        assert_eq!(empty, [true, false, false]);
-    }
 }

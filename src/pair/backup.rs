@@ -223,7 +223,9 @@ mod tests {
     #[test]
     fn backups_are_listed_by_the_time_of_their_disks() {
         let snapshot = |id: &str, taken: u32| {
-            format!(r#"{{"short_id":"{id}","hostname":"office","tags":["hapair-backup","bytes=5","taken={taken}","guest=off","vm=web"]}}"#)
+            format!(
+                r#"{{"short_id":"{id}","hostname":"office","tags":["hapair-backup","bytes=5","taken={taken}","guest=off","vm=web"]}}"#
+            )
         };
         let foreign = r#"{"short_id":"cc","tags":["hapair-backup"]}"#;
         let all = Saved::parse(&format!("[{},{foreign},{}]", snapshot("aa", 20), snapshot("bb", 10))).expect("a list");

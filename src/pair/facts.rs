@@ -61,11 +61,11 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/product_name",
     ALERTS_TIMER,
-    BACKUP_TIMER,
+    BACKUP_PROGRAM,
 ];
 
 const ALERTS_TIMER: &str = "/etc/systemd/system/hapair-alerts.timer";
-const BACKUP_TIMER: &str = "/etc/systemd/system/hapair-backup.timer";
+const BACKUP_PROGRAM: &str = "/etc/hapair/backup/copy.pl";
 
 /// The facts about a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -314,7 +314,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         disks: blocks.disks,
         volumes: blocks.volumes,
         has_alerts: !file(ALERTS_TIMER).is_empty(),
-        has_backup: !file(BACKUP_TIMER).is_empty(),
+        has_backup: !file(BACKUP_PROGRAM).is_empty(),
         vm_identities: vm_identity::parse(vms),
         software: software::parse(software),
         firewall: firewall::parse(firewall, &file("/etc/ufw/ufw.conf"), presence.running("firewalld")),

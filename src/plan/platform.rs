@@ -122,6 +122,12 @@ impl Platform {
         self.groups.get("qemu").and_then(|qemu| qemu.get("machine_version")).map_or("", String::as_str)
     }
 
+    /// If a pair can be upgraded to it: the platform before it, and the names of that one and this one in apt's sources.
+    pub fn upgrade(&self) -> Option<(&str, [&str; 2])> {
+        let value = |key: &str| self.value("upgrade", key);
+        Some((value("from")?, [value("old_suite")?, value("suite")?]))
+    }
+
     /// How to get a kernel with everything that hapair needs, in words.
     pub fn kernel_advice(&self) -> &str {
         self.value("advice", "kernel").unwrap_or_default()

@@ -85,7 +85,14 @@ const GROW: &[Field] = &[argument("size", "New size", "40G"), option("disk", "Wh
 
 const DEVICE: Field = option("device", "Partition for the mirror, if its name differs", "/dev/sda3");
 const ERASE: Field = option("erase", "Serial number of its disk, to destroy what it holds", "");
-const MACHINE: &[Field] = &[option("host-key", "Fingerprint of the new host key", "SHA256:…"), DEVICE, ERASE];
+const MACHINE: &[Field] = &[
+    option("host-key", "Fingerprint of the new host key", "SHA256:…"),
+    DEVICE,
+    ERASE,
+    option("bmc-address", "Address of its BMC, if it differs", "192.0.2.12"),
+    option("bmc-user", "User of its BMC, if it differs", ""),
+    option("bmc-password", "File with the password of its BMC, if it differs", "file:/root/bmc"),
+];
 const POOL: &[Field] = &[argument("device", "Empty disk or partition, on both nodes", "/dev/sdb")];
 const ID: Field = option("id", "Id of the backup, if not the latest", "0ff78386");
 const AS: Field = option("as", "Name of a new VM", "web-copy");

@@ -8,25 +8,14 @@ refused:
 example: { run: "1", minors: "0", resync: true, modules: [drbd], method: ipmi, proof: "1", fence: true, reboot: false }
 actions:
   - on: "{{ node }}"
-    script: { title: note that the update has begun, files: [update_note.sh], args: ["{{ proof }}"] }
+    script: { title: note that the update has begun, files: [update_note.sh], args: [update, "{{ proof }}"] }
   - include: node-drain
   - on: "{{ node }}"
     script: { title: upgrade the packages, files: [apt.sh, upgrade.sh], timeout: 14400 }
   - on: "{{ node }}"
     script: { title: check that the newest kernel has what the pair needs, files: [kernel.sh], more_args: modules }
-  - on: "{{ node }}"
-    if: fence
-    script: { title: write everything to disk, files: [flush.sh], args: ["{{ run }}"] }
   - if: fence
-    action:
-      fencing-shot: &trial
-        nodes: ["{{ nodes[0] }}", "{{ nodes[1] }}"]
-        victim: "{{ node }}"
-        method: "{{ method }}"
-        renews: "{{ proof }}"
-  - if: fence
-    action:
-      fencing-proof: *trial
+    include: node-fence
   - on: "{{ node }}"
     if: reboot
     action:

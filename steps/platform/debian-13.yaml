@@ -6,6 +6,12 @@ release: "13"
 proved: the whole rehearsal on two User-Mode Linux machines, with every method of fencing; with KVM on two emulated machines; not with Xen
 like: debian-12
 
+# For `hapair update --release`: the platform before this one, and the names of both in apt's sources.
+upgrade:
+  from: debian-12
+  old_suite: bookworm
+  suite: trixie
+
 qemu:
   machine_version: "10.0"
 

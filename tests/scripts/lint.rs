@@ -12,10 +12,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "pace": 1,
         "alerts": { "lab": "" },
         "cluster": "office",
-        "backup": {
-            "user": "save", "host": "nas", "port": 22, "host_key": "", "schedule": "daily", "at": "02:00", "keep": "--keep-last 1",
-            "freeze": true,
-        },
+        "backup": { "schedule": "daily", "at": "02:00", "keep": "--keep-last 1", "freeze": true },
         "storage": { "resource": "r0", "shared_mount": "" },
         "hypervisor": { "kind": "kvm" },
         "vm": { "name": "web", "media": "/var/lib/hapair-media/web" },

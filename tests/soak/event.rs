@@ -63,7 +63,14 @@ pub(crate) enum Event {
     Update(Run),
     Shutdown(Run),
     PoolGrow(Run),
+    /// A file in `scripts/`.
+    Script(&'static str, Run),
 }
+
+/// The scripts that are drawn, and that can be killed.
+const SCRIPTS: [&str; 2] = ["backup", "alerts"];
+/// Those that take too long or change too much for that: only `REPLAY` runs them.
+const PROOFS: [&str; 6] = ["backup-guest", "backup-faults", "backup-schedule", "update-faults", "new-bmc", "release"];
 
 /// Every event with its name, and its weight in the draw among those that are possible.
 fn table() -> Vec<(Event, String, u64)> {
@@ -109,7 +116,9 @@ fn table() -> Vec<(Event, String, u64)> {
         let commands =
             [(Event::Update(run), "update"), (Event::Shutdown(run), "shutdown"), (Event::PoolGrow(run), "pool-grow")];
         rows.extend(commands.map(|(event, name)| (event, format!("{name}{suffix}"), 1)));
+        rows.extend(SCRIPTS.map(|name| (Event::Script(name, run), format!("{name}{suffix}"), 1)));
     }
+    rows.extend(PROOFS.map(|name| (Event::Script(name, Run::Straight), name.to_owned(), 0)));
     rows
 }
 
@@ -227,6 +236,7 @@ impl Faults {
             | Event::GuestBusy
             | Event::Update(_)
             | Event::Shutdown(_)
+            | Event::Script(..)
             | Event::Install => self.is_empty(),
             Event::SplitBrain | Event::PoolGrow(_) => per_vm && self.is_empty(),
             Event::Grow | Event::Snapshot => per_vm && At::BOTH.into_iter().all(member),
@@ -282,6 +292,6 @@ fn every_seed_keeps_a_good_copy_ends_repaired_and_can_be_replayed() {
         }
         assert!(faults.is_empty() && events.len() >= 30, "{}", line(&events));
     }
-    assert_eq!(drawn.len(), table().len(), "{drawn:?}");
+    assert_eq!(drawn.len(), table().len() - PROOFS.len(), "{drawn:?}");
     assert!(parse("move standby:3").unwrap_err().to_string().starts_with("there is no event standby:3;"));
 }

@@ -82,3 +82,10 @@ pub(crate) fn grow_pool(lab: &Lab, run: Run) -> Result<()> {
     }
     Ok(())
 }
+
+/// It finds the pair by `PROGRAM` and `MACHINES`, and prints what it has shown.
+pub(crate) fn script(name: &str, run: Run) -> Result<()> {
+    let script = format!("tests/soak/scripts/{name}");
+    let how = if run == Run::Killed { "killed" } else { "straight" };
+    duct::cmd!("sh", &script, how).stdin_null().run().map(drop).context(script)
+}

@@ -98,7 +98,10 @@ impl Checker {
         };
         for at in At::BOTH.into_iter().filter(|at| rebooted != Some(*at)) {
             if let (Some(old), Some(new)) = (&before.pair.0[at], &after.pair.0[at]) {
-                let (was, should) = (old.boot_id != new.boot_id, matches!(event, Event::Update(_)));
+                let (was, should) = (
+                    old.boot_id != new.boot_id,
+                    matches!(event, Event::Update(_) | Event::Script("update-faults" | "new-bmc" | "release", _)),
+                );
                 ensure!(was == should, "rule 2: {} was reset: {was}", NODES[at]);
             }
         }

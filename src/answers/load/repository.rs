@@ -41,7 +41,8 @@ impl Serialize for Repository {
 }
 
 pub(crate) fn parse(text: &str) -> Result<Repository, String> {
-    const FORMS: &str = "write /folder, sftp:USER@HOST:/folder, sftp://USER@HOST:PORT//folder or s3:https://HOST/BUCKET";
+    const FORMS: &str =
+        "write /folder, sftp:USER@HOST:/folder, sftp://USER@HOST:PORT//folder or s3:https://HOST/BUCKET";
     let wrong = || format!("{} is not a repository; {FORMS}", quote(text));
     if text.contains(char::is_control) {
         return Err(wrong());
@@ -72,7 +73,9 @@ pub(crate) fn parse(text: &str) -> Result<Repository, String> {
 
 /// Hour and minute.
 pub(crate) fn time_of_day(text: &str) -> Result<(u16, u16), String> {
-    let part = |digits: &str, most: u16| decimal(digits.strip_prefix('0').filter(|rest| rest.len() == 1).unwrap_or(digits), 0, most);
+    let part = |digits: &str, most: u16| {
+        decimal(digits.strip_prefix('0').filter(|rest| rest.len() == 1).unwrap_or(digits), 0, most)
+    };
     let parts = text.split_once(':').filter(|(_, minute)| minute.len() == 2);
     let time = parts.and_then(|(hour, minute)| part(hour, 23).zip(part(minute, 59)));
     time.ok_or_else(|| format!("{} is not a time of day; write it like 02:30", quote(text)))
@@ -102,7 +105,10 @@ mod tests {
     #[test]
     fn nothing_else_is_a_repository_and_no_password_is_repeated() {
         let logins = ["sftp:me:t0ken@nas:/srv", "sftp://me:t0ken@nas//srv", "s3:https://me:t0ken@minio/vms"];
-        for bad in ["", "/", "backups", "sftp:nas:/srv", "sftp:me@nas", "sftp:-oProxy@x:/y", "s3:minio", "/a\nb"].iter().chain(&logins) {
+        for bad in ["", "/", "backups", "sftp:nas:/srv", "sftp:me@nas", "sftp:-oProxy@x:/y", "s3:minio", "/a\nb"]
+            .iter()
+            .chain(&logins)
+        {
             assert!(parse(bad).is_err_and(|why| !why.contains("t0ken")), "{bad}");
         }
     }

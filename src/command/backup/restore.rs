@@ -50,7 +50,9 @@ impl Note {
         let read = [Cmd::read(["cat", &format!("/var/lib/hapair/restore-{vm}")])];
         let outputs = pair.read_both([&read, &read]).map_err(unanswered(pair))?;
         let parse = |text: String| match text.split(' ').collect::<Vec<_>>()[..] {
-            [id, _, token, stage] => Some(Self { id: id.to_owned(), token: token.to_owned(), written: stage == "written" }),
+            [id, _, token, stage] => {
+                Some(Self { id: id.to_owned(), token: token.to_owned(), written: stage == "written" })
+            }
             _ => None,
         };
         Ok(outputs.iter().filter_map(|output| parse(output[0].line())).max_by_key(|note| note.written))
@@ -139,7 +141,10 @@ impl Restore<'_> {
                     keys.extend(macs.next().filter(|_| same).map(|mac| (key.replace("bridge", "mac"), mac.clone())));
                 }
                 "definition" | "user_data" => {
-                    let own = format!("{name}.{}", if last == "user_data" { "user-data" } else { value.rsplit('.').next().unwrap_or("xml") });
+                    let own = format!(
+                        "{name}.{}",
+                        if last == "user_data" { "user-data" } else { value.rsplit('.').next().unwrap_or("xml") }
+                    );
                     let content = description.file.clone().unwrap_or_default();
                     // The hypervisor refuses two guests with one UUID.
                     let lines = content.lines().filter(|line| same || last == "user_data" || !is_uuid_line(line));
@@ -163,8 +168,14 @@ impl Restore<'_> {
     fn writing<'s>(&self, session: &Session<'s>, is_new: bool) -> Result<Operation<'s>> {
         let Session { setup, survey, pair, .. } = session;
         let (answers, name) = (&setup.answers, self.request.name.as_str());
-        let source = Source { answers, platform: &survey.platform, secrets: &Secrets::placeholders(), found: &survey.found };
-        let (vm, variables) = answers.vms.iter().zip(source.vms()).find(|(vm, _)| vm.name == name).context("the VM is not in the answers")?;
+        let source =
+            Source { answers, platform: &survey.platform, secrets: &Secrets::placeholders(), found: &survey.found };
+        let (vm, variables) = answers
+            .vms
+            .iter()
+            .zip(source.vms())
+            .find(|(vm, _)| vm.name == name)
+            .context("the VM is not in the answers")?;
         let targets = backup::targets(answers, vm, &variables);
         let (mut volumes, mut peer_volumes, mut preview) = (String::new(), String::new(), describe(&self.saved));
         for volume in &self.manifest.volumes {
@@ -177,7 +188,9 @@ impl Restore<'_> {
                         return Err(refused(None, what, "restore it as a new VM, with --as NAME").into());
                     }
                 };
-                preview.push_str(&format!("\nwarning: the saved {what} can't be used here; what the guest kept there is missing."));
+                preview.push_str(&format!(
+                    "\nwarning: the saved {what} can't be used here; what the guest kept there is missing."
+                ));
                 continue;
             };
             let arguments = volume.arguments(&self.saved.vm, target);
@@ -189,7 +202,10 @@ impl Restore<'_> {
         }
         let token = self.token.clone().unwrap_or_else(run_id);
         let jobs = jobs(pair, name);
-        let at = At::BOTH.into_iter().find(|at| jobs[*at].as_ref().is_some_and(|job| job.token == token)).unwrap_or(At::First);
+        let at = At::BOTH
+            .into_iter()
+            .find(|at| jobs[*at].as_ref().is_some_and(|job| job.token == token))
+            .unwrap_or(At::First);
         let variables = json!({
             "vm": name,
             "id": self.saved.id,
@@ -202,11 +218,15 @@ impl Restore<'_> {
             "is_new": is_new,
             "overwrites": !is_new,
         });
-        Ok(Operation { preview: Some(preview), ..Operation::load(setup, &Invocation::new("backup-restore", variables))? })
+        Ok(Operation {
+            preview: Some(preview),
+            ..Operation::load(setup, &Invocation::new("backup-restore", variables))?
+        })
     }
 
     fn consent(&self, whose_disks: &str) -> Consent<'_> {
-        let question = format!("{whose_disks} are overwritten, and what they hold now is lost. Type the VM's name to continue");
+        let question =
+            format!("{whose_disks} are overwritten, and what they hold now is lost. Type the VM's name to continue");
         Consent { name: &self.request.name, whose: "the VM", question, replan: None }
     }
 
@@ -217,7 +237,10 @@ impl Restore<'_> {
             return Err(refused(None, format!("{name} has a configuration of your own"), as_new).into());
         }
         if self.request.bridge.is_some() {
-            return Err(exit::WrongUsage(format!("--bridge is for a new VM; {name} exists, and keeps its network cards")).into());
+            return Err(exit::WrongUsage(format!(
+                "--bridge is for a new VM; {name} exists, and keeps its network cards"
+            ))
+            .into());
         }
         let runner = Runner::begin(setup, &self.command(), self.options)?;
         let (session, _) = runner.survey()?;
@@ -229,11 +252,22 @@ impl Restore<'_> {
         }
         if let Some(disks) = &state.disks {
             if !disks.drbd.iter().flatten().all(|device| device.as_ref().is_some_and(Device::whole)) {
-                return Err(refused(None, format!("the two copies of {name} are not equal"), "`hapair status` says what to do").into());
+                return Err(refused(
+                    None,
+                    format!("the two copies of {name} are not equal"),
+                    "`hapair status` says what to do",
+                )
+                .into());
             }
             let size = |number: u32| Some(disks.lvm[0].volume(&backing(name, number))?.bytes);
-            if let Some(larger) = self.manifest.volumes.iter().find(|it| size(it.number).is_some_and(|size| size <= it.bytes)) {
-                let what = format!("disk {} of {name} is smaller than the {} in the backup", larger.number + 1, bytes(larger.bytes));
+            if let Some(larger) =
+                self.manifest.volumes.iter().find(|it| size(it.number).is_some_and(|size| size <= it.bytes))
+            {
+                let what = format!(
+                    "disk {} of {name} is smaller than the {} in the backup",
+                    larger.number + 1,
+                    bytes(larger.bytes)
+                );
                 return Err(refused(None, what, &format!("enlarge it with `hapair vm grow`, or {as_new}")).into());
             }
         }
@@ -262,7 +296,8 @@ impl Restore<'_> {
         let (whole, _) = runner.install_plan(&session)?;
         install::check(&session, true, &[], &|text| runner.note(text))?;
         let mut plan = whole.of_vm(name);
-        plan.steps.truncate(plan.steps.iter().position(|step| step.step.id == "vms").context("there is no step vms")? + 1);
+        plan.steps
+            .truncate(plan.steps.iter().position(|step| step.step.id == "vms").context("there is no step vms")? + 1);
         if let Some(last) = plan.steps.last_mut() {
             let defines = last.actions.iter().position(|action| matches!(action.any(), Some(Action::Cib(_))));
             last.actions.truncate(defines.unwrap_or(last.actions.len()));
@@ -274,11 +309,15 @@ impl Restore<'_> {
         writing.actions = noting.actions.split_off(1);
         "restore".clone_into(&mut writing.step.id);
         operation.plan.steps = [vec![noting], plan.steps, vec![writing]].concat();
-        operation.consent = (has_disk && self.token.is_none()).then(|| self.consent(&format!("The disks that an earlier VM {name} has left")));
+        operation.consent = (has_disk && self.token.is_none())
+            .then(|| self.consent(&format!("The disks that an earlier VM {name} has left")));
         operation.edit = Some(keep);
         let cardless = !self.keeps_identity(next) && self.request.bridge.is_none() && !description.macs.is_empty();
         if let Some(preview) = operation.preview.as_mut().filter(|_| cardless) {
-            preview.push_str(&format!("\n{name} gets no network card, since {} has the same addresses; --bridge gives it one.", self.saved.vm));
+            preview.push_str(&format!(
+                "\n{name} gets no network card, since {} has the same addresses; --bridge gives it one.",
+                self.saved.vm
+            ));
         }
         runner.execute(&session, operation)
     }
@@ -290,7 +329,10 @@ impl Restore<'_> {
         let (session, _) = runner.survey()?;
         let cluster_node = next.answers.names()[vm::query(&session, name)?.cluster_node];
         let (whole, _) = runner.install_plan(&session)?;
-        let mut operation = Operation::load(next, &Invocation::new("backup-restored", json!({"vm": name, "cluster_node": cluster_node})))?;
+        let mut operation = Operation::load(
+            next,
+            &Invocation::new("backup-restored", json!({"vm": name, "cluster_node": cluster_node})),
+        )?;
         let mut steps = whole.of_vm(name).steps;
         steps.extend(alerts_step(next, &whole));
         operation.plan.steps.splice(..0, steps);
@@ -300,7 +342,8 @@ impl Restore<'_> {
 
 fn is_uuid_line(line: &str) -> bool {
     let line = line.trim();
-    (line.starts_with("<uuid>") && line.ends_with("</uuid>")) || line.split('=').next().is_some_and(|key| key.trim() == "uuid")
+    (line.starts_with("<uuid>") && line.ends_with("</uuid>"))
+        || line.split('=').next().is_some_and(|key| key.trim() == "uuid")
 }
 
 /// Whether a VM that was removed has left its disk.

@@ -50,7 +50,9 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
     let isolation = Isolation {
         name: &name,
         uuid: &uuid,
-        disks: disks.filter_map(|(number, copy)| Some((manifest.description.paths.get(number)?.as_str(), copy.as_str()))).collect(),
+        disks: disks
+            .filter_map(|(number, copy)| Some((manifest.description.paths.get(number)?.as_str(), copy.as_str())))
+            .collect(),
         uefi_variables: targets.iter().find(|(number, _)| *number == UEFI_VOLUME).map(|(_, path)| path.as_str()),
     };
     let config = isolation.apply(language(answers), &manifest.config)?;
@@ -70,7 +72,9 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
     let mut operation = Operation::load(setup, &Invocation::new("backup-verify", variables))?;
     operation.preview = Some(describe(&saved));
     operation.summary = Box::new(|_| {
-        let line = |(seconds, sign)| format!("The backup {} of {vm} has come up on {node} after {seconds} s: {sign}.", saved.id);
+        let line = |(seconds, sign)| {
+            format!("The backup {} of {vm} has come up on {node} after {seconds} s: {sign}.", saved.id)
+        };
         Ok(result(&session.pair, at, vm).map(line).into_iter().collect())
     });
     runner.execute(&session, operation)
@@ -84,9 +88,14 @@ fn idle_node(answers: &Answers, status: &ClusterStatus, vm: &str, memory_mib: u6
     match idle {
         Some((free, at)) if free >= memory_mib + OVERHEAD_MIB => Ok(at),
         Some((free, at)) => {
-            let what = format!("it has {free} MiB of free memory, and the copy of {vm} needs {} MiB", memory_mib + OVERHEAD_MIB);
+            let what = format!(
+                "it has {free} MiB of free memory, and the copy of {vm} needs {} MiB",
+                memory_mib + OVERHEAD_MIB
+            );
             Err(refused(Some(answers.names()[at]), what, "move a VM away from it: hapair vm move"))
         }
-        None => Err(refused(None, format!("the node where {vm} does not run is down"), "`hapair status` says what to do")),
+        None => {
+            Err(refused(None, format!("the node where {vm} does not run is down"), "`hapair status` says what to do"))
+        }
     }
 }

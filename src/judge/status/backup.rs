@@ -73,7 +73,8 @@ pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
     let overdue: Vec<&BackupStatus> = backups.iter().filter(|backup| backup.overdue).collect();
     if let Some(first) = overdue.iter().find(|backup| backup.failed.is_some()).or(overdue.first()) {
         let vms: Vec<&str> = overdue.iter().map(|backup| backup.vm.as_str()).collect();
-        let what = format!("the backup of {} is overdue; the latest of {}: {}", vms.join(", "), first.vm, first.words());
+        let what =
+            format!("the backup of {} is overdue; the latest of {}: {}", vms.join(", "), first.vm, first.words());
         found.push(Trouble::new("backup-overdue", None, what).hapair(&format!("backup run {}", vms.join(" ")), "none"));
     }
     if let Some((node, why)) = note("backup-prune-failed").filter(|_| !backups.is_empty() && found.is_empty()) {
@@ -83,7 +84,8 @@ pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
     for vm in seen.vms.iter().map(|vm| &vm.name) {
         let words = note(&format!("restore-{vm}")).map(|(_, note)| note.split(' ').collect::<Vec<_>>());
         if let Some([id, source, _, "begun"]) = words.as_deref() {
-            let trouble = Trouble::new("restore-unfinished", None, format!("the restore of {vm} has not finished")).about(vm);
+            let trouble =
+                Trouble::new("restore-unfinished", None, format!("the restore of {vm} has not finished")).about(vm);
             let command = format!("backup restore {source} --id {id} --as {vm}");
             found.push(trouble.hapair(&command, "none: it continues the restore").confirmed_by(vm));
         }

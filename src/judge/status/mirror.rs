@@ -97,7 +97,7 @@ impl Side<'_> {
         let trouble = Trouble::new("drbd-down", Some(name), what);
         let blank = |volume: &Volume| loaded && volume.device.is_none() && !has_data(volume);
         Some(if self.replica.volumes.is_empty() || self.replica.volumes.iter().any(blank) {
-            trouble.hapair("install", NEW_DISK)
+            trouble.hapair(&format!("node replace-disk {name}"), NEW_DISK)
         } else if !mirror.shared {
             trouble.safe(name, format!("modprobe drbd && vgchange -a y {GROUP} && drbdadm adjust {resource}"))
         } else if self.seen.answers.storage.start == Start::Cluster {
@@ -153,9 +153,9 @@ impl Side<'_> {
         }
         let risk = "none if the same disk works again: what it has missed is copied to it";
         Some(if lost.iter().all(|volume| has_data(volume)) {
-            trouble.mend(name, attach, risk).hapair("install", NEW_DISK)
+            trouble.mend(name, attach, risk).hapair(&format!("node replace-disk {name}"), NEW_DISK)
         } else {
-            trouble.hapair("install", NEW_DISK).mend(name, attach, risk)
+            trouble.hapair(&format!("node replace-disk {name}"), NEW_DISK).mend(name, attach, risk)
         })
     }
 

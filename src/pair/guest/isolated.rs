@@ -35,9 +35,12 @@ impl Isolation<'_> {
 
     /// In xl's format the last value of a key counts.
     fn xl(&self, config: &str) -> String {
-        let disk = |((_, path), letter): (&(&str, &str), char)| format!("\"format=raw,vdev=xvd{letter},access=rw,target={path}\"");
+        let disk = |((_, path), letter): (&(&str, &str), char)| {
+            format!("\"format=raw,vdev=xvd{letter},access=rw,target={path}\"")
+        };
         let disks: Vec<String> = self.disks.iter().zip('a'..).map(disk).collect();
-        let none: String = ["vif", "pci", "usbdev", "p9", "channel", "vtpm"].map(|key| format!("{key} = []\n")).concat();
+        let none: String =
+            ["vif", "pci", "usbdev", "p9", "channel", "vtpm"].map(|key| format!("{key} = []\n")).concat();
         format!(
             "{config}\nname = \"{}\"\nuuid = \"{}\"\ndisk = [ {} ]\n{none}vncunused = 1\non_reboot = \"destroy\"\non_crash = \"destroy\"\n",
             self.name,
@@ -49,7 +52,9 @@ impl Isolation<'_> {
     fn domain(&self, config: &str) -> Result<String> {
         let mut tree = Tree::default();
         let domain = tree.element(config)?;
-        for (name, text) in [("name", self.name), ("uuid", self.uuid), ("on_reboot", "destroy"), ("on_crash", "destroy")] {
+        for (name, text) in
+            [("name", self.name), ("uuid", self.uuid), ("on_reboot", "destroy"), ("on_crash", "destroy")]
+        {
             let element = tree.leaf(name, &[], text)?;
             tree.put(domain, element)?;
         }
@@ -71,7 +76,9 @@ impl Isolation<'_> {
                 tree.set(disk, "type", kind);
                 let source = tree.leaf("source", &[(key, copy)], "")?;
                 tree.put(disk, source)?;
-            } else if let Some(source) = source.filter(|_| tree.child(disk, "readonly").is_some() && tree.get(disk, "device") == Some("disk")) {
+            } else if let Some(source) =
+                source.filter(|_| tree.child(disk, "readonly").is_some() && tree.get(disk, "device") == Some("disk"))
+            {
                 // cloud-init's seed, if this pair has it.
                 tree.set(source, "startupPolicy", "optional");
             } else {
@@ -81,12 +88,15 @@ impl Isolation<'_> {
         for tpm in tree.children(devices, &["tpm"]) {
             let backend = tree.child(tpm, "backend");
             match (backend.and_then(|it| tree.get(it, "type")), backend.and_then(|it| tree.child(it, "source"))) {
-                (Some("external"), Some(socket)) => tree.set(socket, "path", &format!("/run/hapair-tpm/{}/socket", self.name)),
+                (Some("external"), Some(socket)) => {
+                    tree.set(socket, "path", &format!("/run/hapair-tpm/{}/socket", self.name))
+                }
                 (Some("emulator"), None) => {}
                 _ => tree.remove([tpm])?,
             }
         }
-        let console = format!("<serial type='file'><source path='/var/log/libvirt/qemu/{}-console.log'/></serial>", self.name);
+        let console =
+            format!("<serial type='file'><source path='/var/log/libvirt/qemu/{}-console.log'/></serial>", self.name);
         for xml in [&console, "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>"] {
             let element = tree.element(xml)?;
             tree.append(devices, element)?;
@@ -112,7 +122,12 @@ mod tests {
               <tpm><backend type="external"><source path="/run/hapair-tpm/web/socket"/></backend></tpm>
             </devices>
             <qemu:commandline><qemu:arg value="-netdev"/></qemu:commandline></domain>"#;
-        let isolation = Isolation { name: "copy", uuid: "u", disks: vec![("/dev/drbd1", "/copy.0")], uefi_variables: Some("/copy.16") };
+        let isolation = Isolation {
+            name: "copy",
+            uuid: "u",
+            disks: vec![("/dev/drbd1", "/copy.0")],
+            uefi_variables: Some("/copy.16"),
+        };
         let copy = isolation.apply(Language::Libvirt, domain).expect("a domain");
         for gone in ["drbd", "br0", "web", "installer", "share", "netdev"] {
             assert!(!copy.contains(gone), "{gone}: {copy}");

@@ -62,7 +62,9 @@ impl Act for BackupJob {
         if Job::parse(&seen.get(at, 0).text()).is_some_and(|job| job.runs(&self.kind)) {
             return Ok(Vec::new());
         }
-        let words = [PROGRAM, "start", &self.kind, &self.vm, &self.token].into_iter().chain(self.args.iter().map(String::as_str));
+        let words = [PROGRAM, "start", &self.kind, &self.vm, &self.token]
+            .into_iter()
+            .chain(self.args.iter().map(String::as_str));
         Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])
     }
 
@@ -79,13 +81,17 @@ mod tests {
 
     #[test]
     fn only_its_own_job_counts_and_a_running_one_is_not_started_again() {
-        let job: BackupJob = serde_yaml::from_str("{title: save, kind: backup, vm: web, token: '7'}").expect("an action");
+        let job: BackupJob =
+            serde_yaml::from_str("{title: save, kind: backup, vm: web, token: '7'}").expect("an action");
         let judge = |state: &str| {
             let outputs = [says(state)];
             let seen = ProbeOutputs { outputs: [&outputs, &[]], ..ProbeOutputs::NOTHING };
             (job.judge(At::First, &seen), job.orders(At::First, &seen).expect("orders").len())
         };
-        assert_eq!([judge(""), judge("6 backup\ndone aa off\n")], [(State::drift("save"), 1), (State::drift("save"), 1)]);
+        assert_eq!(
+            [judge(""), judge("6 backup\ndone aa off\n")],
+            [(State::drift("save"), 1), (State::drift("save"), 1)]
+        );
         assert_eq!(judge("7 backup\ndone aa off\n").0, State::Satisfied);
         assert!(matches!(judge("7 backup\nrunning 1 4 2\n"), (State::Drift(Change { progress: Some(_), .. }), 0)));
         assert_eq!(judge("7 backup\nfailed it is full; make room\n"), (State::failed("it is full", "make room"), 1));

@@ -10,23 +10,22 @@ use crate::pair::lvm::GROUP;
 /// Null without `backup` in the answers.
 pub(super) fn variables(answers: &Answers) -> Value {
     let Some(backup) = &answers.backup else { return Value::Null };
-    let (user, host, port) = match &backup.repository {
-        Repository::Sftp { user, host, port, .. } => (user.as_str(), host.as_str(), *port),
-        _ => ("", "", 0),
-    };
-    let mut settings = format!("RESTIC_REPOSITORY={}\nRESTIC_PASSWORD={}\n", backup.repository.text(), backup.password.reveal());
+    let mut settings =
+        format!("RESTIC_REPOSITORY={}\nRESTIC_PASSWORD={}\n", backup.repository.text(), backup.password.reveal());
     if let Some((access, secret)) = &backup.s3_keys {
-        settings.push_str(&format!("AWS_ACCESS_KEY_ID={}\nAWS_SECRET_ACCESS_KEY={}\n", access.reveal(), secret.reveal()));
+        settings.push_str(&format!(
+            "AWS_ACCESS_KEY_ID={}\nAWS_SECRET_ACCESS_KEY={}\n",
+            access.reveal(),
+            secret.reveal()
+        ));
     }
-    // So that another key makes the install connect again.
-    settings.extend(backup.host_key.iter().map(|key| format!("HAPAIR_HOST_KEY={key}\n")));
+    if let Repository::Sftp { user, host, port, .. } = &backup.repository {
+        let key = backup.host_key.as_deref().unwrap_or_default();
+        settings.push_str(&format!("SFTP_USER={user}\nSFTP_HOST={host}\nSFTP_PORT={port}\nSFTP_HOST_KEY={key}\n"));
+    }
     let keep = Backup::KEEP.iter().zip(backup.keep).map(|(word, count)| format!("--keep-{word} {count}"));
     json!({
         "settings": settings,
-        "user": user,
-        "host": host,
-        "port": port,
-        "host_key": backup.host_key.as_deref().unwrap_or_default(),
         "schedule": backup.schedule,
         "at": backup.time_of_day(),
         "minute": format!("{:02}", backup.at.1),
@@ -43,7 +42,8 @@ pub fn targets(answers: &Answers, vm: &Vm, variables: &Value) -> Vec<(u32, Strin
     let mut all: Vec<_> = volumes.filter_map(volume).collect();
     if vm.provisioning.tpm && answers.hypervisor.kind == HypervisorKind::Kvm && !answers.mirrors_tpm(vm) {
         // A guest that was taken over may have brought its UUID along.
-        let own = Guest::read(Language::Libvirt, variables["text"].as_str().unwrap_or_default()).ok().and_then(|it| it.uuid);
+        let own =
+            Guest::read(Language::Libvirt, variables["text"].as_str().unwrap_or_default()).ok().and_then(|it| it.uuid);
         all.push((TPM_FILE, tpm_file(own.as_deref().or(variables["uuid"].as_str()).unwrap_or_default())));
     }
     all
@@ -75,6 +75,10 @@ pub(super) fn of_vm(answers: &Answers, vm: &Vm, variables: &Value) -> Value {
         macs: super::vm::vm_macs(answers, vm),
         paths: paths.into_iter().collect(),
     };
-    let config = if kvm && !mirrored { format!("{}/{}.xml", text(&variables["dir"]), vm.name) } else { text(&variables["config"]) };
+    let config = if kvm && !mirrored {
+        format!("{}/{}.xml", text(&variables["dir"]), vm.name)
+    } else {
+        text(&variables["config"])
+    };
     json!({"description": json!(description).to_string(), "config": config, "volumes": volumes})
 }

@@ -1,0 +1,120 @@
+//! The BMC of a machine that replaces a node.
+
+use std::io::IsTerminal as _;
+use std::path::Path;
+
+use anyhow::Result;
+use console::Term;
+use dialoguer::Password;
+
+use super::typed;
+use crate::answers::{Bmc, FencingMethod, edit};
+use crate::command::vm::described::validated;
+use crate::command::{answers_file, say};
+use crate::exit::WrongUsage;
+use crate::node::{At, Pair};
+use crate::pair::fencing::login::{self, Login};
+use crate::run::failure::{refused, unreachable};
+use crate::run::setup::Setup;
+
+/// How the new machine's BMC differs from the one in the answers.
+#[derive(Debug, Clone, Default, clap::Args)]
+pub struct NewBmc {
+    /// Address of its BMC [default: the one in the answers; ask if the login there fails]
+    #[arg(long, value_name = "ADDRESS")]
+    bmc_address: Option<String>,
+    /// User of its BMC
+    #[arg(long, value_name = "USER")]
+    bmc_user: Option<String>,
+    /// Where the password of its BMC is
+    #[arg(long, value_name = "file:PATH|env:NAME")]
+    bmc_password: Option<String>,
+}
+
+/// A node's BMC: the section of the answers that has it, the id of its fencing device, and its settings.
+fn find(setup: &Setup, at: At) -> Option<(String, String, &Bmc)> {
+    let (method, name) = (&setup.answers.fencing.method, setup.answers.names()[at]);
+    method.single().iter().enumerate().find_map(|(index, level)| match (method, level) {
+        (FencingMethod::Ipmi { nodes }, _) => Some(("fencing".to_owned(), format!("fence-{name}"), &nodes[at])),
+        (_, FencingMethod::Ipmi { nodes }) => {
+            Some((format!("fencing.levels[{index}]"), format!("fence-{}-{name}", index + 1), &nodes[at]))
+        }
+        _ => None,
+    })
+}
+
+impl NewBmc {
+    /// The text of the answers with these settings.
+    pub(super) fn apply(&self, setup: &Setup, at: At, text: &str) -> Result<String> {
+        let values = [("address", &self.bmc_address), ("user", &self.bmc_user), ("password", &self.bmc_password)];
+        let mut given = values.into_iter().filter_map(|(key, value)| Some((key, value.as_deref()?))).peekable();
+        if given.peek().is_none() {
+            return Ok(text.to_owned());
+        }
+        if self.bmc_password.as_ref().is_some_and(|word| !word.starts_with("file:") && !word.starts_with("env:")) {
+            return Err(WrongUsage(
+                "--bmc-password: anybody could read it here; give file:PATH or env:NAME".to_owned(),
+            )
+            .into());
+        }
+        let no_bmc =
+            || WrongUsage("the options --bmc-* are for `method: ipmi`; change `fencing` in the answers".to_owned());
+        let (section, ..) = find(setup, at).ok_or_else(no_bmc)?;
+        let named = format!("{section}.{}", setup.answers.names()[at]);
+        let block =
+            if edit::find(text, &named).is_some() { named } else { format!("{section}.node{}", at.index() + 1) };
+        given.try_fold(text.to_owned(), |text, (key, value)| edit::set(&text, &format!("{block}.{key}"), value))
+    }
+
+    fn ask(old: &Bmc, password_file: &Path) -> Result<Self> {
+        let ask = |what: &str, old: &str| {
+            say(&format!("{what} of the new BMC (now {old}):"));
+            typed().map(Some)
+        };
+        let (bmc_address, bmc_user) = (ask("Address", &old.address)?, ask("User", &old.user)?);
+        let password = Password::new().with_prompt("Its password").report(false).interact_on(&Term::stderr())?;
+        answers_file::write(password_file, password.as_bytes())?;
+        Ok(Self {
+            bmc_address,
+            bmc_user,
+            bmc_password: Some(format!("file:{}", std::path::absolute(password_file)?.display())),
+        })
+    }
+}
+
+/// Makes sure that the peer can log in to the node's BMC; on a terminal, asks for its settings until it can. Returns the text of the
+/// answers, and whether these settings are new to the cluster.
+pub(super) fn settle(
+    setup: &Setup,
+    file: &Path,
+    pair: &Pair,
+    at: At,
+    mut text: String,
+    may_ask: bool,
+) -> Result<(String, bool)> {
+    let (name, peer) = (setup.answers.names()[at], pair.at(at.peer()));
+    loop {
+        let next = validated(setup, file, &text, None)?;
+        let Some((_, device, bmc)) = find(&next, at) else { return Ok((text, false)) };
+        let privilege = bmc.privilege.as_deref().unwrap_or_default();
+        let test = |device: &str| {
+            let read = login::read(&bmc.address, &bmc.user, bmc.password.reveal(), privilege, device);
+            peer.exec(&read).map_err(|lost| unreachable(&peer.name, &lost))
+        };
+        let Login::Fails(what, advice) = login::judge(&test("")?, &bmc.address, &bmc.user, name) else {
+            return Ok((text, test(&device)?.line() != "trusted"));
+        };
+        if !may_ask || !std::io::stdin().is_terminal() {
+            return Err(refused(
+                None,
+                what,
+                &format!("{advice}; for other settings: --bmc-address, --bmc-user, --bmc-password"),
+            )
+            .into());
+        }
+        say(&format!("{what}."));
+        let password_file =
+            file.with_file_name(format!("{}-bmc-{name}-{}", setup.answers.cluster, jiff::Timestamp::now().as_second()));
+        text = NewBmc::ask(bmc, &password_file)?.apply(setup, at, &text)?;
+    }
+}

@@ -1,0 +1,247 @@
+//! `hapair update --release`: takes the pair to the next release, one node after the other. The nodes' notes say where to continue.
+
+use anyhow::{Context as _, Result};
+use serde_json::json;
+
+use super::pending::Pending;
+use super::{NEEDS, modules, refuse_local, require_health, take_turn};
+use crate::answers::{HypervisorKind, edit};
+use crate::command::node::{self, LIVE_MIGRATION, NodeOperation};
+use crate::command::operation::{Operation, Options, Runner};
+use crate::command::vm::described::validated;
+use crate::command::{answers_file, install, say};
+use crate::exit::{self, WrongUsage};
+use crate::judge::status::ClusterStatus;
+use crate::node::{At, Cmd, Pair};
+use crate::pair::facts::Depth;
+use crate::plan::action::{Action, State};
+use crate::plan::operation::{Invocation, run_id};
+use crate::plan::platform::{self, Platform};
+use crate::plan::secrets::Secrets;
+use crate::plan::{Plan, PlannedAction};
+use crate::run::failure::{Failure, refused, unanswered};
+use crate::run::session::Session;
+use crate::run::setup::Setup;
+
+/// The last stage of a node: only the proof of its fencing is left, which an ordinary update renews.
+const UPGRADED: &str = "upgraded";
+
+/// For an ordinary update, which would fence a node that could not join again.
+pub(super) fn refuse_unfinished(pair: &Pair, pending: &[Pending; 2]) -> Result<(), Failure> {
+    let read = [Cmd::read(["grep", "^VERSION_ID=", "/etc/os-release"])];
+    let [first, second] = pair.read_both([&read, &read]).map_err(unanswered(pair))?;
+    if first != second || pending.iter().any(|node| node.release.as_ref().is_some_and(|stage| stage != UPGRADED)) {
+        let what = "the upgrade to the next release has not been finished".to_owned();
+        return Err(refused(None, what, "continue it: hapair update --release ID"));
+    }
+    Ok(())
+}
+
+/// What is the same for both nodes' turns.
+struct Upgrade<'a> {
+    setup: &'a Setup,
+    to: &'a Platform,
+    suites: [&'a str; 2],
+    /// What the pair needs of the new release.
+    packages: Vec<String>,
+    /// The actions that write those of hapair's files that differ in it.
+    files: Plan,
+}
+
+/// Runs it, and returns the exit code.
+///
+/// # Errors
+/// A release that can't be upgraded to (2), a state in which it is not safe (4), a node that does not answer (5), a held lock (7).
+pub fn run(mut setup: Setup, id: &str, options: &Options<'_>) -> Result<u8> {
+    refuse_local(&setup)?;
+    if setup.answers.hypervisor.kind == HypervisorKind::Xen {
+        // The user is asked about the restarts.
+        setup.ignore.push(LIVE_MIGRATION.to_owned());
+    }
+    let code = upgrade_nodes(&setup, id, options)?;
+    if code != exit::DONE || options.dry_run {
+        return Ok(code);
+    }
+    let file = setup.file.as_deref().context("there is no answers file")?;
+    let mut text = answers_file::text(file)?;
+    if !["auto", id].contains(&setup.answers.platform.as_str()) {
+        text = edit::set(&text, "platform", id)?;
+        answers_file::rewrite(file, text.as_bytes())?;
+        say(&format!("updated {}", file.display()));
+    }
+    let mut next = validated(&setup, file, &text, None)?;
+    next.measure()?;
+    let pair = next.connect(false)?;
+    // An ordinary turn that was interrupted has left a node in standby, which the install may refuse.
+    let note = [Cmd::read(["test", "-e", "/var/lib/hapair/update"])];
+    let is_proving = pair.read_both([&note, &note]).map_err(unanswered(&pair))?.iter().any(|outputs| outputs[0].ok());
+    let confirmed = Options { confirm: Some(next.answers.cluster.clone()), ..options.clone() };
+    let command = format!("update --release {id}");
+    let install = install::Run {
+        command,
+        steps: None,
+        with_needs: false,
+        continue_after_reboot: false,
+        options: options.clone(),
+    };
+    match if is_proving { exit::DONE } else { install::run(&next, &install)? } {
+        exit::DONE => super::run(&next, &confirmed),
+        code => Ok(code),
+    }
+}
+
+fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
+    let targets = || setup.platforms.iter().filter_map(|it| Some((it, it.upgrade()?)));
+    let (to, (from, suites)) = targets().find(|(it, _)| it.id == id).ok_or_else(|| {
+        let known: Vec<&str> = targets().map(|(it, _)| it.id.as_str()).collect();
+        WrongUsage(format!("--release {id}: hapair can upgrade a pair to {}", known.join(", ")))
+    })?;
+    let (from, names) = (Platform::named(from, &setup.platforms).map_err(anyhow::Error::msg)?, setup.answers.names());
+    let runner = Runner::begin(setup, &format!("update --release {id}"), options)?;
+    let session = runner.live(&Setup::connect_even_one, NEEDS)?;
+    // Without disks and mounts: the survey of an install would refuse two different releases.
+    let (facts, records) = setup.read(&session.pair, Depth::Plan)?;
+    let runs = |at: At, wanted: &Platform| {
+        platform::detect(&facts[at].os_release, &setup.platforms).is_ok_and(|it| it.id == wanted.id)
+    };
+    if let Some(at) = At::BOTH.into_iter().find(|at| !runs(*at, from) && !runs(*at, to)) {
+        let what = format!("it does not run {}, the release before {id}", from.title);
+        return Err(refused(Some(names[at]), what, "install it anew, and use hapair node replace").into());
+    }
+    let read = |release: &[String]| {
+        let [first, second] = At::both(|at| Pending::read(&session.pair, at, release));
+        Ok::<_, Failure>([first?, second?])
+    };
+    let ordinary = read(&[])?;
+    let stages = ordinary.each_ref().map(|node| node.release.as_deref());
+    let is_done = |at: At| runs(at, to) && stages[at].is_none_or(|stage| stage == UPGRADED);
+    let status = ClusterStatus::look(&setup.answers, &session.pair);
+    let mut turns: Vec<At> = At::BOTH.into_iter().filter(|at| !is_done(*at)).collect();
+    turns.sort_by_key(|at| (stages[*at].is_none(), status.losses[*at].taken_over.len()));
+    let Some(&first) = turns.first() else { return Ok(exit::DONE) };
+
+    let (found, secrets) =
+        (setup.found(&facts), Secrets::existing(&setup.state)?.unwrap_or_else(Secrets::placeholders));
+    let (old, new) = (setup.plan(from, &found, &secrets)?, setup.plan(to, &found, &secrets)?);
+    if stages == [None; 2] {
+        // Debian supports the upgrade only from the latest packages, and an older OpenSSH refuses logins in the middle of it.
+        if let Some(at) = turns.iter().find(|at| !ordinary[**at].is_empty()) {
+            return Err(refused(
+                Some(names[*at]),
+                format!("its packages of {} are not up to date", from.id),
+                "run hapair update first",
+            )
+            .into());
+        }
+        // Among other things, the install pins each guest's machine type.
+        let surveyed = Session::surveyed(setup, session.pair.clone(), setup.judged(facts.clone(), records)?)?;
+        if surveyed.judge(&old)?.iter().any(|judged| judged.state != State::Satisfied) {
+            return Err(refused(
+                None,
+                "the pair differs from the answers".to_owned(),
+                "run hapair install first; it restarts no guest",
+            )
+            .into());
+        }
+    }
+    let old_files = At::BOTH.map(|at| old.files(at));
+    let differs = |action: &PlannedAction| {
+        action.each().any(|(at, it)| {
+            matches!(it, Action::File(_)) && !it.files().iter().all(|file| old_files[at].contains(file))
+        })
+    };
+    let packages = new.packages().into_iter().filter(|name| !name.contains('|')).collect();
+    let upgrade = Upgrade { setup, to, suites, packages, files: new.only(differs) };
+
+    let arguments: Vec<String> =
+        suites.iter().map(|suite| (*suite).to_owned()).chain(upgrade.packages.iter().cloned()).collect();
+    let pending = read(&arguments)?;
+    let is_fresh = |at: At| turns.contains(&at) && stages[at].is_none_or(|stage| stage == "begun");
+    let has_release =
+        |at: At| pending[at].packages.iter().any(|[name, _, new]| name == "base-files" && new.starts_with(&to.release));
+    if let Some(at) = At::BOTH.into_iter().find(|at| is_fresh(*at) && !has_release(*at)) {
+        let what =
+            format!("with {} in place of {}, its package sources don't offer {}", suites[1], suites[0], to.title);
+        return Err(refused(
+            Some(names[at]),
+            what,
+            &format!("make /etc/apt/sources.list name the release as {}", suites[0]),
+        )
+        .into());
+    }
+    let first_turn = upgrade.turn(&status, first, stages[first], turns.len() == 1)?;
+    let mut download =
+        Operation::load(setup, &upgrade.with_variables(Invocation::new("update-release", json!({"run": run_id()}))))?;
+    for action in download.plan.steps.iter_mut().flat_map(|step| &mut step.actions) {
+        At::BOTH.into_iter().filter(|at| !is_fresh(*at)).for_each(|at| action.instances[at] = None);
+    }
+    download.plan = download.plan.only(|action| action.any().is_some());
+    let describe = |at: &At| {
+        if is_fresh(*at) {
+            pending[*at].describe(names[*at])
+        } else {
+            format!("{}: its upgrade is continued\n", names[*at])
+        }
+    };
+    let mut preview: String = turns.iter().map(describe).collect();
+    if options.dry_run {
+        download.plan.steps.extend(first_turn.plan.steps);
+        preview.push_str("What is shown for the first node is repeated for the other. Then each is fenced once.");
+    }
+    download.preview = Some(preview.trim_end().to_owned());
+    download.summary = Box::new(|_| Ok(Vec::new()));
+    let code = runner.execute(&session, download)?;
+    if code != exit::DONE || options.dry_run {
+        return Ok(code);
+    }
+    drop((session, runner));
+    for (number, at) in turns.iter().copied().enumerate() {
+        match take_turn(setup, at, number > 0, options, &|status| {
+            upgrade.turn(status, at, stages[at], number + 1 == turns.len())
+        })? {
+            exit::DONE => {}
+            code => return Ok(code),
+        }
+    }
+    Ok(exit::DONE)
+}
+
+impl<'a> Upgrade<'a> {
+    fn with_variables(&self, invocation: Invocation) -> Invocation {
+        let xen = self.setup.answers.hypervisor.kind == HypervisorKind::Xen;
+        invocation.with(json!({"release": self.to.id, "suites": self.suites, "packages": self.packages, "xen": xen}))
+    }
+
+    /// Checks the preconditions of a node's turn, which continues after `stage`.
+    fn turn(&self, status: &ClusterStatus, at: At, stage: Option<&str>, is_last: bool) -> Result<Operation<'a>> {
+        let (setup, answers) = (self.setup, &self.setup.answers);
+        if stage.is_none() {
+            require_health(setup, status, at)?;
+        }
+        let drains = stage.is_none_or(|stage| stage == "begun");
+        let request = if drains { NodeOperation::Reboot } else { NodeOperation::Resume };
+        let (invocation, ignored) = node::prepare(setup, status, at, request, "update-release-node")?;
+        let xen = answers.hypervisor.kind == HypervisorKind::Xen;
+        let invocation = self.with_variables(invocation).with(json!({
+            "modules": modules(answers),
+            "drains": drains,
+            "upgrades": stage != Some("booted"),
+            "stops_migration": xen && drains && !is_last,
+            "allows_migration": xen && is_last,
+            "all_vms": answers.vms.iter().map(|vm| &vm.name).collect::<Vec<_>>(),
+        }));
+        let mut operation = Operation { preview: ignored, ..Operation::load(setup, &invocation)? };
+        for step in &mut operation.plan.steps {
+            let Some(reboot) = step.actions.iter().position(|it| matches!(it.any(), Some(Action::NodeReboot(_))))
+            else {
+                continue;
+            };
+            let files = self.files.steps.iter().flat_map(|step| &step.actions).cloned().map(|mut action| {
+                action.instances[at.peer()] = None;
+                action
+            });
+            step.actions.splice(reboot..reboot, files);
+        }
+        Ok(operation)
+    }
+}

@@ -1,0 +1,18 @@
+usage: a part of hapair update and hapair node replace
+title: "Restart {{ node }} through its fencing device"
+why: |
+  Syncs the drained node, makes its peer cut its power, and records that as the proof of its fencing.
+refused:
+  - a VM runs on the node, or a mirror is not up to date
+example: { run: "1", method: ipmi, proof: "1" }
+actions:
+  - on: "{{ node }}"
+    script: { title: write everything to disk, files: [flush.sh], args: ["{{ run }}"] }
+  - action:
+      fencing-shot: &trial
+        nodes: ["{{ nodes[0] }}", "{{ nodes[1] }}"]
+        victim: "{{ node }}"
+        method: "{{ method }}"
+        renews: "{{ proof }}"
+  - action:
+      fencing-proof: *trial
