@@ -60,7 +60,7 @@ pub(super) fn spec(
     let preinstalled = preinstalled(args, engine, &offered);
     // For what a user tries on machines that are kept.
     if is_kept(args) {
-        offered.extend(platform.packages(&["bridge", "cloud_init", "tpm"]).into_iter().map(str::to_owned));
+        offered.extend(platform.packages(&["bridge", "cloud_init", "tpm", "uefi_kvm"]).into_iter().map(str::to_owned));
         offered.extend(["netplan.io", "restic", "curl", "ca-certificates", "qemu-guest-agent"].map(str::to_owned));
     }
     let vms = &setup.answers.vms;

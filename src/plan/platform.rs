@@ -284,7 +284,7 @@ mod tests {
             let groups = platform.groups.iter();
             groups
                 // Groups that only this module reads, never a template.
-                .filter(|(name, _)| !["supports", "nearest", "programs"].contains(&name.as_str()))
+                .filter(|(name, _)| !["supports", "nearest", "programs", "upgrade"].contains(&name.as_str()))
                 .flat_map(|(name, group)| group.keys().map(move |key| format!("{name}.{key}")))
                 // Only releases that hapair was never run on have this key.
                 .filter(|key| key != "advice.unproved")

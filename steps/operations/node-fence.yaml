@@ -1,4 +1,4 @@
-usage: a part of hapair update and hapair node replace
+usage: hapair update, hapair node replace NODE
 title: "Restart {{ node }} through its fencing device"
 why: |
   Syncs the drained node, makes its peer cut its power, and records that as the proof of its fencing.

@@ -1,4 +1,4 @@
-usage: a part of commands that change the fencing of a running pair
+usage: hapair node replace NODE, with another BMC
 title: "Prove that {{ node }} can be fenced"
 why: |
   A proof holds for one configuration of the fencing. After a change, one node after the other is

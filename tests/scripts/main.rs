@@ -1,6 +1,7 @@
 //! The scripts that a node gets, run as they stand, with folders and stand-ins of the test for what a node has.
 #![allow(missing_docs)]
 
+mod backup;
 mod drill_scripts;
 mod executable;
 mod fence_peer;

@@ -117,7 +117,9 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
                 Trouble::new("hypervisor-down", Some(name), what).safe(name, "modprobe kvm_intel || modprobe kvm_amd"),
             );
         }
-        found.extend(seen.vms_on(name).iter().filter_map(|vm| not_running(name, &vm.name, vm.guest?, xen)));
+        let vms = seen.vms_on(name);
+        let watched = vms.iter().filter(|vm| vm.guest == Some(GuestState::IO_ERROR) || !node.backup_pauses(&vm.name));
+        found.extend(watched.filter_map(|vm| not_running(name, &vm.name, vm.guest?, xen)));
         for vm in seen.vms.iter().map(|vm| &vm.name).filter(|vm| node.notes.contains_key(&format!("forced-stop-{vm}")))
         {
             let what = format!(

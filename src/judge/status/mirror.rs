@@ -97,7 +97,7 @@ impl Side<'_> {
         let trouble = Trouble::new("drbd-down", Some(name), what);
         let blank = |volume: &Volume| loaded && volume.device.is_none() && !has_data(volume);
         Some(if self.replica.volumes.is_empty() || self.replica.volumes.iter().any(blank) {
-            trouble.hapair(&format!("node replace-disk {name}"), NEW_DISK)
+            trouble.hapair(&self.new_disk(), NEW_DISK)
         } else if !mirror.shared {
             trouble.safe(name, format!("modprobe drbd && vgchange -a y {GROUP} && drbdadm adjust {resource}"))
         } else if self.seen.answers.storage.start == Start::Cluster {
@@ -128,6 +128,12 @@ impl Side<'_> {
         )
     }
 
+    /// The command for a new disk. Without a good copy on the peer, it is more likely an install that was interrupted.
+    fn new_disk(&self) -> String {
+        let has_source = self.mirror.on(self.at.peer()).is_some_and(|copy| copy.disk() == "UpToDate");
+        if has_source { format!("node replace-disk {}", self.name) } else { "install".to_owned() }
+    }
+
     fn diskless(&self) -> Option<Trouble> {
         let Self { name, resource, .. } = *self;
         let lost: Vec<&Volume> = self.replica.volumes.iter().filter(|volume| volume.diskless()).collect();
@@ -153,9 +159,9 @@ impl Side<'_> {
         }
         let risk = "none if the same disk works again: what it has missed is copied to it";
         Some(if lost.iter().all(|volume| has_data(volume)) {
-            trouble.mend(name, attach, risk).hapair(&format!("node replace-disk {name}"), NEW_DISK)
+            trouble.mend(name, attach, risk).hapair(&self.new_disk(), NEW_DISK)
         } else {
-            trouble.hapair(&format!("node replace-disk {name}"), NEW_DISK).mend(name, attach, risk)
+            trouble.hapair(&self.new_disk(), NEW_DISK).mend(name, attach, risk)
         })
     }
 

@@ -91,9 +91,10 @@ impl NodeStatus {
     /// Why it can't be reached.
     pub fn look(answers: &Answers, pair: &Pair, at: At) -> Result<Self, Lost> {
         let mut all = reads(answers);
-        all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
         all.extend((!answers.vms.is_empty()).then(|| ("forecast", Forecast::read(answers.names()[at.peer()]))));
         all.extend(guest::read(answers.hypervisor.kind).map(|read| ("guests", read)));
+        // After the guests: a backup notes that it pauses one before it does.
+        all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
         let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
         if answers.hypervisor.tcg() {
             node.hypervisor = "qemu".to_owned();
@@ -104,6 +105,12 @@ impl NodeStatus {
     /// Why the hypervisor did not answer.
     pub fn hypervisor_error(&self) -> Option<&str> {
         self.guests.as_ref()?.as_ref().err().map(String::as_str)
+    }
+
+    /// Whether a backup may have paused this guest for its snapshots, which lasts a minute at most.
+    pub fn backup_pauses(&self, vm: &str) -> bool {
+        let time = |name: &str| self.notes.get(name)?.parse::<i64>().ok();
+        time("now").zip(time(&format!("backup-paused-{vm}"))).is_some_and(|(now, then)| (0..75).contains(&(now - then)))
     }
 
     /// The node whose data an unfinished `hapair recover split-brain` of this resource keeps.

@@ -136,12 +136,11 @@ alert_servers() {
 heard() { grep -qE -e "$1" "$work/heard"; }
 count() { grep -cE -e "$1" "$work/heard" || :; }
 
-# Neither node has a snapshot, a temporary disk, a suspended volume or a guest of a job.
+# Neither node has a snapshot, a temporary disk, a guest that is held, or a guest of a job.
 nothing_left() {
 	for node in 1 2; do
 		left=$(on $node 'lvs --noheadings -o lv_name hapair 2>/dev/null | grep -E "(backup|verify)\."
-			ls -d /drbd0/.backup.* /drbd0/.verify.* /var/lib/hapair/scratch-* /var/lib/hapair-media/_verify* /run/libvirt/qemu/_verify*.pid 2>/dev/null
-			dmsetup info -c --noheadings -o name,suspended 2>/dev/null | grep Suspended; :')
+			ls -d /drbd0/.backup.* /drbd0/.verify.* /var/lib/hapair/scratch-* /var/lib/hapair-media/_verify* /run/libvirt/qemu/_verify*.pid /run/hapair/backup-held-* 2>/dev/null; :')
 		[ -z "$left" ] || fail "left on node$node: $left"
 	done
 }

@@ -31,7 +31,8 @@ sub request {
     my ($client) = @_;
     local $/ = "\r\n\r\n";
     my $head = <$client> // return;
-    read $client, my $body, $head =~ /^Content-Length: (\d+)/mi ? $1 : 0;
+    my $body = '';
+    read($client, $body, $head =~ /^Content-Length: (\d+)/mi ? $1 : 0);
     note $head =~ /^(\w+)/, $body;
     print $client "HTTP/1.1 204 No Content\r\n\r\n";
 }

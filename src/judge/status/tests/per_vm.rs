@@ -160,7 +160,7 @@ fn the_same_disk_is_attached_and_a_new_one_is_installed() {
     for (detail, command) in [
         ("A0:0:0:0:1:1", "node1: drbdadm attach vm-vm01"),
         ("inactive", "node1: vgchange -a n hapair; vgchange -a y hapair && drbdadm attach vm-vm01"),
-        ("", "here: hapair install --answers FILE"),
+        ("", "here: hapair node replace-disk node1 --answers FILE"),
     ] {
         let detached = Machine::with("Connected ro:Primary/Secondary ds:Diskless/UpToDate", 0, detail);
         let status = pair(detached, Machine::new("Connected ro:Secondary/Primary ds:UpToDate/Diskless"));
