@@ -41,6 +41,7 @@ pub struct Request {
 #[derive(Debug)]
 struct Note {
     id: String,
+    source: String,
     token: String,
     written: bool,
 }
@@ -50,9 +51,12 @@ impl Note {
         let read = [Cmd::read(["cat", &format!("/var/lib/hapair/restore-{vm}")])];
         let outputs = pair.read_both([&read, &read]).map_err(unanswered(pair))?;
         let parse = |text: String| match text.split(' ').collect::<Vec<_>>()[..] {
-            [id, _, token, stage] => {
-                Some(Self { id: id.to_owned(), token: token.to_owned(), written: stage == "written" })
-            }
+            [id, source, token, stage] => Some(Self {
+                id: id.to_owned(),
+                source: source.to_owned(),
+                token: token.to_owned(),
+                written: stage == "written",
+            }),
             _ => None,
         };
         Ok(outputs.iter().filter_map(|output| parse(output[0].line())).max_by_key(|note| note.written))
@@ -69,7 +73,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     let (name, file) = (request.name.as_str(), setup.file.as_deref().context("there is no answers file")?);
     value::vm_name(name).map_err(exit::WrongUsage)?;
     let pair = setup.connect(false)?;
-    let note = Note::read(&pair, name)?;
+    let note = Note::read(&pair, name)?.filter(|note| note.source == request.choice.vm);
     // A backup that was made meanwhile must not take the place of the one that was begun.
     let id = request.choice.id.clone().or(note.as_ref().map(|note| note.id.clone()));
     let (saved, manifest) = Choice { id, ..request.choice.clone() }.find(setup, &pair)?;
@@ -182,7 +186,7 @@ impl Restore<'_> {
             let Some((_, target)) = targets.iter().find(|(number, _)| *number == volume.number) else {
                 let what = match volume.number {
                     UEFI_VOLUME => "UEFI variables",
-                    UEFI_VOLUME.. => "TPM",
+                    number if number > UEFI_VOLUME => "TPM",
                     number => {
                         let what = format!("the backup has a disk {}, and {name} has not", number + 1);
                         return Err(refused(None, what, "restore it as a new VM, with --as NAME").into());

@@ -21,14 +21,14 @@ use crate::run::setup::Setup;
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct NewBmc {
     /// Address of its BMC [default: the one in the answers; ask if the login there fails]
-    #[arg(long, value_name = "ADDRESS")]
-    bmc_address: Option<String>,
+    #[arg(long = "bmc-address", value_name = "ADDRESS")]
+    address: Option<String>,
     /// User of its BMC
-    #[arg(long, value_name = "USER")]
-    bmc_user: Option<String>,
+    #[arg(long = "bmc-user", value_name = "USER")]
+    user: Option<String>,
     /// Where the password of its BMC is
-    #[arg(long, value_name = "file:PATH|env:NAME")]
-    bmc_password: Option<String>,
+    #[arg(long = "bmc-password", value_name = "file:PATH|env:NAME")]
+    password: Option<String>,
 }
 
 /// A node's BMC: the section of the answers that has it, the id of its fencing device, and its settings.
@@ -46,12 +46,12 @@ fn find(setup: &Setup, at: At) -> Option<(String, String, &Bmc)> {
 impl NewBmc {
     /// The text of the answers with these settings.
     pub(super) fn apply(&self, setup: &Setup, at: At, text: &str) -> Result<String> {
-        let values = [("address", &self.bmc_address), ("user", &self.bmc_user), ("password", &self.bmc_password)];
+        let values = [("address", &self.address), ("user", &self.user), ("password", &self.password)];
         let mut given = values.into_iter().filter_map(|(key, value)| Some((key, value.as_deref()?))).peekable();
         if given.peek().is_none() {
             return Ok(text.to_owned());
         }
-        if self.bmc_password.as_ref().is_some_and(|word| !word.starts_with("file:") && !word.starts_with("env:")) {
+        if self.password.as_ref().is_some_and(|word| !word.starts_with("file:") && !word.starts_with("env:")) {
             return Err(WrongUsage(
                 "--bmc-password: anybody could read it here; give file:PATH or env:NAME".to_owned(),
             )
@@ -71,14 +71,10 @@ impl NewBmc {
             say(&format!("{what} of the new BMC (now {old}):"));
             typed().map(Some)
         };
-        let (bmc_address, bmc_user) = (ask("Address", &old.address)?, ask("User", &old.user)?);
+        let (address, user) = (ask("Address", &old.address)?, ask("User", &old.user)?);
         let password = Password::new().with_prompt("Its password").report(false).interact_on(&Term::stderr())?;
         answers_file::write(password_file, password.as_bytes())?;
-        Ok(Self {
-            bmc_address,
-            bmc_user,
-            bmc_password: Some(format!("file:{}", std::path::absolute(password_file)?.display())),
-        })
+        Ok(Self { address, user, password: Some(format!("file:{}", std::path::absolute(password_file)?.display())) })
     }
 }
 

@@ -155,19 +155,19 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
 
     let arguments: Vec<String> =
         suites.iter().map(|suite| (*suite).to_owned()).chain(upgrade.packages.iter().cloned()).collect();
-    let pending = read(&arguments)?;
+    let advice =
+        format!("its sources must name the release as {}, and each of them must offer {}", suites[0], suites[1]);
+    let pending = read(&arguments).map_err(|failure| match failure.exit {
+        exit::PREFLIGHT => Failure { next: advice.clone(), ..failure },
+        _ => failure,
+    })?;
     let is_fresh = |at: At| turns.contains(&at) && stages[at].is_none_or(|stage| stage == "begun");
     let has_release =
         |at: At| pending[at].packages.iter().any(|[name, _, new]| name == "base-files" && new.starts_with(&to.release));
     if let Some(at) = At::BOTH.into_iter().find(|at| is_fresh(*at) && !has_release(*at)) {
         let what =
             format!("with {} in place of {}, its package sources don't offer {}", suites[1], suites[0], to.title);
-        return Err(refused(
-            Some(names[at]),
-            what,
-            &format!("make /etc/apt/sources.list name the release as {}", suites[0]),
-        )
-        .into());
+        return Err(refused(Some(names[at]), what, &advice).into());
     }
     let first_turn = upgrade.turn(&status, first, stages[first], turns.len() == 1)?;
     let mut download =

@@ -89,7 +89,7 @@ impl Isolation<'_> {
             let backend = tree.child(tpm, "backend");
             match (backend.and_then(|it| tree.get(it, "type")), backend.and_then(|it| tree.child(it, "source"))) {
                 (Some("external"), Some(socket)) => {
-                    tree.set(socket, "path", &format!("/run/hapair-tpm/{}/socket", self.name))
+                    tree.set(socket, "path", &format!("/run/hapair-tpm/{}/socket", self.name));
                 }
                 (Some("emulator"), None) => {}
                 _ => tree.remove([tpm])?,

@@ -1,5 +1,8 @@
 //! A copy of the running hapair on a node, so that the node judges the pair exactly as `hapair status` does.
 
+use std::fs::File;
+use std::io::Read as _;
+use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use anyhow::{Context as _, Result};
@@ -14,9 +17,19 @@ use crate::node::{At, Cmd};
 /// Also after an upgrade has replaced the file.
 const RUNNING: &str = "/proc/self/exe";
 
+/// Among the machines of a rehearsal, /proc is that of other processes.
+fn running() -> std::io::Result<File> {
+    File::open(RUNNING).or_else(|error| {
+        let name = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
+        let folders = std::env::var_os("PATH").unwrap_or_default();
+        let in_path = std::env::split_paths(&folders).map(|folder| folder.join(&name)).find(|path| path.is_file());
+        File::open(if name.components().count() > 1 { name } else { in_path.ok_or(error)? })
+    })
+}
+
 static CHECKSUM: LazyLock<Option<String>> = LazyLock::new(|| {
     let mut hash = Sha256::new();
-    std::io::copy(&mut std::fs::File::open(RUNNING).ok()?, &mut hash).ok()?;
+    std::io::copy(&mut running().ok()?, &mut hash).ok()?;
     Some(format!("{:x}", hash.finalize()))
 });
 
@@ -57,7 +70,8 @@ impl Act for OwnProgram {
     }
 
     fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let program = std::fs::read(RUNNING).with_context(|| format!("reading {RUNNING}"))?;
+        let mut program = Vec::new();
+        running().and_then(|mut file| file.read_to_end(&mut program)).with_context(|| format!("reading {RUNNING}"))?;
         let arguments = [self.path.as_str(), CHECKSUM.as_deref().unwrap_or_default()];
         Ok(vec![Order::new(at, Cmd::write_sh(WRITE, arguments).stdin(program))])
     }
