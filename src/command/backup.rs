@@ -1,5 +1,6 @@
 //! `hapair backup run` and `list`, and how a backup is found. The work is done on the nodes: see `templates/backup/`.
 
+mod new_vm;
 pub mod restore;
 pub mod verify;
 

@@ -3,13 +3,13 @@
 use anyhow::{Context as _, Result};
 use serde_json::json;
 
+use super::new_vm::{self, Naming};
 use super::{Choice, configured, describe, jobs};
 use crate::answers::load::value;
-use crate::answers::{Layout, Vm, edit};
-use crate::command::answers_file::{self, with_disk, with_vm};
+use crate::answers::{Layout, Vm};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::vm::described::{alerts_step, refuse_other_file, validated};
-use crate::command::{install, say, vm};
+use crate::command::{answers_file, install, say, vm};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::backup::{Manifest, Saved, TPM_FILE};
@@ -86,7 +86,8 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
         }
         Some(vm) => restore.overwrite(setup, vm),
         None => {
-            let (text, beside) = restore.answers_with_vm(setup, &answers_file::text(file)?)?;
+            let (text, beside) =
+                new_vm::add(&setup.answers, &answers_file::text(file)?, &restore.manifest, &restore.naming(setup))?;
             let mut next = validated(setup, file, &text, beside.as_ref())
                 .with_context(|| format!("{name} would not be valid on this pair"))?;
             refuse_other_file(file, name, beside.as_ref())?;
@@ -121,51 +122,10 @@ impl Restore<'_> {
         format!("backup restore {}", self.request.name)
     }
 
-    /// Whether it is to be the computer that was saved, and not a second one beside it.
-    fn keeps_identity(&self, setup: &Setup) -> bool {
-        self.request.name == self.saved.vm || setup.answers.vm(&self.saved.vm).is_none()
-    }
-
-    /// The answers with the new VM, and the file that it has beside them.
-    fn answers_with_vm(&self, setup: &Setup, text: &str) -> Result<(String, Option<(String, String)>)> {
-        let (answers, description, name) = (&setup.answers, &self.manifest.description, &self.request.name);
-        let (number, same) = (answers.vms.len(), self.keeps_identity(setup));
-        // A second computer with the first one's addresses would disturb it.
-        let bridge = self.request.bridge.as_deref().or((!same).then_some("none"));
-        let (mut keys, mut beside, mut macs) = (Vec::new(), None, description.macs.iter());
-        for (key, value) in &description.keys {
-            let last = key.rsplit('.').next().unwrap_or(key);
-            let is_addressing = key.starts_with("cloud_init.") && ["address", "gateway", "dns"].contains(&last);
-            match last {
-                "name" | "mac" => {}
-                "prefer" if !answers.names().contains(&value.as_str()) => {}
-                _ if bridge == Some("none") && (last == "bridge" || is_addressing) => {}
-                "bridge" => {
-                    keys.push((key.clone(), bridge.unwrap_or(value).to_owned()));
-                    keys.extend(macs.next().filter(|_| same).map(|mac| (key.replace("bridge", "mac"), mac.clone())));
-                }
-                "definition" | "user_data" => {
-                    let own = format!(
-                        "{name}.{}",
-                        if last == "user_data" { "user-data" } else { value.rsplit('.').next().unwrap_or("xml") }
-                    );
-                    let content = description.file.clone().unwrap_or_default();
-                    // The hypervisor refuses two guests with one UUID.
-                    let lines = content.lines().filter(|line| same || last == "user_data" || !is_uuid_line(line));
-                    beside = Some((own.replace('/', "-"), lines.map(|line| format!("{line}\n")).collect()));
-                    keys.push((key.clone(), own.replace('/', "-")));
-                }
-                _ => keys.push((key.clone(), value.clone())),
-            }
-        }
-        let mut text = with_vm(&edit::set(text, &format!("vms[{number}].name"), name)?, number, &keys)?;
-        for volume in self.manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME) {
-            // A mirror is a little larger than the answers say; this gives one of exactly the old size.
-            let mirrored = description.mirrored && answers.storage.layout == Layout::DrbdPerVm;
-            let mib = if mirrored { (volume.bytes >> 20).saturating_sub(1) } else { volume.bytes.div_ceil(1 << 20) };
-            text = with_disk(&text, number, volume.number as usize, mib << 20)?;
-        }
-        Ok((text, beside))
+    fn naming(&self, setup: &Setup) -> Naming<'_> {
+        let Request { name, bridge, .. } = self.request;
+        let is_same_computer = *name == self.saved.vm || setup.answers.vm(&self.saved.vm).is_none();
+        Naming { name, bridge: bridge.as_deref(), is_same_computer }
     }
 
     /// The operation that writes the volumes.
@@ -291,7 +251,7 @@ impl Restore<'_> {
         let number = |version: &str| version.split('.').map(|part| part.parse().unwrap_or(0)).collect::<Vec<u32>>();
         let is_known = number(&description.machine_version) <= number(session.survey.platform.machine_version());
         let identity = VmIdentity {
-            uuid: self.keeps_identity(next).then(|| description.uuid.clone()),
+            uuid: self.naming(next).is_same_computer.then(|| description.uuid.clone()),
             machine_version: is_known.then(|| description.machine_version.clone()),
             screen: description.screen,
         };
@@ -316,7 +276,8 @@ impl Restore<'_> {
         operation.consent = (has_disk && self.token.is_none())
             .then(|| self.consent(&format!("The disks that an earlier VM {name} has left")));
         operation.edit = Some(keep);
-        let cardless = !self.keeps_identity(next) && self.request.bridge.is_none() && !description.macs.is_empty();
+        let cardless =
+            !self.naming(next).is_same_computer && self.request.bridge.is_none() && !description.macs.is_empty();
         if let Some(preview) = operation.preview.as_mut().filter(|_| cardless) {
             preview.push_str(&format!(
                 "\n{name} gets no network card, since {} has the same addresses; --bridge gives it one.",
@@ -342,12 +303,6 @@ impl Restore<'_> {
         operation.plan.steps.splice(..0, steps);
         runner.execute(&session, operation)
     }
-}
-
-fn is_uuid_line(line: &str) -> bool {
-    let line = line.trim();
-    (line.starts_with("<uuid>") && line.ends_with("</uuid>"))
-        || line.split('=').next().is_some_and(|key| key.trim() == "uuid")
 }
 
 /// Whether a VM that was removed has left its disk.

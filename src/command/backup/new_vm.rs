@@ -1,0 +1,143 @@
+//! The entry in the answers for a VM that is restored from a backup.
+
+use anyhow::Result;
+
+use crate::answers::{Answers, Layout, edit};
+use crate::command::answers_file::{with_disk, with_vm};
+use crate::pair::backup::Manifest;
+use crate::plan::variables::UEFI_VOLUME;
+
+/// Who the new VM is to be.
+pub(super) struct Naming<'a> {
+    pub(super) name: &'a str,
+    /// For all its network cards, or `none`.
+    pub(super) bridge: Option<&'a str>,
+    /// The computer that was saved, and not a second one beside it.
+    pub(super) is_same_computer: bool,
+}
+
+/// The text of the answers with the VM, and the name and content of the file that it has beside them.
+pub(super) fn add(
+    answers: &Answers,
+    text: &str,
+    manifest: &Manifest,
+    naming: &Naming<'_>,
+) -> Result<(String, Option<(String, String)>)> {
+    let (description, number) = (&manifest.description, answers.vms.len());
+    let Naming { name, bridge, is_same_computer } = *naming;
+    // A second computer with the first one's addresses would disturb it.
+    let bridge = bridge.or((!is_same_computer).then_some("none"));
+    let (mut keys, mut beside, mut macs) = (Vec::new(), None, description.macs.iter().filter(|_| is_same_computer));
+    for (key, value) in &description.keys {
+        match key.rsplit('.').next().unwrap_or(key) {
+            "name" | "mac" => {}
+            "prefer" if !answers.names().contains(&value.as_str()) => {}
+            "bridge" | "address" | "gateway" | "dns" if bridge == Some("none") => {}
+            "bridge" => {
+                keys.push((key.clone(), bridge.unwrap_or(value).to_owned()));
+                keys.extend(macs.next().map(|mac| (key.replace("bridge", "mac"), mac.clone())));
+            }
+            last @ ("definition" | "user_data") => {
+                let ending = match (last, description.hypervisor.as_str()) {
+                    ("user_data", _) => "user-data",
+                    (_, "kvm") => "xml",
+                    _ => "cfg",
+                };
+                // The hypervisor refuses two guests with one UUID.
+                let is_kept = |line: &&str| is_same_computer || last == "user_data" || !is_uuid(line);
+                let lines = description.file.iter().flat_map(|file| file.lines()).filter(is_kept);
+                beside = Some((format!("{name}.{ending}"), lines.map(|line| format!("{line}\n")).collect()));
+                keys.push((key.clone(), format!("{name}.{ending}")));
+            }
+            _ => keys.push((key.clone(), value.clone())),
+        }
+    }
+    let mut text = with_vm(&edit::set(text, &format!("vms[{number}].name"), name)?, number, &keys)?;
+    for volume in manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME) {
+        // A mirror is a little larger than the answers say; this gives one of exactly the old size.
+        let mirrored = description.mirrored && answers.storage.layout == Layout::DrbdPerVm;
+        let mib = if mirrored { (volume.bytes >> 20).saturating_sub(1) } else { volume.bytes.div_ceil(1 << 20) };
+        text = with_disk(&text, number, volume.number as usize, mib << 20)?;
+    }
+    Ok((text, beside))
+}
+
+fn is_uuid(line: &str) -> bool {
+    let line = line.trim();
+    (line.starts_with("<uuid>") && line.ends_with("</uuid>"))
+        || line.split('=').next().is_some_and(|key| key.trim() == "uuid")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+    use std::path::Path;
+
+    use super::*;
+    use crate::answers::{Secret, Vm, load, written};
+    use crate::pair::backup::{Description, Volume};
+    use crate::plan::variables::volume_mib;
+
+    const PAIR: &str = "cluster: office\nnodes:\n  - { name: a, ssh: root@a, address: 10.0.0.1 }\n  - { name: b, ssh: root@b, address: 10.0.0.2 }\n\
+                        storage: { layout: drbd-per-vm, device: /dev/sdb }\nhypervisor: { kind: kvm }\nfencing: { method: ssh }\n";
+
+    fn read(text: &str, file: Option<(String, String)>) -> Answers {
+        let files: BTreeMap<_, _> = file.into_iter().map(|(name, text)| (name, Secret::new(text))).collect();
+        load::unwritten(text, Path::new("answers"), Path::new("/nowhere"), &files).expect(text).answers
+    }
+
+    /// Saves a VM with these keys and this file `own`, and restores it on an empty pair.
+    fn restored(keys: &str, own: &str, bytes: u64, naming: &Naming<'_>) -> Vm {
+        let old = read(&format!("{PAIR}vms: [{{ name: web, {keys} }}]\n"), Some(("own".to_owned(), own.to_owned())));
+        let vm = &old.vms[0];
+        let description = Description {
+            keys: written::vm_keys(&vm.for_restore(), &old.nodes).expect("keys"),
+            file: vm.own_file().map(|file| file.text.clone()),
+            hypervisor: "kvm".to_owned(),
+            mirrored: true,
+            macs: vec!["02:00:00:00:00:01".to_owned(), "02:00:00:00:00:02".to_owned()],
+            ..Description::default()
+        };
+        let volumes =
+            (0..).take(vm.disks().len()).map(|number| Volume { number, bytes, snapshot: String::new() }).collect();
+        let manifest = Manifest { description, volumes, config: String::new() };
+        let (text, file) = add(&read(PAIR, None), PAIR, &manifest, naming).expect("a VM");
+        read(&text, file).vms.remove(0)
+    }
+
+    const SAME: Naming<'_> = Naming { name: "web", bridge: None, is_same_computer: true };
+    const COPY: Naming<'_> = Naming { name: "copy", bridge: None, is_same_computer: false };
+
+    #[test]
+    fn only_the_same_computer_gets_its_addresses_back() {
+        let keys = "disks: [{ size: 1G, from: 'a:/gone.img' }, { size: 1G }], interfaces: [{ bridge: br0 }, { bridge: br1 }], \
+                    cloud_init: { user: me, address: 192.0.2.5/24, user_data: own }";
+        let same = restored(keys, "#cloud-config\nuuid = 1", 1 << 30, &SAME);
+        assert_eq!(same.interfaces()[1].mac.as_deref(), Some("02:00:00:00:00:02"));
+        assert!(same.disks().iter().all(|disk| disk.image.origin().is_none()));
+        let copy = restored(keys, "#cloud-config\nuuid = 1", 1 << 30, &COPY);
+        assert!(copy.interfaces().is_empty() && copy.own_file().is_some_and(|file| file.text.contains("uuid")));
+        let connected = restored(keys, "#cloud-config", 1 << 30, &Naming { bridge: Some("test"), ..COPY });
+        assert!(connected.interfaces().iter().all(|card| card.bridge == "test" && card.mac.is_none()));
+    }
+
+    #[test]
+    fn a_second_computer_gets_a_uuid_of_its_own() {
+        let domain = "<domain>\n  <uuid>c0ffee</uuid>\n</domain>";
+        let has_uuid = |naming| {
+            restored("definition: own", domain, 1 << 30, naming).own_file().map(|it| it.text.contains("c0ffee"))
+        };
+        assert_eq!([has_uuid(&SAME), has_uuid(&COPY)], [Some(true), Some(false)]);
+    }
+
+    #[test]
+    fn a_mirror_comes_back_with_its_old_size() {
+        for mib in [32, 33, 34, 35, 20 << 10, 32 << 10, 64 << 10, 4 << 20] {
+            let backing = volume_mib(mib).next_multiple_of(4);
+            // drbd.conf(5): 36 KiB, and 32 KiB for each GiB.
+            let device = (backing << 20) - (36 << 10) - (backing << 5).next_multiple_of(4096);
+            let disk = restored("disk: 1G", "", device, &SAME).disks()[0].bytes >> 20;
+            assert_eq!(volume_mib(disk).next_multiple_of(4), backing, "{mib}");
+        }
+    }
+}
