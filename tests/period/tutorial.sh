@@ -140,10 +140,11 @@ secret() {
     [ -n "$value" ] && printf '%s' "$value"
 }
 
-# filled: replaces the names of secrets in a text with their values, escaped for XML
+# filled: replaces the names of secrets in a text with their values; in an attribute of XML they are escaped
 filled() {
     awk 'function value(name,  text) {
         text = ENVIRON[name]
+        if ($0 !~ /="/) return text
         gsub(/&/, "\\&amp;", text); gsub(/</, "\\&lt;", text); gsub(/>/, "\\&gt;", text); gsub(/"/, "\\&quot;", text)
         return text
     }
@@ -2267,6 +2268,10 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 
 # === alerts: Let the nodes report when the pair is not healthy
 # skipped: only with `alerts` in the answers
+
+
+# === backups: Set up the backups of the VMs
+# skipped: only with `backup` in the answers
 
 
 # === verify: Check the whole stack
