@@ -1,10 +1,12 @@
 //! A real sshd on loopback, with everything of its own in a temporary folder.
 #![allow(dead_code, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use hapair::node::target::Target;
@@ -156,9 +158,11 @@ fn helpers(unpacked: &Path) -> Vec<String> {
 
 /// A port that is free, and none that the system gives to whoever wants any.
 pub(crate) fn free_port() -> u16 {
+    // A port is also free while the test that got it has not started its server, or has stopped it for a moment.
+    static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     loop {
         let port = 10000 + u16::from_ne_bytes(hapair::random::bytes().unwrap()) % 10000;
-        if TcpListener::bind(("127.0.0.1", port)).is_ok() {
+        if GIVEN.lock().unwrap().insert(port) && TcpListener::bind(("127.0.0.1", port)).is_ok() {
             return port;
         }
     }
