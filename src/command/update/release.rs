@@ -58,10 +58,10 @@ pub fn run(mut setup: Setup, id: &str, options: &Options<'_>) -> Result<u8> {
         // The user is asked about the restarts.
         setup.ignore.push(LIVE_MIGRATION.to_owned());
     }
-    let code = upgrade_nodes(&setup, id, options)?;
-    if code != exit::DONE || options.dry_run {
-        return Ok(code);
-    }
+    let is_confirmed = match upgrade_nodes(&setup, id, options)? {
+        Outcome::Ended(code) => return Ok(code),
+        Outcome::Upgraded { is_confirmed } => is_confirmed,
+    };
     let file = setup.file.as_deref().context("there is no answers file")?;
     let mut text = answers_file::text(file)?;
     if !["auto", id].contains(&setup.answers.platform.as_str()) {
@@ -75,7 +75,8 @@ pub fn run(mut setup: Setup, id: &str, options: &Options<'_>) -> Result<u8> {
     // An ordinary turn that was interrupted has left a node in standby, which the install may refuse.
     let note = [Cmd::read(["test", "-e", "/var/lib/hapair/update"])];
     let is_proving = pair.read_both([&note, &note]).map_err(unanswered(&pair))?.iter().any(|outputs| outputs[0].ok());
-    let confirmed = Options { confirm: Some(next.answers.cluster.clone()), ..options.clone() };
+    let confirm = is_confirmed.then(|| next.answers.cluster.clone()).or(options.confirm.clone());
+    let confirmed = Options { confirm, ..options.clone() };
     let command = format!("update --release {id}");
     let install = install::Run {
         command,
@@ -90,7 +91,14 @@ pub fn run(mut setup: Setup, id: &str, options: &Options<'_>) -> Result<u8> {
     }
 }
 
-fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
+enum Outcome {
+    /// The command ends, with this exit code.
+    Ended(u8),
+    /// The install and the proofs are left; whether the user has consented in this run.
+    Upgraded { is_confirmed: bool },
+}
+
+fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outcome> {
     let targets = || setup.platforms.iter().filter_map(|it| Some((it, it.upgrade()?)));
     let (to, (from, suites)) = targets().find(|(it, _)| it.id == id).ok_or_else(|| {
         let known: Vec<&str> = targets().map(|(it, _)| it.id.as_str()).collect();
@@ -118,7 +126,15 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
     let status = ClusterStatus::look(&setup.answers, &session.pair);
     let mut turns: Vec<At> = At::BOTH.into_iter().filter(|at| !is_done(*at)).collect();
     turns.sort_by_key(|at| (stages[*at].is_none(), status.losses[*at].taken_over.len()));
-    let Some(&first) = turns.first() else { return Ok(exit::DONE) };
+    let Some(&first) = turns.first() else {
+        if stages != [None; 2] && !options.dry_run {
+            return Ok(Outcome::Upgraded { is_confirmed: false });
+        }
+        let left = "Both nodes are upgraded. The install would run, and each node would be fenced once.";
+        let preview = (stages != [None; 2]).then(|| left.to_owned());
+        let nothing = Operation { preview, ..Operation::new(Plan { steps: Vec::new(), hash: run_id() }, None) };
+        return runner.execute(&session, nothing).map(Outcome::Ended);
+    };
 
     let (found, secrets) =
         (setup.found(&facts), Secrets::existing(&setup.state)?.unwrap_or_else(Secrets::placeholders));
@@ -192,7 +208,7 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
     download.summary = Box::new(|_| Ok(Vec::new()));
     let code = runner.execute(&session, download)?;
     if code != exit::DONE || options.dry_run {
-        return Ok(code);
+        return Ok(Outcome::Ended(code));
     }
     drop((session, runner));
     for (number, at) in turns.iter().copied().enumerate() {
@@ -200,10 +216,10 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
             upgrade.turn(status, at, stages[at], number + 1 == turns.len())
         })? {
             exit::DONE => {}
-            code => return Ok(code),
+            code => return Ok(Outcome::Ended(code)),
         }
     }
-    Ok(exit::DONE)
+    Ok(Outcome::Upgraded { is_confirmed: true })
 }
 
 impl<'a> Upgrade<'a> {
