@@ -86,7 +86,7 @@ impl Choice {
         let mut of_vm = all.iter().rev().filter(|saved| saved.vm == *vm);
         if let Some(id) = &self.id {
             return of_vm
-                .find(|saved| saved.id == *id)
+                .find(|saved| id.starts_with(&saved.id))
                 .ok_or_else(|| WrongUsage(format!("{vm} has no backup {id}; {list}")));
         }
         let latest = of_vm.clone().next().ok_or_else(|| WrongUsage(format!("there is no backup of {vm}; {list}")))?;

@@ -21,7 +21,7 @@ pub fn tpm_file(uuid: &str) -> String {
 
 /// A read of the repository. If it fails, its standard error has the cause and the remedy.
 fn restic(arguments: &[&str]) -> Cmd {
-    let script = r#"exec 3>&1; said=$("$0" restic --no-lock "$@" 2>&1 >&3) && exit; ended=$?
+    let script = r#"exec 3>&1; said=$(PATIENCE=180 "$0" restic --no-lock "$@" 2>&1 >&3) && exit; ended=$?
 [ $ended = 127 ] || printf '%s\n' "$said" | "$0" diagnose >&2; exit $ended"#;
     Cmd::read(["sh", "-c", script, PROGRAM].iter().chain(arguments).copied()).timeout(Duration::from_secs(600))
 }
