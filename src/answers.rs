@@ -21,8 +21,10 @@ mod packages;
 mod provisioning;
 pub mod schema;
 mod storage;
+mod timing;
 pub mod tree;
 mod vms;
+mod witness;
 pub mod written;
 
 use serde::Serialize;
@@ -42,7 +44,9 @@ pub use origin::{Download, Machine, Origin};
 pub use packages::Packages;
 pub use provisioning::{CloudInit, Os, Provisioning, UNMIRRORED_TPM};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
+pub use timing::{Timeouts, Timing};
 pub use vms::{Disk, Firmware, Image, Interface, TextFile, Vm, VmSource};
+pub use witness::Witness;
 
 /// Shown in place of a secret, whatever its length.
 pub const MASK: &str = "********";
@@ -92,6 +96,12 @@ pub struct Answers {
     pub packages: Packages,
     /// How a node is switched off by its peer.
     pub fencing: Fencing,
+    /// The third vote.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub witness: Option<Witness>,
+    /// How soon a silent node counts as lost.
+    #[serde(skip_serializing_if = "Timing::is_default")]
+    pub timing: Timing,
     /// Cluster properties that users may want to tune.
     pub cib: Cib,
     /// The bridges that hapair creates.

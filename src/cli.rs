@@ -10,6 +10,7 @@ pub mod pool;
 pub mod recover;
 pub mod screen;
 pub mod vm;
+pub mod witness;
 
 use std::path::PathBuf;
 
@@ -295,6 +296,15 @@ pub enum Command {
         /// What to do
         #[command(subcommand)]
         order: pool::PoolCommand,
+    },
+    /// Add or remove a third machine whose vote decides
+    Witness {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// What to do
+        #[command(subcommand)]
+        order: witness::WitnessCommand,
     },
     /// Shut the VMs down, and power both nodes off
     ///

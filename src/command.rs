@@ -27,6 +27,7 @@ pub mod steps;
 pub mod undo;
 pub mod update;
 pub mod vm;
+pub mod witness;
 
 use std::io::Write as _;
 

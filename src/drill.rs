@@ -14,6 +14,7 @@ pub mod order;
 pub mod page;
 pub mod run;
 pub mod stage;
+pub mod takeover;
 pub mod unfinished;
 pub mod watch;
 

@@ -39,7 +39,8 @@ use crate::answers::load::Secrets;
 use crate::answers::{Answers, FencingMethod, LabProfile, Layout, Reach, load};
 use crate::command::{print, say};
 use crate::exit;
-use crate::node::{At, Cmd, Pair};
+use crate::node::ssh::Ssh;
+use crate::node::{At, Cmd, Pair, Transport as _};
 use crate::run::cancel::Cancel;
 use crate::run::setup::{GlobalOptions, Setup};
 use crate::run::state;
@@ -147,6 +148,7 @@ fn rehearse(
         bmcs: lab.bmcs(),
         strips: lab.strips(),
         sbd: lab.sbd(),
+        witness: lab.witness().map(|witness| (witness.login().host, uml::WATCHDOG.to_owned())),
     };
     let (mut answers, lines) = mapping::onto(answers, &ground);
     let mut out = format!("Rehearsal on two throw-away machines ({})\n", lab.engine());
@@ -216,10 +218,13 @@ fn on_machines(
     for machine in Machine::BOTH {
         lab.power_on(machine)?;
     }
+    let witness = lab.witness().filter(|_| setup.answers.witness.is_some());
+    witness.map_or(Ok(()), |witness| witness.set_power(true))?;
     let pair = setup.connect(true)?;
     let mut times = Times::default();
     let started = Instant::now();
     until_up(lab, &pair, cancel)?;
+    until_witness_is_up(lab, setup, cancel)?;
     say(&format!("both machines answer after {:.0} s", started.elapsed().as_secs_f64()));
     times.add("start of the machines", started);
 
@@ -301,6 +306,17 @@ pub fn until_up(lab: &mut dyn Lab, pair: &Pair, cancel: &Cancel) -> Result<()> {
     Ok(())
 }
 
+fn until_witness_is_up(lab: &dyn Lab, setup: &Setup, cancel: &Cancel) -> Result<()> {
+    let Some(target) = setup.answers.witness.as_ref().and_then(|witness| setup.target_of(&witness.ssh)) else {
+        return Ok(());
+    };
+    let mut wait = Wait::new(cancel, "the witness", lab.patience(), Duration::from_millis(500));
+    while let Err(lost) = Ssh::new(target.clone()).exec(&Cmd::read(["true"])) {
+        wait.again(&lost.to_string())?;
+    }
+    Ok(())
+}
+
 /// The last line on a machine's console, without colours.
 fn console_line(console: &Path) -> String {
     let text = std::fs::read(console).unwrap_or_default();
@@ -319,11 +335,12 @@ pub fn write_private(path: &Path, text: &str) -> Result<()> {
 fn keep(lab: &mut dyn Lab, setup: &Setup, hapair: &Program, scratch: &Path, cancel: &Cancel) -> Result<()> {
     let mut text = String::from("\nThe machines keep running; press Ctrl-C to stop them.\n");
     let enter = uml::entrance().map(|enter| format!("{enter} ")).unwrap_or_default();
-    for machine in Machine::BOTH {
-        let login = lab.login(machine);
+    let nodes = Machine::BOTH.map(|machine| (setup.answers.nodes[machine.index()].name.as_str(), lab.login(machine)));
+    for (name, login) in
+        nodes.into_iter().chain(lab.witness().map(|witness| ("the witness, if it is on", witness.login())))
+    {
         text.push_str(&format!(
-            "  {}: {enter}ssh -p {} -i {} -o UserKnownHostsFile={} root@{}\n",
-            setup.answers.nodes[machine.index()].name,
+            "  {name}: {enter}ssh -p {} -i {} -o UserKnownHostsFile={} root@{}\n",
             login.port,
             login.key.display(),
             login.known_hosts.display(),

@@ -7,6 +7,7 @@ use hapair::answers::load::{LoadError, Secrets};
 use hapair::cli::alerts::AlertsCommand;
 use hapair::cli::backup::BackupCommand;
 use hapair::cli::node::NodeRequest;
+use hapair::cli::witness::WitnessCommand;
 use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
 use hapair::command::ask::{self, Then};
 use hapair::command::operation::Options;
@@ -169,6 +170,13 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let answers = needed(args.answers.clone(), "pool")?;
             let setup = load_live(&answers, places, Vec::new(), &[])?;
             operate(&answers, &args, None, |how| command::pool::grow(&setup, &devices, &erase, how))
+        }
+        Command::Witness { args, order } => {
+            let answers = needed(args.answers.clone(), "witness")?;
+            operate(&answers, &args, None, |how| match order {
+                WitnessCommand::Add(new) => command::witness::add(&answers, &places, &new, how),
+                WitnessCommand::Remove => command::witness::remove(load(&answers, places)?, how),
+            })
         }
         Command::Shutdown { args, confirm } => {
             let answers = needed(args.answers.clone(), "shutdown")?;

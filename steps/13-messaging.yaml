@@ -21,7 +21,7 @@ trouble:
   - "Only one node was started: it waits for `initdead` seconds and then tries to fence the absent one. Start both together."
   - "`Current DC: NONE`, nodes `UNCLEAN (offline)`: normal for half a minute; after that, UDP port 694 (Heartbeat) or 5405 (Corosync) is blocked."
 verify: "`crm_mon -1` on both nodes says `Online: [ node1 node2 ]` and names a current DC, `partition with quorum` (Ubuntu 7.10: `Node: node1 (...): online` for both, and a current DC; `cl_status nodestatus node2` says active)"
-needs: [hosts]
+needs: [hosts, witness]
 takes: about a minute
 actions:
   - packages:
@@ -63,7 +63,7 @@ actions:
         - "{{ platform.services.sbd }}"
         - "{{ platform.paths.sbd_default }}"
     when: { fencing: sbd, messaging: corosync }
-  # For a link that is added later, while the cluster runs. The action `ring` asks for the same keys, so one answer serves both.
+  # For a link, a witness or another timing that come later, while the cluster runs. The action `ring` asks for the same keys, so one answer serves both.
   - command:
       title: make Corosync reload its configuration
       run: [corosync-cfgtool, -R]
@@ -72,14 +72,19 @@ actions:
         - -c
         - |
           pidof corosync >/dev/null || exit 0
-          live=$(corosync-cmapctl totem.cluster_name nodelist.) || exit 0
+          live=$(corosync-cmapctl totem.cluster_name nodelist. totem.token quorum.device.net.host) || exit 0
           words() { live=" $* "; }
           set -f
           words $live
+          case $live in *" totem.token (u32) = $1 "*) ;; *) exit 1 ;; esac
+          case $live in *" quorum.device.net.host (str) = $2 "*) ;; *" quorum.device."*) exit 1 ;; *) [ -z "$2" ] || exit 1 ;; esac
+          shift 2
           for address; do
               case $live in *" = $address "*) ;; *) [ -z "$address" ] || exit 1 ;; esac
           done
         - sh
+        - "{{ timing.token * 1000 }}"
+        - "{{ witness }}"
         - "{{ nodes[0].address }}"
         - "{{ nodes[1].address }}"
         - "{{ nodes[0].second_address }}"
@@ -97,6 +102,31 @@ actions:
       enabled: "true"
       active: "true"
     when: { messaging: corosync }
+  # A replacement node joins even while the witness is down.
+  - command:
+      title: connect to the witness
+      run:
+        - sh
+        - -c
+        - |
+          systemctl daemon-reload && systemctl enable --quiet corosync-qdevice && systemctl restart corosync-qdevice || exit 1
+          [ -z "$2" ] || exit 0
+          for _ in $(seq 60); do
+              ! corosync-qdevice-tool -s 2>/dev/null | grep -qE '^State:\s+Connected' || exit 0
+              sleep 1
+          done
+          journalctl -q -o cat -n 5 -u corosync-qdevice >&2
+          exit 1
+        - sh
+        - "{{ witness }}"
+        - "{{ new_node }}"
+      unless:
+        - sh
+        - -c
+        - 'systemctl is-enabled --quiet corosync-qdevice && corosync-qdevice-tool -s | grep -qE "^QNetd host:\s+$1:"'
+        - sh
+        - "{{ witness }}"
+    when: { witness: set }
   - service:
       name: "{{ platform.services.cluster }}"
       enabled: "true"

@@ -29,7 +29,7 @@ trouble:
   - "external/ssh does nothing: `at` is not installed or atd does not run on the victim."
   - "Somebody other than root must read the CIB (monitoring that calls crm_mon): give them a role, with `acls` in the CIB. `crm_attribute -t crm_config -n enable-acl -v false` lets the whole group haclient read it, passwords included."
 verify: "`stonith_admin --list node2` on node1 names a device; `crm_mon -1` shows it as Started (Ubuntu 7.10: `stonith -t external/ssh hostlist='node1 node2' -l`; crm_mon)"
-needs: [cib-bootstrap, ssh-keys]
+needs: [cib-bootstrap, ssh-keys, watchdog]
 takes: half a minute
 actions:
   - packages:
@@ -109,6 +109,23 @@ actions:
       template: cib/fencing-agent.xml.tera
       secret: "true"
     when: { fencing: agent, messaging: corosync }
+
+  # Pacemaker shuts down on a node that is to count on a watchdog which nobody feeds.
+  - command:
+      title: check that SBD runs, and that the witness has a vote
+      run: &watched
+        - sh
+        - -c
+        - |
+          pidof sbd >/dev/null || { echo "SBD does not run: see journalctl -b -u sbd" >&2; exit 1; }
+          corosync-cmapctl -g quorum.device.net.host >/dev/null || { echo "run the step messaging first" >&2; exit 1; }
+      unless: *watched
+    when: { watchdog: set }
+  - cib:
+      title: fencing by the watchdogs
+      section: configuration
+      template: cib/fencing-watchdog.xml.tera
+    when: { watchdog: set }
 
   - packages:
       names: "{{ platform.packages.fencing_levels }} {{ fencing_programs }}"
@@ -243,7 +260,20 @@ actions:
   - fencing-device:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       objects: "{{ fencing.objects }}"
+      replace: "{{ fencing.replace }}"
     when: { messaging: corosync }
+  # SBD runs until the node's next boot, which the proof of the new method brings.
+  - command:
+      title: stop counting on the watchdogs
+      run: [crm_attribute, --name, stonith-watchdog-timeout, --delete]
+      unless: [sh, -c, "! cibadmin -Q -o crm_config | grep -q stonith-watchdog-timeout"]
+      scope: pair
+    when: &removed { watchdog: removed }
+  - command:
+      title: disable SBD
+      run: [sh, -c, '{ [ "$1" = sbd ] || systemctl disable sbd; } && rm /var/lib/hapair/watchdog-test', sh, "{{ fencing.method }}"]
+      unless: [test, "!", -e, /var/lib/hapair/watchdog-test]
+    when: *removed
 
   - file:
       path: /root/cluster/stonith.xml

@@ -96,6 +96,16 @@ actions:
     when: { init: systemd, messaging: corosync }
     on_rejoin: messaging
 
+  - file:
+      path: /etc/systemd/system/libvirtd.service.d/50-hapair.conf
+      template: boot/libvirtd.conf.tera
+    when: &awake { timing: fast, hypervisor: kvm }
+  - command:
+      title: keep libvirtd running
+      run: [sh, -c, 'systemctl daemon-reload && systemctl start libvirtd virtlogd']
+      unless: [sh, -c, '[ "$(systemctl show --value -p NeedDaemonReload libvirtd.service)" != yes ]']
+    when: *awake
+
   # start: script
   - file:
       path: "{{ platform.paths.mountdrbd }}"
@@ -226,6 +236,12 @@ actions:
       mount: "{{ storage.shared_mount }}"
       skip: "{{ fencing.skip_proof }}"
     when: { messaging: corosync }
+  # Before the cut, which so proves it too.
+  - fencing-delay: &delay
+      device: "{{ fencing.delayed }}"
+      fast: "{{ timing.fast }}"
+      witness: "{{ witness != '' }}"
+    when: { messaging: corosync, layout: drbd-per-vm }
   # When both nodes try to switch each other off, the second goes down: the device of the first waits (templates/cib/fencing-*).
   # What the cluster has then done by itself needs no command.
   - fencing-cut:
@@ -250,6 +266,8 @@ actions:
       mount: "{{ storage.shared_mount }}"
       skip: "{{ fencing.skip_proof }}"
     when: { messaging: corosync }
+  - fencing-delay: *delay
+    when: { timing: fast }
 
   # Init scripts: o2cb (60), drbd (70), the mount (72), Heartbeat (75); in reverse order at shutdown.
   - file:

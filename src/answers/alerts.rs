@@ -103,6 +103,11 @@ impl Answers {
             let peer = Reach::Ssh { user: "root".to_owned(), host: node.name.clone(), port: None };
             (node.ssh, node.host_key, node.erase) = (if number == index { Reach::Local } else { peer }, None, None);
         }
+        // Its state is read from the nodes.
+        if let Some(witness) = &mut answers.witness {
+            let ssh = Reach::Ssh { user: "root".to_owned(), host: witness.address.clone(), port: None };
+            (witness.ssh, witness.host_key) = (ssh, None);
+        }
         for vm in &mut answers.vms {
             vm.provisioning = Provisioning { tpm: vm.provisioning.tpm, ..Provisioning::default() };
             if let VmSource::Made { uefi_variables, definition, disks, .. } = &mut vm.source {

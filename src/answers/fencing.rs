@@ -27,6 +27,9 @@ pub struct Fencing {
     /// Skip the proof. Only the command line can set it, not an answers file.
     #[serde(skip)]
     pub skip_proof: bool,
+    /// Remove the devices and levels of an earlier method once those of this one run. Only `hapair witness` sets it.
+    #[serde(skip)]
+    pub replace: bool,
 }
 
 /// A fencing method.
@@ -42,6 +45,11 @@ pub enum FencingMethod {
     Sbd {
         /// The shared disks, by-id.
         devices: Vec<String>,
+        /// The watchdog device.
+        watchdog: String,
+    },
+    /// A node that has lost quorum is reset by its watchdog (SBD without a disk). Alone, or as the last of several levels.
+    Watchdog {
         /// The watchdog device.
         watchdog: String,
     },
@@ -91,6 +99,7 @@ impl FencingMethod {
                 }
                 file.set(&format!("{path}.watchdog"), watchdog)?;
             }
+            FencingMethod::Watchdog { watchdog } => file.set(&format!("{path}.watchdog"), watchdog)?,
             FencingMethod::Agent { name, nodes: parameters } => {
                 file.set(&format!("{path}.agent"), name)?;
                 for (node, parameters) in nodes.iter().zip(parameters.iter()) {
@@ -141,7 +150,9 @@ impl FencingMethod {
                     .collect()
             }
             FencingMethod::Levels { methods } => methods.iter_mut().flat_map(FencingMethod::secrets).collect(),
-            FencingMethod::Sbd { .. } | FencingMethod::Ssh | FencingMethod::Manual => Vec::new(),
+            FencingMethod::Sbd { .. } | FencingMethod::Watchdog { .. } | FencingMethod::Ssh | FencingMethod::Manual => {
+                Vec::new()
+            }
         }
     }
 
@@ -158,6 +169,7 @@ impl FencingMethod {
         match self {
             FencingMethod::Ipmi { .. } => "ipmi",
             FencingMethod::Sbd { .. } => "sbd",
+            FencingMethod::Watchdog { .. } => "watchdog",
             FencingMethod::Agent { .. } => "agent",
             FencingMethod::Levels { .. } => "levels",
             FencingMethod::Ssh => "ssh",
@@ -204,7 +216,9 @@ impl FencingMethod {
             FencingMethod::Levels { methods } => {
                 methods.iter().all(|method| matches!(method, FencingMethod::Manual) || method.goes_with_the_power())
             }
-            FencingMethod::Sbd { .. } | FencingMethod::Ssh | FencingMethod::Manual => false,
+            FencingMethod::Sbd { .. } | FencingMethod::Watchdog { .. } | FencingMethod::Ssh | FencingMethod::Manual => {
+                false
+            }
         }
     }
 
@@ -221,10 +235,32 @@ impl FencingMethod {
         matches!(self, FencingMethod::Sbd { .. })
     }
 
+    /// The device of the method `watchdog`, if that is the method or its last level.
+    pub fn watchdog(&self) -> Option<&str> {
+        match self.single().last()? {
+            FencingMethod::Watchdog { watchdog } => Some(watchdog),
+            _ => None,
+        }
+    }
+
+    /// Whether a node's safety depends on its watchdog, with or without a shared disk.
+    pub fn needs_watchdog(&self) -> bool {
+        self.uses_sbd() || self.watchdog().is_some()
+    }
+
+    /// Seconds that this level gets if the last one is the watchdog. An agent switches off and on again, which takes longer than a reset.
+    pub fn seconds_before_watchdog(&self) -> u64 {
+        match self {
+            FencingMethod::Ipmi { .. } => 20,
+            FencingMethod::Agent { .. } => 40,
+            _ => 0,
+        }
+    }
+
     /// Whether `node` can fence with a device that runs on the nodes `running`. The device has to run on `node` itself, except
-    /// with SBD, where either node will do, since each writes to the shared disk itself (sbd(8)).
+    /// with SBD, where either node will do, since each writes to the shared disk itself (sbd(8)), or only has to wait.
     pub fn usable(&self, running: &[String], node: &str) -> bool {
-        running.iter().any(|at| at == node || self.uses_sbd())
+        running.iter().any(|at| at == node || self.needs_watchdog())
     }
 
     /// Whether it is the tutorial's `external/ssh`; never true for levels.
@@ -242,4 +278,4 @@ impl FencingMethod {
 pub const GOES_WITH_THE_POWER: &str = "fencing relies on the machines' own BMCs alone: a node that loses its power together with its BMC can't be \
                                        fenced, and the other node's VMs stop as well";
 /// What helps against it.
-pub const ANOTHER_WAY: &str = "two power supplies on two circuits, or a second fencing method that does not lose its power with the node: `method: levels` with a switched power strip after the BMC";
+pub const ANOTHER_WAY: &str = "two power supplies on two circuits, or a second fencing method that does not lose its power with the node: `method: levels` with a switched power strip after the BMC, or with `watchdog` and a witness";

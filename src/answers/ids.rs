@@ -132,6 +132,12 @@ impl Ids {
                     self.fencing(method, nodes, Some(index + 1));
                 }
             }
+            FencingMethod::Watchdog { .. } => {
+                self.resource("watchdog", &[]);
+                self.add(["cib-bootstrap-options-stonith-watchdog-timeout"]);
+                let levels = level.into_iter().flat_map(|level| level..level + 3);
+                self.add(levels.flat_map(|level| nodes.map(|node| format!("level-{node}-{level}"))));
+            }
             FencingMethod::Manual => {}
         }
     }

@@ -20,6 +20,8 @@ pub fn text(answers: &Answers) -> Result<String> {
         hypervisor,
         packages,
         fencing,
+        witness,
+        timing,
         cib,
         networks,
         vms,
@@ -37,6 +39,12 @@ pub fn text(answers: &Answers) -> Result<String> {
     hypervisor.write(&mut file)?;
     packages.write(&mut file)?;
     fencing.write(&mut file, nodes)?;
+    if let Some(witness) = witness {
+        witness.write(&mut file)?;
+    }
+    if !timing.is_default() {
+        file.keyword("timing", timing)?;
+    }
     cib.write(&mut file)?;
     for (index, network) in networks.iter().enumerate() {
         network.write(&mut file, &format!("networks[{index}]"))?;

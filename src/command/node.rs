@@ -6,6 +6,7 @@ use serde_json::json;
 use super::operation::{Connect, Operation, Options, Runner, node_named};
 use crate::answers::{Answers, Layout, Start};
 use crate::judge::status::ClusterStatus;
+use crate::judge::status::witness::Connection;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
@@ -17,8 +18,9 @@ use crate::run::setup::Setup;
 pub(super) const LIVE_MIGRATION: &str = "live-migration";
 pub(super) const MEMORY_SHORT: &str = "memory-short";
 const RESYNC: &str = "resync";
+const WITNESS: &str = "witness";
 /// The preconditions that `--ignore` can waive. None of them protects data.
-pub const CHECKS: &[&str] = &[LIVE_MIGRATION, MEMORY_SHORT, RESYNC];
+pub const CHECKS: &[&str] = &[LIVE_MIGRATION, MEMORY_SHORT, RESYNC, WITNESS];
 
 const SEE_STATUS: &str = "`hapair status` says what to do";
 
@@ -82,6 +84,7 @@ pub(super) fn prepare(
     }
     let mut checks = Preconditions { setup, status, view, at, name, peer, ignored: Vec::new() };
     let vms = if request == NodeOperation::Resume { Vec::new() } else { checks.drain()? };
+    checks.witness(request)?;
     let minors = if request == NodeOperation::Drain { None } else { checks.resync()? };
     let first = mirrors_in_standby(&setup.answers);
     let variables = json!({
@@ -124,6 +127,20 @@ impl<'a> Preconditions<'a> {
         }
         self.ignored.extend(findings.iter().map(|what| format!("ignored by --ignore {check}: {what}")));
         Ok(())
+    }
+
+    /// Checks that the peer keeps quorum when the node goes down. A standby alone takes no vote away.
+    fn witness(&mut self, request: NodeOperation) -> Result<(), Failure> {
+        let Self { status, at, name, peer, .. } = *self;
+        if status.witness.as_ref().is_none_or(|witness| witness.nodes[at.peer()] == Some(Connection::Connected)) {
+            return Ok(());
+        }
+        let what = format!("{peer} lacks the witness's vote: it would lose quorum, and all VMs, when {name} goes down");
+        match request {
+            NodeOperation::Reboot => Err(refusal(what)),
+            NodeOperation::Drain => self.require(WITNESS, &[what], &format!("{name} must stay up")),
+            NodeOperation::Resume => Ok(()),
+        }
     }
 
     /// The pair's own mirrors.

@@ -16,6 +16,7 @@ use crate::answers::{Answers, MASK, Reach};
 use crate::command::manual::shell::{FUNCTIONS, Shell, one_line};
 use crate::command::manual::{self, Part, What};
 use crate::node::quote;
+use crate::node::witness;
 use crate::plan::action::Action;
 use crate::plan::action::State;
 use crate::plan::secrets::Secrets;
@@ -143,9 +144,18 @@ fn header(setup: &Setup, view: &View<'_>, passwords: &[(String, String)]) -> Str
     text.push_str("# It generates random keys for the cluster and for DRBD when it runs.\n");
     let (top, rest) = FUNCTIONS.split_once("QUOTED\n").unwrap_or((FUNCTIONS, ""));
     text.push_str(top);
-    text.push_str("# at 1|2 LINE: runs a line in the shell of that node\nat() {\n    case $1 in\n");
-    for (index, node) in setup.answers.nodes.iter().enumerate() {
-        let command = match &node.ssh {
+    text.push_str("# at 1|2 LINE: runs a line in the shell of that node\nat() {\n");
+    let nodes =
+        (1..).zip(&setup.answers.nodes).map(|(number, node)| (number.to_string(), &node.ssh, node.name.as_str()));
+    let witness =
+        setup.answers.witness.as_ref().map(|witness| ("witness".to_owned(), &witness.ssh, witness.address.as_str()));
+    if witness.is_some() {
+        let _ = writeln!(text, "    marked=\"$environment $(quoted {})\"", witness::MARK);
+        text.push_str("    case $2 in \"$marked\"*) set -- witness \"$environment ${2#\"$marked\"}\" ;; esac\n");
+    }
+    text.push_str("    case $1 in\n");
+    for (label, reach, name) in nodes.chain(witness) {
+        let command = match reach {
             Reach::Local => "sh -c \"$2\"".to_owned(),
             Reach::Ssh { user, host, port } => {
                 let sudo = if user == "root" { "" } else { "sudo -n " };
@@ -161,7 +171,7 @@ fn header(setup: &Setup, view: &View<'_>, passwords: &[(String, String)]) -> Str
                 )
             }
         };
-        let _ = writeln!(text, "    {}) {command} ;; # {}", index + 1, node.name);
+        let _ = writeln!(text, "    {label}) {command} ;; # {name}");
     }
     let _ = write!(text, "    esac\n}}\n\n{}{rest}", quote::FUNCTION);
     text

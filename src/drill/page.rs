@@ -88,6 +88,7 @@ fn part(outcome: &Outcome) -> Value {
         "moved": outcome.moved,
         "booted": outcome.booted,
         "fenced": outcome.fenced,
+        "takeover": outcome.takeover.map(|takeover| takeover.words()),
         "after": outcome.drbd.iter().chain(&outcome.ocfs2).collect::<Vec<_>>(),
         "redundant": outcome.redundant_after.map_or_else(|| "not".to_owned(), duration),
         "picture": picture(outcome),

@@ -6,6 +6,7 @@ mod lost;
 mod mend;
 mod moved;
 mod pulled;
+mod survivor;
 mod until;
 
 pub use mend::mends;
@@ -369,6 +370,7 @@ impl Drill<'_> {
                 .map(|at| self.name(at))
                 .collect(),
             fenced: fencings(&after).into_iter().filter(|fencing| !known.contains(fencing)).collect(),
+            takeover: self.takeover(&before, &after, zero),
             drbd: self.each(&after, |node| drbd_state(node).0, "DRBD"),
             ocfs2: if self.capabilities.mirrored {
                 Vec::new()

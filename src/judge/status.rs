@@ -20,6 +20,7 @@ mod sbd;
 mod split_brain;
 pub mod trouble;
 pub mod vm;
+pub mod witness;
 
 use serde::Serialize;
 
@@ -47,6 +48,8 @@ pub struct ClusterStatus {
     pub mirrors: Vec<Mirror>,
     /// What can switch a node off.
     pub fencing: Fencing,
+    /// `None` if the answers have no witness.
+    pub witness: Option<witness::WitnessStatus>,
     /// What would happen if a node were lost now.
     pub losses: [Loss; 2],
     /// The backups of each VM; empty if the answers ask for none.
@@ -209,6 +212,8 @@ impl ClusterStatus {
         troubles.extend(loss::troubles(seen));
         troubles.extend(left::troubles(seen));
         troubles.extend(sbd::troubles(seen));
+        troubles.extend(witness::troubles(seen));
+        let witness = witness::status(seen);
         for (name, node) in seen.reached() {
             for trouble in node.handler.troubles(answers, name) {
                 // When both nodes have the same trouble with DRBD's handler, report it once: one command fixes both.
@@ -222,7 +227,7 @@ impl ClusterStatus {
         troubles.extend(backup::troubles(seen, &backups));
         follows::mark(seen, &mut troubles);
         name_the_working_node(seen, &mut troubles);
-        Self { nodes, view, vms, mirrors, fencing, losses, backups, troubles }
+        Self { nodes, view, vms, mirrors, fencing, witness, losses, backups, troubles }
     }
 
     /// The troubles that are not caused by another one.
@@ -286,7 +291,7 @@ fn fencing(answers: &Answers, view: Option<&ClusterView>, proved: Vec<Proved>) -
         proved,
         warning: if method.uses_ssh() {
             Some("fencing uses SSH, which can't switch off a node that is dead, hung or unplugged: nothing is taken over from such a node until you confirm that it is off".to_owned())
-        } else if answers.fencing.accept_unsafe_softdog && method.uses_sbd() {
+        } else if answers.fencing.accept_unsafe_softdog && method.needs_watchdog() {
             Some("the answers file allows softdog as the watchdog: with softdog, a node whose kernel hangs does not reset itself".to_owned())
         } else if method.goes_with_the_power() {
             Some(format!("{GOES_WITH_THE_POWER}; to avoid this: {ANOTHER_WAY}"))

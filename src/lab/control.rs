@@ -15,8 +15,8 @@ use super::saved;
 use crate::run::cancel::Cancel;
 use crate::run::setup::Setup;
 
-const USAGE: &str = "power-off|power-on|is-on|fail-disk|restore-disk|replace-disk|replace-machine 1|2, \
-                     cut|restore cluster|second, save FOLDER";
+const USAGE: &str = "power-off|unplug|power-on|is-on|fail-disk|restore-disk|replace-disk|replace-machine 1|2, \
+                     power-off|power-on witness, cut|restore cluster|second, save FOLDER";
 
 /// Name of the socket.
 pub(super) const SOCKET: &str = "switches";
@@ -63,12 +63,19 @@ fn execute(request: &str, lab: &mut dyn Lab, setup: &Setup) -> Result<&'static s
     };
     match (verb, object, machine) {
         ("is-on", _, Some(machine)) => return Ok(if lab.is_on(machine) { "on" } else { "off" }),
-        ("power-off", _, Some(machine)) => {
+        ("power-off" | "power-on", "witness", _) => {
+            lab.witness().context("this engine has no witness: use --engine uml")?.set_power(verb == "power-on")?;
+        }
+        ("power-off" | "unplug", _, Some(machine)) => {
             // Otherwise the fencing would switch it on again.
             lab.set_broken(machine, true);
             lab.power_off(machine)?;
+            if verb == "unplug" {
+                lab.set_bmc(machine, false)?;
+            }
         }
         ("power-on", _, Some(machine)) => {
+            lab.set_bmc(machine, true)?;
             lab.set_broken(machine, false);
             lab.power_on(machine)?;
         }

@@ -75,6 +75,8 @@ pub struct MachineSpec {
     pub saved: Option<PathBuf>,
     /// Give the machines a shared disk and watchdogs, for SBD.
     pub sbd: bool,
+    /// Give them watchdogs, also without that disk.
+    pub watchdog: bool,
     /// Packages that are in the image already (`--preinstalled`); empty for a fresh machine.
     pub preinstalled: Vec<String>,
     /// Packages that the machines must be able to install from their package source, with all dependencies.
@@ -92,6 +94,15 @@ pub struct Sbd {
     pub disk: String,
     /// A watchdog in each machine.
     pub watchdog: String,
+}
+
+/// A third, small machine on the network of the logins. It has the same system as a fresh node, and gets its disk when it first starts.
+pub trait LabWitness {
+    /// How to log in. The nodes reach it at the same address.
+    fn login(&self) -> Login;
+
+    /// Switches it on, or cuts its power.
+    fn set_power(&self, on: bool) -> Result<()>;
 }
 
 /// The disks of the machines, for scenarios.
@@ -161,6 +172,11 @@ pub trait Lab: Send {
     /// When this engine can't change or save them.
     fn disks(&self) -> Result<&dyn LabDisks> {
         anyhow::bail!("the engine {} can't change or save its disks: use --engine uml", self.engine())
+    }
+
+    /// The witness; `None` if this engine has none.
+    fn witness(&self) -> Option<&dyn LabWitness> {
+        None
     }
 
     /// Address and login of each machine's BMC, as the machines see them.

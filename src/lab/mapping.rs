@@ -8,7 +8,7 @@ use super::recorder;
 use crate::answers::load::{self, Secrets};
 use crate::answers::{
     Accelerator, Answers, Bmc, Create, Disk, Fencing, FencingMethod, Firmware, HypervisorKind, Image, Interface,
-    LabProfile, Layout, Origin, Secret, Vm, VmSource,
+    LabProfile, Layout, Origin, Reach, Secret, Vm, VmSource, Witness,
 };
 
 /// Cluster addresses of the machines.
@@ -41,6 +41,8 @@ pub struct Ground {
     pub strips: [Bmc; 2],
     /// Their shared disk and watchdogs.
     pub sbd: Option<Sbd>,
+    /// The address of their witness, and their watchdog for fencing with it.
+    pub witness: Option<(String, String)>,
 }
 
 /// The demo guest.
@@ -120,6 +122,19 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
     }
     answers.rehearse_on(ground.hypervisor);
     answers.hypervisor.dom0_memory_mib = 1024;
+    if let Some(asked) = answers.witness.take() {
+        let own = ground.witness.as_ref().map(|(address, _)| address);
+        change(
+            "witness".to_owned(),
+            asked.address,
+            own.map_or("none: only --engine uml has a third machine", String::as_str),
+        );
+        answers.witness = own.map(|address| Witness {
+            ssh: Reach::Ssh { user: "root".to_owned(), host: address.clone(), port: None },
+            host_key: None,
+            address: address.clone(),
+        });
+    }
     fencing(&mut answers.fencing, ground, &mut change);
     for network in std::mem::take(&mut answers.networks) {
         change(format!("networks.{}", network.bridge), network.port(), "none: the machines have other interfaces");
@@ -148,6 +163,7 @@ pub fn placeholders() -> [Bmc; 2] {
 /// first use the machines' power strip.
 fn fencing(fencing: &mut Fencing, ground: &Ground, change: &mut dyn FnMut(String, String, &str)) {
     let from = fencing.method.name().to_owned();
+    watchdog(&mut fencing.method, ground, change);
     match (&mut fencing.method, &ground.sbd) {
         (FencingMethod::Sbd { devices, watchdog }, Some(own)) => {
             change("fencing.devices".to_owned(), devices.join(", "), &own.disk);
@@ -170,8 +186,23 @@ fn fencing(fencing: &mut Fencing, ground: &Ground, change: &mut dyn FnMut(String
     fencing.accept_unsafe_ssh = fencing.method.uses_ssh();
     // A QEMU machine has its own watchdog.
     fencing.accept_unsafe_softdog =
-        fencing.method.uses_sbd() && matches!(ground.hypervisor, LabProfile::StandIn | LabProfile::Uml);
+        fencing.method.needs_watchdog() && matches!(ground.hypervisor, LabProfile::StandIn | LabProfile::Uml);
     change("fencing.method".to_owned(), from, fencing.method.name());
+}
+
+/// Gives the method `watchdog` the machines' own; without a witness, their BMCs take its place.
+fn watchdog(method: &mut FencingMethod, ground: &Ground, change: &mut dyn FnMut(String, String, &str)) {
+    match (method, &ground.witness) {
+        (FencingMethod::Watchdog { watchdog }, Some((_, own))) => {
+            change("fencing, watchdog".to_owned(), watchdog.clone(), own);
+            watchdog.clone_from(own);
+        }
+        (method @ FencingMethod::Watchdog { .. }, None) => {
+            *method = FencingMethod::Ipmi { nodes: Box::new(placeholders()) }
+        }
+        (FencingMethod::Levels { methods }, _) => methods.iter_mut().for_each(|level| watchdog(level, ground, change)),
+        _ => {}
+    }
 }
 
 /// Makes one method use the machines' BMCs.
@@ -265,6 +296,7 @@ mod tests {
             strips: bmcs.clone(),
             bmcs,
             sbd: None,
+            witness: None,
         }
     }
 
@@ -278,8 +310,13 @@ mod tests {
         });
         let ground = ground(bmcs);
         let method = |asked: FencingMethod| {
-            let fencing =
-                Fencing { method: asked, accept_unsafe_ssh: false, accept_unsafe_softdog: false, skip_proof: false };
+            let fencing = Fencing {
+                method: asked,
+                accept_unsafe_ssh: false,
+                accept_unsafe_softdog: false,
+                skip_proof: false,
+                replace: false,
+            };
             let (mapped, lines) = onto(Answers { fencing, ..tutorial() }, &ground);
             assert!(mapped.refusals().is_empty());
             (mapped.fencing.method, lines.join("\n"))

@@ -16,6 +16,9 @@ use crate::run::setup::{GlobalOptions, Setup};
 /// What an emulating QEMU takes beside the memory of its guest.
 const EMULATOR_MIB: u64 = 192;
 
+/// The packages of a witness, on the nodes and on itself.
+const WITNESS: [&str; 2] = ["corosync-qdevice", "corosync-qnetd"];
+
 /// Where images are kept between runs.
 pub(super) fn cache_folder() -> Result<PathBuf> {
     let base = match std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|dir| dir.is_absolute()) {
@@ -44,6 +47,7 @@ pub(super) fn spec(
         strips: mapping::placeholders(),
         // The device names make no difference to what is installed.
         sbd: sbd.then(|| Sbd { disk: String::new(), watchdog: String::new() }),
+        witness: (engine == Engine::Uml).then(Default::default),
     };
     let (mapped, _) = mapping::onto(answers.clone(), &ground);
     let setup = Setup::new(mapped, places.clone())?;
@@ -58,10 +62,15 @@ pub(super) fn spec(
         offered.extend(platform.packages(&["images", "lvm", "hypervisor_kvm"]).into_iter().map(str::to_owned));
     }
     let preinstalled = preinstalled(args, engine, &offered);
+    // The witness has the same image as the nodes, but a certificate authority of its own.
+    if engine == Engine::Uml && (is_kept(args) || answers.witness.is_some()) {
+        offered.extend(platform.packages(&["fencing_sbd"]).into_iter().chain(WITNESS).map(str::to_owned));
+    }
     // For what a user tries on machines that are kept.
     if is_kept(args) {
         offered.extend(platform.packages(&["bridge", "cloud_init", "tpm", "uefi_kvm"]).into_iter().map(str::to_owned));
-        offered.extend(["netplan.io", "restic", "curl", "ca-certificates", "qemu-guest-agent"].map(str::to_owned));
+        offered
+            .extend(["netplan.io", "restic", "curl", "ca-certificates", "qemu-guest-agent", "fio"].map(str::to_owned));
     }
     let vms = &setup.answers.vms;
     Ok(MachineSpec {
@@ -76,6 +85,7 @@ pub(super) fn spec(
         guests_mib: vms.iter().filter_map(Vm::memory_mib).map(|mib| mib + EMULATOR_MIB).sum(),
         saved: args.load.clone(),
         sbd,
+        watchdog: setup.answers.fencing.method.watchdog().is_some(),
         preinstalled,
         offered,
         cache: cache_folder()?,
@@ -102,12 +112,14 @@ fn spare_mib(args: &Options, answers: &Answers) -> u64 {
 }
 
 /// The packages that are already in the machines' image. User-Mode Linux takes minutes for what apt does, so apt
-/// installs only one small package there: it is in every plan, and nothing depends on it.
+/// installs only a few small packages there: one that is in every plan, and those for which a second image is not worth building.
 fn preinstalled(args: &Options, engine: Engine, offered: &[String]) -> Vec<String> {
-    const BY_APT: &str = "cpio";
+    const BY_APT: [&str; 3] = ["cpio", "sbd", WITNESS[0]];
     match engine {
         _ if args.preinstalled => offered.to_vec(),
-        Engine::Uml if !args.with_apt => offered.iter().filter(|name| *name != BY_APT).cloned().collect(),
+        Engine::Uml if !args.with_apt => {
+            offered.iter().filter(|name| !BY_APT.contains(&name.as_str())).cloned().collect()
+        }
         _ => Vec::new(),
     }
 }

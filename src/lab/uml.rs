@@ -14,6 +14,7 @@ pub mod processor;
 mod pulse;
 mod tools;
 pub mod tracer;
+mod witness;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -32,14 +33,21 @@ use self::keys::Keys;
 use self::network::{Bridge, Network};
 use self::outlet::Outlet;
 use self::pulse::Pulse;
+use self::witness::Witness;
 use super::bmc::{self, Bmc, Chassis as _};
-use super::machines::{Lab, LabDisks, Link, Login, Machine, MachineSpec, Sbd};
+use super::machines::{Lab, LabDisks, LabWitness, Link, Login, Machine, MachineSpec, Sbd};
 use super::{cache, command};
 use crate::answers::{self, HypervisorKind, LabProfile};
 
 /// Memory of a machine without its guests: the cluster stack takes about 270 MiB, and the rest leaves room for a VM that is
 /// added later. Only what a machine uses is taken from the host.
 const MEMORY_MIB: u64 = 1280;
+
+/// The kernel of User-Mode Linux already has its own watchdog, of an older kind, so softdog is the second one.
+pub const WATCHDOG: &str = "/dev/watchdog1";
+
+/// Memory of the witness.
+const WITNESS_MIB: u64 = 384;
 
 /// In a saved pair: the disk for SBD, and the version of the kernel whose modules are on the root disks.
 const SHARED_DISK: &str = "shared.img";
@@ -65,6 +73,7 @@ pub struct Uml {
     strips: [Bmc; 2],
     outlets: [Arc<Outlet>; 2],
     machines: [Arc<Chassis>; 2],
+    witness: Witness,
     /// A disk that both machines share, for SBD.
     shared: Option<File>,
     /// Disks, and opened folders that the machines mount; kept open because the machines refer to them by our file descriptors.
@@ -107,7 +116,7 @@ pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
     }
     fs::create_dir_all(&spec.scratch).with_context(|| format!("create {}", spec.scratch.display()))?;
     let folder = spec.scratch.join("uml");
-    in_memory(&folder, 2 * (MEMORY_MIB + spec.guests_mib + Disks::data_mib(spec)) + 256)?;
+    in_memory(&folder, 2 * (MEMORY_MIB + spec.guests_mib + Disks::data_mib(spec)) + WITNESS_MIB + 256)?;
     say("creating the machines' network and disks");
     let tracer = tracer::library(&folder)?;
     let network = Network::new(spec)?;
@@ -135,6 +144,21 @@ pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
         let processor = processor::for_machine(machine.index());
         Arc::new(Chassis::new(processor, kernel.clone(), arguments, folder.clone(), console, tracer.clone()))
     });
+    let witness = {
+        let seed = folder.join("seed-3");
+        image::witness_seed(&seed, &network, &keys)?;
+        let (seed, disk) = (open(&seed)?, tempfile::tempfile_in(&spec.scratch).context("create the witness's disk")?);
+        let mut arguments = common_arguments(witness::NAME, WITNESS_MIB, &path_of(&disk), &seed, &packages);
+        arguments.push(card(0, network::WITNESS_PLUG, 3));
+        let (processor, console) = (processor::for_machine(1), folder.join("console-3.log"));
+        Witness {
+            chassis: Chassis::new(processor, kernel.clone(), arguments, folder.clone(), console, tracer.clone()),
+            login: Login { host: network.witness(), port: 22, key: keys.login(), known_hosts: keys.known_hosts() },
+            disk,
+            source: witness::source(spec.saved.as_deref(), &image),
+            _seed: seed,
+        }
+    };
     let outlets = machines.each_ref().map(|machine| Arc::new(Outlet::new(Arc::clone(machine))));
     let switch = |name: &str, address: &str, machine: Machine, chassis: Arc<dyn bmc::Chassis>| {
         let own = folder.join(format!("{name}-{}", machine.index() + 1));
@@ -144,7 +168,8 @@ pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
     let strip = |machine: Machine| switch("strip", &network.strip(machine), machine, outlets[machine.index()].clone());
     let addresses = Machine::BOTH.map(|machine| network.address(Bridge::Management, machine));
     Ok(Uml {
-        _pulse: Pulse::start(addresses.to_vec())?,
+        _pulse: Pulse::start(addresses.into_iter().chain([network.witness()]).collect())?,
+        witness,
         bmcs: [bmc(Machine::First)?, bmc(Machine::Second)?],
         strips: [strip(Machine::First)?, strip(Machine::Second)?],
         outlets,
@@ -179,15 +204,23 @@ fn open(path: &Path) -> Result<File> {
 }
 
 fn kernel_arguments(spec: &MachineSpec, machine: Machine, disks: &Disks, seed: &File, packages: &File) -> Vec<String> {
-    let index = machine.index();
-    let mut arguments = vec![
-        format!("mem={}M", MEMORY_MIB + spec.guests_mib),
-        format!("umid=node{}", index + 1),
+    let number = machine.index() + 1;
+    let mut arguments =
+        common_arguments(&format!("node{number}"), MEMORY_MIB + spec.guests_mib, &disks.root(), seed, packages);
+    arguments.push(format!("ubdbct={}", disks.data()));
+    arguments
+        .extend(Bridge::ALL.into_iter().enumerate().map(|(index, bridge)| card(index, &bridge.plug(machine), number)));
+    arguments
+}
+
+fn common_arguments(id: &str, memory_mib: u64, root: &str, seed: &File, packages: &File) -> Vec<String> {
+    vec![
+        format!("mem={memory_mib}M"),
+        format!("umid={id}"),
         // `t`: no discards. They are split into pieces of 32 KiB and done one after the other: mkfs.ocfs2 would need
         // minutes for them, and DRBD would lose its peer meanwhile. `c`: no locks. A machine that resets itself may
         // find its own lock from before, and would hang forever.
-        format!("ubdact={}", disks.root()),
-        format!("ubdbct={}", disks.data()),
+        format!("ubdact={root}"),
         "root=/dev/ubda".to_owned(),
         "rw".to_owned(),
         "con=null".to_owned(),
@@ -197,16 +230,12 @@ fn kernel_arguments(spec: &MachineSpec, machine: Machine, disks: &Disks, seed: &
         "init=/sbin/hapair-init".to_owned(),
         format!("hapair_seed={}", path_of(seed)),
         format!("hapair_packages={}", path_of(packages)),
-    ];
-    for (number, bridge) in Bridge::ALL.into_iter().enumerate() {
-        // The same MAC address after each start, because the other side remembers it.
-        let plug = bridge.plug(machine);
-        arguments.push(format!(
-            "vec{number}:transport=raw,ifname={plug},depth=64,gro=1,mac=02:68:61:70:{number:02x}:{:02x}",
-            index + 1
-        ));
-    }
-    arguments
+    ]
+}
+
+/// A network card. It has the same MAC address after each start, because the other side remembers it.
+fn card(index: usize, plug: &str, machine: usize) -> String {
+    format!("vec{index}:transport=raw,ifname={plug},depth=64,gro=1,mac=02:68:61:70:{index:02x}:{machine:02x}")
 }
 
 impl Uml {
@@ -243,6 +272,7 @@ impl LabDisks for Uml {
         if let Some(shared) = &self.shared {
             disks::copy(path_of(shared), folder.join(SHARED_DISK))?;
         }
+        self.witness.save(folder)?;
         self.keys.save(folder)?;
         fs::write(folder.join(KERNEL_VERSION), &self.kernel_version).context("save the kernel's version")
     }
@@ -292,6 +322,10 @@ impl Lab for Uml {
         Ok(self)
     }
 
+    fn witness(&self) -> Option<&dyn LabWitness> {
+        Some(&self.witness)
+    }
+
     fn bmcs(&self) -> [answers::Bmc; 2] {
         self.bmcs.each_ref().map(|bmc| bmc.access().clone())
     }
@@ -305,8 +339,7 @@ impl Lab for Uml {
     }
 
     fn sbd(&self) -> Option<Sbd> {
-        // The kernel of User-Mode Linux already has its own watchdog, of an older kind, so softdog is the second one.
-        self.shared.as_ref().map(|_| Sbd { disk: "/dev/ubdc".to_owned(), watchdog: "/dev/watchdog1".to_owned() })
+        self.shared.as_ref().map(|_| Sbd { disk: "/dev/ubdc".to_owned(), watchdog: WATCHDOG.to_owned() })
     }
 
     fn set_bmc(&mut self, machine: Machine, up: bool) -> Result<()> {
@@ -350,6 +383,7 @@ impl Lab for Uml {
         for machine in Machine::BOTH {
             self.power_off(machine)?;
         }
+        self.witness.set_power(false)?;
         network::remove()?;
         let path = self.folder.to_string_lossy();
         command::run("unmount the folder in memory", "umount", &["--lazy", &path])?;

@@ -62,9 +62,13 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/product_name",
     ALERTS_TIMER,
     BACKUP_PROGRAM,
+    WITNESS_UNIT,
+    WATCHDOG_TEST,
 ];
 
 const ALERTS_TIMER: &str = "/etc/systemd/system/hapair-alerts.timer";
+const WITNESS_UNIT: &str = "/etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf";
+const WATCHDOG_TEST: &str = "/var/lib/hapair/watchdog-test";
 const BACKUP_PROGRAM: &str = "/etc/hapair/backup/copy.pl";
 
 /// The facts about a node.
@@ -108,6 +112,10 @@ pub struct Facts {
     pub has_alerts: bool,
     /// An install has set up the backups.
     pub has_backup: bool,
+    /// It is set up for a witness.
+    pub has_witness: bool,
+    /// Its watchdog has been tested for fencing without a shared disk.
+    pub has_watchdog: bool,
     /// UUIDs and machine types of VMs.
     pub vm_identities: vm_identity::VmIdentities,
     /// The package manager, and the disk space it has.
@@ -314,6 +322,8 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         disks: blocks.disks,
         volumes: blocks.volumes,
         has_alerts: !file(ALERTS_TIMER).is_empty(),
+        has_witness: !file(WITNESS_UNIT).is_empty(),
+        has_watchdog: !file(WATCHDOG_TEST).is_empty(),
         has_backup: !file(BACKUP_PROGRAM).is_empty(),
         vm_identities: vm_identity::parse(vms),
         software: software::parse(software),

@@ -25,6 +25,7 @@ pub mod drbd_unfence;
 pub mod entry;
 pub mod fencing_case;
 pub mod fencing_cut;
+pub mod fencing_delay;
 pub mod fencing_device;
 pub mod fencing_login;
 pub mod fencing_proof;
@@ -61,6 +62,8 @@ mod upload;
 pub mod verify;
 pub mod vm_config;
 pub mod wait;
+pub mod watchdog_reset;
+pub mod witness;
 
 use std::time::Duration;
 
@@ -169,6 +172,14 @@ kinds! {
     "disk-image" => disk_image::DiskImage on Pair;
     /// A fencing device that runs.
     "fencing-device" => fencing_device::FencingDevice on Pair;
+    /// The head start of the first node when both fence.
+    "fencing-delay" => fencing_delay::FencingDelay on Pair;
+    /// A watchdog that has reset its node.
+    "watchdog-reset" => watchdog_reset::WatchdogReset on Node;
+    /// The service on the witness.
+    "witness-server" => witness::WitnessServer on Pair;
+    /// The nodes' certificate for it.
+    "witness-certificate" => witness::WitnessCertificate on Pair;
     /// A BMC that accepts its user and password.
     "fencing-login" => fencing_login::FencingLogin on Node;
     /// A fencing proof: the cluster link is cut, and the cluster switches a node off by itself.

@@ -4,6 +4,7 @@
 
 mod alerts;
 pub mod backup;
+mod fencing;
 mod media;
 mod vm;
 
@@ -12,11 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::answers::fencing::limits;
-use crate::answers::{
-    Answers, Bmc, Cib, Create, Fencing, FencingMethod, Firmware, HypervisorKind, Layout, Network, SyncRate, Vm,
-    VmSource,
-};
+use crate::answers::{Answers, Cib, Create, Firmware, HypervisorKind, Layout, Network, SyncRate, Vm, VmSource};
 use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
@@ -54,6 +51,10 @@ pub struct Found {
     pub has_alerts: bool,
     /// An earlier install has set up the backups.
     pub has_backup: bool,
+    /// An earlier install has set up a witness.
+    pub has_witness: bool,
+    /// An earlier install has set up the method `watchdog`.
+    pub has_watchdog: bool,
 }
 
 /// Everything that the variables are built from.
@@ -102,7 +103,9 @@ impl Source<'_> {
             },
             "fencing_programs": crate::plan::platform::programs::packages(&answers.fencing.method, self.platform),
             "packages": given(&answers.packages),
-            "fencing": fencing_variables(&answers.fencing, answers.names()),
+            "fencing": fencing::variables(answers),
+            "witness": answers.witness.as_ref().map_or("", |witness| &witness.address),
+            "timing": answers.timeouts(),
             "pace": answers.pace(),
             "fencing_delay": answers.fencing_delay(),
             "cib": cib(&answers.cib),
@@ -252,6 +255,9 @@ impl Source<'_> {
                 ("networks", if answers.networks.is_empty() { "none" } else { "set" }.to_owned()),
                 ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
                 ("backup", presence(answers.backup.is_some(), self.found.has_backup)),
+                ("witness", presence(answers.witness.is_some(), self.found.has_witness)),
+                ("watchdog", presence(answers.fencing.method.watchdog().is_some(), self.found.has_watchdog)),
+                ("timing", word(answers.timing)),
                 ("mirror", if answers.packages.mirror.is_some() { "set" } else { "none" }.to_owned()),
             ]
             .map(|(key, value)| (key.to_owned(), value)),
@@ -330,74 +336,6 @@ fn word(choice: impl Serialize) -> String {
 /// The format of the VMs' configurations.
 pub(crate) fn language(answers: &Answers) -> Language {
     if answers.hypervisor.kind == HypervisorKind::Kvm { Language::Libvirt } else { Language::Xl }
-}
-
-fn fencing_variables(fencing: &Fencing, nodes: [&str; 2]) -> Value {
-    let mut variables = method_variables(&fencing.method);
-    variables["accept_unsafe"] = json!(fencing.accept_unsafe_ssh);
-    // A shell snippet for the step stonith. The preflight and `status` use the same one.
-    variables["softdog"] = json!(crate::pair::fencing::sbd::SOFTDOG);
-    variables["accept_softdog"] = json!(fencing.accept_unsafe_softdog);
-    variables["skip_proof"] = json!(fencing.skip_proof);
-    let all = At::BOTH.map(|at| bmcs(&fencing.method, at));
-    let addresses = all.iter().filter_map(Value::as_array).flatten().filter_map(|bmc| bmc["address"].as_str());
-    variables["bmc_addresses"] = json!(addresses.collect::<Vec<_>>().join(" "));
-    variables["objects"] = json!(crate::pair::fencing::object::ids(&fencing.method, nodes).join(" "));
-    // As text, since templates do not render a list as JSON.
-    variables["bmcs"] = At::BOTH.iter().map(|at| bmcs(&fencing.method, *at).to_string()).collect();
-    variables
-}
-
-/// The BMCs that switch a node off, each with what follows `fence-` in the id of its device (`templates/cib/fencing-*`).
-fn bmcs(method: &FencingMethod, at: At) -> Value {
-    let of = |method: &FencingMethod, device: &str| {
-        let FencingMethod::Ipmi { nodes } = method else { return None };
-        let mut words = nodes[at].variables();
-        words["device"] = json!(device);
-        if let (None, Some(words)) = (&nodes[at].privilege, words.as_object_mut()) {
-            words.remove("privilege");
-        }
-        Some(words)
-    };
-    match method {
-        FencingMethod::Levels { methods } => {
-            methods.iter().enumerate().filter_map(|(n, method)| of(method, &format!("{}-", n + 1))).collect()
-        }
-        method => of(method, "").into_iter().collect(),
-    }
-}
-
-fn method_variables(method: &FencingMethod) -> Value {
-    let mut variables = json!({ "method": method.name() });
-    match method {
-        FencingMethod::Ipmi { nodes } => {
-            variables["nodes"] = nodes.iter().map(Bmc::variables).collect();
-        }
-        FencingMethod::Sbd { devices, watchdog } => {
-            variables["devices"] = json!(devices);
-            variables["watchdog"] = json!(watchdog);
-        }
-        FencingMethod::Agent { name, nodes } => {
-            variables["agent"] = json!(name);
-            variables["nodes"] = nodes
-                .iter()
-                .map(|parameters| {
-                    let one = |name: &str, value: &str| json!({"name": name, "value": value});
-                    let given = |limit: &str| parameters.iter().any(|(name, _)| name == limit);
-                    let limits = limits(name).iter().filter(|(limit, _)| !given(limit));
-                    json!({
-                        "parameters": parameters.iter().map(|(name, value)| one(name, value.reveal())).collect::<Vec<_>>(),
-                        "limits": limits.map(|(name, value)| one(name, value)).collect::<Vec<_>>(),
-                    })
-                })
-                .collect();
-        }
-        FencingMethod::Levels { methods } => {
-            variables["methods"] = methods.iter().map(method_variables).collect();
-        }
-        FencingMethod::Ssh | FencingMethod::Manual => {}
-    }
-    variables
 }
 
 /// Whether guests can be live-migrated. Debian's Xen can't do that with PV guests, since it is built without shadow paging.

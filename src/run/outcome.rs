@@ -69,6 +69,37 @@ impl Pause {
     }
 }
 
+/// The stages of a takeover, in seconds since the fault.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Takeover {
+    /// The node was declared lost.
+    pub lost: f64,
+    /// It was fenced.
+    pub fenced: f64,
+    /// The first of its mirrors was Primary on the survivor.
+    pub promoted: Option<f64>,
+    /// The last of its VMs was started there.
+    pub started: Option<f64>,
+    /// DRBD let the survivor's own VMs write again.
+    pub writing: Option<f64>,
+}
+
+impl Takeover {
+    /// All stages in one line.
+    #[must_use]
+    pub fn words(&self) -> String {
+        let stages = [
+            ("declared lost", Some(self.lost)),
+            ("fenced", Some(self.fenced)),
+            ("promoted", self.promoted),
+            ("started", self.started),
+            ("the survivor's own VMs could write", self.writing),
+        ];
+        let stages = stages.into_iter().filter_map(|(stage, seconds)| Some(format!("{stage} after {:.1} s", seconds?)));
+        stages.collect::<Vec<_>>().join(", ")
+    }
+}
+
 /// The result of a part.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Outcome {
@@ -104,6 +135,9 @@ pub struct Outcome {
     pub booted: Vec<String>,
     /// Fencing events, in words.
     pub fenced: Vec<String>,
+    /// Where the time went, if a node was fenced.
+    #[serde(default)]
+    pub takeover: Option<Takeover>,
     /// State of DRBD at the end, one line for each node.
     pub drbd: Vec<String>,
     /// State of OCFS2 at the end, one line for each node.
@@ -134,6 +168,7 @@ impl Outcome {
             moved: Vec::new(),
             booted: Vec::new(),
             fenced: Vec::new(),
+            takeover: None,
             drbd: Vec::new(),
             ocfs2: Vec::new(),
             redundant_after: None,

@@ -2,20 +2,20 @@
 //!
 //! First the answers, so that a typing mistake touches no node. Then the connections to the nodes, then the survey of them.
 
+mod connect;
+
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::ValueEnum as _;
 
 use crate::answers::load::Secrets as SecretValues;
-use crate::answers::{Answers, HypervisorKind, LabProfile, MASK, NodeAnswers, Reach, Secret, Vm, VmSource, load};
+use crate::answers::{Answers, HypervisorKind, LabProfile, MASK, Reach, Secret, Vm, VmSource, load};
 use crate::exit::WrongUsage;
-use crate::node::local::Local;
-use crate::node::ssh::{self, Ssh};
+use crate::node::ssh;
 use crate::node::target::Target;
-use crate::node::{At, Lost, Node, Output, Pair, ReadOnly, Transport, host_key, quote};
+use crate::node::{At, Output, Pair, quote};
 use crate::pair::facts::{self, Depth, Facts};
 use crate::pair::guest::masked;
 use crate::pair::guest::taken;
@@ -26,7 +26,7 @@ use crate::plan::step::Catalog;
 use crate::plan::template::Templates;
 use crate::plan::variables::{Found, Source, language};
 use crate::run::event::{Event, StepName};
-use crate::run::failure::{refused, unanswered, unreachable};
+use crate::run::failure::{refused, unanswered};
 use crate::run::record::{self, NodeRecord};
 use crate::run::{first_copy, state};
 
@@ -238,57 +238,6 @@ impl Setup {
         Ok(())
     }
 
-    /// Connections to both nodes; none is made before the first command.
-    ///
-    /// # Errors
-    /// A [`Failure`](crate::run::failure::Failure) with exit code 5 when a host key is not the expected one.
-    pub fn connect(&self, may_write: bool) -> Result<Pair> {
-        self.pair(|node| Ok(self.way(node, may_write).map_err(|lost| unreachable(&node.name, &lost))?))
-    }
-
-    /// Read-only connections, one of which may be dead: if a node is gone or its host key is not the expected one, every command on it
-    /// fails with that reason, and the other node can still be queried.
-    ///
-    /// # Errors
-    /// When the state folder can't be created.
-    pub fn connect_what_answers(&self) -> Result<Pair> {
-        self.connect_even_one(false)
-    }
-
-    /// Like [`Setup::connect_what_answers`], with connections that may write.
-    ///
-    /// # Errors
-    /// When the state folder can't be created.
-    pub fn connect_even_one(&self, may_write: bool) -> Result<Pair> {
-        self.pair(|node| Ok(self.way(node, may_write).unwrap_or_else(|lost| Arc::new(lost))))
-    }
-
-    fn pair(&self, way: impl Fn(&NodeAnswers) -> Result<Arc<dyn Transport>>) -> Result<Pair> {
-        let nodes = &self.answers.nodes;
-        if nodes.iter().any(|node| node.ssh != Reach::Local) {
-            // For the list of known host keys.
-            state::make(&self.state)?;
-        }
-        let [first, second] =
-            nodes.each_ref().map(|node| anyhow::Ok(Node { name: node.name.clone(), transport: way(node)? }));
-        Ok(Pair([first?, second?]))
-    }
-
-    /// How to log in to a node; `None` for the one that hapair itself runs on.
-    pub fn target(&self, node: &NodeAnswers) -> Option<Target> {
-        let target = self.places.target(&node.ssh, self.state.join("known_hosts"))?;
-        Some(Target { connect_timeout: Duration::from_secs(self.answers.connect_timeout()), ..target })
-    }
-
-    /// The connection to a node, or the reason why there is none.
-    fn way(&self, node: &NodeAnswers, may_write: bool) -> Result<Arc<dyn Transport>, Lost> {
-        let Some(target) = self.target(node) else {
-            return Ok(guarded(Local::new().sudo(!rustix::process::geteuid().is_root()), may_write));
-        };
-        host_key::settle(&target, node.host_key.as_deref())?;
-        Ok(guarded(Ssh::new(target), may_write))
-    }
-
     /// Surveys both nodes in parallel, with one round trip to each.
     ///
     /// # Errors
@@ -370,6 +319,8 @@ impl Setup {
             defined: facts.iter().flat_map(|facts| facts.vm_identities.defined.iter().cloned()).collect(),
             has_alerts: facts.iter().any(|facts| facts.has_alerts),
             has_backup: facts.iter().any(|facts| facts.has_backup),
+            has_witness: facts.iter().any(|facts| facts.has_witness),
+            has_watchdog: facts.iter().any(|facts| facts.has_watchdog),
             ssh_ports: At::BOTH.map(port),
             // Both nodes have the same files, but in the middle of an install only one may have them.
             drbd_minors: facts.iter().rev().flat_map(|facts| facts.presence.drbd_minors.iter().cloned()).collect(),
@@ -467,8 +418,4 @@ fn hide_guest_secrets(answers: &mut Answers) {
             own.text = "#cloud-config\n# Not shown: the content of `user_data`.".to_owned();
         }
     }
-}
-
-fn guarded(transport: impl Transport + 'static, may_write: bool) -> Arc<dyn Transport> {
-    if may_write { Arc::new(transport) } else { Arc::new(ReadOnly(transport)) }
 }

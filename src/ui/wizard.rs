@@ -39,6 +39,9 @@ use crate::run::failure::unreachable;
 use crate::run::setup::Setup;
 use crate::ui::report::style::Tone;
 
+/// The sections of the answers that name a machine to log in to.
+const MACHINES: [&str; 3] = ["nodes[0]", "nodes[1]", "witness"];
+
 /// Everything that a question depends on.
 pub(crate) struct Known<'a> {
     /// Answers so far.
@@ -65,6 +68,7 @@ impl Known<'_> {
             .or_else(|| vms::hypervisor(self))
             .or_else(|| bridges::bridge(self))
             .or_else(|| vms::vms(self))
+            .or_else(|| fencing::timing(self))
             .or_else(|| self.leftover())
     }
 
@@ -216,23 +220,24 @@ impl<'a> Wizard<'a> {
         Ok(self.asker.ask(question, &|_| Ok(()))?.says("yes"))
     }
 
-    fn reach(&self, n: usize) -> Option<Reach> {
-        net::reach(&self.draft.get(&format!("nodes[{n}].ssh"))?).ok()
+    /// `section` is one of [`MACHINES`].
+    fn reach(&self, section: &str) -> Option<Reach> {
+        net::reach(&self.draft.get(&format!("{section}.ssh"))?).ok()
     }
 
     /// Connects to the machines that have been named. `false`: a question has to be asked again.
     fn meet_all(&mut self) -> Result<bool> {
-        for n in 0..2 {
-            let Some(reach) = self.reach(n) else { continue };
+        for section in MACHINES {
+            let Some(reach) = self.reach(section) else { continue };
             let name = format!("{reach:?}");
             if let Some(accepted) = self.entered.get(&name).cloned() {
                 // After going back and naming the machine again: its key is already accepted.
-                self.keep_key(n, accepted)?;
+                self.keep_key(section, accepted)?;
                 continue;
             }
-            match self.meet(n, &reach)? {
+            match self.meet(section, &reach)? {
                 Ok(()) => {
-                    let accepted = self.draft.get(&format!("nodes[{n}].host_key"));
+                    let accepted = self.draft.get(&format!("{section}.host_key"));
                     self.entered.insert(name, accepted);
                 }
                 Err(why) => {
@@ -252,9 +257,9 @@ impl<'a> Wizard<'a> {
     }
 
     /// Checks host key, login and sudo. The inner error is a message for the user: the question is asked again.
-    fn meet(&mut self, n: usize, reach: &Reach) -> Result<Result<(), String>> {
+    fn meet(&mut self, section: &str, reach: &Reach) -> Result<Result<(), String>> {
         let who = shown(reach);
-        let expected = self.draft.get(&format!("nodes[{n}].host_key"));
+        let expected = self.draft.get(&format!("{section}.host_key"));
         let keys = match self.wait(&format!("connecting to {who}"), |machines| machines.meet(reach))? {
             Err(lost) => return Ok(Err(format!("{who} {lost}"))),
             Ok(Meeting::Known) => return self.enter(reach, &who),
@@ -283,13 +288,13 @@ impl<'a> Wizard<'a> {
         if let Err(lost) = self.machines.accept(reach, compared) {
             return Ok(Err(lost.to_string()));
         }
-        self.keep_key(n, Some(compared.fingerprint.clone()))?;
+        self.keep_key(section, Some(compared.fingerprint.clone()))?;
         self.enter(reach, &who)
     }
 
     /// Adds an accepted key to the answers, so that the file also works when hapair runs somewhere else.
-    fn keep_key(&mut self, n: usize, accepted: Option<String>) -> Result<()> {
-        let path = format!("nodes[{n}].host_key");
+    fn keep_key(&mut self, section: &str, accepted: Option<String>) -> Result<()> {
+        let path = format!("{section}.host_key");
         if let (Some(fingerprint), false) = (accepted, self.draft.has(&path)) {
             self.draft = self.draft.with(&vec![(path, fingerprint)])?;
         }
@@ -333,7 +338,7 @@ impl<'a> Wizard<'a> {
 
     /// Inspects both machines, once. `None`: a question has to be asked again.
     fn survey(&mut self) -> Result<Option<[Facts; 2]>> {
-        let (Some(left), Some(right)) = (self.reach(0), self.reach(1)) else { return Ok(None) };
+        let (Some(left), Some(right)) = (self.reach(MACHINES[0]), self.reach(MACHINES[1])) else { return Ok(None) };
         if let Some((_, facts)) = self.found.as_ref().filter(|(reaches, _)| *reaches == [left.clone(), right.clone()]) {
             return Ok(Some(facts.clone()));
         }

@@ -94,6 +94,11 @@ const MACHINE: &[Field] = &[
     option("bmc-password", "File with the password of its BMC, if it differs", "file:/root/bmc"),
 ];
 const POOL: &[Field] = &[argument("device", "Empty disk or partition, on both nodes", "/dev/sdb")];
+const WITNESS: &[Field] = &[
+    argument("login", "Login to a third Debian machine", "root@192.0.2.9"),
+    option("host-key", "Fingerprint of its host key", "SHA256:…"),
+    option("address", "Where the nodes reach it, if that differs", "192.0.2.9"),
+];
 const ID: Field = option("id", "Id of the backup, if not the latest", "0ff78386");
 const AS: Field = option("as", "Name of a new VM", "web-copy");
 const RELEASE: Field = option("release", "Next release, for an upgrade to it", "debian-13");
@@ -139,6 +144,8 @@ const FORMS: &[Form] = &[
     },
     Form { given: &[], ..form("alerts-test", "Test the alerts", &["alerts", "test"]) },
     Form { given: &[], fields: POOL, ..form("pool-grow", "Grow pool", &["pool", "grow"]) },
+    Form { given: &[], fields: WITNESS, ..form("witness-add", "Add witness", &["witness", "add"]) },
+    Form { given: &[], ..form("witness-remove", "Remove witness", &["witness", "remove"]) },
     Form { given: &[], ..form("shutdown", "Shut the pair down", &["shutdown"]) },
     Form { given: &[], ..form("startup", "Start the pair", &["startup"]) },
 ];

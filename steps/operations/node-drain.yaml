@@ -7,6 +7,7 @@ refused:
   - the cluster has no quorum or is in maintenance mode, or a pool is full
   - a VM can't move live (--ignore live-migration)
   - the other node has too little memory for all VMs (--ignore memory-short)
+  - the pair has a witness, and the other node lacks its vote (--ignore witness, if the node stays up)
 actions:
   - on: "{{ peer }}"
     script:

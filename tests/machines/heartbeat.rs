@@ -39,6 +39,7 @@ fn spec(scratch: &Path) -> MachineSpec {
         leave_free: false,
         hypervisor: hapair::answers::HypervisorKind::Xen,
         sbd: false,
+        watchdog: false,
         guests_mib: 0,
         saved: None,
         preinstalled: vec!["heartbeat".to_owned()],

@@ -35,6 +35,9 @@ fn misplaced(method: &str, place: Place) -> Option<&'static str> {
             "can't be one of several levels: it needs its disks and its watchdog as soon as the cluster starts, \
              whatever the other levels do; use sbd alone, or leave it out",
         ),
+        ("watchdog", Place::Level) => Some(
+            "can only be the last of several levels: it only waits until the node has reset itself, and so never fails",
+        ),
         ("manual", Place::Top) => Some(
             "can't be the only method: nothing would be taken over until you confirm that the lost node is off; use another \
              method, or make manual the last of several `levels`",
@@ -56,8 +59,8 @@ impl Reader<'_> {
             Some(got) if word == "ssh" && !method.uses_ssh() => {
                 self.warn(got.at, &got.path, "has no effect: the fencing method is not ssh");
             }
-            Some(got) if word == "softdog" && !method.uses_sbd() => {
-                self.warn(got.at, &got.path, "has no effect: the fencing method is not sbd");
+            Some(got) if word == "softdog" && !method.needs_watchdog() => {
+                self.warn(got.at, &got.path, "has no effect: the fencing uses no watchdog");
             }
             _ => {}
         }
@@ -66,6 +69,7 @@ impl Reader<'_> {
             accept_unsafe_ssh: word == "ssh",
             accept_unsafe_softdog: word == "softdog",
             skip_proof: false,
+            replace: false,
         })
     }
 
@@ -86,6 +90,7 @@ impl Reader<'_> {
                 let watchdog = self.take(section, "watchdog", value::device);
                 Some(FencingMethod::Sbd { devices: devices?, watchdog: watchdog? })
             }
+            "watchdog" => Some(FencingMethod::Watchdog { watchdog: self.take(section, "watchdog", value::device)? }),
             "agent" => {
                 let name = self.needed(section, "agent", value::agent).map(|got| got.value);
                 let [a, b] = self.blocks(section).map(|node| node.map(|node| self.parameters(&node)));
@@ -110,12 +115,14 @@ impl Reader<'_> {
         for entry in section.entries {
             let owner = BELONGS.iter().find(|(key, _)| *key == entry.key).map(|(_, owner)| *owner);
             let message = match (owner, method) {
-                (Some(owner), Some(method)) if owner != method => {
+                (Some(owner), Some(method)) if owner != method && method != entry.key => {
                     format!(
                         "belongs to `method: {owner}`, but the method is {method}; delete this key or change the method"
                     )
                 }
-                (None, Some(method @ ("sbd" | "levels" | "ssh" | "manual"))) if self.block_of(&entry.key).is_some() => {
+                (None, Some(method @ ("sbd" | "watchdog" | "levels" | "ssh" | "manual")))
+                    if self.block_of(&entry.key).is_some() =>
+                {
                     format!("a node's block belongs to ipmi or agent, not to `method: {method}`; delete it")
                 }
                 _ => continue,

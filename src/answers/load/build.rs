@@ -1,9 +1,9 @@
 //! Builds [`Answers`] from the tree.
 
 use super::read::Reader;
-use super::{release, value};
+use super::{form, release, value};
 use crate::answers::tree::Node;
-use crate::answers::{Answers, FencingMethod, HypervisorKind, edit, ids, provisioning};
+use crate::answers::{Answers, FencingMethod, HypervisorKind, edit, ids, provisioning, witness};
 
 /// The platform whose cluster runs Heartbeat 2.
 pub(crate) const HEARTBEAT: &str = "ubuntu-7.10";
@@ -52,6 +52,8 @@ impl Reader<'_> {
         let packages = self.packages(&file);
 
         let fencing = self.fencing(&file);
+        let witness = self.witness(&file);
+        let timing = self.one_of(&file, "timing", &form::TIMING);
         let cib = self.cib(&file);
         let networks = self.networks(&file);
         let vms = self.vms(&file);
@@ -82,6 +84,8 @@ impl Reader<'_> {
             hypervisor: hypervisor?,
             packages: packages?,
             fencing: fencing?,
+            witness,
+            timing: timing?,
             cib: cib?,
             networks: networks?,
             vms: vms?,
@@ -90,6 +94,10 @@ impl Reader<'_> {
         };
         for (path, message) in provisioning::conflicts(&answers) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);
+        }
+        for (path, message) in witness::conflicts(&answers, file.has("witness")) {
+            let key = edit::at(root, &path).filter(|_| path != "witness");
+            self.problem(key.map_or_else(|| file.place("witness"), |value| value.at), path, message);
         }
         for (index, vm) in answers.vms.iter().enumerate() {
             let path = format!("vms[{index}].tpm");

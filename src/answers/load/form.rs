@@ -79,7 +79,8 @@ forms! {
     ACCELERATOR: "`kvm` or `tcg`", OneOf(&["kvm", "tcg"]), |text| ACCELERATOR.choice(text);
     DOM0: "a size", Pattern(SIZE), size::dom0_memory;
     MIRROR: "`none` or a URL", Pattern("^([Nn][Oo][Nn][Ee]|https?://.+|file:/.+)$"), value::mirror;
-    METHOD: "a fencing method", OneOf(&["ipmi", "sbd", "agent", "levels", "ssh", "manual"]), |text| METHOD.choice(text);
+    METHOD: "a fencing method", OneOf(&["ipmi", "sbd", "watchdog", "agent", "levels", "ssh", "manual"]), |text| METHOD.choice(text);
+    TIMING: "`fast` or `patient`", OneOf(&["fast", "patient"]), |text| TIMING.choice(text);
     ACCEPT: "`ssh` or `softdog`", OneOf(&["ssh", "softdog"]), |text| ACCEPT.choice(text);
     AGENT: "a fence agent", Pattern("^fence_[A-Za-z0-9_-]+$"), value::agent;
     BMC_USER: "a string of at most 16 bytes", Pattern("^.{1,16}$"), value::bmc_user;

@@ -23,6 +23,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
         "vms": status.vms,
         "mirrors": status.mirrors.iter().map(|mirror| of_mirror(mirror, answers.names())).collect::<Vec<_>>(),
         "fencing": status.fencing,
+        "witness": status.witness,
         "losses": status.losses,
         "backups": status.backups,
         "drift": shown.drift,

@@ -72,6 +72,8 @@ pub struct Overview {
     mirrors: Graded,
     resyncs: Vec<Gauge>,
     fencing: Graded,
+    /// Its state, and what its loss means.
+    witness: Option<(Graded, String)>,
     fencing_warnings: Vec<String>,
     /// As the cluster remembers them; `None` if it does not answer.
     fencings: Option<Vec<Graded>>,
@@ -142,6 +144,13 @@ impl Overview {
             mirrors: mirrors(status),
             resyncs: status.mirrors.iter().filter_map(resync).collect(),
             fencing: fencing(status),
+            witness: status.witness.as_ref().map(|witness| {
+                let state = if witness.votes() { "votes" } else { "is missing" };
+                (
+                    Grade::good_if(witness.votes(), Grade::Bad).with(format!("{} {state}", witness.address)),
+                    witness.loss.clone(),
+                )
+            }),
             fencing_warnings: status.fencing.warning.iter().chain(&status.fencing.last_level).cloned().collect(),
             fencings: status.view.as_ref().map(|view| {
                 let events = view.fencings.iter();

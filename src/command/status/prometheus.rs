@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use super::Shown;
 use crate::exit;
+use crate::judge::status::witness::Connection;
 use crate::node::At;
 
 const HELP: &[(&str, &str)] = &[
@@ -15,6 +16,7 @@ const HELP: &[(&str, &str)] = &[
     ("node_online", "Whether the node is a member of the cluster and takes VMs."),
     ("node_memory_free_bytes", "Memory that is available to VMs that start now."),
     ("link_up", "Whether the node reaches its peer over this link of Corosync."),
+    ("witness_up", "Whether the node is connected to the witness."),
     ("pool_used_ratio", "How full the data or the metadata of the thin pool is."),
     ("mirror_healthy", "Whether both copies are connected and up to date."),
     ("vm_running", "Whether the cluster runs the VM on this node."),
@@ -66,6 +68,9 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
                 let runs = vm.role == "Started" && vm.node.as_deref() == Some(name);
                 gauges.flag("vm_running", &[("vm", &vm.name), node], runs);
             }
+        }
+        if let Some(connection) = status.witness.as_ref().and_then(|witness| witness.nodes[at]) {
+            gauges.flag("witness_up", &[node], connection == Connection::Connected);
         }
         let loss = &status.losses[at];
         for vm in &loss.taken_over {

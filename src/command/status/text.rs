@@ -10,6 +10,7 @@ use crate::judge::status::loss::Loss;
 use crate::judge::status::node::NodeStatus;
 use crate::judge::status::trouble::Trouble;
 use crate::judge::status::vm::VmStatus;
+use crate::judge::status::witness::Connection;
 use crate::pair::drbd::{Device, Sync};
 
 /// The maximum number of differences to show; `hapair plan` shows all.
@@ -41,6 +42,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
             text.extend(loss.obstacles.iter().map(|obstacle| format!("    {obstacle}\n")));
         }
     }
+    text.extend(status.witness.iter().map(|witness| format!("{}\n", witness.loss)));
     text.push_str(&drift(&shown.drift));
     text.push_str(&checkpoints(shown));
     if !status.troubles.is_empty() {
@@ -99,6 +101,12 @@ fn table(shown: &Shown<'_>) -> String {
             links => links.iter().map(|link| format!("{} {}", link.number, link.state)).collect::<Vec<_>>().join(", "),
         }),
     );
+    if let Some(witness) = &shown.status.witness {
+        let state = |it: Option<Connection>| {
+            it.map_or_else(|| "?".to_owned(), |it| format!("{} {}", witness.address, it.word()))
+        };
+        row("witness", witness.nodes.map(state));
+    }
     if answers.storage.layout == Layout::Ocfs2 {
         row(
             &format!("DRBD {}", answers.storage.resource),

@@ -97,6 +97,7 @@ fn targets(method: &FencingMethod, at: At) -> Vec<String> {
             targets.extend([format!("char:{watchdog}"), format!("hard:{watchdog}")]);
             targets
         }
+        FencingMethod::Watchdog { watchdog } => vec![format!("char:{watchdog}"), format!("hard:{watchdog}")],
         FencingMethod::Agent { nodes, .. } => nodes[at.peer()]
             .iter()
             .filter(|(key, _)| key == "ip" || key == "ipaddr")

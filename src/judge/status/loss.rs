@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::trouble::Trouble;
-use super::{CheckContext, placement};
+use super::{CheckContext, placement, witness};
 use crate::answers::{FencingMethod, HypervisorKind, Layout};
 use crate::node::At;
 
@@ -71,6 +71,7 @@ fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
     if !view.quorum {
         found.push("the cluster has no quorum".to_owned());
     }
+    found.extend(witness::obstacle(seen, lost.peer()));
     if view.maintenance {
         found.push("the cluster is in maintenance mode".to_owned());
     }

@@ -106,13 +106,23 @@ fn no_quorum(seen: CheckContext<'_>) -> Trouble {
     }
     let running: Vec<&str> = seen.reached().filter(|(_, node)| node.cluster.is_ok()).map(|(name, _)| name).collect();
     let [left] = running[..] else {
-        let what = "the cluster runs on both nodes, but neither may act: they have not seen each other since they started (wait_for_all)";
+        let why = if seen.answers.witness.is_some() {
+            "they reach neither each other nor the witness"
+        } else {
+            "they have not seen each other since they started (wait_for_all)"
+        };
+        let what = format!("the cluster runs on both nodes, but neither may act: {why}");
         return Trouble::new("no-quorum", None, what).look("each node", LOOK);
     };
     let gone = seen.peer(left);
-    let what = format!(
-        "{left} has no quorum and may not act: it has not seen {gone} since it started and waits for it (wait_for_all), because {gone} may be running"
-    );
+    let why = if seen.answers.witness.is_some() {
+        format!("it has neither the vote of {gone} nor that of the witness")
+    } else {
+        format!(
+            "it has not seen {gone} since it started and waits for it (wait_for_all), because {gone} may be running"
+        )
+    };
+    let what = format!("{left} has no quorum and may not act: {why}");
     let trouble = Trouble::new("no-quorum", None, what).look(left, LOOK);
     go_alone(seen, rejoin(seen, trouble, gone), left)
 }

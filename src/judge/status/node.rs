@@ -8,6 +8,7 @@ use super::handler::{self, Handler};
 use super::memory::{self, Memory};
 use super::pool::{self, Room};
 use super::replicas::{self, Replicas};
+use super::witness::Connection;
 use crate::answers::{Answers, Layout};
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Lost, Pair};
@@ -52,6 +53,8 @@ pub struct NodeStatus {
     pub cluster: Result<ClusterView, String>,
     /// The cluster's links from this node.
     pub links: Vec<Link>,
+    /// `None` if the answers have no witness.
+    pub witness: Option<Connection>,
     /// `xen`, `kvm`, `qemu` (emulation) or `none`.
     pub hypervisor: String,
     /// Load averages.
@@ -144,6 +147,7 @@ impl NodeStatus {
             mount: Mount::find(&outputs["mounts"].text(), &answers.storage.mount),
             cluster: health::cluster_view(&outputs["cluster"]),
             links: corosync::links(&outputs["links"].text()),
+            witness: outputs.get("witness").map(Connection::parse),
             hypervisor: outputs["hypervisor"].line(),
             load: outputs["load"].line().split_whitespace().take(3).collect::<Vec<_>>().join(" "),
             memory: memory::parse(&outputs["memory"].text()),
@@ -174,6 +178,7 @@ pub fn reads(answers: &Answers) -> Reads {
         ("printed-keys", secrets::printed_read()),
     ];
     reads.extend((answers.storage.layout == Layout::DrbdPerVm).then(|| ("pool", pool::read())));
+    reads.extend(answers.witness.as_ref().map(|_| ("witness", Connection::read())));
     reads
 }
 

@@ -19,7 +19,7 @@ const MUST_READ: &str = "if this node is fenced, it keeps running, but the other
 /// What is wrong with SBD; nothing if the fencing does not use it.
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let mut found = Vec::new();
-    if !seen.answers.fencing.method.uses_sbd() && !seen.reached().any(|(_, node)| node.fencing_by_sbd) {
+    if !seen.answers.fencing.method.needs_watchdog() && !seen.reached().any(|(_, node)| node.fencing_by_sbd) {
         return found;
     }
     for (name, node) in seen.reached() {
@@ -55,8 +55,8 @@ fn daemon(name: &str, node: &NodeStatus, sbd: &Sbd, found: &mut Vec<Trouble>) {
     if sbd.running || node.cluster.is_err() {
         return;
     }
-    let what =
-        format!("the cluster runs on {name} but SBD does not, so nothing reads the messages to {name}: {MUST_READ}");
+    let task = if sbd.disks.is_empty() { "resets" } else { "reads the messages to" };
+    let what = format!("the cluster runs on {name} but SBD does not, so nothing {task} {name}: {MUST_READ}");
     let looked = Trouble::new("sbd-stopped", Some(name), what).look(name, "journalctl -b -u sbd");
     found.push(restarted(looked, name));
 }

@@ -139,6 +139,7 @@ mod tests {
             leave_free: false,
             hypervisor: crate::answers::HypervisorKind::Xen,
             sbd: false,
+            watchdog: false,
             guests_mib: 0,
             saved: None,
             preinstalled: Vec::new(),

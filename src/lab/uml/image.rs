@@ -93,9 +93,7 @@ pub(super) fn path_of(file: &File) -> String {
 
 /// Writes the files that only this machine has to `<folder>/seed.tar`: its name, addresses and keys. Each machine needs its own `folder`.
 pub(super) fn seed(folder: &Path, spec: &MachineSpec, machine: Machine, network: &Network, keys: &Keys) -> Result<()> {
-    let host_key = &keys.host(machine);
-    let name = &spec.names[machine.index()];
-    let mut interfaces = "auto lo\niface lo inet loopback\n".to_owned();
+    let mut interfaces = String::new();
     for (number, bridge) in Bridge::ALL.into_iter().enumerate() {
         if bridge == Bridge::Guests {
             let name = recorder::BRIDGE;
@@ -109,6 +107,17 @@ pub(super) fn seed(folder: &Path, spec: &MachineSpec, machine: Machine, network:
         let address = network.address(bridge, machine);
         writeln!(interfaces, "\nauto vec{number}\niface vec{number} inet static\n    address {address}/24")?;
     }
+    pack(folder, &spec.names[machine.index()], &interfaces, &keys.host(machine), keys, spec.sbd || spec.watchdog)
+}
+
+/// The same for the witness.
+pub(super) fn witness_seed(folder: &Path, network: &Network, keys: &Keys) -> Result<()> {
+    let interfaces = format!("\nauto vec0\niface vec0 inet static\n    address {}/24\n", network.witness());
+    pack(folder, super::witness::NAME, &interfaces, &keys.witness(), keys, false)
+}
+
+fn pack(folder: &Path, name: &str, interfaces: &str, host_key: &Path, keys: &Keys, softdog: bool) -> Result<()> {
+    let interfaces = format!("auto lo\niface lo inet loopback\n{interfaces}");
     let hosts = format!(
         "127.0.0.1\tlocalhost\n127.0.1.1\t{name}\n\n# The following lines are desirable for IPv6 capable hosts\n\
          ::1     localhost ip6-localhost ip6-loopback\nff02::1 ip6-allnodes\nff02::2 ip6-allrouters\n"
@@ -126,7 +135,7 @@ pub(super) fn seed(folder: &Path, spec: &MachineSpec, machine: Machine, network:
         ("etc/ssh/ssh_host_ed25519_key.pub", public, 0o644),
         ("root/.ssh/authorized_keys", public_key(&keys.login())?, 0o600),
     ];
-    if spec.sbd {
+    if softdog {
         files.push(("etc/modules-load.d/watchdog.conf", "softdog\n".to_owned(), 0o644));
         // This kernel doesn't let a program disarm a watchdog unless it is told to: a clean stop of SBD would reset the machine.
         files.push(("etc/modprobe.d/watchdog.conf", "options softdog nowayout=0\n".to_owned(), 0o644));

@@ -26,6 +26,9 @@ impl Keys {
             ssh_key(&keys.login(), "hapair rehearse")?;
             Machine::BOTH.into_iter().try_for_each(|machine| keys.renew(machine))?;
         }
+        if !keys.witness().exists() {
+            ssh_key(&keys.witness(), "hapair rehearse")?;
+        }
         Ok(keys)
     }
 
@@ -36,8 +39,11 @@ impl Keys {
     }
 
     pub(super) fn save(&self, folder: &Path) -> Result<()> {
+        // A pair that was saved without a witness has no key for one.
+        let witness = ["host-3", "host-3.pub"].iter().filter(|name| self.0.join(name).exists());
         FILES
             .iter()
+            .chain(witness)
             .try_for_each(|name| fs::copy(self.0.join(name), folder.join(name)).map(drop))
             .context("copy the machines' keys")
     }
@@ -50,16 +56,21 @@ impl Keys {
         self.0.join(format!("host-{}", machine.index() + 1))
     }
 
+    pub(super) fn witness(&self) -> PathBuf {
+        self.0.join("host-3")
+    }
+
     pub(super) fn known_hosts(&self) -> PathBuf {
         self.0.join("known_hosts")
     }
 
     pub(super) fn write_known_hosts(&self, network: &Network) -> Result<()> {
         let mut text = String::new();
-        for machine in Machine::BOTH {
-            let public = public_key(&self.host(machine))?;
+        let nodes = Machine::BOTH.map(|machine| (network.address(Bridge::Management, machine), self.host(machine)));
+        for (address, host_key) in nodes.into_iter().chain([(network.witness(), self.witness())]) {
+            let public = public_key(&host_key)?;
             let key: Vec<&str> = public.split_whitespace().take(2).collect();
-            text.push_str(&format!("{} {}\n", network.address(Bridge::Management, machine), key.join(" ")));
+            text.push_str(&format!("{address} {}\n", key.join(" ")));
         }
         fs::write(self.known_hosts(), text).context("write the machines' host keys")
     }

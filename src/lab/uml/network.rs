@@ -12,6 +12,10 @@ use crate::lab::{command, recorder};
 /// Networks that the third bridge may use: reserved for test labs (RFC 2544), so they are hardly ever in use.
 const MANAGEMENT: [&str; 3] = ["198.18.77", "198.18.78", "198.18.79"];
 
+/// The witness's end of its only cable, which leads to the third bridge.
+pub(super) const WITNESS_PLUG: &str = "manage3m";
+const WITNESS_PORT: &str = "manage3";
+
 /// One of the bridges. A machine's interfaces `vec0` to `vec3` are on them in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Bridge {
@@ -78,8 +82,10 @@ impl Network {
         for bridge in Bridge::ALL {
             let name = bridge.name();
             writeln!(batch, "link add {name} type bridge\nlink set {name} up")?;
-            for machine in Machine::BOTH {
-                let (port, plug) = (bridge.port(machine), bridge.plug(machine));
+            let witness = (bridge == Bridge::Management).then(|| (WITNESS_PORT.to_owned(), WITNESS_PLUG.to_owned()));
+            for (port, plug) in
+                Machine::BOTH.map(|machine| (bridge.port(machine), bridge.plug(machine))).into_iter().chain(witness)
+            {
                 writeln!(batch, "link add {port} type veth peer name {plug}")?;
                 // Only frames of normal size. A machine's kernel reads from a socket whose buffer holds three of the
                 // large ones that TCP would otherwise pass on; the rest is dropped, and a mirrored disk stands still
@@ -102,6 +108,11 @@ impl Network {
     /// Address of a machine's BMC: on the third bridge, so that it answers while the pair's own links are cut.
     pub(super) fn bmc(&self, machine: Machine) -> String {
         format!("{}.{}", self.management, machine.index() + 101)
+    }
+
+    /// Address of the witness.
+    pub(super) fn witness(&self) -> String {
+        format!("{}.3", self.management)
     }
 
     /// Address of a machine's outlet on the power strip.
@@ -137,7 +148,7 @@ pub(super) fn forget(address: &str) -> Result<()> {
 
 /// Removes the bridges and the cables.
 pub(super) fn remove() -> Result<()> {
-    let mut batch = String::new();
+    let mut batch = format!("link del {WITNESS_PORT}\n");
     for bridge in Bridge::ALL {
         for machine in Machine::BOTH {
             writeln!(batch, "link del {}", bridge.port(machine))?;
@@ -179,6 +190,7 @@ mod tests {
             leave_free: false,
             hypervisor: crate::answers::HypervisorKind::Xen,
             sbd: false,
+            watchdog: false,
             guests_mib: 0,
             saved: None,
             preinstalled: Vec::new(),

@@ -135,11 +135,17 @@ pub fn is_of(kept: &str, cib: &str) -> bool {
     kept.split('+').next() == Some(cib)
 }
 
-/// Whether it is a retry or timeout parameter that comes from hapair's templates and not from the answers. These parameters were
+/// Whether it is a retry, timeout or delay parameter that comes from hapair's templates and not from the answers. These parameters were
 /// added after the first proofs, and have no influence on which node is switched off.
 fn is_own(pair: Node<'_, '_>) -> bool {
-    const NAMES: [&str; 5] =
-        ["pcmk_reboot_retries", "pcmk_reboot_timeout", "disable_timeout", "login_timeout", "shell_timeout"];
+    const NAMES: [&str; 6] = [
+        "pcmk_delay_base",
+        "pcmk_reboot_retries",
+        "pcmk_reboot_timeout",
+        "disable_timeout",
+        "login_timeout",
+        "shell_timeout",
+    ];
     pair.attribute("name").is_some_and(|name| NAMES.contains(&name))
         && pair.attribute("id").is_some_and(|id| id.ends_with("-once") || id.ends_with("-own"))
 }

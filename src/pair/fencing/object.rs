@@ -7,6 +7,9 @@ use roxmltree::{Document, Node};
 
 use crate::answers::FencingMethod;
 
+/// The id of the device that stands for the watchdogs; Pacemaker accepts no other.
+pub const WATCHDOG: &str = "watchdog";
+
 /// A fencing device or a level in a CIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Object {
@@ -26,13 +29,42 @@ pub fn ids(method: &FencingMethod, nodes: [&str; 2]) -> Vec<String> {
         FencingMethod::Ipmi { .. } | FencingMethod::Agent { .. } => nodes.map(|node| format!("fence-{node}")).to_vec(),
         FencingMethod::Sbd { .. } => vec!["fence-sbd".to_owned()],
         FencingMethod::Ssh => vec!["stonith-ssh".to_owned()],
+        FencingMethod::Watchdog { .. } => vec![WATCHDOG.to_owned()],
         FencingMethod::Levels { methods } => {
-            let devices = methods.iter().enumerate().filter(|(_, method)| !matches!(method, FencingMethod::Manual));
-            let of = |number: usize, node: &str| [format!("fence-{number}-{node}"), format!("level-{node}-{number}")];
-            devices.flat_map(|(index, _)| nodes.into_iter().flat_map(move |node| of(index + 1, node))).collect()
+            let level = |number: usize| nodes.map(|node| format!("level-{node}-{number}"));
+            let of = |(number, method): (usize, &FencingMethod)| match method {
+                FencingMethod::Manual => Vec::new(),
+                FencingMethod::Watchdog { .. } => {
+                    (number..number + 3).flat_map(level).chain([WATCHDOG.to_owned()]).collect()
+                }
+                _ => nodes
+                    .iter()
+                    .zip(level(number))
+                    .flat_map(|(node, id)| [format!("fence-{number}-{node}"), id])
+                    .collect(),
+            };
+            (1..).zip(methods).flat_map(of).collect()
         }
         FencingMethod::Manual => Vec::new(),
     }
+}
+
+/// The id of the device that waits before it switches the first node off, if that wait can follow from the time that a device takes.
+pub fn delayed(method: &FencingMethod, first: &str) -> Option<String> {
+    match method {
+        FencingMethod::Ipmi { .. } | FencingMethod::Agent { .. } => Some(format!("fence-{first}")),
+        FencingMethod::Levels { .. } if method.watchdog().is_none() => Some(format!("fence-1-{first}")),
+        _ => None,
+    }
+}
+
+/// Whether some method has a device or level with this id.
+pub fn is_ours(id: &str, nodes: [&str; 2]) -> bool {
+    let of_node = |node: &&str| {
+        id == format!("fence-{node}")
+            || (1..10).any(|n| id == format!("fence-{n}-{node}") || id == format!("level-{node}-{n}"))
+    };
+    [WATCHDOG, "stonith-ssh"].contains(&id) || nodes.iter().any(of_node)
 }
 
 /// All fencing devices and levels of a CIB, the levels first. `xml` is the CIB's `<configuration>`.

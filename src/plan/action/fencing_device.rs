@@ -1,17 +1,17 @@
 //! Fencing devices that run and, as far as the cluster knows, can shoot each node.
 //!
-//! This only reads; it does not shoot. A device that answers its monitor may still switch off the wrong machine: only real
+//! This does not shoot. A device that answers its monitor may still switch off the wrong machine: only real
 //! fencing can show that.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::given::{limit, number, words};
+use super::given::{flag, limit, number, words};
 use super::wait::{views, waiting};
-use super::{Act, ProbeOutputs, Settle, State, no_standby};
+use super::{Act, Order, ProbeOutputs, Settle, State, no_standby};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView};
-use crate::pair::fencing::object::{Object, beside, objects};
+use crate::pair::fencing::object::{Object, WATCHDOG, beside, is_ours, objects};
 
 /// Fencing that is enabled, with devices that run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -25,6 +25,9 @@ pub struct FencingDevice {
     /// Seconds.
     #[serde(default = "limit", deserialize_with = "number")]
     pub limit: u64,
+    /// `true`: what hapair has loaded for an earlier method is removed, once the devices of this one run.
+    #[serde(default, deserialize_with = "flag")]
+    pub replace: bool,
 }
 
 /// What keeps the pair from fencing, as one node sees it. The devices in `left` are to be removed, so they don't have to run.
@@ -84,6 +87,10 @@ impl FencingDevice {
         )
     }
 
+    fn may_remove(&self, left: &[&Object]) -> bool {
+        self.replace && left.iter().all(|object| is_ours(&object.id, self.nodes.each_ref().map(String::as_str)))
+    }
+
     fn missing(
         &self,
         view: &ClusterView,
@@ -97,7 +104,8 @@ impl FencingDevice {
         for at in At::BOTH {
             let (target, shooter) = (&self.nodes[at], at.peer());
             let standby = view.node(&self.nodes[shooter]).is_some_and(|node| node.standby);
-            if !standby && !knows_device(&seen.get(shooter, 1).text()) {
+            // A watchdog is known only to its own node.
+            if !standby && self.objects != [WATCHDOG] && !knows_device(&seen.get(shooter, 1).text()) {
                 missing.push(format!("{} knows no device that can shoot {target}", self.nodes[shooter]));
             }
         }
@@ -136,7 +144,12 @@ impl Act for FencingDevice {
         let left = beside(&objects, &self.objects);
         let missing = self.missing(&view, &objects, &left, seen);
         if missing.is_empty() {
-            return if left.is_empty() { State::Satisfied } else { Self::refused(&left) };
+            let words: Vec<&str> = left.iter().map(|object| object.words.as_str()).collect();
+            return match words[..] {
+                [] => State::Satisfied,
+                _ if self.may_remove(&left) => State::drift(format!("remove {}", words.join(", "))),
+                _ => Self::refused(&left),
+            };
         }
         let tops = tops(&view, &left);
         let hopeless = if tops.is_empty() { Vec::new() } else { view.hopeless(&tops, &[]) };
@@ -149,9 +162,21 @@ impl Act for FencingDevice {
         waiting("wait for fencing", &missing)
     }
 
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+        let (Ok([view, _]), Ok(objects)) = (views(seen, 0), Self::objects(seen)) else { return Ok(Vec::new()) };
+        let left = beside(&objects, &self.objects);
+        let is_due = self.may_remove(&left) && self.missing(&view, &objects, &left, seen).is_empty();
+        let commands = left.iter().filter(|_| is_due).flat_map(|object| &object.removal);
+        Ok(commands.map(|line| Order::new(At::First, Cmd::write_sh(line, [""; 0]))).collect())
+    }
+
+    fn in_parts(&self) -> bool {
+        self.replace
+    }
+
     fn settle(&self) -> Option<Settle> {
         // Runs on the first node, which is to shoot the second; its own device runs there.
-        let other = crate::node::quote::word(&self.nodes[1]);
+        let other = crate::node::quote::word(&self.nodes[usize::from(self.objects != [WATCHDOG])]);
         Some(Settle::within(
             self.limit,
             "the fencing devices to run",
@@ -174,8 +199,12 @@ mod tests {
 
     fn judge_with(xml: &str, can: &str, cib: &str, objects: &str) -> State {
         let nodes = ["node1".to_owned(), "node2".to_owned()];
-        let device =
-            FencingDevice { nodes, objects: objects.split_whitespace().map(str::to_owned).collect(), limit: limit() };
+        let device = FencingDevice {
+            nodes,
+            objects: objects.split_whitespace().map(str::to_owned).collect(),
+            limit: limit(),
+            replace: false,
+        };
         let out = |text: &str| Output { code: 0, stdout: text.into(), stderr: Vec::new() };
         let outputs = [out(xml), out(can), out(cib)];
         device.judge(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING })

@@ -75,6 +75,9 @@ grant_quorum() {
 	# A Corosync that has just started needs a moment to find its peer.
 	systemctl --quiet is-active corosync || { systemctl start corosync && sleep 30; } || return
 	require_solitude
-	corosync-cmapctl -s quorum.cancel_wait_for_all u8 1 && retry 30 grant_quorum_done
+	corosync-cmapctl -s quorum.cancel_wait_for_all u8 1 || return
+	# The witness is gone too. Corosync expects all votes again once the peer is back.
+	! corosync-cmapctl -g quorum.device.model >/dev/null 2>&1 || grant_quorum_done || corosync-quorumtool -e 1
+	retry 30 grant_quorum_done
 }
 grant_quorum_done() { corosync-quorumtool -s 2>/dev/null | grep -qE '^Quorate: +Yes'; }

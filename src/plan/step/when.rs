@@ -46,7 +46,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("rejoin", &["true", "false"]),
     ("start", &["cluster", "script"]),
     ("layout", &["ocfs2", "drbd-per-vm"]),
-    ("fencing", &["ipmi", "sbd", "agent", "levels", "ssh"]),
+    ("fencing", &["ipmi", "sbd", "watchdog", "agent", "levels", "ssh"]),
     ("initial_sync", &["full", "skip"]),
     ("image", &["demo", "file", "from", "blank", "uefi", "config"]),
     ("firmware", &["bios", "uefi"]),
@@ -57,6 +57,9 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("networks", &["none", "set"]),
     ("alerts", &["none", "set", "removed"]),
     ("backup", &["none", "set", "removed"]),
+    ("witness", &["none", "set", "removed"]),
+    ("watchdog", &["none", "set", "removed"]),
+    ("timing", &["fast", "patient"]),
     ("mirror", &["none", "set"]),
     ("ssh_port", &["usual", "other"]),
 ];

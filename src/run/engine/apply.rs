@@ -145,10 +145,11 @@ impl Engine<'_> {
 
     fn order(&self, step: &PlannedStep, action: &PlannedAction, order: &Order, reboots: bool) -> Result<(), Stop> {
         let node = self.pair.at(order.at);
-        self.say(&Event::Command { node: node.name.clone(), command: order.cmd.shown() })?;
+        let name = if order.cmd.is_for_witness() { "the witness" } else { &node.name };
+        self.say(&Event::Command { node: name.to_owned(), command: order.cmd.shown() })?;
         let still = |so_far: Duration| {
             // If nobody listens any more, the next event reports that.
-            let _ = self.say(&Event::CommandRuns { node: node.name.clone(), seconds: so_far.as_secs() });
+            let _ = self.say(&Event::CommandRuns { node: name.to_owned(), seconds: so_far.as_secs() });
         };
         let output = match ticker::during(STILL, still, || self.exec_with_progress(step, action, order)) {
             Ok(output) => output,
@@ -176,7 +177,7 @@ impl Engine<'_> {
             (tail(&output), "fix what the command complains about")
         };
         let failure = Failure {
-            node: Some(node.name.clone()),
+            node: Some(name.to_owned()),
             command: Some(order.cmd.shown()),
             code: Some(output.code),
             stderr,

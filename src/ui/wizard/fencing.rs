@@ -23,19 +23,67 @@ pub(super) fn fencing(known: &Known<'_>) -> Option<Question> {
             ("IPMI: each machine has a BMC (iLO, iDRAC, IMM...) that can switch it off", "ipmi"),
             ("another fence agent: a switched power strip, a hypervisor's API...", "agent"),
             ("SBD: a watchdog in each machine and a small shared disk", "sbd"),
+            ("watchdog: no BMC; a watchdog in each machine, and a third small machine as witness", "watchdog"),
             ("SSH: only for trying things out, it can't stop a machine that hangs", "ssh"),
         ];
-        let choices = choices.map(|(label, value)| Choice::value(label, "fencing.method", value)).to_vec();
+        let choice = |(label, value): (&str, &str)| match value {
+            "watchdog" if !is_per_vm(known) => Choice::not(label, "needs a mirror for each VM"),
+            _ => Choice::value(label, "fencing.method", value),
+        };
+        let choices = choices.map(choice).to_vec();
         let text = "How can a machine that no longer responds be switched off?";
         return Some(Question::choose("fencing.method", PART, text, choices).because(why(known, "method")));
     };
     match method.to_ascii_lowercase().as_str() {
         "ipmi" => (0..2).find_map(|n| bmc(known, n)),
         "sbd" => sbd(known),
+        "watchdog" => witness(known),
         "agent" => agent(known),
         "ssh" if !known.lab && !draft.has("fencing.accept_unsafe") => Some(accept(known)),
         _ => None,
     }
+}
+
+fn is_per_vm(known: &Known<'_>) -> bool {
+    known.draft.get("storage.layout").is_some_and(|layout| layout.eq_ignore_ascii_case("drbd-per-vm"))
+}
+
+fn witness(known: &Known<'_>) -> Option<Question> {
+    let (key, text) = match known.draft.get("witness.ssh") {
+        None => ("witness.ssh", "Login to the witness, a third Debian machine (user@host, or `local` for this one)"),
+        Some(login) if login.eq_ignore_ascii_case("local") && !known.draft.has("witness.address") => {
+            ("witness.address", "Address at which the two nodes reach this machine")
+        }
+        Some(_) => return None,
+    };
+    Some(Question::text(key, PART, text, None).because(known.step("witness", key)))
+}
+
+/// Asks a new pair how soon a silent node is to be fenced, and proposes what fits its machines.
+pub(super) fn timing(known: &Known<'_>) -> Option<Question> {
+    const KEY: &str = "timing";
+    let draft = known.draft;
+    if !known.new || !is_per_vm(known) || draft.has(KEY) {
+        return None;
+    }
+    let two_links = draft.has("nodes[0].second_address");
+    let doubts = [
+        (known.lab, "these machines share their processors"),
+        (draft.get("hypervisor.kind").as_deref() == Some("xen"), "busy guests can hold up Xen's dom0"),
+        (!two_links, "the only cluster link also carries the mirrors"),
+    ];
+    let fast = format!("fast: after {} s", if two_links { 5 } else { 7 });
+    let choices = match doubts.into_iter().find(|(holds, _)| *holds) {
+        None => [
+            (format!("{fast}; fits KVM with two cluster links"), "fast"),
+            ("patient: after 22 s".to_owned(), "patient"),
+        ],
+        Some((_, why)) => [(format!("patient: after 22 s, since {why}"), "patient"), (fast, "fast")],
+    };
+    let choices = choices.map(|(label, value)| Choice::value(label, KEY, value)).to_vec();
+    let why = "The sooner a silent machine is switched off, the sooner its VMs run again; but one that was only held up is switched off too.";
+    let question = Question::choose(KEY, "Takeover", "When does a silent machine count as lost?", choices);
+    Some(question.because((why.to_owned(), known.step("messaging", KEY).1)))
 }
 
 /// The key of a node's block: the node's name, or `node1` or `node2` if the file already uses that.

@@ -14,6 +14,7 @@ use std::fmt::Write as _;
 use anyhow::{Context, Result, bail};
 use roxmltree::{Document, Node};
 
+use crate::plan::action::fencing_delay;
 use crate::plan::template::attribute;
 
 /// Set once and left to the user from then on: a VM that somebody stopped must stay stopped in a later run.
@@ -205,6 +206,7 @@ fn stale(wanted: Node<'_, '_>, live: Node<'_, '_>) -> bool {
     }
     let parameters = |device: Node<'_, '_>| -> Vec<(String, String)> {
         let sets = device.children().filter(|child| child.has_tag_name("instance_attributes"));
+        let sets = sets.filter(|set| set.attribute("id") != Some(fencing_delay::SET));
         let text = |node: Node<'_, '_>, name: &str| node.attribute(name).unwrap_or_default().to_owned();
         sets.flat_map(|set| elements(set).map(move |pair| (text(set, "id"), text(pair, "name")))).collect()
     };

@@ -2,7 +2,7 @@
 # configuration counts, not what the file says by now.
 if pidof corosync >/dev/null 2>&1; then
     echo running
-    corosync-cmapctl totem.cluster_name nodelist. 2>/dev/null
+    corosync-cmapctl totem.cluster_name nodelist. totem.token quorum.device.net.host 2>/dev/null
 else
     cat /etc/corosync/corosync.conf 2>/dev/null
 fi

@@ -1,0 +1,94 @@
+//! The section `witness`: a third machine whose vote decides which node may go on.
+
+use anyhow::Result;
+use serde::Serialize;
+
+use super::load::net;
+use super::load::read::{Reader, Section};
+use super::written::File;
+use super::{Answers, FencingMethod, Layout, Reach, Timing};
+
+/// The machine that runs corosync-qnetd.
+#[derive(Debug, Clone, Serialize)]
+pub struct Witness {
+    /// How hapair reaches it.
+    pub ssh: Reach,
+    /// `SHA256:...` of its SSH host key.
+    pub host_key: Option<String>,
+    /// How the nodes reach it.
+    pub address: String,
+}
+
+impl Reader<'_> {
+    /// `None` if there is no such section, or it has a problem.
+    pub(super) fn witness(&mut self, file: &Section<'_>) -> Option<Witness> {
+        file.entry("witness")?;
+        let section = self.section(file, "witness");
+        let ssh = self.needed(&section, "ssh", net::reach).map(|got| got.value);
+        let host_key = self.take(&section, "host_key", net::host_key);
+        let address = match &ssh {
+            Some(Reach::Ssh { host, .. }) if !section.has("address") => Some(host.clone()),
+            Some(Reach::Local) => self.needed(&section, "address", net::host).map(|got| got.value),
+            _ => self.take(&section, "address", net::host),
+        };
+        Some(Witness { ssh: ssh?, host_key, address: address? })
+    }
+}
+
+impl Witness {
+    pub(super) fn write(&self, file: &mut File) -> Result<()> {
+        file.set("witness.ssh", &self.ssh.to_string())?;
+        file.optional("witness.host_key", self.host_key.as_deref())?;
+        file.set("witness.address", &self.address)
+    }
+}
+
+/// What `timing`, `witness` and a watchdog can't be combined with: path and message. `has_section`: there is a `witness`, valid or not.
+pub(super) fn conflicts(answers: &Answers, has_section: bool) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    let mut refuse = |path: &str, message: String| found.push((path.to_owned(), message));
+    let method = &answers.fencing.method;
+    let watchdog = match method {
+        FencingMethod::Levels { methods } => format!("fencing.levels[{}].method", methods.len().saturating_sub(1)),
+        _ => "fencing.method".to_owned(),
+    };
+    if answers.storage.layout != Layout::DrbdPerVm {
+        let instead = "set `storage.layout: drbd-per-vm` for a new pair, or delete this";
+        if answers.timing == Timing::Fast {
+            refuse("timing", format!("`fast` gains nothing with OCFS2, which waits 150 s for a lost node; {instead}"));
+        }
+        if has_section {
+            refuse(
+                "witness",
+                format!("with OCFS2 a node never starts without its peer, whatever a witness says; {instead}"),
+            );
+        }
+    }
+    if method.watchdog().is_some() && !has_section {
+        let why = "a watchdog without a shared disk needs `witness`: a node resets itself when it has lost quorum, and of two nodes \
+                   both would; add a witness, or choose another method";
+        refuse(&watchdog, why.to_owned());
+    }
+    let has_own_timeout = |level: &FencingMethod| matches!(level, FencingMethod::Agent { nodes, .. } if nodes.iter().flatten().any(|(name, _)| name == "pcmk_reboot_timeout"));
+    if method.watchdog().is_some() && method.single().iter().any(has_own_timeout) {
+        let why = "the wait for the watchdog has to fit into the timeouts of the levels before it, so hapair sets them; delete \
+                   `pcmk_reboot_timeout`";
+        refuse(&watchdog, why.to_owned());
+    }
+    let Some(witness) = &answers.witness else { return found };
+    for node in &answers.nodes {
+        let addresses = [Some(node.address), node.second_address].into_iter().flatten().map(|it| it.to_string());
+        let has_address = addresses.chain([node.name.clone()]).any(|it| it.eq_ignore_ascii_case(&witness.address));
+        let has_login = match (&node.ssh, &witness.ssh) {
+            (Reach::Ssh { host: a, port: x, .. }, Reach::Ssh { host: b, port: y, .. }) => {
+                a.eq_ignore_ascii_case(b) && x == y
+            }
+            (own, other) => own == other,
+        };
+        if has_address || has_login {
+            let why = format!("this is {}, and a witness must outlive either node; use a third machine", node.name);
+            refuse(if has_login { "witness.ssh" } else { "witness.address" }, why);
+        }
+    }
+    found
+}

@@ -1,0 +1,18 @@
+//! Asks the node that has stayed up how its takeover went.
+
+use super::super::watch::Now;
+use super::super::{guest, takeover};
+use super::Drill;
+use crate::node::At;
+use crate::run::outcome::Takeover;
+
+impl Drill<'_> {
+    /// `zero`: the time of the fault. `None` unless exactly one node has rebooted.
+    pub(super) fn takeover(&self, before: &Now, after: &Now, zero: f64) -> Option<Takeover> {
+        let stayed = |at: At| before.boot_ids[at] == after.boot_ids[at];
+        let survivor = At::BOTH.into_iter().find(|at| stayed(*at) && !stayed(at.peer()))?;
+        let output = self.pair.at(survivor).exec(&takeover::read(self.watch.time() - zero)).ok()?;
+        let services: Vec<&str> = self.setup.answers.vms.iter().map(|vm| vm.name.as_str()).chain([guest::ID]).collect();
+        takeover::parse(&output.text(), self.watch.time() - zero, &services)
+    }
+}

@@ -1,0 +1,125 @@
+//! The witness, as the nodes see it: only their view counts, so hapair does not ask the witness itself.
+
+use serde::Serialize;
+
+use super::CheckContext;
+use super::trouble::Trouble;
+use crate::answers::Answers;
+use crate::node::{At, Cmd, Output};
+
+/// A node's connection to the witness.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Connection {
+    /// The witness answers.
+    Connected,
+    /// It does not.
+    Disconnected,
+    /// corosync-qdevice does not run.
+    Stopped,
+}
+
+impl Connection {
+    pub(super) fn read() -> Cmd {
+        Cmd::read(["corosync-qdevice-tool", "-s"])
+    }
+
+    pub(super) fn parse(output: &Output) -> Self {
+        match output.text().lines().find_map(|line| line.strip_prefix("State:")).map(str::trim) {
+            Some("Connected") => Self::Connected,
+            Some(_) => Self::Disconnected,
+            None => Self::Stopped,
+        }
+    }
+
+    /// As in JSON.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Connected => "connected",
+            Self::Disconnected => "disconnected",
+            Self::Stopped => "stopped",
+        }
+    }
+}
+
+/// The state of the witness.
+#[derive(Debug, Clone, Serialize)]
+pub struct WitnessStatus {
+    /// Where the nodes reach it.
+    pub address: String,
+    /// `None` for a node on which the cluster is not known to run.
+    pub nodes: [Option<Connection>; 2],
+    /// What its loss means, or has meant.
+    pub loss: String,
+}
+
+impl WitnessStatus {
+    /// Whether each node on which the cluster runs is connected to it.
+    pub fn votes(&self) -> bool {
+        self.nodes.iter().any(Option::is_some) && self.nodes.iter().flatten().all(|it| *it == Connection::Connected)
+    }
+}
+
+fn connection(seen: CheckContext<'_>, at: At) -> Option<Connection> {
+    seen.node(at).filter(|node| node.cluster.is_ok())?.witness
+}
+
+/// What a node does that has lost quorum.
+fn without_quorum(answers: &Answers) -> &'static str {
+    if answers.fencing.method.watchdog().is_some() { "resets itself, with its VMs" } else { "stops its VMs" }
+}
+
+pub(super) fn status(seen: CheckContext<'_>) -> Option<WitnessStatus> {
+    let (address, effect) = (seen.answers.witness.as_ref()?.address.clone(), without_quorum(seen.answers));
+    let nodes = At::BOTH.map(|at| connection(seen, at));
+    let members: Vec<&str> =
+        seen.view.iter().flat_map(|view| &view.nodes).filter(|it| it.online).map(|it| it.name.as_str()).collect();
+    let loss = match members[..] {
+        _ if !nodes.contains(&Some(Connection::Connected)) => "the witness has no vote now".to_owned(),
+        [alone] => format!("if the witness is lost: {alone} loses quorum and {effect}"),
+        _ => format!(
+            "if the witness is lost: the VMs keep running; but if a node is lost as well, the other one {effect}"
+        ),
+    };
+    Some(WitnessStatus { address, nodes, loss })
+}
+
+/// What keeps a node from going on without its peer.
+pub(super) fn obstacle(seen: CheckContext<'_>, survivor: At) -> Option<String> {
+    connection(seen, survivor).filter(|it| *it != Connection::Connected)?;
+    Some(format!(
+        "{} lacks the witness's vote: alone it has no quorum, and {}",
+        seen.names[survivor],
+        without_quorum(seen.answers)
+    ))
+}
+
+pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
+    let Some(witness) = &seen.answers.witness else { return Vec::new() };
+    let (address, effect) = (&witness.address, without_quorum(seen.answers));
+    let with = |state: Connection| {
+        At::BOTH.into_iter().filter(move |at| connection(seen, *at) == Some(state)).map(|at| seen.names[at])
+    };
+    let stopped = |name: &str| {
+        let what = format!("corosync-qdevice does not run on {name}: if {} is lost, {name} {effect}", seen.peer(name));
+        let trouble = Trouble::new("witness-stopped", Some(name), what).look(name, "journalctl -b -u corosync-qdevice");
+        trouble.hapair("install", "none: it sets up what is missing")
+    };
+    let mut found: Vec<Trouble> = with(Connection::Stopped).map(stopped).collect();
+    let apart: Vec<&str> = with(Connection::Disconnected).collect();
+    if let Some(first) = apart.first() {
+        let only = with(Connection::Connected).next().map(|_| *first);
+        let what = format!(
+            "the witness {address} does not answer {}: a node that is left alone without its vote {effect}",
+            apart.join(" and ")
+        );
+        let trouble = Trouble::new("witness-lost", only, what)
+            .look(first, "corosync-qdevice-tool -s; journalctl -n 5 -u corosync-qdevice");
+        let trouble = trouble.safe("the witness", "switch it on, or repair the way to its TCP port 5403");
+        found.push(
+            trouble
+                .hapair("install", "none: it sets up a witness that was installed anew, or another one in the answers"),
+        );
+    }
+    found
+}

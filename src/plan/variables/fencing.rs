@@ -1,0 +1,81 @@
+//! The variable `fencing`.
+
+use serde_json::{Value, json};
+
+use crate::answers::fencing::limits;
+use crate::answers::{Answers, Bmc, FencingMethod};
+use crate::node::At;
+use crate::pair::fencing::{object, sbd};
+
+pub(super) fn variables(answers: &Answers) -> Value {
+    let (fencing, nodes) = (&answers.fencing, answers.names());
+    let mut variables = method_variables(&fencing.method);
+    variables["accept_unsafe"] = json!(fencing.accept_unsafe_ssh);
+    // A shell snippet for the step stonith. The preflight and `status` use the same one.
+    variables["softdog"] = json!(sbd::SOFTDOG);
+    variables["accept_softdog"] = json!(fencing.accept_unsafe_softdog);
+    variables["skip_proof"] = json!(fencing.skip_proof);
+    variables["replace"] = json!(fencing.replace);
+    variables["self_reset"] = json!(fencing.method.watchdog().unwrap_or_default());
+    variables["delayed"] = json!(object::delayed(&fencing.method, nodes[0]).unwrap_or_default());
+    let all = At::BOTH.map(|at| bmcs(&fencing.method, at));
+    let addresses = all.iter().filter_map(Value::as_array).flatten().filter_map(|bmc| bmc["address"].as_str());
+    variables["bmc_addresses"] = json!(addresses.collect::<Vec<_>>().join(" "));
+    variables["objects"] = json!(object::ids(&fencing.method, nodes).join(" "));
+    // As text, since templates do not render a list as JSON.
+    variables["bmcs"] = At::BOTH.iter().map(|at| bmcs(&fencing.method, *at).to_string()).collect();
+    variables
+}
+
+/// The BMCs that switch a node off, each with what follows `fence-` in the id of its device (`templates/cib/fencing-*`).
+fn bmcs(method: &FencingMethod, at: At) -> Value {
+    let of = |method: &FencingMethod, device: &str| {
+        let FencingMethod::Ipmi { nodes } = method else { return None };
+        let mut words = nodes[at].variables();
+        words["device"] = json!(device);
+        if let (None, Some(words)) = (&nodes[at].privilege, words.as_object_mut()) {
+            words.remove("privilege");
+        }
+        Some(words)
+    };
+    match method {
+        FencingMethod::Levels { methods } => {
+            methods.iter().enumerate().filter_map(|(n, method)| of(method, &format!("{}-", n + 1))).collect()
+        }
+        method => of(method, "").into_iter().collect(),
+    }
+}
+
+fn method_variables(method: &FencingMethod) -> Value {
+    let mut variables = json!({ "method": method.name(), "seconds": method.seconds_before_watchdog() });
+    match method {
+        FencingMethod::Ipmi { nodes } => {
+            variables["nodes"] = nodes.iter().map(Bmc::variables).collect();
+        }
+        FencingMethod::Sbd { devices, watchdog } => {
+            variables["devices"] = json!(devices);
+            variables["watchdog"] = json!(watchdog);
+        }
+        FencingMethod::Watchdog { watchdog } => variables["watchdog"] = json!(watchdog),
+        FencingMethod::Agent { name, nodes } => {
+            variables["agent"] = json!(name);
+            variables["nodes"] = nodes
+                .iter()
+                .map(|parameters| {
+                    let one = |name: &str, value: &str| json!({"name": name, "value": value});
+                    let given = |limit: &str| parameters.iter().any(|(name, _)| name == limit);
+                    let limits = limits(name).iter().filter(|(limit, _)| !given(limit));
+                    json!({
+                        "parameters": parameters.iter().map(|(name, value)| one(name, value.reveal())).collect::<Vec<_>>(),
+                        "limits": limits.map(|(name, value)| one(name, value)).collect::<Vec<_>>(),
+                    })
+                })
+                .collect();
+        }
+        FencingMethod::Levels { methods } => {
+            variables["methods"] = methods.iter().map(method_variables).collect();
+        }
+        FencingMethod::Ssh | FencingMethod::Manual => {}
+    }
+    variables
+}

@@ -1,0 +1,64 @@
+id: witness
+title: Give a third machine a vote
+section: Heartbeat 2
+why: |
+  Two nodes that have lost contact can't tell a dead peer from a cut cable. A witness on a third machine gives its vote
+  to one of them, and only that one may act. This step installs corosync-qnetd there, and gives the nodes a certificate
+  for it: the connection is encrypted, and both sides know who the other is. The vote counts from the step messaging on.
+  If you delete `witness`, this step removes it from the nodes again.
+tutorial: |
+  The page has no witness.
+warnings:
+  - While the witness is down, the loss of one node stops the VMs of the other one too.
+trouble:
+  - "`Connect failed` in `corosync-qdevice-tool -s`: the node does not reach TCP port 5403 of the witness."
+verify: "`corosync-quorumtool -s` says `Total votes: 3`, and `corosync-qnetd-tool -l` on the witness lists both nodes"
+needs: [hosts]
+when: { witness: [set, removed] }
+takes: about a minute
+actions:
+  - command:
+      title: check that the votes can be changed now
+      run: &may-change
+        - sh
+        - -c
+        - |
+          live=$(corosync-cmapctl quorum.device.net.host 2>/dev/null) || exit 0
+          [ "${live##* }" != "$1" ] || exit 0
+          corosync-quorumtool -s | grep -qE '^Nodes: +2$' ||
+              { echo "a node that is alone would lose quorum: start the cluster on the other one first" >&2; exit 1; }
+          [ -n "$1" ] || ! pidof sbd >/dev/null || grep -qs '^SBD_DEVICE=' "$2" ||
+              { echo "SBD runs without a disk, and without a witness it would reset the survivor: run hapair witness remove" >&2; exit 1; }
+        - sh
+        - "{{ witness }}"
+        - "{{ platform.paths.sbd_default }}"
+      unless: *may-change
+
+  - witness-server: &witness
+      cluster: "{{ cluster }}"
+      address: "{{ witness }}"
+      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
+    when: &set { witness: set }
+  - packages:
+      names: corosync-qdevice
+    when: *set
+  - witness-certificate: *witness
+    when: *set
+  - file:
+      path: &unit /etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf
+      template: boot/witness.conf.tera
+    when: *set
+
+  # Without a witness both nodes have quorum after a cut, and both fence.
+  - fencing-delay: { device: "{{ fencing.delayed }}", fast: "{{ timing.fast }}", witness: "false" }
+    when: &removed { witness: removed }
+  - command:
+      title: disconnect from the witness
+      run:
+        - sh
+        - -c
+        - 'systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice/net/* "$1" && systemctl daemon-reload'
+        - sh
+        - *unit
+      unless: [test, "!", -e, *unit]
+    when: *removed
