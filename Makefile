@@ -14,7 +14,8 @@
 # make xen-guest     one of those: a guest under Xen, on a bridge that hapair has made, and its console
 # make drill         the drill, all its parts, on two throw-away machines; its page is drill.html (an hour and a half)
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
-#                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic
+#                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
+#                    takeovers beside a pair that is configured by hand, and the disks beside plain DRBD (two hours)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install
@@ -51,7 +52,7 @@ EITHER = $(REHEARSE) --layout $(LAYOUT)
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
-	backups maintenance release
+	backups maintenance release witness cuts saturation
 
 .PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test tests test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
@@ -126,6 +127,11 @@ part-web:
 	$(CARGO) test --test program --no-run
 	CARGO="$(CARGO)" SEED=1 EVENTS=1 LAYOUT=drbd-per-vm PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair \
 		unshare --pid --fork --kill-child --mount-proc --wd=$(CURDIR) $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
+part-witness:
+	$(MAKE) soak REPLAY='witness power-cut:1 power-on:1'
+	$(MAKE) soak WITNESS=levels REPLAY='unplug:1 power-on:1 unplug:2 power-on:2 stale-copy:1'
+part-cuts part-saturation: part-%:
+	$(MAKE) soak REPLAY='$* power-cut:1 power-on:1'
 part-backups:
 	$(MAKE) soak REPLAY='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
 part-maintenance:
@@ -161,11 +167,13 @@ matrix-xen: xen-guest
 soak:
 	tests/tools soak
 	$(CARGO) build
-	CARGO="$(CARGO)" SEED="$(SEED)" EVENTS="$(EVENTS)" LAYOUT="$(LAYOUT)" PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair
+	CARGO="$(CARGO)" SEED="$(SEED)" EVENTS="$(EVENTS)" LAYOUT="$(LAYOUT)" PLATFORM="$(PLATFORM)" WITNESS="$(WITNESS)" tests/soak/run $(BUILT)/debug/hapair
 
 drill:
 	tests/tools rehearse
 	$(EITHER) --preinstalled --drill --drill-report drill.html
+
+ON_A_PAIR = CARGO="$(CARGO)" SEED=1 EVENTS=1 PLATFORM=debian-12 ROUNDS=$(ROUNDS) tests/soak/run $(BUILT)/release/hapair
 
 bench:
 	tests/tools test
@@ -174,7 +182,10 @@ bench:
 	tests/bench/offline $(BUILT)/release/hapair $(ROUNDS)
 	PROGRAM=$(abspath $(BUILT))/release/hapair ROUNDS=$(ROUNDS) $(CARGO) test --quiet --test program -- --ignored --nocapture web::bench
 	tests/bench/run $(BUILT)/release/hapair $(ROUNDS)
-	CARGO="$(CARGO)" SEED=1 EVENTS=1 LAYOUT=drbd-per-vm PLATFORM=debian-12 ROUNDS=$(ROUNDS) tests/soak/run $(BUILT)/release/hapair tests/bench/backup
+	LAYOUT=drbd-per-vm $(ON_A_PAIR) tests/bench/backup
+	LAYOUT=drbd-per-vm $(ON_A_PAIR) tests/bench/takeover
+	LAYOUT=drbd-per-vm $(ON_A_PAIR) tests/bench/disks
+	LAYOUT=ocfs2 $(ON_A_PAIR) tests/bench/disks
 
 guards:
 	tests/tools test

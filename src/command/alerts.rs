@@ -1,7 +1,8 @@
 //! `hapair alerts`: the check that a timer runs on each node, and a test of the way to the administrator.
 //!
 //! The first node reports. The second does so only while the first can't: it is unreachable, or has not completed a check lately. Both
-//! keep a record of what has been reported, so that one cause makes one message whoever sends it.
+//! keep a record of what has been reported, so that one cause makes one message whoever sends it. They take turns, or each
+//! would overwrite what the other has recorded meanwhile.
 
 mod deliver;
 
@@ -106,10 +107,16 @@ pub fn check(setup: &Setup) -> Result<()> {
     let (pair, now) = (setup.connect_even_one(true)?, jiff::Timestamp::now().as_second());
     let records = At::both(|at| read(&pair, at));
     let reachable = records.each_ref().map(Option::is_some);
-    let mut record = records.into_iter().flatten().max_by_key(|record| record.written).unwrap_or_default();
-    if at == At::Second && reachable[At::First] && (now - record.first_node_worked).abs() < OVERDUE {
+    if at == At::Second && reachable[At::First] && (now - latest(records).first_node_worked).abs() < OVERDUE {
         return Ok(());
     }
+    let turn = |how: &str| Cmd::write_sh(include_str!("alerts/turn.sh"), [&pair.at(at).name, how]);
+    // Whoever can't reach the other node is on its own.
+    let takes_turns = reachable == [true; 2];
+    if takes_turns && pair.at(At::First).exec(&turn(&OVERDUE.to_string())).is_ok_and(|output| output.code == 1) {
+        return Ok(());
+    }
+    let mut record = latest(At::both(|at| reachable[at].then(|| read(&pair, at)).flatten()));
     let status = ClusterStatus::look(&setup.answers, &pair);
     let (here, mut errors) = (pair.at(at), Vec::new());
     for channel in Channel::all(alerts) {
@@ -131,7 +138,13 @@ pub fn check(setup: &Setup) -> Result<()> {
     let write = Cmd::write_sh(r#"cat >"$1.$$" && mv -f "$1.$$" "$1""#, [RECORD]).stdin(serde_json::to_vec(&record)?);
     // A node that misses this gets the next one.
     At::both(|at| reachable[at].then(|| pair.at(at).exec(&write)));
+    // If this fails, the turn runs out by itself.
+    let _ = takes_turns.then(|| pair.at(At::First).exec(&turn("end")));
     fail_with(&errors)
+}
+
+fn latest(records: [Option<Record>; 2]) -> Record {
+    records.into_iter().flatten().max_by_key(|record| record.written).unwrap_or_default()
 }
 
 /// `None` if the node can't be reached.

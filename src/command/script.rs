@@ -150,7 +150,7 @@ fn header(setup: &Setup, view: &View<'_>, passwords: &[(String, String)]) -> Str
     let witness =
         setup.answers.witness.as_ref().map(|witness| ("witness".to_owned(), &witness.ssh, witness.address.as_str()));
     if witness.is_some() {
-        let _ = writeln!(text, "    marked=\"$environment $(quoted {})\"", witness::MARK);
+        let _ = writeln!(text, "    marked=\"$environment '{}'\"", witness::MARK);
         text.push_str("    case $2 in \"$marked\"*) set -- witness \"$environment ${2#\"$marked\"}\" ;; esac\n");
     }
     text.push_str("    case $1 in\n");

@@ -148,7 +148,7 @@ pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
         let seed = folder.join("seed-3");
         image::witness_seed(&seed, &network, &keys)?;
         let (seed, disk) = (open(&seed)?, tempfile::tempfile_in(&spec.scratch).context("create the witness's disk")?);
-        let mut arguments = common_arguments(witness::NAME, WITNESS_MIB, &path_of(&disk), &seed, &packages);
+        let mut arguments = common_arguments("witness", WITNESS_MIB, &path_of(&disk), &seed, &packages);
         arguments.push(card(0, network::WITNESS_PLUG, 3));
         let (processor, console) = (processor::for_machine(1), folder.join("console-3.log"));
         Witness {

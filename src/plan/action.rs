@@ -404,7 +404,8 @@ pub trait Act {
     }
 
     /// A cheap read of one node that fails as long as the end state ([`Act::settle`]) can't have been reached yet. It runs between two
-    /// full checks, so that a node that has just booted can use its processor for its own startup.
+    /// full checks, so that a node that has just booted can use its processor for its own startup. An action of [`Scope::Node`] reads
+    /// its own node.
     fn sign(&self) -> Option<(At, Cmd)> {
         None
     }

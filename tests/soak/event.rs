@@ -36,6 +36,8 @@ pub(crate) enum Run {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Event {
     PowerCut(At),
+    /// With its BMC.
+    Unplug(At),
     Poweroff(At),
     PowerOn(At),
     Reboot(At),
@@ -51,6 +53,10 @@ pub(crate) enum Event {
     ReplaceNode(At, Run),
     Blackout(At),
     Upgrade(At),
+    WitnessOff,
+    WitnessOn,
+    /// This node misses writes, and is then the only one left.
+    StaleCopy(At),
     Resync,
     SplitBrain,
     Move,
@@ -70,7 +76,25 @@ pub(crate) enum Event {
 /// The scripts that are drawn, and that can be killed.
 const SCRIPTS: [&str; 2] = ["backup", "alerts"];
 /// Those that take too long or change too much for that: only `REPLAY` runs them.
-const PROOFS: [&str; 6] = ["backup-guest", "backup-faults", "backup-schedule", "update-faults", "new-bmc", "release"];
+const PROOFS: [&str; 9] = [
+    "backup-guest",
+    "backup-faults",
+    "backup-schedule",
+    "update-faults",
+    "new-bmc",
+    "release",
+    "witness",
+    "saturation",
+    "cuts",
+];
+
+/// What the pair of a soak has.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Setup {
+    pub(crate) per_vm: bool,
+    /// And watchdogs.
+    pub(crate) witness: bool,
+}
 
 /// Every event with its name, and its weight in the draw among those that are possible.
 fn table() -> Vec<(Event, String, u64)> {
@@ -78,6 +102,8 @@ fn table() -> Vec<(Event, String, u64)> {
     for at in At::BOTH {
         let of_node = [
             (Event::PowerCut(at), "power-cut", 2),
+            (Event::Unplug(at), "unplug", 6),
+            (Event::StaleCopy(at), "stale-copy", 3),
             (Event::Poweroff(at), "poweroff", 1),
             (Event::PowerOn(at), "power-on", REPAIR),
             (Event::Reboot(at), "reboot", 1),
@@ -101,6 +127,8 @@ fn table() -> Vec<(Event, String, u64)> {
         rows.push((Event::Restore(link), format!("restore:{}", link.name()), REPAIR));
     }
     let others = [
+        (Event::WitnessOff, "witness-off", 12),
+        (Event::WitnessOn, "witness-on", REPAIR),
         (Event::Resync, "resync", 4),
         (Event::SplitBrain, "split-brain", 2),
         (Event::Move, "move", 8),
@@ -146,6 +174,7 @@ pub(crate) fn line(events: &[Event]) -> String {
 /// In the order in which they are repaired at the end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fault {
+    Witness,
     Cut(Link),
     Off(At),
     Stopped(At),
@@ -178,13 +207,15 @@ impl Faults {
 
     pub(crate) fn apply(&mut self, event: Event) {
         let (opened, closed) = match event {
-            Event::PowerCut(at) | Event::Poweroff(at) | Event::Blackout(at) => {
+            Event::PowerCut(at) | Event::Unplug(at) | Event::Poweroff(at) | Event::Blackout(at) => {
                 (Some(Fault::Off(at)), vec![Fault::Stopped(at)])
             }
             Event::Standby(at) => (Some(Fault::Standby(at)), vec![]),
             Event::ClusterStop(at) => (Some(Fault::Stopped(at)), vec![]),
             Event::Cut(link) => (Some(Fault::Cut(link)), vec![]),
             Event::DiskFail(at) => (Some(Fault::Disk(at)), vec![]),
+            Event::WitnessOff => (Some(Fault::Witness), vec![]),
+            Event::WitnessOn => (None, vec![Fault::Witness]),
             Event::PowerOn(at) => (None, vec![Fault::Off(at)]),
             Event::Online(at) => (None, vec![Fault::Standby(at)]),
             Event::ClusterStart(at) | Event::Reboot(at) => (None, vec![Fault::Stopped(at)]),
@@ -205,8 +236,15 @@ impl Faults {
         self.loaded = matches!(event, Event::Resync | Event::GuestBusy);
     }
 
+    /// Without the witness, the nodes have quorum only together.
+    pub(crate) fn leave_no_quorum(&self) -> bool {
+        let is_away = |at: At| self.has(Fault::Off(at)) || self.has(Fault::Stopped(at));
+        let is_split = self.has(Fault::Cut(Link::Cluster)) && self.has(Fault::Cut(Link::Second));
+        self.has(Fault::Witness) && (is_split || At::BOTH.into_iter().any(is_away))
+    }
+
     /// No event takes the last good copy: no pair survives that.
-    fn allow(&self, event: Event, per_vm: bool) -> bool {
+    fn allow(&self, event: Event, Setup { per_vm, witness }: Setup) -> bool {
         let on = |at: At| !self.has(Fault::Off(at));
         let member = |at: At| on(at) && !self.has(Fault::Stopped(at));
         let can_open = |fault: Fault| self.open.len() < MOST_OPEN && !self.has(fault);
@@ -214,6 +252,12 @@ impl Faults {
         let evacuates = matches!(event, Event::Move | Event::Standby(_) | Event::Poweroff(_) | Event::Reboot(_));
         match event {
             _ if self.loaded && !evacuates => false,
+            // Whether the peer's watchdog runs out meanwhile depends on how fast the node boots.
+            Event::Reboot(_) | Event::ReplaceDisk(..) | Event::ReplaceNode(..) if self.has(Fault::Witness) => false,
+            Event::WitnessOff => witness && can_open(Fault::Witness),
+            Event::WitnessOn => self.has(Fault::Witness),
+            Event::Unplug(at) => witness && can_open(Fault::Off(at)),
+            Event::StaleCopy(_) => witness && self.is_empty(),
             Event::PowerCut(at) | Event::Poweroff(at) => can_open(Fault::Off(at)),
             Event::PowerOn(at) => !on(at),
             Event::Reboot(at) => on(at),
@@ -247,6 +291,7 @@ impl Faults {
 
     fn next_repair(&self) -> Option<Event> {
         let repair = self.open.first().map(|fault| match *fault {
+            Fault::Witness => Event::WitnessOn,
             Fault::Cut(link) => Event::Restore(link),
             Fault::Off(at) => Event::PowerOn(at),
             Fault::Stopped(at) => Event::ClusterStart(at),
@@ -258,11 +303,11 @@ impl Faults {
 }
 
 /// At least `count` events, of which the last ones repair whatever is open.
-pub(crate) fn draw(seed: u64, count: usize, per_vm: bool) -> Vec<Event> {
+pub(crate) fn draw(seed: u64, count: usize, setup: Setup) -> Vec<Event> {
     let (mut faults, mut events, rows) = (Faults::default(), Vec::new(), table());
     loop {
         let event = if events.len() + faults.open.len() < count {
-            let possible = rows.iter().filter(|row| faults.allow(row.0, per_vm));
+            let possible = rows.iter().filter(|row| faults.allow(row.0, setup));
             let urn: Vec<Event> = possible.flat_map(|row| (0..row.2).map(|_| row.0)).collect();
             // A hash, because no generator of a library promises the same numbers in its next version.
             let hash = Sha256::digest(format!("{seed}/{}", events.len()));
@@ -281,7 +326,7 @@ pub(crate) fn draw(seed: u64, count: usize, per_vm: bool) -> Vec<Event> {
 fn every_seed_keeps_a_good_copy_ends_repaired_and_can_be_replayed() {
     let mut drawn = BTreeSet::new();
     for seed in 0..200 {
-        let events = draw(seed, 30, seed % 2 == 0);
+        let events = draw(seed, 30, Setup { per_vm: seed % 2 == 0, witness: seed % 4 == 0 });
         assert_eq!(parse(&line(&events)).unwrap(), events);
         let mut faults = Faults::default();
         for event in &events {

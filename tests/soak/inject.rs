@@ -7,7 +7,7 @@ use crate::event::{Event, Fault, Faults, Link};
 use crate::lab::{CLUSTER, Lab, NODES, VM};
 use crate::observe::{PairState, until};
 use crate::rules::Snapshot;
-use crate::{advice, guest, maintenance};
+use crate::{advice, guest, maintenance, witness};
 
 const GROWTH_MIB: u64 = 4;
 
@@ -17,6 +17,9 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
     let ssh = |at: At, script: &str| lab.ssh(at, script).map(drop);
     match event {
         Event::PowerCut(at) => lab.machine("power-off", at).map(drop),
+        Event::Unplug(at) => lab.machine("unplug", at).map(drop),
+        Event::WitnessOff | Event::WitnessOn => witness::set_power(lab, event == Event::WitnessOn, faults),
+        Event::StaleCopy(at) => witness::stale_copy(lab, at, before),
         Event::PowerOn(at) => lab.machine("power-on", at).map(drop),
         Event::Poweroff(at) => poweroff(lab, at),
         Event::Reboot(at) => {

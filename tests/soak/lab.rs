@@ -61,7 +61,7 @@ impl Lab {
     }
 
     pub(crate) fn machine(&self, verb: &str, at: At) -> Result<String> {
-        if verb == "power-off" {
+        if matches!(verb, "power-off" | "unplug") {
             // Otherwise the next command would wait for the dead connection. There may be none.
             let _ = self.ssh_with(at, &["-O", "exit"], "");
         }

@@ -10,6 +10,7 @@ mod lab;
 mod maintenance;
 mod observe;
 mod rules;
+mod witness;
 
 use std::time::Instant;
 
@@ -32,7 +33,8 @@ fn sequence() -> Result<Vec<Event>> {
     }
     let seed = variable("SEED")?.parse().context("SEED must be a number")?;
     let count: u8 = variable("EVENTS")?.parse().context("EVENTS must be a number up to 255")?;
-    Ok(event::draw(seed, count.into(), variable("LAYOUT")? != "ocfs2"))
+    let witness = variable("WITNESS").is_ok_and(|method| !method.is_empty());
+    Ok(event::draw(seed, count.into(), event::Setup { per_vm: variable("LAYOUT")? != "ocfs2", witness }))
 }
 
 #[test]
@@ -58,7 +60,7 @@ fn no_event_breaks_a_rule() -> Result<()> {
     for (index, event) in events.iter().enumerate() {
         let began = Instant::now();
         soak.step(*event).with_context(|| {
-            let pair = ["LAYOUT", "PLATFORM", "FROM"]
+            let pair = ["LAYOUT", "PLATFORM", "FROM", "WITNESS"]
                 .map(|name| format!("{name}={}", variable(name).unwrap_or_default()))
                 .join(" ");
             format!(
@@ -89,6 +91,7 @@ impl Soak {
         if event != Event::GuestReboot || self.now.guest.is_some() {
             inject::inject(&self.lab, event, &self.now, &faults)?;
         }
+        witness::await_resets(&self.lab, &self.now, &faults)?;
         if self.now.faults.loaded {
             let mut loaded = faults.clone();
             loaded.loaded = true;

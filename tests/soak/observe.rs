@@ -36,6 +36,7 @@ pub(crate) struct NodeState {
     controller: Option<String>,
     /// How many nodes it counts as members.
     members: usize,
+    pub(crate) quorum: bool,
     /// It has quorum, and a node has left that is not fenced yet.
     fencing: bool,
 }
@@ -55,11 +56,11 @@ impl NodeState {
         };
         if let Some(start) = text.find("<cib ") {
             let cib = roxmltree::Document::parse(&text[start..])?;
-            let quorum = matches!(cib.root_element().attribute("have-quorum"), Some("1" | "true"));
+            state.quorum = matches!(cib.root_element().attribute("have-quorum"), Some("1" | "true"));
             for node in cib.descendants().filter(|node| node.has_tag_name("node_state")) {
                 let online = !matches!(node.attribute("crmd"), None | Some("offline" | "0"));
                 state.members += usize::from(online && node.attribute("join") == Some("member"));
-                state.fencing |= quorum && !online && node.attribute("expected") == Some("member");
+                state.fencing |= state.quorum && !online && node.attribute("expected") == Some("member");
             }
         }
         Ok(state)

@@ -36,7 +36,7 @@ impl Snapshot {
             ensure!(guest.lost.is_empty(), "rule 1: the guest has lost synced records: {:?}", guest.lost);
         }
         let cut = [Link::Cluster, Link::Second].into_iter().any(|link| self.faults.has(Fault::Cut(link)));
-        let sound = self.pair.redundant() && self.guest.is_some() && !cut;
+        let sound = self.pair.redundant() && self.guest.is_some() && !cut && !self.faults.has(Fault::Witness);
         ensure!(sound || self.status["healthy"] != true, "rule 3: status says healthy");
         let (said, host) = (self.status["vms"][0]["node"].as_str(), self.pair.host().map(|at| NODES[at]));
         ensure!(said == host, "rule 3: status has the guest on {said:?}, but it is on {host:?}");
@@ -63,8 +63,21 @@ impl Checker {
     }
 
     fn check_event(&mut self, before: &Snapshot, event: Event, after: &Snapshot) -> Result<()> {
+        let event = if let Event::Unplug(at) = event { Event::PowerCut(at) } else { event };
+        if after.faults.leave_no_quorum() {
+            self.interrupted = None;
+            ensure!(after.pair.host().is_none(), "rule 1: the guest runs without quorum");
+            let is_promised = matches!(event, Event::PowerCut(at) if before.says_would_start(at));
+            ensure!(!is_promised, "rule 3: status said that the guest would start on the peer");
+            return Ok(());
+        }
         match event {
-            Event::PowerCut(_) | Event::Blackout(_) | Event::Cut(Link::Cluster) | Event::GuestReboot => {}
+            Event::PowerCut(_)
+            | Event::Blackout(_)
+            | Event::StaleCopy(_)
+            | Event::Cut(Link::Cluster)
+            | Event::GuestReboot => {}
+            Event::Script("cuts", _) => {}
             Event::Cut(Link::Second) if before.faults.has(Fault::Cut(Link::Cluster)) => {}
             Event::Shutdown(_) => {
                 let (old, new) = (before.guest.as_ref(), after.guest.as_ref());
@@ -100,7 +113,10 @@ impl Checker {
             if let (Some(old), Some(new)) = (&before.pair.0[at], &after.pair.0[at]) {
                 let (was, should) = (
                     old.boot_id != new.boot_id,
-                    matches!(event, Event::Update(_) | Event::Script("update-faults" | "new-bmc" | "release", _)),
+                    matches!(
+                        event,
+                        Event::Update(_) | Event::Script("update-faults" | "new-bmc" | "release" | "witness", _)
+                    ),
                 );
                 ensure!(was == should, "rule 2: {} was reset: {was}", NODES[at]);
             }

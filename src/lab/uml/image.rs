@@ -113,7 +113,7 @@ pub(super) fn seed(folder: &Path, spec: &MachineSpec, machine: Machine, network:
 /// The same for the witness.
 pub(super) fn witness_seed(folder: &Path, network: &Network, keys: &Keys) -> Result<()> {
     let interfaces = format!("\nauto vec0\niface vec0 inet static\n    address {}/24\n", network.witness());
-    pack(folder, super::witness::NAME, &interfaces, &keys.witness(), keys, false)
+    pack(folder, "witness", &interfaces, &keys.witness(), keys, false)
 }
 
 fn pack(folder: &Path, name: &str, interfaces: &str, host_key: &Path, keys: &Keys, softdog: bool) -> Result<()> {

@@ -12,8 +12,6 @@ use super::network;
 use crate::lab::bmc::Chassis as _;
 use crate::lab::machines::{LabWitness, Login};
 
-/// Its name.
-pub(super) const NAME: &str = "witness";
 /// Its disk in a saved pair.
 const SAVED: &str = "root-3.img";
 

@@ -68,6 +68,13 @@ impl Act for BackupJob {
         Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])
     }
 
+    /// Waits on the node, for a few seconds at most: asking for the state takes time from the job, and would notice its end late.
+    fn sign(&self) -> Option<(At, Cmd)> {
+        const WAIT: &str = "for (1 .. 40) { -l $ARGV[0] or last; select undef, undef, undef, 0.2 }";
+        let unit = format!("/run/systemd/units/invocation:hapair-backup-job-{}.service", self.vm);
+        Some((At::First, Cmd::read(["perl", "-e", WAIT, &unit])))
+    }
+
     fn settle(&self) -> Option<Settle> {
         let shell = format!("{PROGRAM} state {} | grep -q '^done '", self.vm);
         Some(Settle::within(30 * 24 * 3600, format!("the {} job of {}", self.kind, self.vm), shell))

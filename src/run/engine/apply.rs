@@ -308,7 +308,7 @@ impl Engine<'_> {
     fn until_a_sign(&self, action: &PlannedAction, at: At) {
         const LIMIT: Duration = Duration::from_secs(30);
         let Some((shown_by, sign)) = action.on(at).and_then(|instance| instance.sign()) else { return };
-        let node = self.pair.at(shown_by);
+        let node = self.pair.at(if action.is_pair() { shown_by } else { at });
         let began = Instant::now();
         while began.elapsed() < LIMIT && !self.cancel.requested() {
             match node.exec(&sign) {

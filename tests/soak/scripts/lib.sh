@@ -22,8 +22,8 @@ fail() {
 
 shown() { echo "      $(date +%T) $event: $*" >&2; }
 
-on() { # on 1|2 COMMAND
-	login=$(line "node$1" | sed 's/.*\bssh //')
+on() { # on 1|2|witness COMMAND
+	login=$(line "\(node\|the \)$1[^:]*" | sed 's/.*\bssh //')
 	# shellcheck disable=SC2086 # Options.
 	ssh -F /dev/null -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=10 -o ControlMaster=auto -o ControlPersist=60 \
 		-o "ControlPath=$work/%h" $login "$2"
@@ -98,6 +98,26 @@ guest_number() { echo $((0x$(on "$(host_of "$1")" "virsh -q domiflist $1" | sed 
 switch() {
 	perl -MIO::Socket::UNIX -e 'chdir $ARGV[0] or die; my $s = IO::Socket::UNIX->new("switches") or die "$!\n";
 		print $s "$ARGV[1]\n"; exit(<$s> ne "ok\n")' "$(dirname "$(line 'the switches')")" "$1"
+}
+
+# stop_blank VM: a guest without a system does not shut down.
+stop_blank() {
+	hapair vm stop "$1" 2>/dev/null &
+	on "$(host_of "$1")" "until crm_resource -r $1 -m -g target-role | grep -q Stopped; do sleep 1; done; virsh -q destroy $1" >/dev/null
+	wait $!
+}
+
+boot_id() { on "$1" 'cat /proc/sys/kernel/random/boot_id'; }
+is_healthy() { try status --health; }
+
+# Otherwise the next command would wait for the dead connection.
+forget() { rm -f "$work"/198.18.*; }
+
+# timing fast|patient
+timing() {
+	section timing "$1"
+	hapair install
+	within 300 "a healthy pair" is_healthy
 }
 
 # An sshd for the nodes' root, with a repository in $store. Sets `sshd` and `repository`, the keys for the answers.

@@ -18,7 +18,7 @@ apply() {
 	set -e
 	credentials=/etc/corosync/qnetd/hapair-$1
 	work=$(mktemp -d)
-	trap 'code=$?; [ $code = 0 ] || tail -n 12 "$work/log" >&3; rm -rf "$work"' EXIT
+	trap '[ $? = 0 ] || tail -n 12 "$work/log" >&3; rm -rf "$work"' EXIT
 	# dpkg goes on if the connection is lost.
 	trap '' HUP PIPE
 	exec 3>&2 >"$work/log" 2>&1 </dev/null

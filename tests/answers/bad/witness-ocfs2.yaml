@@ -1,0 +1,8 @@
+cluster: office
+nodes:
+  - { name: node1, ssh: root@192.0.2.1, address: 10.0.0.1 }
+  - { name: node2, ssh: root@192.0.2.2, address: 10.0.0.2 }
+storage: { layout: ocfs2, device: /dev/sda3 }
+fencing: { method: watchdog }
+witness: { ssh: root@192.0.2.9 }
+timing: fast

@@ -1,0 +1,67 @@
+# shellcheck shell=sh
+# Makes the pair of tests/bench/takeover one that is configured by hand: DRBD's and Corosync's defaults, LINBIT's agent and fence handler,
+# VirtualDomain, and the same fencing devices. `files` on each node, then `cluster` on one.
+set -eu
+
+if [ "$1" = files ]; then
+	sed -i '/^ *\(token\|consensus\):/d' /etc/corosync/corosync.conf
+	sed -i '/^ *\(timeout\|ping-timeout\|ping-int\|ko-count\) /d' /etc/drbd.d/vm-*.res
+	sed -i 's|^\( *fence-peer\) .*|\1 "/usr/lib/drbd/crm-fence-peer.sh";|; s|^\( *\)unfence-peer .*|\1after-resync-target "/usr/lib/drbd/crm-unfence-peer.sh";|' \
+		/etc/drbd.d/fencing.res
+	sed -i '/ join$/d' /etc/systemd/system/pacemaker.service.d/50-hapair.conf
+	rm -f /etc/systemd/system/libvirtd.service.d/50-hapair.conf
+	systemctl disable --quiet hapair-drbd
+	systemctl daemon-reload
+	drbdadm adjust all
+	exit
+fi
+
+corosync-cfgtool -R >/dev/null
+for vm in vm01 vm02; do
+	crm_resource -r $vm --get-parameter config >/run/config-$vm
+	crm_resource -r $vm --meta --set-parameter target-role --parameter-value Stopped >/dev/null
+done
+crm_resource --wait
+for vm in vm01 vm02; do
+	crm_resource -r $vm --delete --resource-type primitive
+	crm_resource --wait
+	crm_resource -r $vm --refresh >/dev/null 2>&1 || :
+	cibadmin -M -c -o configuration --xml-pipe <<END
+<configuration>
+  <resources>
+    <clone id="ms-$vm">
+      <meta_attributes id="ms-$vm-meta">
+        <nvpair id="ms-$vm-promotable" name="promotable" value="true"/>
+        <nvpair id="ms-$vm-notify" name="notify" value="true"/>
+        <nvpair id="ms-$vm-clone-max" name="clone-max" value="2"/>
+      </meta_attributes>
+      <primitive id="drbd-$vm" class="ocf" provider="linbit" type="drbd">
+        <instance_attributes id="drbd-$vm-params"><nvpair id="drbd-$vm-resource" name="drbd_resource" value="vm-$vm"/></instance_attributes>
+        <operations>
+          <op id="drbd-$vm-promoted" name="monitor" interval="29s" role="Promoted"/>
+          <op id="drbd-$vm-unpromoted" name="monitor" interval="31s" role="Unpromoted"/>
+          <op id="drbd-$vm-start" name="start" interval="0s" timeout="240s"/>
+          <op id="drbd-$vm-promote" name="promote" interval="0s" timeout="90s"/>
+          <op id="drbd-$vm-stop" name="stop" interval="0s" timeout="100s"/>
+        </operations>
+      </primitive>
+    </clone>
+    <primitive id="$vm" class="ocf" provider="heartbeat" type="VirtualDomain">
+      <instance_attributes id="$vm-params">
+        <nvpair id="$vm-config" name="config" value="$(cat /run/config-$vm)"/>
+        <nvpair id="$vm-hypervisor" name="hypervisor" value="qemu:///system"/>
+      </instance_attributes>
+      <operations>
+        <op id="$vm-monitor" name="monitor" interval="30s" timeout="60s"/>
+        <op id="$vm-start" name="start" interval="0s" timeout="90s"/>
+        <op id="$vm-stop" name="stop" interval="0s" timeout="90s"/>
+      </operations>
+    </primitive>
+  </resources>
+  <constraints>
+    <rsc_colocation id="$vm-on-drbd" rsc="$vm" with-rsc="ms-$vm" with-rsc-role="Promoted" score="INFINITY"/>
+    <rsc_order id="$vm-after-drbd" first="ms-$vm" first-action="promote" then="$vm" then-action="start"/>
+  </constraints>
+</configuration>
+END
+done

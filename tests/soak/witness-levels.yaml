@@ -1,0 +1,17 @@
+# The watchdog after the BMCs: `make soak WITNESS=levels`.
+cluster: xencluster
+nodes:
+  - { name: node1, ssh: root@node1, address: 10.77.0.1 }
+  - { name: node2, ssh: root@node2, address: 10.77.0.2 }
+storage: { layout: drbd-per-vm, device: /dev/sda3, create: rest }
+fencing:
+  method: levels
+  levels:
+    - method: ipmi
+      node1: { address: bmc1, user: fence, password: replaced }
+      node2: { address: bmc2, user: fence, password: replaced }
+    - method: watchdog
+witness: { ssh: root@witness }
+timing: fast
+vms:
+  - { name: vm01, memory: 128M, disk: 32M, prefer: node1 }
