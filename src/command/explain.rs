@@ -188,8 +188,8 @@ mod tests {
         for step in &setup().catalog.steps {
             let page = page(setup(), &step.id).expect("a page");
             assert!(!page.contains("{{") && !page.contains("{%"), "{page}");
-            // The tutorial's pair has no bridge, alerts or backups.
-            let what = if ["network", "alerts", "backups"].contains(&step.id.as_str()) {
+            // The tutorial's pair has no bridge, witness, alerts or backups.
+            let what = if ["network", "watchdog", "witness", "alerts", "backups"].contains(&step.id.as_str()) {
                 "Skipped for this pair"
             } else {
                 "What it ensures on node1 and node2"

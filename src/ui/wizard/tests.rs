@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use super::asker::Interrupted;
 use super::question::{Take, Values};
 use super::*;
-use crate::answers::{Create, FencingMethod, Layout, load};
+use crate::answers::{Create, FencingMethod, Layout, Timing, load};
 use crate::node::Output;
 use crate::node::host_key::HostKey;
 use crate::pair::facts::disk::{Content, Disk, Gap, Part};
@@ -257,7 +257,21 @@ fn few_questions_lead_to_answers_that_the_loader_accepts() {
     let FencingMethod::Ipmi { nodes } = draft.resolved().unwrap().answers.fencing.method else { panic!() };
     assert_eq!(nodes[0].password.reveal(), "geheim");
     assert_eq!(answers.storage.layout, Layout::DrbdPerVm);
-    assert_eq!(person.asked.len(), 28, "{:?}", person.asked);
+    assert_eq!((answers.timing, person.asked.len()), (Timing::Fast, 29), "{:?}", person.asked);
+}
+
+#[test]
+fn machines_without_a_bmc_get_a_witness_and_xen_is_patient() {
+    let witness = [
+        ("fencing.method", Say("no BMC")),
+        ("witness.ssh", Say("root@nobody")),
+        ("witness.ssh", Say("root@third")),
+        ("hypervisor.kind", Say("Xen")),
+    ];
+    let mut person = script(&[&BOTH, &witness, &IPMI[6..]]);
+    let answers = run("", &mut toys(), &mut person).unwrap().load().unwrap().answers;
+    assert_eq!((answers.fencing.method.watchdog(), answers.timing), (Some("/dev/watchdog"), Timing::Patient));
+    assert_eq!(answers.witness.unwrap().address, "third");
 }
 
 #[test]

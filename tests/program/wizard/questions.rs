@@ -43,6 +43,7 @@ pub(crate) const QUESTIONS: &[Asked] = &[
     ("Which bridge is vm1 connected to", ZZ, NOTHING, "\r"),
     ("Where should vm1 run", ZZ, NOTHING, "\r"),
     ("Another virtual machine", ZZ, NOTHING, "\r"),
+    ("When does a silent machine count as lost", ZZ, NOTHING, "\r"),
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];
 
@@ -78,6 +79,7 @@ pub(crate) const ODD_QUESTIONS: &[Asked] = &[
     ("Which bridge is vm1 connected to", ZZ, NOTHING, "br0\r"),
     ("Where should vm1 run", ZZ, NOTHING, "either\r"),
     ("Another virtual machine", ZZ, NOTHING, "no\r"),
+    ("When does a silent machine count as lost", ZZ, NOTHING, "\r"),
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];
 
