@@ -23,8 +23,8 @@ actions:
         - sh
         - -c
         - |
-          live=$(corosync-cmapctl quorum.device.net.host 2>/dev/null) || exit 0
-          [ "${live##* }" != "$1" ] || exit 0
+          live() { corosync-cmapctl -g "$1" 2>/dev/null | sed 's/.* = //'; }
+          [ "$(live totem.cluster_name)" = "$3" ] && [ "$(live quorum.device.net.host)" != "$1" ] || exit 0
           corosync-quorumtool -s | grep -qE '^Nodes: +2$' ||
               { echo "a node that is alone would lose quorum: start the cluster on the other one first" >&2; exit 1; }
           [ -n "$1" ] || ! pidof sbd >/dev/null || grep -qs '^SBD_DEVICE=' "$2" ||
@@ -32,6 +32,7 @@ actions:
         - sh
         - "{{ witness }}"
         - "{{ platform.paths.sbd_default }}"
+        - "{{ cluster }}"
       unless: *may-change
 
   - witness-server: &witness

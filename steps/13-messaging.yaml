@@ -76,15 +76,18 @@ actions:
           words() { live=" $* "; }
           set -f
           words $live
-          case $live in *" totem.token (u32) = $1 "*) ;; *) exit 1 ;; esac
-          case $live in *" quorum.device.net.host (str) = $2 "*) ;; *" quorum.device."*) exit 1 ;; *) [ -z "$2" ] || exit 1 ;; esac
-          shift 2
+          token= host=
+          while read -r key value _; do
+              case $key in token:) token=$value ;; host:) host=$value ;; esac
+          done <"$1"
+          case $live in *" totem.token (u32) = $token "*) ;; *) [ -z "$token" ] || exit 1 ;; esac
+          case $live in *" quorum.device.net.host (str) = $host "*) ;; *" quorum.device."*) exit 1 ;; *) [ -z "$host" ] || exit 1 ;; esac
+          shift
           for address; do
               case $live in *" = $address "*) ;; *) [ -z "$address" ] || exit 1 ;; esac
           done
         - sh
-        - "{{ timing.token * 1000 }}"
-        - "{{ witness }}"
+        - "{{ platform.paths.corosync_conf }}"
         - "{{ nodes[0].address }}"
         - "{{ nodes[1].address }}"
         - "{{ nodes[0].second_address }}"
@@ -126,6 +129,7 @@ actions:
         - 'systemctl is-enabled --quiet corosync-qdevice && corosync-qdevice-tool -s | grep -qE "^QNetd host:\s+$1:"'
         - sh
         - "{{ witness }}"
+      undo: [sh, -c, "systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice/net/*"]
     when: { witness: set }
   - service:
       name: "{{ platform.services.cluster }}"

@@ -265,8 +265,8 @@ actions:
   # SBD runs until the node's next boot, which the proof of the new method brings.
   - command:
       title: stop counting on the watchdogs
-      run: [crm_attribute, --name, stonith-watchdog-timeout, --delete]
-      unless: [sh, -c, "! cibadmin -Q -o crm_config | grep -q stonith-watchdog-timeout"]
+      run: [cibadmin, -D, --xpath, "//cluster_property_set[@id='hapair-watchdog']"]
+      unless: [sh, -c, "! cibadmin -Q -o crm_config | grep -q hapair-watchdog"]
       scope: pair
     when: &removed { watchdog: removed }
   - command:

@@ -200,7 +200,7 @@ pub static FIELDS: &[Field] = &[
         "witness.address",
         &form::HOST,
         Optional,
-        "Where the nodes reach its TCP port 5403, if not at the host of `ssh`.",
+        "Where the nodes reach its TCP port 5403; by default the host of `ssh`.",
     ),
     text(
         "timing",

@@ -134,7 +134,7 @@ impl Ids {
             }
             FencingMethod::Watchdog { .. } => {
                 self.resource("watchdog", &[]);
-                self.add(["cib-bootstrap-options-stonith-watchdog-timeout"]);
+                self.add(["hapair-watchdog", "hapair-watchdog-timeout"]);
                 let levels = level.into_iter().flat_map(|level| level..level + 3);
                 self.add(levels.flat_map(|level| nodes.map(|node| format!("level-{node}-{level}"))));
             }

@@ -22,6 +22,7 @@ pub enum Timing {
 }
 
 impl Timing {
+    #[allow(clippy::trivially_copy_pass_by_ref, reason = "serde calls it")]
     pub(super) fn is_default(&self) -> bool {
         *self == Self::default()
     }

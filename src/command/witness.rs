@@ -67,7 +67,7 @@ pub fn add(file: &Path, places: &GlobalOptions, new: &NewWitness, options: &Opti
         state::make(&setup.state)?;
         host_key::settle(&target, host_key.as_deref()).map_err(|lost| unreachable("the witness", &lost))?;
     }
-    let is_switching = !survey(&setup, options)?.has_its_fencing;
+    let is_switching = !survey(&setup, options)?.has_its_fencing && setup.answers.fencing.method.watchdog().is_some();
     // Nothing counts before the step messaging, so the answers stay as they are if this machine is refused.
     let mut code = steps(&setup, "witness add", Some(&["witness"]), options)?;
     if code != exit::DONE {
@@ -159,9 +159,7 @@ fn survey(setup: &Setup, options: &Options<'_>) -> Result<Found> {
     let is_drained = status.view.iter().flat_map(|view| &view.nodes).any(|node| node.standby);
     let mut sbds = status.nodes.iter().flatten().filter_map(|node| node.sbd.as_ref().ok());
     Ok(Found {
-        has_its_fencing: wanted == loaded.collect()
-            && is_proved
-            && !(is_drained && answers.fencing.method.watchdog().is_some()),
+        has_its_fencing: wanted == loaded.collect() && is_proved && !is_drained,
         has_diskless_sbd: sbds.any(|sbd| sbd.running && sbd.disks.is_empty()),
     })
 }

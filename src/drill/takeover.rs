@@ -26,9 +26,9 @@ pub fn parse(text: &str, ago: f64, services: &[&str]) -> Option<Takeover> {
     let end = first("lost", fenced).unwrap_or(f64::MAX);
     let starts =
         after(fenced).filter(|(stage, time, name)| *stage == "started" && *time < end && services.contains(name));
-    let started = starts.map(|it| it.1).last();
+    let started = starts.map(|it| it.1).next_back();
     let promoted = first("promoted", fenced).filter(|time| Some(*time) <= started);
-    let writing = after(0.0).filter(|it| it.0 == "writing" && it.1 < end).map(|it| it.1).last();
+    let writing = after(0.0).filter(|it| it.0 == "writing" && it.1 < end).map(|it| it.1).next_back();
     Some(Takeover { lost, fenced, promoted, started, writing })
 }
 

@@ -76,8 +76,8 @@ impl Checker {
             | Event::Blackout(_)
             | Event::StaleCopy(_)
             | Event::Cut(Link::Cluster)
+            | Event::Script("cuts", _)
             | Event::GuestReboot => {}
-            Event::Script("cuts", _) => {}
             Event::Cut(Link::Second) if before.faults.has(Fault::Cut(Link::Cluster)) => {}
             Event::Shutdown(_) => {
                 let (old, new) = (before.guest.as_ref(), after.guest.as_ref());

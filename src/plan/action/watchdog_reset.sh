@@ -14,16 +14,18 @@ look() {
 	! grep -qs Primary /proc/drbd || echo guests
 }
 
-# In a unit of its own: a test that fails has to put everything back, whatever becomes of hapair.
+# In a unit of its own: a test that fails has to put everything back, whatever becomes of hapair. Its program is on standard input.
 begin() {
-	mkdir -p "${record%/*}" && note begun &&
-		systemd-run --quiet --collect --unit=hapair-watchdog-test sh -c "$(sed 's/\$/$$/g')" sh "$@"
+	mkdir -p "${record%/*}" /run/hapair && cat >/run/hapair/watchdog-test && note begun &&
+		systemd-run --quiet --collect --unit=hapair-watchdog-test sh /run/hapair/watchdog-test "$@"
 }
 
 # SBD can only start together with the cluster, so it is enabled for the boot that follows.
 test_reset() {
-	systemctl is-active --quiet pacemaker && member=true || member=false
-	for unit in pacemaker corosync; do ! systemctl is-active --quiet $unit || systemctl stop $unit; done
+	stopped=
+	for unit in pacemaker corosync hapair-drbd; do
+		! systemctl is-active --quiet $unit || { stopped="$unit $stopped" && systemctl stop $unit; }
+	done
 	if systemctl unmask sbd && systemctl enable sbd && sync; then
 		# GRUB does not replay a journal, and only a freeze empties that.
 		perl -e 'open(my $boot, "<", "/boot") or exit; ioctl($boot, 0xC0045877, 0) and ioctl($boot, 0xC0045878, 0)'
@@ -31,5 +33,5 @@ test_reset() {
 	fi
 	note failed
 	systemctl disable sbd
-	! $member || systemctl start pacemaker
+	for unit in $stopped; do systemctl start "$unit"; done
 }
