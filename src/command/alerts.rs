@@ -26,6 +26,7 @@ use crate::run::failure::refused;
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
+const TURN: &str = include_str!("alerts/turn.sh");
 const RECORD: &str = "/var/lib/hapair/alerts";
 /// After this many seconds without a check of the first node, the second takes over.
 const OVERDUE: i64 = 150;
@@ -110,7 +111,7 @@ pub fn check(setup: &Setup) -> Result<()> {
     if at == At::Second && reachable[At::First] && (now - latest(records).first_node_worked).abs() < OVERDUE {
         return Ok(());
     }
-    let turn = |how: &str| Cmd::write_sh(include_str!("alerts/turn.sh"), [&pair.at(at).name, how]);
+    let turn = |how: &str| Cmd::write_sh(TURN, [&pair.at(at).name, how]);
     // Whoever can't reach the other node is on its own.
     let takes_turns = reachable == [true; 2];
     if takes_turns && pair.at(At::First).exec(&turn(&OVERDUE.to_string())).is_ok_and(|output| output.code == 1) {
@@ -207,6 +208,16 @@ mod tests {
         view.nodes[1].standby = standby;
         node.cluster = Ok(view);
         ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)])
+    }
+
+    #[test]
+    fn only_one_node_has_the_turn_until_it_gives_it_back_or_is_overdue() {
+        use crate::node::{Transport as _, local::Local};
+        let folder = tempfile::tempdir().expect("a folder");
+        let script = TURN.replace("/run/hapair", &folder.path().to_string_lossy());
+        let turn = |words: &str| Local::new().exec(&Cmd::write_sh(&script, words.split(' '))).expect("an output").ok();
+        let asked = ["a 150", "b 150", "b end", "b 150", "a 150", "a end", "b 150", "a 150", "a 0"];
+        assert_eq!(asked.map(turn), [true, false, true, false, true, true, true, false, true]);
     }
 
     #[test]

@@ -1520,6 +1520,10 @@ wait_for 2 60 'grep -q '\'' [0-9A-F]*:1F42 [0-9A-F]*:0000 0A '\'' /proc/net/tcp'
 # To check that it worked: `xl info` shows xen_version, `xl list` shows Domain-0 (Ubuntu 7.10: `xm info`, `xm list`)
 
 
+# === watchdog: Let each node's watchdog reset it once
+# skipped: only with watchdog: set
+
+
 # === drbd-module: Load DRBD's kernel module, now and at boot
 #
 # DRBD does its work in the kernel. The module must exist for the running kernel (under Xen: the one that was booted
@@ -1779,6 +1783,10 @@ on 2 chmod 0600 /root/.ssh/authorized_keys
 on 2 sh -c "$(program host-names)" sh /root/.ssh/known_hosts %2Froot%2F.ssh%2Fknown_hosts "$(program file)" "$(program ssh-trust-2)" "$(look 1 sh -c 'cat /etc/ssh/ssh_host_*_key.pub' sh)" node1 192.0.2.1
 
 # To check that it worked: `ssh -o BatchMode=yes root@node2 uname -n` on node1 prints node2, and the other way round
+
+
+# === witness: Give a third machine a vote
+# skipped: only with witness: set or removed
 
 
 # === messaging: Form the cluster

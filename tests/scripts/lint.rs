@@ -20,6 +20,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "node": { "name": "node1", "number": 0 },
         "peer": { "name": "node2" },
         "drbd": { "volumes": 1000 },
+        "timing": { "fast": true },
     });
     for name in [
         "vm/agent.tera",

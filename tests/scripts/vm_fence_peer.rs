@@ -38,7 +38,7 @@ impl Node {
         let node = Self(tempfile::tempdir().unwrap());
         let path = |name: &str| node.0.path().join(name);
         fs::create_dir(path("bin")).unwrap();
-        let values = json!({ "node": { "name": "node1" }, "peer": { "name": "node2" }, "drbd": { "volumes": 1000 } });
+        let values = json!({ "node": { "name": "node1" }, "peer": { "name": "node2" }, "drbd": { "volumes": 1000 }, "timing": { "fast": false } });
         let text = Templates::load(None).unwrap().render("drbd/vm-fence-peer.tera", &values).unwrap();
         let text = text
             .replace("/proc/drbd", path("drbd").to_str().unwrap())
