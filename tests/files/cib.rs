@@ -151,7 +151,7 @@ const METHODS: [&str; 5] =
 #[test]
 fn pacemaker_reads_the_whole_cib() {
     let tree = Tree::get();
-    for example in METHODS.into_iter().chain(["examples/kvm", "answers/good/kvm-per-vm"]) {
+    for example in METHODS.into_iter().chain(["examples/kvm", "answers/good/kvm-per-vm", "answers/good/witness"]) {
         let answers = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/{example}.yaml"));
         let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
         let folder = tempfile::tempdir().unwrap();

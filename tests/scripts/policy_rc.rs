@@ -13,10 +13,12 @@ fn answer(pacemaker_runs: bool, question: &str) -> Option<i32> {
 #[test]
 fn only_a_running_cluster_is_protected_and_only_from_being_stopped() {
     // As deb-systemd-invoke and invoke-rc.d ask.
-    for question in ["corosync.service restart", "pacemaker.service stop", "--quiet o2cb (restart) 5"] {
+    for question in
+        ["corosync.service restart", "corosync-qdevice stop", "pacemaker.service stop", "--quiet o2cb (restart) 5"]
+    {
         assert_eq!((answer(true, question), answer(false, question)), (Some(101), Some(0)), "{question}");
     }
-    for question in ["pacemaker.service start", "ssh.service restart", "corosync-qdevice restart"] {
+    for question in ["pacemaker.service start", "ssh.service restart", "corosync-notifyd restart"] {
         assert_eq!(answer(true, question), Some(0), "{question}");
     }
 }
