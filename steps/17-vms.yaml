@@ -193,6 +193,15 @@ actions:
       mount: "{{ storage.mount }}"
     when: { layout: ocfs2, messaging: corosync, image: from }
     for: volumes
+  # QEMU writes past the cache. If such a write allocates a block, OCFS2's fdatasync does not commit that, and a power cut within five
+  # seconds loses the write. For a file with the attribute S, the write itself commits it.
+  - command:
+      title: "make OCFS2 commit what is allocated for {{ volume.path }} at once"
+      run: [chattr, +S, "{{ volume.path }}"]
+      unless: [sh, -c, 'flags=$(lsattr "$1") && case ${flags%% *} in *S*) ;; *) false ;; esac', sh, "{{ volume.path }}"]
+      scope: pair
+    when: { layout: ocfs2, hypervisor: kvm, image: [demo, file, from, blank] }
+    for: volumes
 
   - shared-file:
       path: "{{ vm.config }}"

@@ -76,7 +76,7 @@ pub(crate) enum Event {
 /// The scripts that are drawn, and that can be killed.
 const SCRIPTS: [&str; 2] = ["backup", "alerts"];
 /// Those that take too long or change too much for that: only `REPLAY` runs them.
-const PROOFS: [&str; 9] = [
+const PROOFS: [&str; 10] = [
     "backup-guest",
     "backup-faults",
     "backup-schedule",
@@ -86,6 +86,7 @@ const PROOFS: [&str; 9] = [
     "witness",
     "saturation",
     "cuts",
+    "new-blocks",
 ];
 
 /// What the pair of a soak has.

@@ -76,7 +76,7 @@ impl Checker {
             | Event::Blackout(_)
             | Event::StaleCopy(_)
             | Event::Cut(Link::Cluster)
-            | Event::Script("cuts", _)
+            | Event::Script("cuts" | "new-blocks", _)
             | Event::GuestReboot => {}
             Event::Cut(Link::Second) if before.faults.has(Fault::Cut(Link::Cluster)) => {}
             Event::Shutdown(_) => {
