@@ -52,7 +52,7 @@ EITHER = $(REHEARSE) --layout $(LAYOUT)
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
-	backups maintenance release witness cuts saturation
+	backups maintenance release new-blocks witness cuts saturation
 
 .PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test tests test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
@@ -127,6 +127,8 @@ part-web:
 	$(CARGO) test --test program --no-run
 	CARGO="$(CARGO)" SEED=1 EVENTS=1 LAYOUT=drbd-per-vm PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair \
 		unshare --pid --fork --kill-child --mount-proc --wd=$(CURDIR) $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
+part-new-blocks:
+	$(MAKE) soak LAYOUT=ocfs2 REPLAY=new-blocks
 part-witness:
 	$(MAKE) soak REPLAY='witness power-cut:1 power-on:1'
 	$(MAKE) soak WITNESS=levels REPLAY='unplug:1 power-on:1 unplug:2 power-on:2 stale-copy:1'
