@@ -118,6 +118,36 @@ pub fn remove(source: &str, path: &str) -> Result<String> {
     Ok(text)
 }
 
+/// The text without a section of the top level, such as `witness`; the comments above it stay.
+///
+/// # Errors
+/// When there is no such section, or it can't be removed from the text as it is written.
+pub fn remove_section(source: &str, key: &str) -> Result<String> {
+    if source.contains("\r\n") {
+        return with_crlf(source, |text| remove_section(text, key));
+    }
+    let Some(Node { value: Value::Map(entries), at: start, .. }) = tree::parse(source).root else {
+        bail!("there is no `{key}`");
+    };
+    let Some(number) = entries.iter().position(|entry| entry.key == key) else { bail!("there is no `{key}`") };
+    let chars: Vec<char> = source.chars().collect();
+    let (first, after) = (entries[number].at.start, end(&chars, &entries[number].value));
+    let range = match (entries.get(number + 1), number.checked_sub(1)) {
+        _ if chars.get(start.start) != Some(&'{') => {
+            line_start(&chars, first)..chars.len().min(line_end(&chars, after) + 1)
+        }
+        (Some(next), _) => first..next.at.start,
+        (None, Some(before)) => end(&chars, &entries[before].value)..after,
+        (None, None) => first..after,
+    };
+    let text = splice(&chars, range, "");
+    let others = entries.iter().filter(|entry| entry.key != key).map(|entry| (&entry.key, &entry.value));
+    match tree::parse(&text).root.map(|root| root.value) {
+        Some(Value::Map(left)) if left.iter().map(|entry| (&entry.key, &entry.value)).eq(others) => Ok(text),
+        _ => bail!("`{key}` can't be removed from the answers file as it is written; edit the file by hand"),
+    }
+}
+
 /// Edits a text with the line ends of Windows, and gives new lines the same.
 fn with_crlf(source: &str, edit: impl FnOnce(&str) -> Result<String>) -> Result<String> {
     let lines: Vec<&str> = source.split('\n').map(|line| line.trim_end_matches('\r')).collect();

@@ -45,7 +45,7 @@ impl NewWitness {
             return Err(WrongUsage("name the witness: hapair witness add USER@HOST".to_owned()).into());
         }
         // Host key and address of another machine don't apply.
-        let text = if old && self.login.is_some() { edit::remove(text, "witness")? } else { text.to_owned() };
+        let text = if old && self.login.is_some() { edit::remove_section(text, "witness")? } else { text.to_owned() };
         let values = [("ssh", &self.login), ("host_key", &self.host_key), ("address", &self.address)];
         let mut given = values.into_iter().filter_map(|(key, value)| Some((key, value.as_deref()?)));
         given.try_fold(text, |text, (key, value)| edit::set(&text, &format!("witness.{key}"), value))
@@ -109,7 +109,7 @@ pub fn remove(mut setup: Setup, options: &Options<'_>) -> Result<u8> {
     }
     let file = setup.file.clone().context("there is no answers file")?;
     let text = answers_file::text(&file)?;
-    let text = if setup.answers.witness.is_some() { edit::remove(&text, "witness")? } else { text };
+    let text = if setup.answers.witness.is_some() { edit::remove_section(&text, "witness")? } else { text };
     let found = survey(&setup, options)?;
     // SBD has to be gone first, and goes only with a restart of its node.
     if found.has_diskless_sbd {

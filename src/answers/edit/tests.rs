@@ -132,3 +132,17 @@ fn a_list_on_one_line_never_gets_too_long() {
     let text = (1..60).fold("vms: [{ name: a }]\n".to_owned(), add);
     assert!(text.lines().all(|line| line.len() < 2 * LONGEST_LINE), "{text}");
 }
+
+#[test]
+fn a_section_is_removed_in_any_style() {
+    for (source, left) in [
+        ("a: 1\n# why\nwitness:\n  ssh: w # third\n  address: x\nb: 2\n", "a: 1\n# why\nb: 2\n"),
+        ("a: 1\r\nwitness: { ssh: w }\r\n", "a: 1\r\n"),
+        ("a: 1\nwitness:\n  ssh: w", "a: 1\n"),
+        (r#"{"witness": {"ssh": "w"}, "a": 1}"#, r#"{"a": 1}"#),
+        (r#"{"a": 1, "witness": {"ssh": "w"}}"#, r#"{"a": 1}"#),
+    ] {
+        assert_eq!(remove_section(source, "witness").expect("removed"), left);
+    }
+    assert!(remove_section("a: 1\n", "witness").is_err());
+}
