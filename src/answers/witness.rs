@@ -43,6 +43,10 @@ impl Witness {
     }
 }
 
+/// The one conflict that a further answer ends, so the wizard goes on to ask for it.
+pub(super) const NEEDED: &str = "a watchdog without a shared disk needs `witness`: a node resets itself when it has lost quorum, and of two \
+                                 nodes both would; add a witness, or choose another method";
+
 /// What `timing`, `witness` and a watchdog can't be combined with: path and message. `has_section`: there is a `witness`, valid or not.
 pub(super) fn conflicts(answers: &Answers, has_section: bool) -> Vec<(String, String)> {
     let mut found = Vec::new();
@@ -65,9 +69,7 @@ pub(super) fn conflicts(answers: &Answers, has_section: bool) -> Vec<(String, St
         }
     }
     if method.watchdog().is_some() && !has_section {
-        let why = "a watchdog without a shared disk needs `witness`: a node resets itself when it has lost quorum, and of two nodes \
-                   both would; add a witness, or choose another method";
-        refuse(&watchdog, why.to_owned());
+        refuse(&watchdog, NEEDED.to_owned());
     }
     let has_own_timeout = |level: &FencingMethod| matches!(level, FencingMethod::Agent { nodes, .. } if nodes.iter().flatten().any(|(name, _)| name == "pcmk_reboot_timeout"));
     if method.watchdog().is_some() && method.single().iter().any(has_own_timeout) {

@@ -97,7 +97,11 @@ impl Reader<'_> {
         }
         for (path, message) in witness::conflicts(&answers, file.has("witness")) {
             let key = edit::at(root, &path).filter(|_| path != "witness");
+            let missing = message == witness::NEEDED;
             self.problem(key.map_or_else(|| file.place("witness"), |value| value.at), path, message);
+            if let Some(problem) = self.problems.last_mut() {
+                problem.missing = missing;
+            }
         }
         for (index, vm) in answers.vms.iter().enumerate() {
             let path = format!("vms[{index}].tpm");

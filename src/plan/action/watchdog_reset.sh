@@ -31,6 +31,8 @@ test_reset() {
 		perl -e 'open(my $boot, "<", "/boot") or exit; ioctl($boot, 0xC0045877, 0) and ioctl($boot, 0xC0045878, 0)'
 		note armed && sbd -w "$1" -1 "$2" test-watchdog </dev/null
 	fi
+	# sbd leaves it running, and one that is merely slow would reset the node after it has rejoined.
+	printf V >"$1"
 	note failed
 	systemctl disable sbd
 	for unit in $stopped; do systemctl start "$unit"; done
