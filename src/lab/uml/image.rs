@@ -138,7 +138,9 @@ fn pack(folder: &Path, name: &str, interfaces: &str, host_key: &Path, keys: &Key
     if softdog {
         files.push(("etc/modules-load.d/watchdog.conf", "softdog\n".to_owned(), 0o644));
         // This kernel doesn't let a program disarm a watchdog unless it is told to: a clean stop of SBD would reset the machine.
-        files.push(("etc/modprobe.d/watchdog.conf", "options softdog nowayout=0\n".to_owned(), 0o644));
+        // Nor does it come back from a reset in an interrupt; with a command, softdog resets from a kernel thread.
+        let options = "options softdog nowayout=0 soft_reboot_cmd=reset\n";
+        files.push(("etc/modprobe.d/watchdog.conf", options.to_owned(), 0o644));
     }
     for (name, text, mode) in &files {
         let path = folder.join(name);
