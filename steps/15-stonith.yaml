@@ -128,7 +128,9 @@ actions:
     when: { watchdog: set }
 
   - packages:
-      names: "{{ platform.packages.fencing_levels }} {{ fencing_programs }}"
+      names: >-
+        {{ platform.packages.fencing_ipmi }}
+        {% for m in fencing.methods %}{% if m.method == 'agent' %}{{ platform.packages.fencing_levels }} {{ fencing_programs }} {% endif %}{% endfor %}
     when: { fencing: levels }
   - command:
       title: check that the fence agents of the levels know all of their parameters
