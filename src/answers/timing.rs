@@ -22,6 +22,20 @@ pub enum Timing {
 }
 
 impl Timing {
+    /// Seconds after which a silent node is declared lost.
+    pub fn lost_after(self, two_links: bool) -> u64 {
+        let (token, consensus) = self.token_and_consensus(two_links);
+        token + consensus
+    }
+
+    fn token_and_consensus(self, two_links: bool) -> (u64, u64) {
+        match (self, two_links) {
+            (Self::Patient, _) => (10, 12),
+            (Self::Fast, false) => (5, 2),
+            (Self::Fast, true) => (3, 2),
+        }
+    }
+
     #[allow(clippy::trivially_copy_pass_by_ref, reason = "serde calls it")]
     pub(super) fn is_default(&self) -> bool {
         *self == Self::default()
@@ -50,11 +64,7 @@ impl Answers {
     pub fn timeouts(&self) -> Timeouts {
         let (pace, fast) = (self.pace(), self.timing == Timing::Fast);
         let two_links = self.nodes.iter().all(|node| node.second_address.is_some());
-        let (token, consensus) = match (fast, two_links) {
-            (false, _) => (10, 12),
-            (true, false) => (5, 2),
-            (true, true) => (3, 2),
-        };
+        let (token, consensus) = self.timing.token_and_consensus(two_links);
         let method = &self.fencing.method;
         let devices: u64 = method.single().iter().map(FencingMethod::seconds_before_watchdog).sum();
         let boot_wait = if method.watchdog().is_some() { token + consensus + devices + SELF_FENCED + 5 } else { 30 };

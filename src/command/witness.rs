@@ -67,7 +67,7 @@ pub fn add(file: &Path, places: &GlobalOptions, new: &NewWitness, options: &Opti
         state::make(&setup.state)?;
         host_key::settle(&target, host_key.as_deref()).map_err(|lost| unreachable("the witness", &lost))?;
     }
-    let is_switching = !survey(&setup, options)?.has_its_fencing && setup.answers.fencing.method.watchdog().is_some();
+    let is_switching = setup.answers.fencing.method.watchdog().is_some() && !survey(&setup, options)?.has_its_fencing;
     // Nothing counts before the step messaging, so the answers stay as they are if this machine is refused.
     let mut code = steps(&setup, "witness add", Some(&["witness"]), options)?;
     if code != exit::DONE {

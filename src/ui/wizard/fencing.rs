@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::Known;
 use super::question::{Check, Choice, Kind, Question};
 use crate::answers::load::value;
-use crate::answers::no_secret;
+use crate::answers::{Timing, no_secret};
 use crate::pair::device::{bytes, names_one_disk};
 
 const PART: &str = "Fencing";
@@ -72,13 +72,11 @@ pub(super) fn timing(known: &Known<'_>) -> Option<Question> {
         (draft.get("hypervisor.kind").as_deref() == Some("xen"), "busy guests can hold up Xen's dom0"),
         (!two_links, "the only cluster link also carries the mirrors"),
     ];
-    let fast = format!("fast: after {} s", if two_links { 5 } else { 7 });
+    let fast = format!("fast: after {} s", Timing::Fast.lost_after(two_links));
+    let patient = format!("patient: after {} s", Timing::Patient.lost_after(two_links));
     let choices = match doubts.into_iter().find(|(holds, _)| *holds) {
-        None => [
-            (format!("{fast}; fits KVM with two cluster links"), "fast"),
-            ("patient: after 22 s".to_owned(), "patient"),
-        ],
-        Some((_, why)) => [(format!("patient: after 22 s, since {why}"), "patient"), (fast, "fast")],
+        None => [(format!("{fast}; fits KVM with two cluster links"), "fast"), (patient, "patient")],
+        Some((_, why)) => [(format!("{patient}, since {why}"), "patient"), (fast, "fast")],
     };
     let choices = choices.map(|(label, value)| Choice::value(label, KEY, value)).to_vec();
     let why = "The sooner a silent machine is switched off, the sooner its VMs run again; but one that was only held up is switched off too.";
