@@ -27,7 +27,7 @@ actions:
   - packages:
       names: >-
         {{ platform.packages.hypervisor_xen }} {{ platform.packages.drbd }} {{ platform.packages.ocfs2 }}
-        {{ platform.packages.cluster }} {{ platform.packages["fencing_" ~ fencing.method] }} {{ fencing_programs }} {{ platform.packages.tools }}
+        {{ platform.packages.cluster }} {{ fencing_packages }} {{ fencing_programs }} {{ platform.packages.tools }}
     when: { hypervisor: xen }
   - packages:
       names: "{{ platform.packages.hypervisor_kvm }}"

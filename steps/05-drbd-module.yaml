@@ -23,7 +23,7 @@ actions:
   - packages:
       names: >-
         {{ platform.packages.drbd }} {{ platform.packages.ocfs2 }} {{ platform.packages.cluster }}
-        {{ platform.packages["fencing_" ~ fencing.method] }} {{ fencing_programs }} {{ platform.packages.tools }}
+        {{ fencing_packages }} {{ fencing_programs }} {{ platform.packages.tools }}
     when: { hypervisor: [kvm, stand-in] }
   - packages:
       names: "{{ platform.packages.drbd }}"

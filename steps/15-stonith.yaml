@@ -128,9 +128,7 @@ actions:
     when: { watchdog: set }
 
   - packages:
-      names: >-
-        {{ platform.packages.fencing_ipmi }}
-        {% for m in fencing.methods %}{% if m.method == 'agent' %}{{ platform.packages.fencing_levels }} {{ fencing_programs }} {% endif %}{% endfor %}
+      names: "{{ fencing_packages }} {{ fencing_programs }}"
     when: { fencing: levels }
   - command:
       title: check that the fence agents of the levels know all of their parameters

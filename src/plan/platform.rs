@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 
+use crate::answers::FencingMethod;
 use crate::pair::facts::release::{older, release_title, release_value};
 use crate::plan::unique;
 
@@ -100,6 +101,13 @@ impl Platform {
     pub fn packages(&self, purposes: &[&str]) -> Vec<&str> {
         let names = purposes.iter().filter_map(|key| self.value("packages", key)).flat_map(str::split_whitespace);
         unique(names.map(|name| name.split('|').next().unwrap_or(name)))
+    }
+
+    /// The packages of a method's devices, as in the platform's file. SBD for a watchdog is left to its step, which configures it first.
+    pub fn fencing_packages(&self, method: &FencingMethod) -> &str {
+        let has_agent = method.single().iter().any(|level| matches!(level, FencingMethod::Agent { .. }));
+        let name = if method.name() == "levels" && !has_agent { "ipmi" } else { method.name() };
+        self.value("packages", &format!("fencing_{name}")).unwrap_or_default()
     }
 
     /// Further values of this platform that `when` can test, besides messaging and init: the group `choices`.

@@ -101,6 +101,7 @@ impl Source<'_> {
                 "alike": self.found.common_cpu.is_none(),
                 "common_cpu": self.found.common_cpu.clone().unwrap_or_default(),
             },
+            "fencing_packages": self.platform.fencing_packages(&answers.fencing.method),
             "fencing_programs": crate::plan::platform::programs::packages(&answers.fencing.method, self.platform),
             "packages": given(&answers.packages),
             "fencing": fencing::variables(answers),

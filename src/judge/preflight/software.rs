@@ -79,8 +79,7 @@ fn misfits(e: &Evidence<'_>, at: At) -> Vec<(String, &'static str)> {
     let (Some(platform), versions) = (e.platform(), &e.facts[at].software.versions) else { return Vec::new() };
     let translated = platform.choices().any(|choice| choice == ("fence_handler", "translated"));
     let method = &e.answers.fencing.method;
-    let purpose = format!("fencing_{}", method.name());
-    let brought = platform.packages(&[&purpose]).contains(&"python3-pacemaker");
+    let brought = platform.fencing_packages(method).split_whitespace().any(|name| name == "python3-pacemaker");
     let misread = versions.misread_cib().filter(|_| !translated && e.answers.storage.start == Start::Cluster);
     let no_runner = versions.no_runner().filter(|_| !brought && method.uses_plugins());
     let misread = misread.map(|what| (what, RELEASE));
