@@ -38,6 +38,8 @@ pub struct Proof {
     pub date: String,
     /// Seconds from the order, or from cutting the link, until the cluster reported success; `None` if the run ended before that.
     pub seconds: Option<u64>,
+    /// Seconds of those that the devices took; `None` in older records.
+    pub device_seconds: Option<u64>,
     /// Seconds from the order until both nodes were healthy again.
     pub whole_after: Option<u64>,
     /// The victim's boot id before it was switched off.
@@ -62,6 +64,7 @@ impl Proof {
             cut: fields.get("way").is_some_and(|way| way == "cut"),
             date: text("date")?,
             seconds: number("seconds"),
+            device_seconds: number("device-seconds"),
             whole_after: number("whole-after"),
             old_boot: text("old-boot")?,
             new_boot: text("new-boot")?,
@@ -91,6 +94,7 @@ impl Proof {
             ("way", if self.cut { "cut" } else { "order" }),
             ("date", &self.date),
             ("seconds", &number(self.seconds)),
+            ("device-seconds", &number(self.device_seconds)),
             ("whole-after", &number(self.whole_after)),
             ("old-boot", &self.old_boot),
             ("new-boot", &self.new_boot),
@@ -204,6 +208,7 @@ mod tests {
             cut: false,
             date: "2026-11-23T00:40:00Z".to_owned(),
             seconds: Some(24),
+            device_seconds: Some(3),
             whole_after: None,
             old_boot: "aa".to_owned(),
             new_boot: "bb".to_owned(),

@@ -35,4 +35,5 @@ done
 # This comes first, because the victim boots again and must find its peer.
 sh -c "$unlink" sh "$own" >/dev/null
 note "seconds=$took"
+note "device-seconds=$(device_time "$victim" "$began")"
 exit 0

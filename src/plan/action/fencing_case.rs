@@ -436,6 +436,7 @@ impl Observation<'_> {
             cut: field("way") == "cut",
             date: by.now.clone(),
             seconds,
+            device_seconds: field("device-seconds").parse().ok(),
             // A run that was interrupted and resumed later can't tell: it was not watching.
             whole_after: seconds.and(began).map(|began| by.uptime.saturating_sub(began)),
             old_boot: field("old-boot"),

@@ -18,7 +18,7 @@ use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::keep;
 
-const CUT: &str = include_str!("../../pair/fencing/cut.sh");
+const CUT: &str = concat!(include_str!("../../pair/fencing/device_time.sh"), include_str!("../../pair/fencing/cut.sh"));
 /// The script that drills use to cut links, too.
 const LINK: &str = include_str!("../../drill/link.sh");
 const UNLINK: &str = include_str!("../../drill/unlink.sh");

@@ -14,7 +14,8 @@ use crate::pair::fencing::{look, parse};
 
 /// The id of that set.
 pub const SET: &str = "hapair-fencing-delay";
-/// Seconds on top of the device's time: the node with the head start may first have to elect itself controller.
+/// Seconds on top of the device's time: the node with the head start may first have to elect itself controller, and to wait for the
+/// device's monitor.
 const MARGIN: u64 = 4;
 /// By how many seconds the delay may be longer than it need be. Each update measures again, and never gets quite the same.
 const SLACK: u64 = 5;
@@ -42,9 +43,8 @@ impl FencingDelay {
         if self.witness {
             return Some((0, 0));
         }
-        // The time of a proof with the link cut is mostly that of noticing the cut.
         let proofs = At::BOTH.into_iter().flat_map(|at| parse(seen.get(at, 1)).proofs.into_values());
-        let slowest = proofs.filter(|proof| !proof.cut).filter_map(|proof| proof.seconds).max()?;
+        let slowest = proofs.filter_map(|proof| proof.device_seconds).max()?;
         Some((slowest + MARGIN, slowest + MARGIN / 2))
     }
 }
@@ -104,11 +104,12 @@ mod tests {
     use super::*;
     use crate::plan::action::says;
 
-    fn judge(fast: bool, witness: bool, set: Option<u64>, proofs: &[(&str, u64)]) -> String {
+    fn judge(fast: bool, witness: bool, set: Option<u64>, proofs: &[&str]) -> String {
         let set = set.map(|seconds| format!(r#"<s id="{SET}"><nvpair value="{seconds}s"/></s>"#)).unwrap_or_default();
-        let record = |(number, (way, seconds)): (usize, &(&str, u64))| {
-            let fields =
-                format!("victim= by= method= date= old-boot= new-boot= configuration= way={way} seconds={seconds}");
+        let record = |(number, seconds): (usize, &&str)| {
+            let fields = format!(
+                "victim= by= method= date= old-boot= new-boot= configuration= seconds=23 device-seconds={seconds}"
+            );
             fields.split(' ').map(|field| format!("fencing-node{number}.proved {field}\n")).collect::<String>()
         };
         let outputs = [says(format!("<c>{set}</c>")), says(proofs.iter().enumerate().map(record).collect::<String>())];
@@ -121,14 +122,14 @@ mod tests {
 
     #[test]
     fn the_delay_outlasts_the_slowest_device_and_ignores_small_differences() {
-        assert_eq!(judge(true, false, None, &[("order", 2), ("cut", 25)]), "6 s");
-        assert_eq!(judge(true, false, Some(6), &[("order", 2), ("order", 12)]), "16 s");
-        assert_eq!(judge(true, false, Some(6), &[("order", 4), ("order", 1)]), "Satisfied");
-        assert_eq!(judge(true, false, None, &[]), "Satisfied");
-        assert_eq!(judge(true, true, Some(6), &[("order", 2)]), "0 s");
+        assert_eq!(judge(true, false, None, &["2", ""]), "6 s");
+        assert_eq!(judge(true, false, Some(6), &["2", "12"]), "16 s");
+        assert_eq!(judge(true, false, Some(6), &["4", "1"]), "Satisfied");
+        assert_eq!(judge(true, false, None, &["", ""]), "Satisfied");
+        assert_eq!(judge(true, true, Some(6), &["2"]), "0 s");
         // The witness is gone, or the pair is patient again.
-        assert_eq!(judge(true, false, Some(0), &[("order", 2)]), "6 s");
+        assert_eq!(judge(true, false, Some(0), &["2"]), "6 s");
         assert_eq!(judge(true, false, Some(0), &[]), "the usual one");
-        assert_eq!(judge(false, false, Some(6), &[("order", 2)]), "the usual one");
+        assert_eq!(judge(false, false, Some(6), &["2"]), "the usual one");
     }
 }

@@ -16,7 +16,8 @@ use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::keep;
 
-const SHOOT: &str = include_str!("../../pair/fencing/shoot.sh");
+const SHOOT: &str =
+    concat!(include_str!("../../pair/fencing/device_time.sh"), include_str!("../../pair/fencing/shoot.sh"));
 
 /// Fencing levels may try several devices, each for four minutes (`shoot.sh`) plus a fifth of that.
 const LONGEST: Duration = Duration::from_secs(900);
