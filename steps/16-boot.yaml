@@ -103,7 +103,7 @@ actions:
   - command:
       title: keep libvirtd running
       run: [sh, -c, 'systemctl daemon-reload && systemctl start libvirtd virtlogd']
-      unless: [sh, -c, '[ "$(systemctl show --value -p NeedDaemonReload libvirtd.service)" != yes ]']
+      unless: [sh, -c, '[ "$(systemctl show --value -p NeedDaemonReload libvirtd.service)" != yes ] && systemctl is-active --quiet libvirtd']
     when: *awake
 
   # start: script
