@@ -12,6 +12,8 @@ resource r0 {
         cram-hmac-alg sha256;
         shared-secret "no-secret-yet--hapair-install-makes-one--by-hand-40-random-hex-digits";
         verify-alg crc32c;
+        # With the default of 2048 pages no resync gets past 40 MiB/s.
+        max-buffers 20000;
         # A busy node is not a dead one: the default of half a second for an answer to a ping breaks the link between two
         # Primaries whenever one is short of CPU, and that is a split brain. In tenths of a second; all of it stays far
         # below the 60 s after which O2CB gives a node up.
@@ -21,11 +23,13 @@ resource r0 {
     disk {
         # The disk's errors stay on this node: it goes on with the peer's data.
         on-io-error detach;
-        # As fast as the applications leave room for, up to the speed of a gigabit link; and never below 30 % of it, since
-        # until the copy is done there is only one: by default whatever they write slows it down to 250 KiB/s.
-        c-plan-ahead 20;
-        c-max-rate 110M;
-        c-min-rate 33M;
+        # As fast as the VMs leave room for, up to the link's speed; and never below 30 % of it, since until the copy is done there is
+        # only one: by default whatever they write slows it down to 250 KiB/s.
+        c-max-rate 1126400k;
+        c-min-rate 33792k;
+        # With the defaults a resync takes minutes to get up to speed.
+        c-plan-ahead 5;
+        c-fill-target 4M;
     }
     startup {
         wfc-timeout 120;
