@@ -23,6 +23,7 @@ for vm in vm01 vm02; do
 done
 crm_resource --wait
 for vm in vm01 vm02; do
+	cibadmin -D --xpath "//rsc_location[@id='loc-$vm']"
 	crm_resource -r $vm --delete --resource-type primitive
 	crm_resource --wait
 	crm_resource -r $vm --refresh >/dev/null 2>&1 || :
