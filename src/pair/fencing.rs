@@ -38,7 +38,7 @@ pub struct Proof {
     pub date: String,
     /// Seconds from the order, or from cutting the link, until the cluster reported success; `None` if the run ended before that.
     pub seconds: Option<u64>,
-    /// Seconds of those that the devices took; `None` in older records.
+    /// Seconds that the fencing devices themselves took; `None` in older records.
     pub device_seconds: Option<u64>,
     /// Seconds from the order until both nodes were healthy again.
     pub whole_after: Option<u64>,

@@ -44,7 +44,9 @@ impl FencingDelay {
             return Some((0, 0));
         }
         let proofs = At::BOTH.into_iter().flat_map(|at| parse(seen.get(at, 1)).proofs.into_values());
-        let slowest = proofs.filter_map(|proof| proof.device_seconds).max()?;
+        // A device whose proof has no time may be the slower one.
+        let times: Option<Vec<u64>> = proofs.map(|proof| proof.device_seconds).collect();
+        let slowest = times?.into_iter().max()?;
         Some((slowest + MARGIN, slowest + MARGIN / 2))
     }
 }
@@ -122,7 +124,8 @@ mod tests {
 
     #[test]
     fn the_delay_outlasts_the_slowest_device_and_ignores_small_differences() {
-        assert_eq!(judge(true, false, None, &["2", ""]), "6 s");
+        assert_eq!(judge(true, false, None, &["2"]), "6 s");
+        assert_eq!(judge(true, false, Some(6), &["2", ""]), "the usual one");
         assert_eq!(judge(true, false, Some(6), &["2", "12"]), "16 s");
         assert_eq!(judge(true, false, Some(6), &["4", "1"]), "Satisfied");
         assert_eq!(judge(true, false, None, &["", ""]), "Satisfied");
