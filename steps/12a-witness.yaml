@@ -49,6 +49,10 @@ actions:
       path: &unit /etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf
       template: boot/witness.conf.tera
     when: *set
+  - file:
+      path: &wait /etc/systemd/system/corosync-qdevice.service.d/60-hapair.conf
+      template: boot/qdevice.conf.tera
+    when: *set
 
   # Without a witness both nodes have quorum after a cut, and both fence.
   - fencing-delay: { device: "{{ fencing.delayed }}", fast: "{{ timing.fast }}", witness: "false" }
@@ -58,8 +62,9 @@ actions:
       run:
         - sh
         - -c
-        - 'systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice/net/* "$1" && systemctl daemon-reload'
+        - 'systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice/net/* "$@" && systemctl daemon-reload'
         - sh
+        - *wait
         - *unit
       unless: [test, "!", -e, *unit]
     when: *removed
