@@ -128,7 +128,7 @@ actions:
       title: make systemd reload its units
       run: [systemctl, daemon-reload]
       # On a replacement node Pacemaker is still masked. With a drop-in such a unit always asks for a reload, and unmasking does one.
-      unless: [sh, -c, 'case $(systemctl show --value -p LoadState -p NeedDaemonReload pacemaker.service mountdrbd.service hapair-o2net.service) in *loaded?yes*) exit 1 ;; esac']
+      unless: [sh, -c, 'case $(systemctl show --value -p LoadState -p NeedDaemonReload pacemaker.service mountdrbd.service hapair-o2net.service corosync-qdevice.service) in *loaded?yes*) exit 1 ;; esac']
     when: { init: systemd }
     on_rejoin: messaging
   # At shutdown systemd stops each QEMU as soon as this target is down, so it has to be up for Pacemaker to go first.

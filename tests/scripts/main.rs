@@ -13,6 +13,7 @@ mod namespace;
 mod node_record;
 mod o2cb_agent;
 mod policy_rc;
+mod quorum_device;
 mod shared_record;
 mod stand_in;
 mod takeover;
