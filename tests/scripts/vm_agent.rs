@@ -145,6 +145,22 @@ fn a_vm_writes_where_it_runs_and_nowhere_else() {
 }
 
 #[test]
+fn a_takeover_promotes_only_when_drbd_has_given_up_the_old_primary() {
+    let nodes = Nodes::new();
+    let agent = fs::read_to_string(nodes.path("b", "vm")).unwrap();
+    executable::write(&nodes.path("b", "vm"), &agent.replace("now + 1)", "now + 60)"));
+    fs::write(nodes.path("b", "drbd"), " 1: cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----\n")
+        .unwrap();
+    // DRBD notices the loss while the agent sleeps.
+    let sleep = "#!/bin/sh\nsed -i s,/Primary,/Unknown, \"${0%/bin/*}/drbd\"\nexec /bin/sleep \"$1\"\n";
+    executable::write(&nodes.path("b", "bin/sleep"), sleep);
+    let drbdadm = DRBDADM.replace("primary*)\n", "primary*)\n    cut -d ' ' -f 4 \"$own/drbd\" >>\"$own/tried\"\n");
+    executable::write(&nodes.path("b", "bin/drbdadm"), &drbdadm);
+    assert_eq!(nodes.does("b", "start"), (Some(0), String::new()));
+    assert_eq!(fs::read_to_string(nodes.path("b", "tried")).unwrap(), "ro:Secondary/Unknown\n");
+}
+
+#[test]
 fn a_vm_starts_from_the_definition_that_the_cluster_has() {
     const SUM: &str = "2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae"; // of "foo"
     let nodes = Nodes::new();
