@@ -27,7 +27,9 @@ resource r0 {
         # only one: by default whatever they write slows it down to 250 KiB/s.
         c-max-rate 1126400k;
         c-min-rate 33792k;
-        # With the defaults a resync takes minutes to get up to speed.
+        # With the defaults a resync takes minutes to get up to speed. It starts at resync-rate, which is no higher because all
+        # mirrors start at once, and a VM's writes wait behind what is on the way.
+        resync-rate 337920k;
         c-plan-ahead 5;
         c-fill-target 4M;
     }
