@@ -13,7 +13,7 @@ resource r0 {
         shared-secret "no-secret-yet--hapair-install-makes-one--by-hand-40-random-hex-digits";
         verify-alg crc32c;
         # With the default of 2048 pages no resync gets past 40 MiB/s.
-        max-buffers 20000;
+        max-buffers 32000;
         # A busy node is not a dead one: the default of half a second for an answer to a ping breaks the link between two
         # Primaries whenever one is short of CPU, and that is a split brain. In tenths of a second; all of it stays far
         # below the 60 s after which O2CB gives a node up.
