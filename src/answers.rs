@@ -7,6 +7,7 @@
 mod alerts;
 mod backup;
 mod cib;
+pub mod document;
 pub mod edit;
 pub(crate) mod fencing;
 pub mod fields;
@@ -20,6 +21,7 @@ mod origin;
 mod packages;
 mod provisioning;
 pub mod schema;
+pub mod settings;
 mod storage;
 mod timing;
 pub mod tree;

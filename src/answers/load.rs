@@ -6,7 +6,7 @@ mod mend;
 pub(crate) mod net;
 pub(super) mod read;
 mod release;
-mod report;
+pub(super) mod report;
 pub(super) mod repository;
 pub(super) mod secret;
 pub(crate) mod size;
@@ -76,21 +76,38 @@ impl std::error::Error for LoadError {}
 
 /// Loads a file; secrets that it refers to come from the environment and from files relative to it.
 pub fn file(path: &Path, secrets: Secrets) -> Result<Loaded, LoadError> {
+    let (source, is_open) = read(path)?;
+    named(&source, path, secrets, &BTreeMap::new(), is_open)
+}
+
+/// The text of a file, and whether other users can read it. It is read once, so it may be a pipe.
+pub fn read(path: &Path) -> Result<(String, bool), LoadError> {
     let io = |error| LoadError::Io(path.to_owned(), error);
     let file = File::open(path).map_err(io)?;
     let open = others_can_read(&file.metadata().map_err(io)?);
     let mut bytes = Vec::new();
     // One byte more than allowed is enough to see that the file is too large.
     file.take(tree::LIMIT as u64 + 1).read_to_end(&mut bytes).map_err(io)?;
-    let base = path.parent().unwrap_or(Path::new("."));
     let source = match encoding::decode(&bytes) {
         Ok(source) => source,
         // The limit cut a character in two. The file is too large anyway, and its size is all that is reported.
         Err(valid) if bytes.len() > tree::LIMIT && valid + 4 > bytes.len() => " ".repeat(bytes.len()).into(),
         Err(valid) => return Err(LoadError::Problems(binary(path, &bytes, valid))),
     };
-    let references = References { secrets, env: &environment, base, kept: &BTreeMap::new() };
-    load(&source, path, references, open).map_err(LoadError::Problems)
+    Ok((source.into_owned(), open))
+}
+
+/// Loads a text as if it were the file `path`. What it names comes from `kept`, by `PATH` or `env:NAME`, before it is looked for on this
+/// machine. `is_open`: other users can read the text.
+pub fn named(
+    source: &str,
+    path: &Path,
+    secrets: Secrets,
+    kept: &BTreeMap<String, Secret>,
+    is_open: bool,
+) -> Result<Loaded, LoadError> {
+    let references = References { secrets, env: &environment, base: path.parent().unwrap_or(Path::new(".")), kept };
+    load(source, path, references, is_open).map_err(LoadError::Problems)
 }
 
 /// Loads a text. `name` is its name in messages, `base` the folder to which `file:PATH` is relative.

@@ -16,7 +16,7 @@ use crate::encoding;
 const LIMIT: u64 = 64 * 1024;
 
 /// Prefix of a secret from the environment.
-pub(super) const ENV: &str = "env:";
+pub(in crate::answers) const ENV: &str = "env:";
 
 /// Whether a text refers to a secret instead of being one.
 pub(super) fn is_reference(text: &str) -> bool {
@@ -30,7 +30,7 @@ pub(in crate::answers) struct References<'a> {
     pub(in crate::answers) env: &'a dyn Fn(&str) -> Option<String>,
     /// The folder of the answers file.
     pub(in crate::answers) base: &'a Path,
-    /// The contents of files that have not been written yet, by PATH.
+    /// What is not to be looked for on this machine, by `PATH` or `env:NAME`: files that have not been written yet, or the pair's copies.
     pub(in crate::answers) kept: &'a BTreeMap<String, Secret>,
 }
 
@@ -46,7 +46,8 @@ impl References<'_> {
             if self.secrets == Secrets::Leave {
                 return Ok((Secret::new(text), None));
             }
-            Zeroizing::new((self.env)(name).ok_or_else(|| {
+            let kept = self.kept.get(text).map(|kept| kept.reveal().to_owned());
+            Zeroizing::new(kept.or_else(|| (self.env)(name)).ok_or_else(|| {
                 format!(
                     "the environment variable {name} is not set; run `export {name}=...` before hapair, or \
                      use a file with file:PATH"

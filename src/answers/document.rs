@@ -1,0 +1,163 @@
+//! The answers as their author wrote them, together with the secrets and small files that they name. Unlike a file, this is complete
+//! on any machine.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::Result;
+
+use super::load::{self, report, secret::ENV};
+use super::settings::{Change, Settings};
+use super::{MASK, Secret, edit, tree};
+
+/// The contents of what answers name, by `PATH` or `env:NAME`.
+pub type Named = BTreeMap<String, Secret>;
+
+/// A text of answers, and what it names.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub struct Document {
+    /// With its comments, and with the secrets that are written in it.
+    pub text: String,
+    /// Lacks what could not be read.
+    pub named: Named,
+}
+
+impl std::fmt::Debug for Document {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.masked())
+    }
+}
+
+/// What a name stands for on this machine; `base` is the folder of the answers file.
+pub fn read_named(name: &str, base: &Path) -> Option<Secret> {
+    match name.strip_prefix(ENV) {
+        Some(variable) => std::env::var(variable).ok().map(Secret::new),
+        None => load::small_text(name, base).ok().map(Secret::new),
+    }
+}
+
+impl Document {
+    /// The text with whatever `find` returns for each name in it.
+    pub fn new(text: &str, find: impl Fn(&str) -> Option<Secret>) -> Self {
+        let settings = Settings::of(text, &Named::new());
+        let names = settings.iter().filter_map(|setting| setting.name());
+        Self { text: text.to_owned(), named: names.filter_map(|name| Some((name.to_owned(), find(name)?))).collect() }
+    }
+
+    /// Its keys and values.
+    pub fn settings(&self) -> Settings {
+        Settings::of(&self.text, &self.named)
+    }
+
+    /// The text with a mask in place of each secret.
+    pub fn masked(&self) -> String {
+        let source = self.text.trim_start_matches('\u{feff}');
+        tree::parse(source).root.map(|root| report::with_masks(source, &root)).unwrap_or_default()
+    }
+
+    /// An edited copy of [`Document::masked`], with the secrets back where the masks are left.
+    ///
+    /// # Errors
+    /// When a mask has moved to a key that had no secret.
+    pub fn unmask(&self, edited: &str) -> Result<String> {
+        let (own, mut text) = (self.settings(), edited.to_owned());
+        for masked in Settings::of(edited, &Named::new()).iter().filter(|setting| setting.written == MASK) {
+            // An alias follows its anchor.
+            if edit::find(&text, &masked.path).is_some_and(|node| node.origin.is_some()) {
+                continue;
+            }
+            let Some(secret) = own.get(&masked.key) else {
+                anyhow::bail!(
+                    "`{}` is {MASK}, which only stands for a secret that is unchanged; give its value",
+                    masked.key
+                );
+            };
+            text = edit::set(&text, &masked.path, &secret.written)?;
+        }
+        Ok(text)
+    }
+
+    /// The same with the logins of `own`, which are a matter of the machine that hapair runs on. A host key that the pair knows stays: the
+    /// node may have been replaced.
+    ///
+    /// # Errors
+    /// When the text can't be edited.
+    pub fn with_logins(&self, own: &Settings) -> Result<Self> {
+        let (theirs, mut text) = (self.settings(), self.text.clone());
+        let address = |settings: &Settings| settings.get("witness.address").map(|it| it.written.clone());
+        for login in own.iter().filter(|setting| setting.is_login) {
+            let is_same_machine = !login.key.starts_with("witness.")
+                || (address(own), true) == (address(&theirs), theirs.get("witness.ssh").is_some());
+            let stays =
+                theirs.get(&login.key).is_some_and(|it| it.written == login.written || it.key.ends_with("host_key"));
+            if is_same_machine && !stays {
+                text = edit::set(&text, &login.path, &login.written)?;
+            }
+        }
+        Ok(Self { text, named: self.named.clone() })
+    }
+
+    /// The same with the changes that `own` has made, and those of them that can't be made here.
+    pub fn with_changes<'a>(&self, own: &Self, changes: Vec<Change<'a>>) -> (Self, Vec<Change<'a>>) {
+        let (mut merged, mut left) = (self.clone(), Vec::new());
+        let wanted = own.settings();
+        for change in changes {
+            match change.apply(&merged.text, &wanted) {
+                Some(text) => {
+                    merged.text = text;
+                    let name = change.new.and_then(|setting| setting.name());
+                    merged.named.extend(name.and_then(|name| Some((name.to_owned(), own.named.get(name)?.clone()))));
+                }
+                None => left.push(change),
+            }
+        }
+        (merged, left)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = "cluster: web # ours\nfencing:\n  method: ipmi\n  node1: { user: a, password: &pw 'it''s • x', address: h }\n  \
+                        node2:\n    password: *pw\nbackup:\n  password: file:restic\nalerts: { webhook: \"https://h/T0/x\" }\n";
+
+    fn document(text: &str) -> Document {
+        Document::new(text, |name| Some(Secret::new(format!("content of {name}"))))
+    }
+
+    #[test]
+    fn secrets_are_masked_and_come_back_after_an_edit() {
+        let own = document(TEXT);
+        let masked = own.masked();
+        assert!(!masked.contains("it''s") && !masked.contains("T0"), "{masked}");
+        assert!(
+            masked.contains("address: h }") && masked.contains("# ours") && masked.contains("file:restic"),
+            "{masked}"
+        );
+        let back = document(&own.unmask(&masked.replace("user: a", "user: b")).expect("a text"));
+        let (before, after) = (own.settings(), back.settings());
+        let changed: Vec<String> = before.changes(&after).iter().map(ToString::to_string).collect();
+        assert_eq!(changed, ["fencing.node1.user: a -> b"]);
+        let moved = own.unmask(&masked.replace("webhook", "heartbeat")).expect_err("no such secret");
+        assert!(moved.to_string().contains("alerts.heartbeat"), "{moved}");
+    }
+
+    #[test]
+    fn it_has_what_the_text_names_and_nothing_else() {
+        let text = "backup: { password: env:KEY, repository: /mnt }\nvms:\n- { name: a, definition: a.xml, from: 'file:/disk' }\n\
+                    - { name: b, cloud_init: { user_data: ~/b.yaml } }\n";
+        assert_eq!(document(text).named.keys().collect::<Vec<_>>(), ["a.xml", "env:KEY", "~/b.yaml"]);
+    }
+
+    #[test]
+    fn a_workstation_keeps_its_logins_and_learns_new_host_keys() {
+        let pair = document("nodes:\n- { name: a, ssh: local }\n- { name: b, ssh: root@b, host_key: new }\n");
+        let own = document(
+            "nodes:\n- { name: a, ssh: me@a, host_key: own }\n- { name: b, ssh: me@b, host_key: old }\nwitness: { ssh: w, host_key: k }\n",
+        );
+        let merged = pair.with_logins(&own.settings()).expect("a text").settings();
+        let values: Vec<&str> = merged.iter().filter(|it| it.is_login).map(|it| it.written.as_str()).collect();
+        assert_eq!(values, ["me@a", "own", "me@b", "new"]);
+    }
+}

@@ -1,0 +1,239 @@
+//! The keys and values of a text of answers, to compare two versions whatever their layout and comments.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use super::document::Named;
+use super::load::{report, secret::ENV};
+use super::tree::{self, Node, Value};
+use super::{MASK, Secret, edit};
+
+/// The lists whose items are told apart by a key, since their positions shift.
+const NAMED_BY: [(&str, &str); 2] = [("vms", "name"), ("networks", "bridge")];
+
+/// One key with its value.
+#[derive(Clone)]
+pub struct Setting {
+    /// The same in every version: `vms[web].memory`.
+    pub key: String,
+    /// Where it is in this text: `vms[2].memory`.
+    pub path: String,
+    /// As it is written, without quotes.
+    pub written: String,
+    /// It says how one workstation reaches a machine, and nothing about the pair.
+    pub is_login: bool,
+    is_secret: bool,
+    /// The content of what it names.
+    content: Option<Secret>,
+}
+
+impl Setting {
+    /// The file or the variable that it names: `PATH` or `env:NAME`.
+    pub fn name(&self) -> Option<&str> {
+        if self.key.starts_with("vms[") {
+            return [".definition", ".user_data"].iter().any(|end| self.key.ends_with(end)).then_some(&self.written);
+        }
+        self.written.strip_prefix("file:").or(self.written.starts_with(ENV).then_some(&self.written))
+    }
+
+    /// What has to be written for it to name this file.
+    pub fn naming(&self, file: &str) -> String {
+        if self.key.starts_with("vms[") { file.to_owned() } else { format!("file:{file}") }
+    }
+
+    /// Where a password is kept makes no difference to the pair.
+    fn value(&self) -> &str {
+        self.content.as_ref().map_or(&self.written, Secret::reveal)
+    }
+
+    fn shown(&self) -> &str {
+        if self.is_secret { MASK } else { &self.written }
+    }
+}
+
+/// All settings of a text, in its order.
+#[derive(Clone, Default)]
+pub struct Settings {
+    all: Vec<Setting>,
+    by_key: BTreeMap<String, usize>,
+}
+
+/// A key that differs between two versions.
+#[derive(Clone, Copy)]
+pub struct Change<'a> {
+    /// As [`Setting::key`].
+    pub key: &'a str,
+    /// `None` if it is added.
+    pub old: Option<&'a Setting>,
+    /// `None` if it is removed.
+    pub new: Option<&'a Setting>,
+}
+
+impl Settings {
+    /// Empty for a text that is no YAML.
+    pub fn of(text: &str, named: &Named) -> Self {
+        let Some(root) = tree::parse(text.trim_start_matches('\u{feff}')).root else { return Self::default() };
+        let secrets: BTreeSet<usize> = report::secret_places(&root).iter().map(|at| at.start).collect();
+        // Without `address`, the witness's login also says where the nodes reach it.
+        let has_address = edit::at(&root, "witness.address").is_some();
+        let mut all = Vec::new();
+        leaves(&root, "", "", &mut |key, path, node, written| {
+            let is_login = match key.rsplit_once('.') {
+                Some((owner, "ssh" | "host_key")) if owner.starts_with("nodes[") => true,
+                Some(("witness", last)) => last == "host_key" || (last == "ssh" && has_address),
+                _ => false,
+            };
+            let is_secret = secrets.contains(&node.origin.unwrap_or(node.at).start);
+            let (key, path, written) = (key.to_owned(), path.to_owned(), written.to_owned());
+            let mut setting = Setting { key, path, written, is_login, is_secret, content: None };
+            setting.content = setting.name().and_then(|name| named.get(name).cloned());
+            all.push(setting);
+        });
+        Self { by_key: all.iter().enumerate().map(|(index, it)| (it.key.clone(), index)).collect(), all }
+    }
+
+    /// In the order of the text.
+    pub fn iter(&self) -> impl Iterator<Item = &Setting> {
+        self.all.iter()
+    }
+
+    /// By [`Setting::key`].
+    pub fn get(&self, key: &str) -> Option<&Setting> {
+        self.by_key.get(key).map(|index| &self.all[*index])
+    }
+
+    /// Whether both have the same value for a key, or neither has it.
+    pub fn agrees(&self, other: &Self, key: &str) -> bool {
+        self.get(key).map(Setting::value) == other.get(key).map(Setting::value)
+    }
+
+    /// What is different in `next`, apart from logins. Removals come first.
+    pub fn changes<'a>(&'a self, next: &'a Self) -> Vec<Change<'a>> {
+        let removed = self.iter().filter(|it| next.get(&it.key).is_none());
+        let differing = removed.chain(next.iter()).filter(|it| !it.is_login && !self.agrees(next, &it.key));
+        differing.map(|it| Change { key: &it.key, old: self.get(&it.key), new: next.get(&it.key) }).collect()
+    }
+
+    /// Whether it has this section, VM or network; see [`Change::part`].
+    pub fn has_part(&self, wanted: &str) -> bool {
+        self.path_of_part(wanted).is_some()
+    }
+
+    /// Where a section, a VM or a network is in this text: `vms[2]` for `vms[web]`.
+    fn path_of_part(&self, wanted: &str) -> Option<&str> {
+        self.iter().find(|it| part(&it.key) == wanted).map(|it| part(&it.path))
+    }
+}
+
+/// The section, VM or network that a key or a path belongs to.
+fn part(key: &str) -> &str {
+    let end = if key.split('.').next().is_some_and(|first| first.contains('[')) {
+        key.find(']').map(|at| at + 1)
+    } else {
+        key.find('.')
+    };
+    &key[..end.unwrap_or(key.len())]
+}
+
+fn leaves(node: &Node, key: &str, path: &str, found: &mut dyn FnMut(&str, &str, &Node, &str)) {
+    match &node.value {
+        Value::Scalar(text) => found(key, path, node, text),
+        Value::Map(entries) => {
+            let join =
+                |parent: &str, last: &str| if parent.is_empty() { last.to_owned() } else { format!("{parent}.{last}") };
+            for entry in entries {
+                leaves(&entry.value, &join(key, &entry.key), &join(path, &entry.key), found);
+            }
+        }
+        Value::List(items) => {
+            let named_by = NAMED_BY.iter().find(|(list, _)| *list == key);
+            for (index, item) in items.iter().enumerate() {
+                let name = match named_by.and_then(|(_, by)| edit::at(item, by)) {
+                    Some(Node { value: Value::Scalar(name), .. }) => name.clone(),
+                    _ => index.to_string(),
+                };
+                leaves(item, &format!("{key}[{name}]"), &format!("{path}[{index}]"), found);
+            }
+        }
+        Value::Null | Value::Flawed => {}
+    }
+}
+
+impl Change<'_> {
+    /// Another text with this change, if it can be made there. `wanted` are all settings of the version that has it.
+    pub(super) fn apply(&self, text: &str, wanted: &Settings) -> Option<String> {
+        let (there, own) = (Settings::of(text, &Named::new()), part(self.key));
+        let Some(new) = self.new else {
+            return match there.path_of_part(own) {
+                _ if there.get(self.key).is_none() => Some(text.to_owned()),
+                Some(path) if wanted.path_of_part(own).is_none() && path.ends_with(']') => {
+                    edit::remove(text, path).ok()
+                }
+                Some(path) if wanted.path_of_part(own).is_none() => edit::remove_section(text, path).ok(),
+                _ => None,
+            };
+        };
+        let place = match (there.path_of_part(own), own.split_once('[')) {
+            (Some(path), _) => path.to_owned(),
+            (None, None) => own.to_owned(),
+            (None, Some((list, _))) => {
+                let items: BTreeSet<&str> =
+                    there.iter().map(|it| part(&it.path)).filter(|it| it.starts_with(&format!("{list}["))).collect();
+                format!("{list}[{}]", items.len())
+            }
+        };
+        edit::set(text, &format!("{place}{}", &self.key[own.len()..]), &new.written).ok()
+    }
+
+    /// The section, VM or network that it is in.
+    pub fn part(&self) -> &str {
+        part(self.key)
+    }
+}
+
+/// Without secrets.
+impl fmt::Display for Change<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let key = self.key;
+        match (self.old.map(Setting::shown), self.new.map(Setting::shown)) {
+            (Some(old), Some(new)) if old == new => write!(f, "{key}: {new} (its content has changed)"),
+            (Some(old), Some(new)) => write!(f, "{key}: {old} -> {new}"),
+            (None, new) => write!(f, "{key}: {} (added)", new.unwrap_or_default()),
+            (Some(old), None) => write!(f, "{key}: {old} (removed)"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn changes(old: &str, new: &str) -> Vec<String> {
+        let named: Named = [("a", "same"), ("env:B", "same"), ("c", "other")]
+            .map(|(name, text)| (name.to_owned(), Secret::new(text)))
+            .into();
+        Settings::of(old, &named).changes(&Settings::of(new, &named)).iter().map(ToString::to_string).collect()
+    }
+
+    #[test]
+    fn layout_order_logins_and_the_place_of_a_secret_are_no_changes() {
+        let old =
+            "nodes: [{name: a, ssh: local}]\nvms: [{name: x, memory: 1G}, {name: y}]\nbackup: {password: 'file:a'}\n";
+        let new = "\u{feff}# note\r\nbackup:\r\n  password: env:B\r\nvms:\r\n- name: y\r\n- memory: '1G'\r\n  name: x\r\nnodes:\r\n- {name: a, ssh: me@a, host_key: k}\r\nnetworks: []\r\n";
+        assert_eq!(changes(old, new), [""; 0]);
+    }
+
+    #[test]
+    fn changes_name_their_vm_and_no_secret() {
+        let old = "vms: [{name: x}, {name: y, memory: 1G}]\nbackup: {password: one}\nalerts: {webhook: 'file:a'}\n";
+        let new = "vms: [{name: y, memory: 2G, prefer: a}]\nbackup: {password: two}\nalerts: {webhook: 'file:c'}\n";
+        let expected = [
+            "vms[x].name: x (removed)",
+            "vms[y].memory: 1G -> 2G",
+            "vms[y].prefer: a (added)",
+            "backup.password: ******** (its content has changed)",
+            "alerts.webhook: file:a -> file:c",
+        ];
+        assert_eq!(changes(old, new), expected);
+    }
+}
