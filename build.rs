@@ -1,20 +1,40 @@
 //! Rebuilds when a step, a template or a page is added or removed: the folders are embedded in the binary, and
-//! the embedding macro alone does not notice a new file. Gives `--version` its words.
+//! the embedding macro alone does not notice a new file. Gives `--version` its words, and `hapair build` those by which
+//! two builds are compared.
 
 // Built before there is a node or a transport.
 #![allow(clippy::disallowed_methods)]
 
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::path::Path;
 use std::process::Command;
 
 fn main() {
     println!("cargo::rerun-if-changed=steps");
     println!("cargo::rerun-if-changed=templates");
-    println!("cargo::rerun-if-changed=src/web");
+    println!("cargo::rerun-if-changed=src");
+    println!("cargo::rerun-if-changed=Cargo.lock");
     println!("cargo::rerun-if-changed=build.rs");
     let version = std::env::var("CARGO_PKG_VERSION").unwrap_or_default();
     let words = commit().map_or_else(|| version.clone(), |commit| format!("{version} ({commit})"));
     println!("cargo::rustc-env=HAPAIR_VERSION={words}");
+    let time = Path::new(".git").exists().then(|| git(&["log", "-1", "--format=%ct"])).flatten();
+    let mut hash = DefaultHasher::new();
+    std::env::var("PROFILE").unwrap_or_default().hash(&mut hash);
+    for path in ["src", "steps", "templates", "Cargo.lock"] {
+        add(Path::new(path), &mut hash);
+    }
+    println!("cargo::rustc-env=HAPAIR_BUILD={version} {} {:016x}", time.as_deref().unwrap_or("0"), hash.finish());
+}
+
+/// Hashes a file, or all in a folder.
+fn add(path: &Path, hash: &mut DefaultHasher) {
+    let mut inside: Vec<_> = path.read_dir().into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+    inside.sort();
+    (path, std::fs::read(path).ok()).hash(hash);
+    for path in inside {
+        add(&path, hash);
+    }
 }
 
 /// The commit that a release is built from, with `-dirty` where a file differs from it; `None` where that can't be told: in an
@@ -24,9 +44,7 @@ fn commit() -> Option<String> {
     if std::env::var("PROFILE").ok()? != "release" || !Path::new(".git").exists() {
         return None;
     }
-    for path in ["src", "Cargo.toml", "Cargo.lock"] {
-        println!("cargo::rerun-if-changed={path}");
-    }
+    println!("cargo::rerun-if-changed=Cargo.toml");
     // The log of HEAD grows with each commit, HEAD itself only with another branch.
     for name in ["HEAD", "logs/HEAD"] {
         let path = git(&["rev-parse", "--git-path", name])?;

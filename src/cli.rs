@@ -3,6 +3,7 @@
 pub mod alerts;
 pub mod backup;
 pub mod completions;
+pub mod config;
 pub mod man;
 pub mod node;
 pub mod order;
@@ -63,7 +64,7 @@ pub struct Cli {
 /// The answers file of a command that needs one; see [`crate::command::answers_file`].
 #[derive(Debug, Clone, Args)]
 pub struct AnswersArg {
-    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml]
+    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the pair's own]
     #[arg(long, value_name = "FILE")]
     pub answers: Option<PathBuf>,
 }
@@ -71,7 +72,7 @@ pub struct AnswersArg {
 /// Arguments of `install`; they also work without the word `install`.
 #[derive(Debug, Clone, Args)]
 pub struct InstallArgs {
-    /// The answers file [default of `install`: $HAPAIR_ANSWERS, then ./hapair.yaml]
+    /// The answers file [default of `install`: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the pair's own]
     #[arg(long, value_name = "FILE")]
     pub answers: Option<PathBuf>,
     /// When hapair runs on one of the nodes (`ssh: local`): continue automatically after that node reboots into Xen, and after the
@@ -103,7 +104,7 @@ pub struct RunArgs {
 /// Arguments of the operations on a running pair.
 #[derive(Debug, Clone, Args)]
 pub struct OperationArgs {
-    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml]
+    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the pair's own]
     #[arg(long, value_name = "FILE", global = true)]
     pub answers: Option<PathBuf>,
     /// Output format
@@ -227,6 +228,17 @@ pub enum Command {
         /// How to serve it
         #[command(flatten)]
         options: web::Options,
+    },
+    /// Show, edit or export the answers that the pair keeps
+    ///
+    /// Both nodes keep them, with every earlier revision.
+    Config {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// What to do
+        #[command(subcommand)]
+        order: config::ConfigCommand,
     },
     /// Manage VMs: add, change, start, stop, move, snapshot
     ///
@@ -382,6 +394,9 @@ pub enum Command {
     Rehearse(lab::Options),
     /// Print the JSON Schema of the answers file
     Schema,
+    /// Print what tells this build from others
+    #[command(hide = true)]
+    Build,
     /// Print the completion script for a shell
     #[command(hide = true)]
     Completions {

@@ -5,6 +5,7 @@ pub mod answers_file;
 pub mod ask;
 pub mod backup;
 pub mod check;
+pub mod config;
 pub mod consent;
 pub mod drill;
 pub mod explain;
@@ -74,11 +75,11 @@ pub fn say(text: &str) {
     let _ = writeln!(std::io::stderr(), "{}", harmless(text));
 }
 
-/// The command line as it was typed, for the user to repeat; `--answers` is added if it was not given.
-pub fn typed(answers: &std::path::Path) -> String {
+/// The command line as it was typed, for the user to repeat; `--answers` is added for a file that no option has named.
+pub fn typed(source: &crate::run::config::Source) -> String {
     let mut words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
-    if !words.iter().any(|word| word == "--answers" || word.starts_with("--answers=")) {
-        words.extend(["--answers".to_owned(), answers.display().to_string()]);
+    if source.file().is_some() && !words.iter().any(|word| word == "--answers" || word.starts_with("--answers=")) {
+        words.extend(source.options());
     }
     if let Some(program) = words.first_mut() {
         "hapair".clone_into(program);

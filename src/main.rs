@@ -3,9 +3,11 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use anyhow::Context as _;
 use hapair::answers::load::{LoadError, Secrets};
 use hapair::cli::alerts::AlertsCommand;
 use hapair::cli::backup::BackupCommand;
+use hapair::cli::config::ConfigCommand;
 use hapair::cli::node::NodeRequest;
 use hapair::cli::witness::WitnessCommand;
 use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
@@ -18,9 +20,10 @@ use hapair::exit::WrongUsage;
 use hapair::lab;
 use hapair::plan::step::Catalog;
 use hapair::run::cancel::Cancel;
+use hapair::run::config::Source;
 use hapair::run::failure::Failure;
 use hapair::run::lock;
-use hapair::run::setup::{GlobalOptions, Setup};
+use hapair::run::setup::{GlobalOptions, Purpose, Setup};
 use hapair::ui::report::Format;
 
 fn main() -> ExitCode {
@@ -58,40 +61,43 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
     let places = cli.places;
     let Some(command) = cli.command else {
         let InstallArgs { answers, continue_after_reboot, run } = cli.install;
-        let Some(answers) = answers else {
+        if answers.is_none() && places.hosts.is_empty() {
             if run.dry_run || continue_after_reboot || run.skip_fencing_proof.is_some() || run.format != Format::Text {
                 let why = "--dry-run, --continue-after-reboot, --skip-fencing-proof and --format json are for an install from an answers file, not for the wizard: add --answers FILE";
                 return Err(WrongUsage(why.to_owned()).into());
             }
             may_ignore(&run.ignore)?;
             return ask::run(None, &places, &Then::Install { ignore: run.ignore });
-        };
-        return install(&answers, places, run, continue_after_reboot, None);
+        }
+        return install(&needed(answers, &places, "install")?, places, run, continue_after_reboot, None);
     };
+    if !places.hosts.is_empty() && matches!(command, Command::Ask { .. } | Command::Rehearse(_)) {
+        return Err(WrongUsage("--host is for a pair that is installed; leave it out".to_owned()).into());
+    }
     match command {
         Command::Ask { answers } => ask::run(answers.as_deref(), &places, &Then::Save),
         Command::Install(InstallArgs { answers, continue_after_reboot, run }) => {
-            install(&needed(answers, "install")?, places, run, continue_after_reboot, None)
+            install(&needed(answers, &places, "install")?, places, run, continue_after_reboot, None)
         }
         Command::Step { id, answers, with_needs, run } => {
             command::step::known(&Catalog::load(places.steps_dir.as_deref())?, &id)?;
-            install(&needed(answers.answers, "step")?, places, run, false, Some((id, with_needs)))
+            install(&needed(answers.answers, &places, "step")?, places, run, false, Some((id, with_needs)))
         }
         Command::Check { answers, ignore } => {
             may_ignore(&ignore)?;
-            let mut setup = load(&needed(answers.answers, "check")?, places)?;
+            let mut setup = load_for(Purpose::Propose, &needed(answers.answers, &places, "check")?, places)?;
             setup.ignore = ignore;
             command::check::run(&setup)
         }
         Command::Plan { answers, step, offline, format } => {
-            let answers = needed(answers.answers, "plan")?;
-            let setup = if offline { Setup::load(&answers, places, Secrets::Leave)? } else { load(&answers, places)? };
+            let source = needed(answers.answers, &places, "plan")?;
+            let setup = if offline { as_it_is(&source, places)? } else { load_for(Purpose::Propose, &source, places)? };
             warn(&setup);
             command::plan::run(&setup, &command::plan::Options { step, offline, format })?;
             Ok(exit::DONE)
         }
         Command::Render { answers, out } => {
-            let setup = Setup::load(&needed(answers.answers, "render")?, places, Secrets::Leave)?;
+            let setup = as_it_is(&needed(answers.answers, &places, "render")?, places)?;
             warn(&setup);
             let count = command::render::run(&setup, &out)?;
             say(&format!("{count} files in {}", out.display()));
@@ -101,32 +107,44 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             );
             Ok(exit::DONE)
         }
-        Command::Steps { answers: None } => print(&command::steps::list(&Catalog::load(places.steps_dir.as_deref())?)),
-        Command::Steps { answers: Some(answers) } => {
-            print(&command::steps::text(&command::steps::states(&load(&answers, places)?)?))
+        Command::Steps { answers: None } if places.hosts.is_empty() => {
+            print(&command::steps::list(&Catalog::load(places.steps_dir.as_deref())?))
+        }
+        Command::Steps { answers } => {
+            print(&command::steps::text(&command::steps::states(&load(&needed(answers, &places, "steps")?, places)?)?))
         }
         Command::Explain { id, answers } => {
-            let setup = match answers {
-                Some(answers) => Setup::load(&answers, places, Secrets::Leave)?,
-                None => Setup::new(lab::mapping::tutorial(), places)?,
+            let setup = if answers.is_none() && places.hosts.is_empty() {
+                Setup::new(lab::mapping::tutorial(), places)?
+            } else {
+                as_it_is(&needed(answers, &places, "explain")?, places)?
             };
             print(&command::explain::page(setup, &id)?)
         }
         Command::Status { answers, format, watch, health } => {
-            let setup = load(&needed(answers.answers, "status")?, places)?;
+            let setup = load(&needed(answers.answers, &places, "status")?, places)?;
             let watch = watch.map(std::time::Duration::from_secs);
             let options = command::status::Options { format, watch, health_only: health };
             command::status::run(&setup, options)
         }
-        Command::Web { answers, options } => hapair::web::run(&needed(answers.answers, "web")?, places, options),
+        Command::Web { answers, options } => {
+            hapair::web::run(&needed(answers.answers, &places, "web")?, places, options)
+        }
+        Command::Config { args, order } => config(&args, places, order),
         Command::Vm { args, ignore, order } => {
-            let answers = needed(args.answers.clone(), "vm")?;
+            let source = needed(args.answers.clone(), &places, "vm")?;
             if let Some((vm, edit, confirm)) = order.described()? {
                 may_ignore(&ignore)?;
-                let setup = Setup { ignore, ..load(&answers, places)? };
-                return operate(&answers, &args, confirm, |how| command::vm::described::run(&setup, &vm, &edit, how));
+                let setup = Setup { ignore, ..load(&source, places)? };
+                return operate(&source, &args, confirm, |how| command::vm::described::run(&setup, &vm, &edit, how));
             }
-            let setup = load_live(&answers, places, ignore, &[hapair::plan::vm::POOL_RESERVE])?;
+            let checks = [hapair::plan::vm::POOL_RESERVE];
+            if matches!(order, cli::vm::Order::List) {
+                // It gets the VMs from the cluster, in its one round trip.
+                may_ignore_live(&ignore, &checks)?;
+                return command::vm::list::run(&as_it_is(&source, places)?, args.format).map(|()| exit::DONE);
+            }
+            let setup = load_live(&source, places, ignore, &checks)?;
             if let cli::vm::Order::Console { name, vnc, port } = &order {
                 if args.dry_run || args.format != Format::Text {
                     return Err(WrongUsage("a console has neither --dry-run nor --format".to_owned()).into());
@@ -137,92 +155,115 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                     command::vm::console::run(&setup, name)
                 };
             }
-            let Some((vm, request, confirm)) = order.operation(&setup.answers)? else {
-                return command::vm::list::run(&setup, args.format).map(|()| exit::DONE);
-            };
-            operate(&answers, &args, confirm, |how| command::vm::run(&setup, &vm, &request, how))
+            let (vm, request, confirm) = order.operation(&setup.answers)?.context("this is no operation")?;
+            operate(&source, &args, confirm, |how| command::vm::run(&setup, &vm, &request, how))
         }
         Command::Node { args, ignore, order } => {
-            let answers = needed(args.answers.clone(), "node")?;
+            let source = needed(args.answers.clone(), &places, "node")?;
             match order.request() {
                 (node, NodeRequest::Planned(request)) => {
-                    let setup = load_live(&answers, places, ignore, command::node::CHECKS)?;
-                    operate(&answers, &args, None, |how| command::node::run(&setup, &node, request, how))
+                    let setup = load_live(&source, places, ignore, command::node::CHECKS)?;
+                    operate(&source, &args, None, |how| command::node::run(&setup, &node, request, how))
                 }
                 (node, NodeRequest::Replace(new)) => {
                     may_ignore(&ignore)?;
-                    let setup = Setup { ignore, ..load(&answers, places)? };
-                    operate(&answers, &args, None, |how| command::replace::run(&setup, &node, &new, how))
+                    let setup = Setup { ignore, ..load(&source, places)? };
+                    operate(&source, &args, None, |how| command::replace::run(&setup, &node, &new, how))
                 }
             }
         }
         Command::Update { release, args, ignore, confirm } => {
-            let answers = needed(args.answers.clone(), "update")?;
-            let setup = load_live(&answers, places.clone(), ignore, command::update::CHECKS)?;
+            let source = needed(args.answers.clone(), &places, "update")?;
             let Some(id) = release else {
-                return operate(&answers, &args, confirm, |how| command::update::run(&setup, how));
+                let setup = load_live(&source, places, ignore, command::update::CHECKS)?;
+                return operate(&source, &args, confirm, |how| command::update::run(&setup, how));
             };
-            let setup = Setup { ignore: setup.ignore, ..load(&answers, places)? };
-            operate(&answers, &args, confirm, |how| command::update::release::run(setup, &id, how))
+            may_ignore_live(&ignore, command::update::CHECKS)?;
+            let setup = Setup { ignore, ..load(&source, places)? };
+            operate(&source, &args, confirm, |how| command::update::release::run(setup, &id, how))
         }
         Command::Backup { args, ignore, order } => backup(&args, places, ignore, order),
         Command::Pool { args, order: cli::pool::PoolCommand::Grow { devices, erase } } => {
-            let answers = needed(args.answers.clone(), "pool")?;
-            let setup = load_live(&answers, places, Vec::new(), &[])?;
-            operate(&answers, &args, None, |how| command::pool::grow(&setup, &devices, &erase, how))
+            let source = needed(args.answers.clone(), &places, "pool")?;
+            let setup = load_live(&source, places, Vec::new(), &[])?;
+            operate(&source, &args, None, |how| command::pool::grow(&setup, &devices, &erase, how))
         }
         Command::Witness { args, order } => {
-            let answers = needed(args.answers.clone(), "witness")?;
-            operate(&answers, &args, None, |how| match order {
-                WitnessCommand::Add(new) => command::witness::add(&answers, &places, &new, how),
-                WitnessCommand::Remove => command::witness::remove(load(&answers, places)?, how),
+            let source = needed(args.answers.clone(), &places, "witness")?;
+            operate(&source, &args, None, |how| match order {
+                WitnessCommand::Add(new) => command::witness::add(&source, places, &new, how),
+                WitnessCommand::Remove => command::witness::remove(&load(&source, places)?, how),
             })
         }
         Command::Shutdown { args, confirm } => {
-            let answers = needed(args.answers.clone(), "shutdown")?;
-            let setup = load_live(&answers, places, Vec::new(), &[])?;
-            operate(&answers, &args, confirm, |how| command::power::shutdown(&setup, how))
+            let source = needed(args.answers.clone(), &places, "shutdown")?;
+            let setup = load_live(&source, places, Vec::new(), &[])?;
+            operate(&source, &args, confirm, |how| command::power::shutdown(&setup, how))
         }
         Command::Startup { args } => {
-            let answers = needed(args.answers.clone(), "startup")?;
-            let setup = Setup::load(&answers, places, Secrets::Resolve)?;
-            operate(&answers, &args, None, |how| command::power::startup(&setup, how))
+            let source = needed(args.answers.clone(), &places, "startup")?;
+            let setup = open(&source, places, Secrets::Resolve, Purpose::Follow)?;
+            operate(&source, &args, None, |how| command::power::startup(&setup, how))
         }
         Command::Alerts { args, order } => {
-            let answers = needed(args.answers.clone(), "alerts")?;
-            let setup = load_live(&answers, places, Vec::new(), &[])?;
+            let source = needed(args.answers.clone(), &places, "alerts")?;
+            let setup = load_live(&source, places, Vec::new(), &[])?;
             match order {
-                AlertsCommand::Test => operate(&answers, &args, None, |how| command::alerts::test(&setup, how)),
+                AlertsCommand::Test => operate(&source, &args, None, |how| command::alerts::test(&setup, how)),
                 AlertsCommand::Send => command::alerts::send(&setup).map(|()| exit::DONE),
                 AlertsCommand::Check => command::alerts::check(&setup).map(|()| exit::DONE),
             }
         }
         Command::Recover { args, case } => {
-            let answers = needed(args.answers.clone(), "recover")?;
-            let setup = load_live(&answers, places, Vec::new(), &[])?;
+            let source = needed(args.answers.clone(), &places, "recover")?;
+            let setup = load_live(&source, places, Vec::new(), &[])?;
             let (request, confirm) = case.request();
-            operate(&answers, &args, confirm, |how| command::recover::run(&setup, &request, how))
+            operate(&source, &args, confirm, |how| command::recover::run(&setup, &request, how))
         }
         Command::Drill { args, only, report, confirm } => {
-            let answers = needed(args.answers.clone(), "drill")?;
-            let setup = load(&answers, places)?;
-            operate(&answers, &args, confirm, |how| {
+            let source = needed(args.answers.clone(), &places, "drill")?;
+            let setup = load(&source, places)?;
+            operate(&source, &args, confirm, |how| {
                 let hand = &std::cell::RefCell::new(Nobody);
                 let options = command::drill::Options { only: &only, report, run: how.clone(), ground: None, hand };
                 command::drill::run(&setup, &options)
             })
         }
         Command::Undo { args, until, confirm } => {
-            let answers = needed(args.answers.clone(), "undo")?;
-            let setup = load(&answers, places)?;
-            operate(&answers, &args, confirm, |how| command::undo::run(&setup, until.as_deref(), how))
+            let source = needed(args.answers.clone(), &places, "undo")?;
+            let setup = load(&source, places)?;
+            operate(&source, &args, confirm, |how| command::undo::run(&setup, until.as_deref(), how))
         }
         Command::Rehearse(args) => lab::run(&args, places, &args),
         Command::Schema => print(&format!("{:#}\n", hapair::answers::schema::schema())),
+        Command::Build => print(&format!("{}\n", hapair::plan::action::own_program::BUILD)),
         Command::Completions { shell } => print(&cli::completions::text(shell)),
         Command::Man { dir } => {
             cli::man::write(&dir)?;
             Ok(exit::DONE)
+        }
+    }
+}
+
+fn config(args: &OperationArgs, places: GlobalOptions, order: ConfigCommand) -> anyhow::Result<u8> {
+    use command::config;
+    // A file that is to be brought up to date also says where the pair is, unless something else does.
+    let source = match (needed(args.answers.clone(), &places, "config"), &order) {
+        (Err(_), ConfigCommand::Export { file }) if args.answers.is_none() && file.is_file() => {
+            Source::File(file.clone())
+        }
+        (source, _) => source?,
+    };
+    match order {
+        ConfigCommand::Show { revision, secrets } => {
+            config::show(&as_it_is(&source, places)?, revision, secrets, args.format)
+        }
+        ConfigCommand::History => config::history(&as_it_is(&source, places)?, args.format),
+        ConfigCommand::Export { file } => config::export(&as_it_is(&source, places)?, &file, args.dry_run),
+        ConfigCommand::Edit { ignore } => {
+            may_ignore(&ignore)?;
+            let setup = Setup { ignore, ..open(&source, places, Secrets::Resolve, Purpose::Follow)? };
+            operate(&source, args, None, |how| config::edit(&setup, how))
         }
     }
 }
@@ -234,24 +275,21 @@ fn backup(
     order: BackupCommand,
 ) -> anyhow::Result<u8> {
     use command::backup::{self, Choice, restore, verify};
-    let answers = needed(args.answers.clone(), "backup")?;
+    let source = needed(args.answers.clone(), &places, "backup")?;
     may_ignore(&ignore)?;
     let is_restore = matches!(order, BackupCommand::Restore { .. });
-    let setup = if is_restore {
-        Setup { ignore, ..load(&answers, places)? }
-    } else {
-        load_live(&answers, places, ignore, &[])?
-    };
+    let setup =
+        if is_restore { Setup { ignore, ..load(&source, places)? } } else { load_live(&source, places, ignore, &[])? };
     match order {
-        BackupCommand::Run { vms } => operate(&answers, args, None, |how| backup::run(&setup, &vms, how)),
+        BackupCommand::Run { vms } => operate(&source, args, None, |how| backup::run(&setup, &vms, how)),
         BackupCommand::List { vm } => backup::list(&setup, vm.as_deref(), args.format),
         BackupCommand::Verify { which, timeout } => {
-            operate(&answers, args, None, |how| verify::run(&setup, &which.into(), timeout, how))
+            operate(&source, args, None, |how| verify::run(&setup, &which.into(), timeout, how))
         }
         BackupCommand::Restore { which, name, bridge, confirm } => {
             let choice = Choice::from(which);
             let request = restore::Request { name: name.unwrap_or_else(|| choice.vm.clone()), choice, bridge };
-            operate(&answers, args, confirm, |how| restore::run(&setup, &request, how))
+            operate(&source, args, confirm, |how| restore::run(&setup, &request, how))
         }
     }
 }
@@ -262,57 +300,70 @@ fn print(text: &str) -> anyhow::Result<u8> {
     Ok(exit::DONE)
 }
 
-/// The answers file of a command that needs one; prints its path if no option names it.
-fn needed(given: Option<PathBuf>, command: &str) -> Result<PathBuf, WrongUsage> {
-    command::answers_file::find(given, command, say)
+/// Where a command that needs a pair finds it; prints the path of a file that no option names.
+fn needed(given: Option<PathBuf>, places: &GlobalOptions, command: &str) -> Result<Source, WrongUsage> {
+    command::answers_file::find(given, &places.hosts, command, say)
 }
 
-/// Reads an answers file for a command that queries the nodes.
-fn load(answers: &std::path::Path, places: GlobalOptions) -> anyhow::Result<Setup> {
-    let mut setup = Setup::load(answers, places, Secrets::Resolve)?;
+/// Finds the answers, and says what the user has to know about where they are from.
+fn open(source: &Source, places: GlobalOptions, secrets: Secrets, purpose: Purpose) -> anyhow::Result<Setup> {
+    let setup = Setup::open(source, places, secrets, purpose)?;
+    setup.config()?.notes.iter().for_each(|note| say(note));
+    Ok(setup)
+}
+
+/// The answers without their secrets, and without a comparison with the pair's.
+fn as_it_is(source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
+    open(source, places, Secrets::Leave, Purpose::Offline)
+}
+
+/// The pair's answers for a command that makes the install's plan.
+fn load(source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
+    load_for(Purpose::Follow, source, places)
+}
+
+fn load_for(purpose: Purpose, source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
+    let mut setup = open(source, places, Secrets::Resolve, purpose)?;
     setup.measure()?;
     Ok(setup)
 }
 
-/// Reads an answers file for work on a running pair. Neither the BMCs' passwords nor the VMs' images are needed, and in an emergency they
-/// may not be at hand. `ignore` may name the command's own `checks`, and those of the preflight, so that a script can pass the same
-/// options to every command.
-fn load_live(
-    answers: &std::path::Path,
-    places: GlobalOptions,
-    ignore: Vec<String>,
-    checks: &[&str],
-) -> anyhow::Result<Setup> {
+/// The pair's answers for work on it while it runs. Neither the BMCs' passwords nor the VMs' images are needed, and in an emergency they
+/// may not be at hand.
+fn load_live(source: &Source, places: GlobalOptions, ignore: Vec<String>, checks: &[&str]) -> anyhow::Result<Setup> {
+    may_ignore_live(&ignore, checks)?;
+    Ok(Setup { ignore, ..open(source, places, Secrets::Leave, Purpose::Follow)? })
+}
+
+/// `ignore` may name the command's own `checks`, and those of the preflight, so that a script can pass the same options to every command.
+fn may_ignore_live(ignore: &[String], checks: &[&str]) -> Result<(), WrongUsage> {
     let unknown = |name: &&String| !checks.contains(&name.as_str()) && may_ignore(std::slice::from_ref(*name)).is_err();
-    if let Some(name) = ignore.iter().find(unknown) {
-        return Err(
-            WrongUsage(format!("--ignore {name}: the checks that you can ignore here: {}", checks.join(", "))).into()
-        );
-    }
-    Ok(Setup { ignore, ..Setup::load(answers, places, Secrets::Leave)? })
+    ignore.iter().find(unknown).map_or(Ok(()), |name| {
+        Err(WrongUsage(format!("--ignore {name}: the checks that you can ignore here: {}", checks.join(", "))))
+    })
 }
 
 /// Runs an operation with the options of the command line.
 fn operate(
-    answers: &std::path::Path,
+    source: &Source,
     args: &OperationArgs,
     confirm: Option<String>,
     run: impl FnOnce(&Options<'_>) -> anyhow::Result<u8>,
 ) -> anyhow::Result<u8> {
     let cancel = Cancel::listen()?;
-    run(&Options { dry_run: args.dry_run, confirm, format: args.format, cancel: &cancel, resume: typed(answers) })
+    run(&Options { dry_run: args.dry_run, confirm, format: args.format, ..Options::new(&cancel, typed(source)) })
 }
 
 /// Runs the whole install or a single step, which may run the steps that it needs first.
 fn install(
-    answers: &std::path::Path,
+    source: &Source,
     places: GlobalOptions,
     args: RunArgs,
     continue_after_reboot: bool,
     step: Option<(String, bool)>,
 ) -> anyhow::Result<u8> {
     may_ignore(&args.ignore)?;
-    let mut setup = Setup::load(answers, places, Secrets::Resolve)?;
+    let mut setup = open(source, places, Secrets::Resolve, Purpose::Propose)?;
     setup.ignore = args.ignore;
     if let Some(name) = &args.skip_fencing_proof {
         setup.skip_fencing_proof(name)?;
@@ -334,13 +385,8 @@ fn install(
         steps: step.map(|id| vec![id]),
         with_needs: with_needs.unwrap_or_default(),
         continue_after_reboot,
-        options: Options {
-            dry_run: args.dry_run,
-            confirm: None,
-            format: args.format,
-            cancel: &cancel,
-            resume: typed(answers),
-        },
+        stores: true,
+        options: Options { dry_run: args.dry_run, format: args.format, ..Options::new(&cancel, typed(source)) },
     };
     install::run_with_images(setup, &run)
 }

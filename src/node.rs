@@ -335,6 +335,28 @@ impl<T: Transport> Transport for ReadOnly<T> {
     }
 }
 
+impl<T: Transport + ?Sized> Transport for Arc<T> {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+        T::exec(self, cmd)
+    }
+
+    fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
+        T::exec_all(self, reads)
+    }
+
+    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), Lost> {
+        T::follow(self, cmd, silence, line)
+    }
+
+    fn reset(&self) {
+        T::reset(self);
+    }
+
+    fn is_connected(&self) -> bool {
+        T::is_connected(self)
+    }
+}
+
 /// A machine that can't be reached, with the reason. For work that continues with the other node alone.
 impl Transport for Lost {
     fn exec(&self, _cmd: &Cmd) -> Result<Output, Lost> {

@@ -2,6 +2,7 @@
 
 pub mod atomic;
 pub mod cancel;
+pub mod config;
 pub mod continuation;
 pub mod download;
 pub mod engine;
@@ -18,4 +19,4 @@ pub mod secrets;
 pub mod session;
 pub mod setup;
 pub mod state;
-mod ticker;
+pub mod ticker;

@@ -12,7 +12,6 @@ mod poller;
 mod runs;
 
 use std::net::{Ipv4Addr, TcpListener};
-use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Result;
@@ -24,6 +23,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use self::app::App;
 use crate::command::{print, say};
 use crate::exit::{self, WrongUsage};
+use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
 
 const DEFAULT_PORT: u16 = 8642;
@@ -47,8 +47,8 @@ pub struct Options {
 ///
 /// # Errors
 /// Invalid answers (3), a port that is in use (2).
-pub fn run(answers: &Path, places: GlobalOptions, options: Options) -> Result<u8> {
-    let app = Arc::new(App::new(answers, places, options.read_only)?);
+pub fn run(source: &Source, places: GlobalOptions, options: Options) -> Result<u8> {
+    let app = Arc::new(App::new(source, places, options.read_only)?);
     let listener = listen(options.port)?;
     let port = listener.local_addr()?.port();
     listener.set_nonblocking(true)?;

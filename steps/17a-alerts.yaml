@@ -3,13 +3,12 @@ title: Let the nodes report when the pair is not healthy
 section: Monitoring tool
 why: |
   A pair that has lost a node, a disk or a link goes on working, so nobody notices until the second failure. With `alerts`
-  in the answers, each node gets a copy of hapair, and a timer that judges the pair as `hapair status --health` does. Each
+  in the answers, each node gets a timer that judges the pair as `hapair status --health` does. Each
   change is reported once. If you delete `alerts`, this step removes it all again.
 tutorial: |
   The page has no alerts.
 trouble:
   - "Nothing arrives: `hapair alerts test` shows the error of each node, and `journalctl -u hapair-alerts` that of the timer."
-  - "`this hapair does not run here`: it was built for a newer release or another processor. Use the Debian package."
 verify: "`hapair alerts test`, and `systemctl list-timers 'hapair-*'` on both nodes"
 needs: [vms]
 when: { alerts: [set, removed] }
@@ -18,18 +17,17 @@ actions:
   - packages:
       names: curl ca-certificates
     when: &set { alerts: set }
-  - own-program: { path: /usr/local/lib/hapair/hapair }
-    when: *set
-  - file:
-      path: /etc/hapair/alerts.yaml
-      content: "{{ alerts.answers }}"
-      mode: "0600"
-      secret: "true"
+  - own-program: { path: /usr/local/bin/hapair }
     when: *set
   - file:
       path: /usr/local/sbin/hapair-alerts
       template: alerts/run.tera
       mode: "0755"
+    when: *set
+  - command:
+      title: remove the copies of hapair and of the answers that an earlier release kept for the alerts
+      run: [rm, -f, /etc/hapair/alerts.yaml, /usr/local/lib/hapair/hapair]
+      unless: [sh, -c, "[ ! -e /etc/hapair/alerts.yaml ] || ! PATH=/usr/local/bin:$PATH hapair build"]
     when: *set
   - file:
       path: /usr/local/sbin/hapair-verify

@@ -1,17 +1,13 @@
 //! The answers as their author wrote them, together with the secrets and small files that they name. Unlike a file, this is complete
 //! on any machine.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Result;
 
-use super::load::{self, report, secret::ENV};
-use super::settings::{Change, Settings};
+use super::load::{self, secret::ENV};
+use super::settings::{Change, Named, Settings};
 use super::{MASK, Secret, edit, tree};
-
-/// The contents of what answers name, by `PATH` or `env:NAME`.
-pub type Named = BTreeMap<String, Secret>;
 
 /// A text of answers, and what it names.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -52,7 +48,21 @@ impl Document {
     /// The text with a mask in place of each secret.
     pub fn masked(&self) -> String {
         let source = self.text.trim_start_matches('\u{feff}');
-        tree::parse(source).root.map(|root| report::with_masks(source, &root)).unwrap_or_default()
+        let Some(root) = tree::parse(source).root else { return String::new() };
+        let mut chars: Vec<char> = source.chars().collect();
+        let mut ranges: Vec<(usize, usize)> = Vec::new();
+        for node in self.settings().iter().filter(|it| it.is_secret).filter_map(|it| edit::at(&root, &it.path)) {
+            // The secret of an alias is at its anchor.
+            let written = tree::Node { at: node.origin.unwrap_or(node.at), ..node.clone() };
+            ranges.push((written.at.start, edit::end(&chars, &written)));
+        }
+        ranges.sort_unstable();
+        ranges.dedup();
+        for (start, end) in ranges.into_iter().rev() {
+            // Without quotes it would be an alias.
+            chars.splice(start..end, format!("'{MASK}'").chars());
+        }
+        chars.into_iter().collect()
     }
 
     /// An edited copy of [`Document::masked`], with the secrets back where the masks are left.

@@ -363,7 +363,7 @@ fn code(chars: &[char], range: Range<usize>) -> impl Iterator<Item = usize> {
 }
 
 /// The position after the last character of a value, including everything in it.
-fn end(chars: &[char], node: &Node) -> usize {
+pub(super) fn end(chars: &[char], node: &Node) -> usize {
     let inner = match &node.value {
         Value::List(items) => items.iter().map(|item| end(chars, item)).max(),
         Value::Map(entries) => entries.iter().map(|entry| entry.at.end.max(end(chars, &entry.value))).max(),

@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use super::document::Named;
 use super::load::{report, secret::ENV};
 use super::tree::{self, Node, Value};
 use super::{MASK, Secret, edit};
 
 /// The lists whose items are told apart by a key, since their positions shift.
 const NAMED_BY: [(&str, &str); 2] = [("vms", "name"), ("networks", "bridge")];
+
+/// The contents of what answers name, by `PATH` or `env:NAME`.
+pub type Named = BTreeMap<String, Secret>;
 
 /// One key with its value.
 #[derive(Clone)]
@@ -22,7 +24,7 @@ pub struct Setting {
     pub written: String,
     /// It says how one workstation reaches a machine, and nothing about the pair.
     pub is_login: bool,
-    is_secret: bool,
+    pub(super) is_secret: bool,
     /// The content of what it names.
     content: Option<Secret>,
 }

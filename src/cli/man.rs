@@ -71,6 +71,7 @@ fn page(command: &Command, man: &Man) -> io::Result<Vec<u8>> {
                 "$XDG_STATE_HOME/hapair/CLUSTER/",
                 "Journal, keys and known hosts of a pair. $XDG_STATE_HOME defaults to ~/.local/state.",
             ),
+            ("/etc/hapair/config/", "On a node: the pair's configuration, which is used there if no file is named."),
             ("/usr/share/doc/hapair/", "The manual and example answers files."),
         ],
     )?;

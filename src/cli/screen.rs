@@ -10,7 +10,7 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Inspect", &["check", "plan", "render", "steps", "explain"]),
     ("Try out", &["rehearse"]),
     ("Operate", &["status", "web", "vm", "node", "recover", "drill"]),
-    (BY_NAME, &["backup", "update", "pool", "shutdown", "startup", "alerts", "witness"]),
+    (BY_NAME, &["config", "backup", "update", "pool", "shutdown", "startup", "alerts", "witness"]),
     ("Remove", &["undo"]),
 ];
 

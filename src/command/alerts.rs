@@ -76,11 +76,8 @@ pub fn test(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
     let runner = Runner::begin(setup, "alerts test", options)?;
     let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
-    let mut operation = Operation::load(setup, &Invocation::new("alerts-test", json!({"run": run_id()})))?;
-    if let Some(absent) = session.absent {
-        operation.plan.steps.iter_mut().flat_map(|step| &mut step.actions).for_each(|it| it.instances[absent] = None);
-    }
-    runner.execute(&session, operation)
+    let operation = Operation::load(setup, &Invocation::new("alerts-test", json!({"run": run_id()})))?;
+    runner.execute(&session, operation.without(session.absent))
 }
 
 /// On a node: sends the test message.

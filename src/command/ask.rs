@@ -13,9 +13,9 @@ use crate::exit;
 use crate::plan::step::Catalog;
 use crate::run::atomic;
 use crate::run::cancel::Cancel;
-use crate::run::setup::{GlobalOptions, Setup};
+use crate::run::config::Source;
+use crate::run::setup::{GlobalOptions, Purpose, Setup};
 use crate::terminal;
-use crate::ui::report;
 use crate::ui::report::style::Tone;
 use crate::ui::wizard::Wizard;
 use crate::ui::wizard::asker::Asker;
@@ -264,25 +264,13 @@ fn save(draft: &Draft, file: &Path) -> Result<()> {
 fn go(file: &Path, places: &GlobalOptions, ignore: &[String], told: Vec<String>, cancel: &Cancel) -> Result<u8> {
     // The install needs an ordinary terminal, like any other command.
     terminal::restore();
-    let mut setup = Setup::load(file, places.clone(), Secrets::Resolve)?;
+    let mut setup = Setup::open(&Source::File(file.to_owned()), places.clone(), Secrets::Resolve, Purpose::Propose)?;
     setup.ignore = ignore.to_vec();
     // The warnings about the answers were shown too, but without the name of the file.
     setup.told = [told, setup.warnings.clone()].concat();
     cancel.patient();
-    let run = install::Run {
-        command: "install".to_owned(),
-        steps: None,
-        with_needs: false,
-        continue_after_reboot: false,
-        options: super::operation::Options {
-            dry_run: false,
-            confirm: None,
-            format: report::Format::Text,
-            cancel,
-            resume: places.command("install", file),
-        },
-    };
-    install::run(&setup, &run)
+    let options = super::operation::Options::new(cancel, places.command("install", file));
+    install::run_with_images(setup, &install::Run::whole("install", options))
 }
 
 #[cfg(test)]

@@ -3,15 +3,16 @@
 use anyhow::Result;
 
 use crate::answers::{Layout, Vm};
-use crate::command::answers_file::keep_disk;
-use crate::command::operation::{Operation, Options, Runner};
+use crate::command::answers_file::with_disk;
+use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::command::plan::NOTHING_TO_DO;
 use crate::command::{first_login, step};
-use crate::exit;
 use crate::judge::preflight;
 use crate::node::At;
 use crate::pair::guest::taken;
 use crate::plan::Plan;
+use crate::plan::action::Action;
+use crate::plan::action::own_program::OwnProgram;
 use crate::plan::variables::language;
 use crate::run::continuation;
 use crate::run::event::Event;
@@ -32,25 +33,48 @@ pub struct Run<'a> {
     pub with_needs: bool,
     /// When run on one of the nodes: continue automatically after its reboot.
     pub continue_after_reboot: bool,
+    /// The pair keeps the answers.
+    pub stores: bool,
     /// The options of every operation.
     pub options: Options<'a>,
 }
 
-/// Reads the sizes of disks that the answers leave to their images, runs it, and adds these sizes to the answers file: the images may be
-/// deleted afterwards.
+impl<'a> Run<'a> {
+    /// All steps, as part of this command.
+    pub fn whole(command: &str, options: Options<'a>) -> Self {
+        Self {
+            command: command.to_owned(),
+            steps: None,
+            with_needs: false,
+            continue_after_reboot: false,
+            stores: true,
+            options,
+        }
+    }
+}
+
+/// Adds to the answers the sizes of disks that they leave to their images, since these may be deleted afterwards; then runs it.
 ///
 /// # Errors
 /// An image that can't be used; otherwise as [`run`].
-pub fn run_with_images(mut setup: Setup, how: &Run<'_>) -> Result<u8> {
+pub fn run_with_images(setup: Setup, how: &Run<'_>) -> Result<u8> {
     if !how.options.dry_run {
         measure::download_images(setup.answers.vms.iter().flat_map(Vm::disks).filter(|disk| disk.bytes == 0))?;
     }
+    run(&with_sizes(setup)?, how)
+}
+
+/// The setup with the sizes of all images in the text of its answers.
+pub(super) fn with_sizes(mut setup: Setup) -> Result<Setup> {
     let measured = setup.measure()?;
-    let code = run(&setup, how)?;
-    for disk in measured.iter().filter(|_| code == exit::DONE && !how.options.dry_run) {
-        keep_disk(&setup, disk.vm, disk.disk, disk.bytes)?;
+    if measured.is_empty() {
+        return Ok(setup);
     }
-    Ok(code)
+    let text =
+        measured.iter().try_fold(setup.text()?.to_owned(), |text, it| with_disk(&text, it.vm, it.disk, it.bytes))?;
+    let mut next = setup.edited(&text, None)?;
+    next.answers.fencing.skip_proof = setup.answers.fencing.skip_proof;
+    Ok(Setup { warnings: setup.warnings, told: setup.told, ..next })
 }
 
 /// Runs it.
@@ -95,7 +119,8 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
     // An install that is continued may have defined its VMs already.
     let history = runner.history()?;
     let is_continued = journal::is_first_install_unfinished(&history);
-    let mut operation = Operation::new(plan, None);
+    let program = plan.only(|action| matches!(action.any(), Some(Action::OwnProgram(_))));
+    let mut operation = Operation { edit: run.stores.then_some(Edit::Before(setup)), ..Operation::new(plan, None) };
     operation.preflight = Some(Box::new(|| {
         if let Some(log) = runner.show() {
             for (at, facts) in At::BOTH.into_iter().zip(&survey.facts) {
@@ -123,6 +148,7 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
             learn(&session)?;
         }
         let mut lines = summary(setup, &survey.platform.messaging, changed, single);
+        lines.extend(without_program(&session, &program));
         let is_new = |vm: &&Vm| is_continued || !survey.found.defined.contains(&vm.name);
         for vm in setup.answers.vms.iter().filter(is_new).filter(|_| changed > 0 && !single) {
             measure::forget_downloads(vm);
@@ -131,6 +157,25 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
         Ok(lines)
     });
     runner.execute(&session, operation)
+}
+
+/// What is missing on the nodes where this build of hapair does not run. `program` is the part of the plan that copies it.
+fn without_program(session: &Session<'_>, program: &Plan) -> Vec<String> {
+    let Some(action) = program.steps.first().and_then(|step| step.actions.first()?.any()) else { return Vec::new() };
+    let lacks = At::both(|at| {
+        let node = session.pair.at(at);
+        let (why, has_older) = OwnProgram::unfit(&node.exec(action.reads(at).first()?).ok()?)?;
+        let missing = match (has_older, &session.setup.answers.alerts) {
+            (true, _) => "It keeps its older one",
+            (false, Some(_)) => "It has no command hapair, and can't send alerts",
+            (false, None) => "It has no command hapair",
+        };
+        Some(format!(
+            "warning: this hapair does not run on {}: {why}. {missing}; install hapair's package there.",
+            node.name
+        ))
+    });
+    lacks.into_iter().flatten().collect()
 }
 
 /// Saves the records of the nodes after a run: if a node loses its record, the state folder still has it.
@@ -185,6 +230,12 @@ fn notes(setup: &Setup, survey: &Survey, lines: &[journal::Line]) -> Vec<String>
     for (vm, own) in setup.answers.vms.iter().filter_map(|vm| Some((&vm.name, vm.definition()?))) {
         let obstacles = taken::read(language(&setup.answers), &own.text).unwrap_or_default().obstacles;
         notes.extend(obstacles.iter().map(|why| format!("{vm} stays as it is, but check {}: {why}", own.path)));
+    }
+    let is_unknown = |vm: &&String| setup.answers.vm(vm).is_none() && survey.found.defined.contains(*vm);
+    for vm in survey.found.vm_identities.keys().filter(is_unknown) {
+        notes.push(format!(
+            "the cluster has a VM {vm} that the answers lack. It stays as it is; to change, back up or remove it, put it back into them"
+        ));
     }
     if setup.answers.fencing.skip_proof {
         notes.push(
@@ -254,13 +305,16 @@ fn summary(setup: &Setup, messaging: &str, changed: usize, single: bool) -> Vec<
         lines.push("Before you rely on it, test how it handles failures:".to_owned());
         lines.push(format!("  {}", setup.command("drill")));
     }
-    if let Some(file) = &setup.file {
+    if let Some(file) = setup.file() {
         lines.push(format!(
             "The answers are in {}: another install with them changes only what no longer matches.",
             file.display()
         ));
     }
-    lines.push(format!("State and keys are in {}; back up that folder.", setup.state.display()));
+    lines.push(
+        "Both nodes keep the answers and the keys: there, hapair needs no file, and elsewhere only --host root@NODE."
+            .to_owned(),
+    );
     lines
 }
 

@@ -3,7 +3,7 @@
 use anyhow::Result;
 use serde_json::json;
 
-use super::operation::{Connect, Operation, Options, Runner, node_named};
+use super::operation::{Connect, Operation, Options, Runner, hand_over, node_named};
 use crate::answers::{Answers, Layout, Start};
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::witness::Connection;
@@ -57,8 +57,10 @@ pub(super) fn run_on(
         NodeOperation::Reboot => ("reboot", Needs::Both("a node is rebooted only while both are up")),
     };
     if request == NodeOperation::Reboot && setup.local() == Some(at) {
-        let next = format!("run `hapair node drain {name}`, reboot, and then run `hapair node resume {name}`");
-        return Err(refused(Some(name), "hapair itself runs on this node".to_owned(), &next).into());
+        hand_over::check(setup, at)?;
+        if !options.dry_run {
+            return hand_over::run(setup, &["node", "reboot", name], options);
+        }
     }
     let runner = Runner::begin(setup, &format!("node {verb} {name}"), options)?;
     let session = runner.live(connect, needs)?;

@@ -1,11 +1,18 @@
 //! A change to a pair as a value, and the one way to run it: lock, journal, preview, consent, engine, and the edit of the answers.
 
 mod dry_run;
+pub(super) mod hand_over;
+mod locks;
+pub mod sequence;
 
+use std::sync::OnceLock;
+use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use anyhow::Result;
 
+use self::locks::RunLocks;
+use self::sequence::Sequence;
 use super::{consent, say};
 use crate::answers::Answers;
 use crate::exit::{self, WrongUsage};
@@ -17,6 +24,7 @@ use crate::plan::secrets::Secrets;
 use crate::run::cancel::Cancel;
 use crate::run::engine::{Ended, Engine};
 use crate::run::event::Event;
+use crate::run::failure::Failure;
 use crate::run::journal::{Journal, Line};
 use crate::run::log::Log;
 use crate::run::record::Install;
@@ -37,6 +45,17 @@ pub struct Options<'a> {
     pub cancel: &'a Cancel,
     /// The command that continues an interrupted run.
     pub resume: String,
+    /// The command to repeat instead while nothing has been changed, if that is another one.
+    pub retry: Option<String>,
+    /// The sequence that this run is a stage of.
+    pub sequence: Option<&'a Sequence>,
+}
+
+impl<'a> Options<'a> {
+    /// For a real run, which asks for consent and shows text.
+    pub fn new(cancel: &'a Cancel, resume: String) -> Self {
+        Self { dry_run: false, confirm: None, format: Format::Text, cancel, resume, retry: None, sequence: None }
+    }
 }
 
 type Hook<'a> = Box<dyn FnOnce() -> Result<()> + 'a>;
@@ -69,12 +88,13 @@ pub(super) struct Consent<'a> {
     pub(super) replan: Option<Box<dyn FnOnce() -> Result<Plan> + 'a>>,
 }
 
-/// A change to the answers file.
+/// The answers that the pair is to keep, and their file if they have one.
+#[derive(Clone, Copy)]
 pub(super) enum Edit<'a> {
-    /// Before the steps, so that `install` can finish an interrupted run.
-    Before(Hook<'a>),
-    /// After they have succeeded, so that the same command can.
-    After(Hook<'a>),
+    /// Before the first change, so that `install` can finish an interrupted run.
+    Before(&'a Setup),
+    /// After the steps have succeeded, so that the same command can.
+    After(&'a Setup),
 }
 
 impl<'a> Consent<'a> {
@@ -104,6 +124,16 @@ impl<'a> Operation<'a> {
         }
     }
 
+    /// The same without what it would do on a node that is down.
+    pub(super) fn without(mut self, absent: Option<At>) -> Self {
+        for (action, at) in
+            self.plan.steps.iter_mut().flat_map(|step| &mut step.actions).filter_map(|it| Some((it, absent?)))
+        {
+            action.instances[at] = None;
+        }
+        self
+    }
+
     /// From its file in `steps/operations`.
     pub(super) fn load(setup: &'a Setup, invocation: &Invocation) -> Result<Self> {
         let library = Library::load(setup.places.steps_dir.as_deref())?;
@@ -120,13 +150,26 @@ pub(super) struct Runner<'a> {
     /// `None` in a dry run.
     log: Option<Log>,
     began: Instant,
+    /// Those of the install's plan, once that is made.
+    keys: OnceLock<Secrets>,
+    is_urgent: bool,
 }
 
 impl<'a> Runner<'a> {
     /// Locks the state folder and opens the journal.
     pub(super) fn begin(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Result<Self> {
-        let log = (!options.dry_run).then(|| Log::begin(setup, command)).transpose()?;
-        Ok(Self { setup, options, log, began: Instant::now() })
+        let begin = if options.sequence.is_some() { Log::begin_locked } else { Log::begin };
+        Ok(Self::with((!options.dry_run).then(|| begin(setup, command)).transpose()?, setup, options))
+    }
+
+    /// For a run that nothing may hold up: neither a lock, nor the commands of another run, nor a journal that can't be written.
+    pub(super) fn urgent(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Self {
+        let log = || Log::begin(setup, command).unwrap_or_else(|_| Log::without_journal(command));
+        Self { is_urgent: true, ..Self::with((!options.dry_run).then(log), setup, options) }
+    }
+
+    fn with(log: Option<Log>, setup: &'a Setup, options: &'a Options<'a>) -> Self {
+        Self { setup, options, log, began: Instant::now(), keys: OnceLock::new(), is_urgent: false }
     }
 
     /// The journal of earlier runs.
@@ -177,13 +220,13 @@ impl<'a> Runner<'a> {
             return Ok((session.plan()?, Vec::new()));
         }
         let survey = &session.survey;
-        let (secrets, notes) = Secrets::of_pair(&self.setup.state, &session.pair, &survey.platform)?;
-        Ok((self.setup.plan(&survey.platform, &survey.found, &secrets)?, notes))
+        let (secrets, notes) = self.setup.keys_to_install(&session.pair, &survey.platform)?;
+        Ok((self.setup.plan(&survey.platform, &survey.found, self.keys.get_or_init(|| secrets))?, notes))
     }
 
     /// A session on a running pair, of which a node may be down.
     pub(super) fn live(&self, connect: Connect<'_>, needs: Needs) -> Result<Session<'a, ()>> {
-        let cancel = self.log.as_ref().map(|_| self.options.cancel);
+        let cancel = self.log.as_ref().filter(|_| !self.is_urgent).map(|_| self.options.cancel);
         Session::live(self.setup, connect(self.setup, self.log.is_some())?, needs, cancel, &|text| self.note(text))
     }
 
@@ -195,7 +238,7 @@ impl<'a> Runner<'a> {
     /// The engine for this run.
     pub(super) fn engine<'b>(&'b self, pair: &'b Pair, log: &'b Log) -> Engine<'b> {
         let engine = Engine::new(pair, log.sink(), self.options.cancel, self.options.resume.clone());
-        Engine { local: self.setup.local(), ..engine }
+        Engine { local: self.setup.local(), retry: self.options.retry.clone(), ..engine }
     }
 
     /// The dry run of an operation whose nodes can't be asked yet.
@@ -225,30 +268,57 @@ impl<'a> Runner<'a> {
                 operation.plan = replan()?;
             }
         }
-        let (edit_before, edit_after) = match operation.edit {
-            Some(Edit::Before(edit)) => (Some(edit), None),
-            Some(Edit::After(edit)) => (None, Some(edit)),
-            None => (None, None),
-        };
-        call(edit_before)?;
         self.show();
         log.say(&self.setup.started(&log.command, &operation.plan, |_| true))?;
         if let Some(preview) = operation.preview {
             log.keep_note(preview)?;
         }
         call(operation.preflight)?;
-        let mut engine = self.engine(&session.pair, log);
-        engine.continuation = operation.continuation;
-        match session.run(log, engine, &operation.plan)? {
+        match self.run(session, log, &operation.plan, operation.edit, operation.continuation)? {
             Ok(Ended::Interrupted | Ended::Rebooting) => Ok(exit::INTERRUPTED),
             Err(failure) => Ok(failure.exit),
             Ok(Ended::Done { changed }) => {
                 let summary = (operation.summary)(changed)?;
                 log.say(&Event::RunDone { changed, seconds: began.elapsed().as_secs_f64(), summary })?;
-                call(edit_after)?;
                 Ok(exit::DONE)
             }
         }
+    }
+
+    /// Runs a plan and stores the answers. Both nodes are locked before the first change, until the end of the run or of its sequence.
+    /// The inner failure has been shown; the outer one says that another run has taken over a node.
+    fn run<S>(
+        &self,
+        session: &Session<'_, S>,
+        log: &Log,
+        plan: &Plan,
+        edit: Option<Edit<'_>>,
+        continuation: Option<Cmd>,
+    ) -> Result<Result<Ended, Box<Failure>>, Failure> {
+        let Self { setup, options, is_urgent, .. } = *self;
+        let claim = session.claim(log);
+        let (both, keys) = (session.absent.is_none().then_some(&session.pair), self.keys.get());
+        let has_begun = AtomicBool::new(false);
+        let locks = RunLocks { setup, options, log, claim: &claim, both, edit, keys, is_urgent, has_begun };
+        let memory = session.memory.clone().into();
+        let engine = Engine { continuation, locks: Some(&locks), memory, ..self.engine(&session.pair, log) };
+        let ended = claim.renewed_during(options.cancel, || {
+            let ended = engine.run(plan, None)?;
+            if matches!(ended, Ended::Done { .. })
+                && let Err(mut failure) = locks.finish()
+            {
+                failure.resume.get_or_insert_with(|| options.retry.clone().unwrap_or_else(|| options.resume.clone()));
+                // A full disk must not hide it.
+                let _ = log.say(&Event::Failed(failure.clone()));
+                return Err(Box::new(failure));
+            }
+            Ok(ended)
+        });
+        match options.sequence {
+            Some(sequence) => sequence.keep(claim),
+            None => claim.release(),
+        }
+        ended
     }
 }
 

@@ -46,6 +46,7 @@ pub struct Options {
 /// When a node can't be reached, or there is no such step.
 pub fn run(setup: &Setup, options: &Options) -> Result<()> {
     let text = text(setup, options)?;
+    setup.would_commit()?.iter().for_each(|note| super::say(note));
     match options.format {
         Format::Text => print(&text),
         Format::Json => super::print_json(&text),

@@ -13,7 +13,7 @@ use crate::judge::status::ClusterStatus;
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Lost, Pair, Transport};
 use crate::plan::operation::Invocation;
-use crate::run::failure::{Failure, failed, refused, unreachable};
+use crate::run::failure::{Failure, failed, unreachable};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
@@ -24,10 +24,10 @@ const BETWEEN: Duration = Duration::from_secs(3);
 /// Shuts the VMs down and powers the nodes off. Returns the exit code once they no longer answer.
 ///
 /// # Errors
-/// A state in which it is not safe (4), no node that answers (5), a held lock (7).
+/// No node that answers (5).
 pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let (answers, names) = (&setup.answers, setup.answers.names());
-    let runner = Runner::begin(setup, "shutdown", options)?;
+    let runner = Runner::urgent(setup, "shutdown", options);
     let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
     let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
     let unsafe_now = ["pool-full", "maintenance", "node-maintenance"];
@@ -35,12 +35,12 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     // Without quorum the cluster runs nothing, and would not carry out a stop either.
     let cluster = status.cluster().filter(|(_, view)| view.quorum);
     let unclean = cluster.and_then(|(_, view)| view.nodes.iter().find(|node| node.unclean));
-    if let Some(what) = obstacles.next().or(unclean.map(|node| format!("{} has not been fenced yet", node.name))) {
-        return Err(refused(None, what, "`hapair status` says what to do").into());
-    }
+    let obstacle = obstacles.next().or(unclean.map(|node| format!("{} has not been fenced yet", node.name)));
     let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
     // The cluster may stop them one after the other.
-    let limit: u64 = answers.vms.iter().map(|vm| vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT)).sum();
+    let timeout = |name: &str| answers.vm(name).and_then(|vm| vm.shutdown_timeout).unwrap_or(Vm::SHUTDOWN_TIMEOUT);
+    let timeouts = || status.vms.iter().map(|vm| timeout(&vm.name));
+    let limit: u64 = timeouts().sum();
     let is_up = At::BOTH.map(|at| session.absent != Some(at));
     let variables = json!({
         "nodes": names,
@@ -51,7 +51,14 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         "second_is_up": is_up[1],
         "limit": limit + 900,
     });
-    let code = runner.execute(&session, Operation::load(setup, &Invocation::new("shutdown", variables))?)?;
+    let invocation = match obstacle {
+        None => Invocation::new("shutdown", variables),
+        Some(what) => {
+            let obstacle = format!("The cluster can't stop the VMs: {what}");
+            Invocation::new("shutdown-direct", json!({"obstacle": obstacle, "limit": timeouts().max().unwrap_or(0)}))
+        }
+    };
+    let code = runner.execute(&session, Operation::load(setup, &invocation)?.without(session.absent))?;
     if code != exit::DONE || options.dry_run || setup.local().is_some() {
         return Ok(code);
     }

@@ -10,9 +10,9 @@ use dialoguer::Input;
 use serde_json::json;
 
 pub use self::bmc::NewBmc;
+use super::operation::sequence::{Sequence, remove_mark, set_mark};
 use super::operation::{Operation, Options, Runner, node_named};
-use super::vm::described::validated;
-use super::{answers_file, install, prove, say, vm};
+use super::{install, prove, say, vm};
 use crate::answers::edit;
 use crate::exit;
 use crate::judge::status::ClusterStatus;
@@ -20,16 +20,19 @@ use crate::node::{At, Lost, host_key};
 use crate::pair::device::bytes;
 use crate::pair::drbd::mirror::{Mirror, Replica};
 use crate::pair::facts::{Depth, Facts};
+use crate::plan::action::Action;
+use crate::plan::action::command::Command;
 use crate::plan::operation::Invocation;
 use crate::plan::vm::VmOperation;
+use crate::plan::{Plan, PlannedAction, PlannedStep};
 use crate::run::failure::{Failure, refused, unreachable};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 use crate::ui::report::style::Style;
 use crate::ui::theme::Theme;
 
-/// In the marker of a replacement.
-const PROVES_BOTH: &[u8] = b"prove both\n";
+/// In the mark of a replacement.
+const PROVES_BOTH: &str = "prove both";
 
 /// What is new.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,23 +65,40 @@ pub struct Replacement {
 /// key is not confirmed (5), a held lock (7).
 pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) -> Result<u8> {
     let at = node_named(&setup.answers, name)?;
-    let file = setup.file.as_deref().context("there is no answers file")?;
-    let command = format!("node {} {name}", if new.part == Part::Machine { "replace" } else { "replace-disk" });
-    let old_text = answers_file::text(file)?;
-    let set = |text: String, key: &str, value: Option<&str>| match value {
-        Some(value) => edit::set(&text, &format!("nodes[{}].{key}", at.index()), value),
-        None => Ok(text),
-    };
-    let mut text = set(set(old_text.clone(), "device", new.device.as_deref())?, "erase", new.erase.as_deref())?;
-    text = new.bmc.apply(setup, at, &text)?;
-    validated(setup, file, &text, None)?;
+    let verb = if new.part == Part::Machine { "replace" } else { "replace-disk" };
+    let command = format!("node {verb} {name}");
+    let text = set(setup.text()?, at, "device", new.device.as_deref())?;
+    let text = new.bmc.apply(setup, at, &set(&text, at, "erase", new.erase.as_deref())?)?;
+    let next = setup.edited(&text, None)?;
+    Sequence::run(setup, &command, &["node", verb, name], options, |options| {
+        stages(setup, next, at, new, &command, options)
+    })
+}
 
-    let runner = Runner::begin(setup, &command, options)?;
+/// The text with a key of a node set, if there is a value for it.
+fn set(text: &str, at: At, key: &str, value: Option<&str>) -> Result<String> {
+    value.map_or_else(|| Ok(text.to_owned()), |value| edit::set(text, &format!("nodes[{}].{key}", at.index()), value))
+}
+
+/// `next` has what the options say about the new hardware.
+fn stages(
+    setup: &Setup,
+    mut next: Setup,
+    at: At,
+    new: &Replacement,
+    command: &str,
+    options: &Options<'_>,
+) -> Result<u8> {
+    let name = setup.answers.names()[at];
+    let runner = Runner::begin(setup, command, options)?;
     let session = runner.live(&Setup::connect_even_one, Needs::Only(at.peer()))?;
     let status = ClusterStatus::look(&setup.answers, &session.pair);
     // Half way through, the node looks healthy.
-    let marker = setup.state.join(format!("replacing-{name}"));
-    check_direction(setup, &status, at, marker.exists())?;
+    let mark = format!("replacing-{name}");
+    let on_peer = status.nodes[at.peer()].as_ref().ok().and_then(|node| node.notes.get(&mark).cloned());
+    // Earlier releases kept it in the state folder.
+    let noted = on_peer.or_else(|| std::fs::read_to_string(setup.state.join(&mark)).ok());
+    check_direction(setup, &status, at, noted.is_some())?;
     let variables = json!({"node": name, "peer": setup.answers.names()[at.peer()]});
     let mut unstandby = Operation::load(setup, &Invocation::new("node-replace", variables))?;
     match &status.nodes[at] {
@@ -91,36 +111,42 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
         }
         Err(Lost::HostKey(_)) if new.part == Part::Machine => {
             let fingerprint = accept_host_key(setup, at, new.host_key.as_deref())?;
-            text = set(text, "host_key", setup.answers.nodes[at].host_key.as_ref().and(Some(&fingerprint)))?;
+            let had_one = edit::find(next.text()?, &format!("nodes[{}].host_key", at.index()));
+            next = next.edited(&set(next.text()?, at, "host_key", had_one.and(Some(&fingerprint)))?, None)?;
         }
         Err(lost) => return Err(unreachable(name, lost).into()),
         Ok(_) => {}
     }
 
     // Another BMC is another configuration of the fencing, for which both nodes need a new proof.
-    let mut proves_both = std::fs::read(&marker).is_ok_and(|noted| noted == PROVES_BOTH);
+    let mut proves_both = noted.is_some_and(|noted| noted.trim() == PROVES_BOTH);
     if new.part == Part::Machine {
         let is_new;
-        (text, is_new) = bmc::settle(setup, file, &session.pair, at, text, !options.dry_run)?;
+        (next, is_new) = bmc::settle(next, &session.pair, at, !options.dry_run)?;
         proves_both |= is_new;
     }
-    let mut next = validated(setup, file, &text, None)?;
     let (facts, _) = next.read(&next.connect(false)?, Depth::Whole)?;
     if device_size(&next, &facts, at).is_none() && new.device.is_none() && std::io::stdin().is_terminal() {
-        text = set(text, "device", Some(&ask_for_device(&next, &facts[at], at)?))?;
-        next = validated(setup, file, &text, None)?;
+        next = next.edited(&set(next.text()?, at, "device", Some(&ask_for_device(&next, &facts[at], at)?))?, None)?;
     }
     check_size(&next, &facts, at)?;
     next.measure()?;
-    if !options.dry_run {
-        answers_file::write(&marker, if proves_both { PROVES_BOTH } else { b"" })?;
-        if text != old_text {
-            answers_file::rewrite(file, text.as_bytes())?;
-            say(&format!("updated {}", file.display()));
-        }
-    }
-    if status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
-        let code = runner.execute(&session, unstandby)?;
+    let is_proving = prove::is_begun(setup, &status);
+    let in_standby =
+        status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) && !is_proving;
+    // A plan with just this command, on the node that stays.
+    let (step, hash) = (unstandby.plan.steps[0].clone(), unstandby.plan.hash.clone());
+    let on_peer = |command: Command| {
+        let instances = At::BOTH.map(|it| (it != at).then(|| Action::Command(command.clone())));
+        let actions = vec![PlannedAction { id: "mark".to_owned(), vm: None, instances }];
+        Plan { steps: vec![PlannedStep { actions, ..step.clone() }], hash: hash.clone() }
+    };
+    if in_standby || !options.dry_run {
+        let text = if proves_both { PROVES_BOTH } else { "begun" };
+        let mut plan = on_peer(set_mark(format!("note that {name} is being replaced"), &mark, text));
+        plan.steps[0].step.title = format!("Begin to replace {name}");
+        plan.steps[0].actions.extend(step.actions.iter().filter(|_| in_standby).cloned());
+        let code = runner.execute(&session, Operation { plan, summary: Box::new(|_| Ok(Vec::new())), ..unstandby })?;
         // The install's own preview would stop at the standby.
         if code != exit::DONE || options.dry_run {
             return Ok(code);
@@ -128,20 +154,24 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
     }
     drop((session, runner));
 
-    let options = options.clone();
-    let install = install::Run { command, steps: None, with_needs: false, continue_after_reboot: false, options };
     next.answers.fencing.skip_proof = proves_both;
-    let mut code = install::run(&next, &install)?;
-    if code == exit::DONE && !install.options.dry_run && proves_both {
-        code = prove::both_nodes(&next, &install.options)?;
+    let mut code =
+        if is_proving { exit::DONE } else { install::run(&next, &install::Run::whole(command, options.clone()))? };
+    if code == exit::DONE && !options.dry_run && proves_both {
+        code = prove::both_nodes(&next, options)?;
     }
-    if code == exit::DONE && !install.options.dry_run {
-        code = try_a_vm(&next, at, &install.options)?;
-        if code == exit::DONE {
-            std::fs::remove_file(&marker).with_context(|| format!("removing {}", marker.display()))?;
-        }
+    if code == exit::DONE && !options.dry_run {
+        code = try_a_vm(&next, at, options)?;
     }
-    Ok(code)
+    if code != exit::DONE || options.dry_run {
+        return Ok(code);
+    }
+    let _ = std::fs::remove_file(setup.state.join(&mark));
+    let runner = Runner::begin(&next, command, options)?;
+    let session = runner.live(&Setup::connect_even_one, Needs::Both("the replacement is finished on both nodes"))?;
+    let mut plan = on_peer(remove_mark(format!("note that {name} has been replaced"), &mark));
+    plan.steps[0].step.title = format!("Finish replacing {name}");
+    runner.execute(&session, Operation { summary: Box::new(|_| Ok(Vec::new())), ..Operation::new(plan, None) })
 }
 
 /// The other node must have all data, and this one must not.

@@ -179,11 +179,11 @@ fn header(setup: &Setup, view: &View<'_>, passwords: &[(String, String)]) -> Str
 
 /// The passwords in the answers: a description of each, and the shell word that yields it, which may be empty.
 fn passwords(setup: &Setup) -> Result<Vec<(String, String)>> {
-    let mut answers: Answers = match &setup.file {
+    let mut answers: Answers = match setup.file() {
         Some(file) => load::file(file, Values::Leave)?.answers,
         None => setup.answers.clone(),
     };
-    let folder = setup.file.as_deref().and_then(Path::parent).unwrap_or(Path::new("."));
+    let folder = setup.file().and_then(Path::parent).unwrap_or(Path::new("."));
     let word = |(words, secret): (String, &mut crate::answers::Secret)| {
         let text = secret.reveal();
         if let Some(name) = text.strip_prefix("env:") {

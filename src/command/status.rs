@@ -113,10 +113,10 @@ fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>
 
 /// Makes hapair's own commands runnable as they stand. A person is asked for the confirmation; a program has no terminal for that.
 fn complete_advice(setup: &Setup, status: &mut ClusterStatus, for_a_program: bool) {
-    let options = setup.file.as_deref().map(|file| quote::line(&setup.places.options(file)));
+    let options = setup.config.as_ref().map(|config| quote::line(&config.options));
     for mend in status.troubles.iter_mut().flat_map(|trouble| &mut trouble.mend) {
         if let Some(options) = &options {
-            mend.command = mend.command.replace(PAIR_OPTIONS, options);
+            mend.command = mend.command.replace(&format!(" {PAIR_OPTIONS}"), format!(" {options}").trim_end());
         }
         if let Some(name) = mend.confirm.as_ref().filter(|_| for_a_program) {
             mend.command = format!("{} --confirm {}", mend.command, quote::word(name));

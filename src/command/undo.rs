@@ -37,7 +37,12 @@ pub fn run(setup: &Setup, until: Option<&str>, options: &Options<'_>) -> Result<
         operation.plan.steps.clear();
         operation.summary = Box::new(|_| Ok(vec!["There was nothing to undo.".to_owned()]));
     } else {
-        operation.consent = Some(Consent::cluster(setup, &format!("This stops all VMs of {}.", setup.answers.cluster)));
+        let mut consequences = format!("This stops all VMs of {}.", setup.answers.cluster);
+        if until.is_none() && setup.file().is_none() {
+            consequences
+                .push_str(" The nodes forget the answers; to keep them, first run `hapair config export FILE`.");
+        }
+        operation.consent = Some(Consent::cluster(setup, &consequences));
         operation.summary = Box::new(|_| Ok(std::iter::once("Undone. This stays:".to_owned()).chain(left).collect()));
     }
     runner.execute(&session, operation)

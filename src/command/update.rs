@@ -4,13 +4,12 @@
 mod pending;
 pub mod release;
 
-use std::time::{Duration, Instant};
-
 use anyhow::Result;
 use serde_json::json;
 
 use self::pending::Pending;
 use super::node::{self, LIVE_MIGRATION, MEMORY_SHORT, NodeOperation};
+use super::operation::sequence::{Sequence, Turn, Turns};
 use super::operation::{Operation, Options, Runner};
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::exit;
@@ -29,8 +28,6 @@ pub const CHECKS: &[&str] = &[HEALTH, LIVE_MIGRATION, MEMORY_SHORT];
 /// Troubles that a pair may live with, or that the drain judges itself.
 const TOLERATED: &[&str] =
     &["vm-stopped", "fencing-not-proved", "pool-filling", "backup-overdue", "backup-not-pruned", MEMORY_SHORT];
-/// How long the pair gets to become healthy after the first node's turn.
-const SETTLE: Duration = Duration::from_secs(180);
 const NEEDS: Needs = Needs::Both("an update needs both nodes");
 
 /// Runs it, and returns the exit code.
@@ -38,27 +35,33 @@ const NEEDS: Needs = Needs::Both("an update needs both nodes");
 /// # Errors
 /// A state in which it is not safe (4), a node that does not answer (5), a held lock (7).
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+    let again = ["update", "--confirm", &setup.answers.cluster];
+    Sequence::run(setup, "update", &again, options, |options| stages(setup, options))
+}
+
+fn stages(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let names = setup.answers.names();
-    refuse_local(setup)?;
     let runner = Runner::begin(setup, "update", options)?;
     let session = runner.live(&Setup::connect_even_one, NEEDS)?;
     let [first, second] = At::both(|at| Pending::read(&session.pair, at, &[]));
     let pending = [first?, second?];
     release::refuse_unfinished(&session.pair, &pending)?;
     let status = ClusterStatus::look(&setup.answers, &session.pair);
-    let mut turns: Vec<At> = At::BOTH.into_iter().filter(|at| !pending[*at].is_empty()).collect();
-    // The node with fewer VMs first: that takes the fewest moves.
-    turns.sort_by_key(|at| (pending[*at].begun.is_none(), status.losses[*at].taken_over.len()));
-    let Some(&at) = turns.first() else {
+    let (open, begun) = (At::BOTH.map(|at| !pending[at].is_empty()), At::BOTH.map(|at| pending[at].begun.is_some()));
+    let turns = Turns::new(setup, &status, "update", open, begun);
+    let Some(&at) = turns.nodes.first() else {
         return runner.execute(&session, Operation::new(Plan { steps: Vec::new(), hash: run_id() }, None));
     };
-    let first_turn = turn(setup, &status, at, &pending[at])?;
+    turns.require_hand_over()?;
+    let prepare = |turn: &Turn<'_>| prepare(setup, turn, &pending[turn.at]);
+    let first_turn = turns.plan(at, &status, &prepare)?;
     let mut download = Operation::load(setup, &Invocation::new("update", json!({"run": run_id()})))?;
     let mut preview: String = At::BOTH.into_iter().map(|at| pending[at].describe(names[at])).collect();
     if options.dry_run {
         download.plan.steps.extend(first_turn.plan.steps);
-        preview
-            .extend(turns.get(1).map(|at| format!("What is shown for the first node is repeated for {}.", names[*at])));
+        preview.extend(
+            turns.nodes.get(1).map(|at| format!("What is shown for the first node is repeated for {}.", names[*at])),
+        );
     } else if pending[at].begun.is_some() {
         // apt refuses to download while dpkg has work left, and the interrupted run has done that already.
         download.plan.steps.iter_mut().flat_map(|step| &mut step.actions).for_each(|it| it.instances[at] = None);
@@ -69,50 +72,11 @@ pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         return Ok(code);
     }
     drop((session, runner));
-    for (number, at) in turns.into_iter().enumerate() {
-        match take_turn(setup, at, number > 0, options, &|status| turn(setup, status, at, &pending[at]))? {
-            exit::DONE => {}
-            code => return Ok(code),
-        }
-    }
-    Ok(exit::DONE)
+    turns.run(options, &prepare)
 }
 
-fn refuse_local(setup: &Setup) -> Result<(), Failure> {
-    let Some(at) = setup.local() else { return Ok(()) };
-    let what = "hapair itself runs on this node, and would not see it come back".to_owned();
-    Err(refused(Some(setup.answers.names()[at]), what, "run the update from a third machine"))
-}
-
-/// Runs a node's turn. `is_patient`: the pair may still be settling after the other node's.
-fn take_turn<'a>(
-    setup: &'a Setup,
-    at: At,
-    is_patient: bool,
-    options: &'a Options<'a>,
-    prepare: &dyn Fn(&ClusterStatus) -> Result<Operation<'a>>,
-) -> Result<u8> {
-    let name = setup.answers.names()[at];
-    let runner = Runner::begin(setup, &format!("update {name}"), options)?;
-    let session = runner.live(&Setup::connect_even_one, NEEDS)?;
-    let began = Instant::now();
-    loop {
-        match prepare(&ClusterStatus::look(&setup.answers, &session.pair)) {
-            Err(_) if options.cancel.requested() => return Ok(exit::INTERRUPTED),
-            Err(_) if is_patient && began.elapsed() < SETTLE => std::thread::sleep(Duration::from_secs(10)),
-            Err(error) => return Err(error.context(format!("{name} was left alone"))),
-            Ok(operation) => return runner.execute(&session, operation),
-        }
-    }
-}
-
-/// Before a node's turn begins. One that was interrupted has left troubles of its own.
-fn require_health(setup: &Setup, status: &ClusterStatus, at: At) -> Result<(), Failure> {
-    let name = setup.answers.names()[at];
-    // The turn would end a standby that somebody has set for a reason.
-    if status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
-        return Err(refused(None, format!("{name} is in standby"), &format!("hapair node resume {name}")));
-    }
+/// Before a node's turn begins.
+fn require_health(setup: &Setup, status: &ClusterStatus) -> Result<(), Failure> {
     let troubles: Vec<&str> =
         status.causes().filter(|it| !TOLERATED.contains(&it.name)).map(|it| it.what.as_str()).collect();
     if !troubles.is_empty() && !setup.ignores(HEALTH) {
@@ -123,10 +87,10 @@ fn require_health(setup: &Setup, status: &ClusterStatus, at: At) -> Result<(), F
 }
 
 /// Checks the preconditions of a node's turn.
-fn turn<'a>(setup: &'a Setup, status: &ClusterStatus, at: At, pending: &Pending) -> Result<Operation<'a>> {
-    let answers = &setup.answers;
-    if pending.begun.is_none() {
-        require_health(setup, status, at)?;
+fn prepare<'a>(setup: &'a Setup, turn: &Turn<'_>, pending: &Pending) -> Result<Operation<'a>> {
+    let (answers, Turn { at, status, .. }) = (&setup.answers, *turn);
+    if !turn.is_resumed {
+        require_health(setup, status)?;
     }
     let (invocation, ignored) = node::prepare(setup, status, at, NodeOperation::Reboot, "update-node")?;
     let proved = status.fencing.proved.iter().find(|it| it.node == answers.nodes[at].name);

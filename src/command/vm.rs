@@ -44,8 +44,19 @@ pub(super) fn run_on(
     connect: Connect<'_>,
 ) -> Result<u8> {
     let number = setup.answers.vms.iter().position(|vm| vm.name == name).ok_or_else(|| unknown(setup, name))?;
+    let grown = match *request {
+        VmOperation::Grow(disk, mib)
+            if setup.config.is_some() && (disk as usize) < setup.answers.vms[number].disks().len() =>
+        {
+            Some(setup.edited(&answers_file::with_disk(setup.text()?, number, disk as usize, mib << 20)?, None))
+        }
+        _ => None,
+    };
     let runner = Runner::begin(setup, &format!("vm {name}"), options)?;
     let session = runner.live(connect, request.needs_both().map_or(Needs::Either, Needs::Both))?;
+    if *request != VmOperation::Stop {
+        session.refuse_restoring(name)?;
+    }
     let prepare = |vm: &VmState<'_>| {
         Operation::load(setup, &vm.prepare(request).map_err(|refusal| refused(None, refusal.what, &refusal.next))?)
     };
@@ -54,18 +65,14 @@ pub(super) fn run_on(
     if let Some(consent) = &mut operation.consent {
         consent.replan = Some(Box::new(|| Ok(prepare(&query(&session, name)?)?.plan)));
     }
-    match *request {
-        VmOperation::Stop => {
-            let usual = operation.summary;
-            operation.summary =
-                Box::new(|changed| Ok(usual(changed)?.into_iter().chain(forced_off(&session.pair, &vm)).collect()));
-        }
-        VmOperation::Grow(disk, mib) => {
-            let keep = move || answers_file::keep_disk(setup, number, disk as usize, mib << 20);
-            operation.edit = Some(Edit::After(Box::new(keep)));
-        }
-        _ => {}
+    if *request == VmOperation::Stop {
+        let usual = operation.summary;
+        operation.summary =
+            Box::new(|changed| Ok(usual(changed)?.into_iter().chain(forced_off(&session.pair, &vm)).collect()));
     }
+    // Only now: the preconditions say better what is wrong with a size.
+    let grown = grown.transpose()?;
+    let operation = Operation { edit: grown.as_ref().map(Edit::After), ..operation };
     runner.execute(&session, operation)
 }
 

@@ -1,24 +1,25 @@
 //! `hapair witness add` and `remove`. The install does the work; this orders it so that no VM stops and no node is ever without fencing.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
+use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result};
 
 use super::node::{self, NodeOperation};
+use super::operation::sequence::{Sequence, Turns};
 use super::operation::{Operation, Options, Runner};
-use super::{answers_file, install, prove, say};
-use crate::answers::load::{self, LoadError};
+use super::{install, prove, say};
+use crate::answers::load::Secrets;
 use crate::answers::{Witness, edit};
 use crate::exit::{self, WrongUsage};
 use crate::judge::status::{ClusterStatus, proof};
-use crate::node::{At, host_key};
+use crate::node::host_key;
 use crate::pair::fencing::object;
 use crate::plan::action::Action;
 use crate::plan::action::watchdog_reset::WatchdogReset;
-use crate::run::failure::{refused, unreachable};
+use crate::run::config::Source;
+use crate::run::failure::{refused, unanswered, unreachable};
 use crate::run::session::Needs;
-use crate::run::setup::{GlobalOptions, Setup};
+use crate::run::setup::{GlobalOptions, Purpose, Setup};
 use crate::run::state;
 
 const BOTH: Needs = Needs::Both("the votes are changed only while both nodes are up");
@@ -52,46 +53,45 @@ impl NewWitness {
     }
 }
 
-/// Adds the witness, and returns the exit code. The answers in `file` may be invalid for want of it, so they are read here.
+/// Adds the witness, and returns the exit code. The answers may be invalid for want of it, so they are read here.
 ///
 /// # Errors
 /// No witness is named (2), the answers don't allow one (3), a machine that can't be one (4) or does not answer (5), a held lock (7).
-pub fn add(file: &Path, places: &GlobalOptions, new: &NewWitness, options: &Options<'_>) -> Result<u8> {
-    let text = new.apply(&answers_file::text(file)?)?;
-    let loaded = load::unwritten(&text, file, file.parent().unwrap_or(Path::new(".")), &BTreeMap::new());
-    let answers = loaded.map_err(LoadError::Problems)?.answers;
-    let mut setup = Setup { file: Some(file.to_owned()), ..Setup::new(answers, places.clone())? };
+pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &Options<'_>) -> Result<u8> {
+    let mut setup = Setup::open_amended(source, places, Secrets::Resolve, Purpose::Follow, &|text| new.apply(text))?;
+    setup.text()?;
     setup.measure()?;
     let Witness { ssh, host_key, .. } = setup.answers.witness.as_ref().context("the answers have no witness")?;
-    if let Some(target) = setup.target_of(ssh) {
+    // One that the pair has already needs no login, which a node that takes over this command would lack.
+    let is_set_up = new.login.is_none()
+        && setup.config()?.head().is_some_and(|head| head.document().settings().has_part("witness"));
+    if let Some(target) = setup.target_of(ssh).filter(|_| !is_set_up) {
         state::make(&setup.state)?;
         host_key::settle(&target, host_key.as_deref()).map_err(|lost| unreachable("the witness", &lost))?;
     }
-    let is_switching = setup.answers.fencing.method.watchdog().is_some() && !survey(&setup, options)?.has_its_fencing;
-    // Nothing counts before the step messaging, so the answers stay as they are if this machine is refused.
-    let mut code = steps(&setup, "witness add", Some(&["witness"]), options)?;
-    if code != exit::DONE {
-        return Ok(code);
-    }
-    if options.dry_run {
+    let found = setup.answers.fencing.method.watchdog().map(|_| survey(&setup, options)).transpose()?;
+    let is_switching = found.is_some_and(|found| !found.has_its_fencing);
+    let switched = switching(&setup, is_switching)?;
+    let code = Sequence::run(&setup, "witness add", &["witness", "add"], options, |options| {
+        let step = |id: &str| install::Run {
+            steps: Some(vec![id.to_owned()]),
+            ..install::Run::whole("witness add", options.clone())
+        };
+        // Nothing counts before the step messaging, so the answers stay as they are if this machine is refused.
+        let mut code = install::run(&setup, &install::Run { stores: false, ..step("witness") })?;
+        if code == exit::DONE && is_switching && !options.dry_run {
+            code = install::run(&setup, &step("messaging"))?;
+            if code == exit::DONE {
+                code = test_watchdogs(&setup, options)?;
+            }
+        }
+        if code == exit::DONE && !options.dry_run { finish(&switched, "witness add", options) } else { Ok(code) }
+    })?;
+    if code == exit::DONE && options.dry_run {
         let more =
             if is_switching { " Each node would be drained and restarted twice, for the new fencing." } else { "" };
         say(&format!("Then Corosync would load a configuration with three votes, while the VMs run.{more}"));
-        return Ok(code);
-    }
-    save(file, &text)?;
-    if is_switching {
-        code = steps(&setup, "witness add", Some(&["messaging"]), options)?;
-        for _ in At::BOTH {
-            if code == exit::DONE {
-                code = test_a_watchdog(&setup, options)?;
-            }
-        }
-    }
-    if code == exit::DONE {
-        code = finish(&mut setup, "witness add", is_switching, options)?;
-    }
-    if code == exit::DONE {
+    } else if code == exit::DONE {
         say("The witness has a vote. Keep it running: while it is down, the loss of one node stops the VMs of both.");
     }
     Ok(code)
@@ -101,54 +101,53 @@ pub fn add(file: &Path, places: &GlobalOptions, new: &NewWitness, options: &Opti
 ///
 /// # Errors
 /// A fencing method that needs it (4), a node that does not answer (5), a held lock (7).
-pub fn remove(mut setup: Setup, options: &Options<'_>) -> Result<u8> {
+pub fn remove(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     if setup.answers.fencing.method.watchdog().is_some() {
         let what = "the fencing method `watchdog` needs a witness".to_owned();
         let next = "choose another method in the answers first; or change the witness: hapair witness add USER@HOST";
         return Err(refused(None, what, next).into());
     }
-    let file = setup.file.clone().context("there is no answers file")?;
-    let text = answers_file::text(&file)?;
-    let text = if setup.answers.witness.is_some() { edit::remove_section(&text, "witness")? } else { text };
-    let found = survey(&setup, options)?;
-    // SBD has to be gone first, and goes only with a restart of its node.
-    if found.has_diskless_sbd {
-        if setup.answers.witness.is_none() {
-            let what =
-                "SBD still runs without a disk, and needs the witness until each node has been restarted".to_owned();
-            return Err(refused(None, what, "put `witness` back into the answers, and run this again").into());
-        }
-        let code = finish(&mut setup, "witness remove", true, options)?;
-        if code != exit::DONE || options.dry_run {
-            return Ok(code);
-        }
+    let text = setup.text()?;
+    let text = if setup.answers.witness.is_some() { edit::remove_section(text, "witness")? } else { text.to_owned() };
+    let mut without = setup.edited(&text, None)?;
+    without.measure()?;
+    let found = survey(setup, options)?;
+    if found.has_diskless_sbd && setup.answers.witness.is_none() {
+        let what = "SBD still runs without a disk, and needs the witness until each node has been restarted".to_owned();
+        return Err(refused(None, what, "put `witness` back into the answers, and run this again").into());
     }
-    setup.answers.witness = None;
-    if !options.dry_run {
-        save(&file, &text)?;
-    }
-    finish(&mut setup, "witness remove", false, options)
+    Sequence::run(setup, "witness remove", &["witness", "remove"], options, |options| {
+        // SBD has to be gone first, and goes only with a restart of its node.
+        if found.has_diskless_sbd || found.is_proving {
+            let code = finish(&switching(setup, true)?, "witness remove", options)?;
+            if code != exit::DONE || options.dry_run {
+                return Ok(code);
+            }
+        }
+        finish(&without, "witness remove", options)
+    })
 }
 
-fn save(file: &Path, text: &str) -> Result<()> {
-    if answers_file::text(file)? != text {
-        answers_file::rewrite(file, text.as_bytes())?;
-        say(&format!("updated {}", file.display()));
-    }
-    Ok(())
+/// The same answers for an install that may switch to another fencing, whose proofs then come afterwards.
+fn switching(setup: &Setup, is_switching: bool) -> Result<Setup> {
+    let mut next = setup.edited(setup.text()?, None)?;
+    next.measure()?;
+    (next.answers.fencing.skip_proof, next.answers.fencing.replace) = (is_switching, is_switching);
+    Ok(next)
 }
 
 struct Found {
     /// The cluster has the devices of the answers and no others, and they are proved.
     has_its_fencing: bool,
     has_diskless_sbd: bool,
+    is_proving: bool,
 }
 
 fn survey(setup: &Setup, options: &Options<'_>) -> Result<Found> {
     let answers = &setup.answers;
     let looking = Options { dry_run: true, ..options.clone() };
     let session = Runner::begin(setup, "witness", &looking)?.live(&Setup::connect_even_one, BOTH)?;
-    let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
+    let status = ClusterStatus::look(answers, &session.pair);
     let Some((at, _)) = status.cluster() else {
         return Err(refused(None, "the cluster does not answer on either node".to_owned(), "hapair status").into());
     };
@@ -156,76 +155,53 @@ fn survey(setup: &Setup, options: &Options<'_>) -> Result<Found> {
     let loaded = status.nodes[at].iter().flat_map(|node| &node.fencing_objects).map(|object| object.id.clone());
     // An interrupted run has left its proofs skipped.
     let is_proved = status.fencing.proved.iter().all(|it| it.state == proof::State::Proved);
-    let is_drained = status.view.iter().flat_map(|view| &view.nodes).any(|node| node.standby);
+    let is_proving = prove::is_begun(setup, &status);
     let mut sbds = status.nodes.iter().flatten().filter_map(|node| node.sbd.as_ref().ok());
     Ok(Found {
-        has_its_fencing: wanted == loaded.collect() && is_proved && !is_drained,
+        has_its_fencing: wanted == loaded.collect() && is_proved && !is_proving,
+        is_proving,
         has_diskless_sbd: sbds.any(|sbd| sbd.running && sbd.disks.is_empty()),
     })
 }
 
-fn steps(setup: &Setup, command: &str, ids: Option<&[&str]>, options: &Options<'_>) -> Result<u8> {
-    let run = install::Run {
-        command: command.to_owned(),
-        steps: ids.map(|ids| ids.iter().map(|id| (*id).to_owned()).collect()),
-        with_needs: false,
-        continue_after_reboot: false,
-        options: options.clone(),
-    };
-    install::run(setup, &run)
-}
-
-/// The whole install. `is_switching`: to another fencing, whose proofs come afterwards, with one node drained at a time.
-fn finish(setup: &mut Setup, command: &str, is_switching: bool, options: &Options<'_>) -> Result<u8> {
-    (setup.answers.fencing.skip_proof, setup.answers.fencing.replace) = (is_switching, is_switching);
-    let is_proving = is_switching && !options.dry_run;
-    // The install refuses a node in standby, as an interrupted proof leaves it.
-    let mut code = if is_proving { resume_drained(setup, options)? } else { exit::DONE };
-    if code == exit::DONE {
-        code = steps(setup, command, None, options)?;
-    }
+/// The whole install, and then the proofs that it has skipped, with one node drained at a time.
+fn finish(setup: &Setup, command: &str, options: &Options<'_>) -> Result<u8> {
+    let is_proving = setup.answers.fencing.skip_proof && !options.dry_run;
+    let is_installed = is_proving && survey(setup, options)?.is_proving;
+    let code =
+        if is_installed { exit::DONE } else { install::run(setup, &install::Run::whole(command, options.clone()))? };
     if code == exit::DONE && is_proving { prove::both_nodes(setup, options) } else { Ok(code) }
 }
 
-fn resume_drained(setup: &Setup, options: &Options<'_>) -> Result<u8> {
-    let (status, _) = ClusterStatus::quick_look(&setup.answers, &setup.connect(false)?, None);
-    let drained = status.view.iter().flat_map(|view| &view.nodes).find(|node| node.standby);
-    drained.map_or(Ok(exit::DONE), |it| node::run(setup, &it.name, NodeOperation::Resume, options))
-}
-
-/// Runs the step `watchdog` on one node that still needs it, between its drain and its resume.
-fn test_a_watchdog(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+/// Runs the step `watchdog` on each node that still needs it, between its drain and its resume.
+fn test_watchdogs(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let (answers, names) = (&setup.answers, setup.answers.names());
     let Some(device) = answers.fencing.method.watchdog() else { return Ok(exit::DONE) };
     let runner = Runner::begin(setup, "witness add", options)?;
     let (session, _) = runner.survey()?;
-    let (status, tests) = ClusterStatus::quick_look(answers, &session.pair, Some(&WatchdogReset::read(device)));
-    let in_standby =
-        |at: At| status.view.as_ref().and_then(|view| view.node(names[at])).is_some_and(|node| node.standby);
-    let open = At::BOTH.into_iter().filter(|at| !WatchdogReset::is_done(device, &tests[*at].text()));
-    let Some(at) = open.min_by_key(|at| (!in_standby(*at), status.losses[*at].taken_over.len())) else {
-        return Ok(exit::DONE);
-    };
-    if in_standby(at.peer()) {
-        drop((session, runner));
-        let code = resume_drained(setup, options)?;
-        return if code == exit::DONE { test_a_watchdog(setup, options) } else { Ok(code) };
-    }
-    let status = ClusterStatus::look(answers, &session.pair);
-    let load = |file: &str| Operation::load(setup, &node::prepare(setup, &status, at, NodeOperation::Reboot, file)?.0);
-    let (mut turn, resume) = (load("node-drain")?, load("node-resume")?);
-    let mut step = runner.install_plan(&session)?.0.step("watchdog").context("there is no step watchdog")?.clone();
-    for action in &mut step.actions {
-        action.instances[at.peer()] = None;
-        if let Some(Action::WatchdogReset(reset)) = &mut action.instances[at] {
-            reset.drained = true;
+    let step = runner.install_plan(&session)?.0.step("watchdog").context("there is no step watchdog")?.clone();
+    let read = [WatchdogReset::read(device)];
+    let tests = session.pair.read_both([&read, &read]).map_err(unanswered(&session.pair))?;
+    let open = tests.map(|outputs| !WatchdogReset::is_done(device, &outputs[0].text()));
+    let turns = Turns::new(setup, &ClusterStatus::look(answers, &session.pair), "watchdog", open, [false; 2]);
+    drop((session, runner));
+    turns.run(options, &|turn| {
+        let at = turn.at;
+        let load =
+            |file: &str| Operation::load(setup, &node::prepare(setup, turn.status, at, NodeOperation::Reboot, file)?.0);
+        let (mut plan, resume, mut step) = (load("node-drain")?.plan, load("node-resume")?.plan, step.clone());
+        for action in &mut step.actions {
+            action.instances[at.peer()] = None;
+            if let Some(Action::WatchdogReset(reset)) = &mut action.instances[at] {
+                reset.drained = true;
+            }
         }
-    }
-    // Events tell steps apart by their ids.
-    let renamed = resume.plan.steps.into_iter().map(|mut it| {
-        "resume".clone_into(&mut it.step.id);
-        it
-    });
-    turn.plan.steps.extend([step].into_iter().chain(renamed));
-    runner.execute(&session, Operation::new(turn.plan, Some(format!("The watchdog of {} resets it.", names[at]))))
+        // Events tell steps apart by their ids.
+        let renamed = resume.steps.into_iter().map(|mut it| {
+            "resume".clone_into(&mut it.step.id);
+            it
+        });
+        plan.steps.extend([step].into_iter().chain(renamed));
+        Ok(Operation::new(plan, Some(format!("The watchdog of {} resets it.", names[at]))))
+    })
 }

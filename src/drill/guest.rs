@@ -17,7 +17,7 @@ use crate::plan::platform::Platform;
 use crate::run::setup::Setup;
 
 /// Id of the counter's resource.
-pub const ID: &str = "hapair-drill";
+pub const ID: &str = crate::pair::cluster::DRILL_COUNTER;
 /// The file in which the counter acknowledges its writes, on the node that runs it.
 pub const ACKS: &str = "/run/hapair/drill.acks";
 /// How many times a second the counter writes.

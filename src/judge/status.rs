@@ -42,7 +42,7 @@ pub struct ClusterStatus {
     pub nodes: [Result<NodeStatus, Lost>; 2],
     /// The cluster as seen by a node that has quorum, or by any node if neither has.
     pub view: Option<ClusterView>,
-    /// The VMs in the answers file.
+    /// The VMs in the answers, and all others that the cluster has.
     pub vms: Vec<VmStatus>,
     /// The DRBD resources.
     pub mirrors: Vec<Mirror>,
@@ -197,7 +197,11 @@ impl ClusterStatus {
     pub fn judge(answers: &Answers, nodes: [Result<NodeStatus, Lost>; 2]) -> Self {
         let view = best_view(&nodes).map(|(_, view)| view.clone());
         let placed = vm::all(answers, view.as_ref(), &nodes);
-        let mirrors = replicas::mirrors(answers, nodes.each_ref().map(|node| Some(&node.as_ref().ok()?.replicas)));
+        let mirrors = replicas::mirrors(
+            answers,
+            placed.iter().map(|vm| vm.name.clone()),
+            nodes.each_ref().map(|node| Some(&node.as_ref().ok()?.replicas)),
+        );
         let names = answers.names();
         let seen = CheckContext { answers, names, nodes: &nodes, view: view.as_ref(), vms: &placed, mirrors: &mirrors };
         let judged = |vm: &VmStatus| VmStatus { bound: placement::migration_obstacle(seen, vm), ..vm.clone() };

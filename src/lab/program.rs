@@ -113,7 +113,7 @@ impl Program {
     fn cmd(&self, words: &[&str]) -> Result<duct::Expression> {
         let program = self.file.clone().map_or_else(program_file, Ok)?;
         let mut line: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        line.extend(self.places.options(&self.answers));
+        line.extend(self.places.options(&crate::run::config::Source::File(self.answers.clone())));
         Ok(duct::cmd(program, line).stdin_null().unchecked())
     }
 

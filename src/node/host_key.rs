@@ -186,6 +186,33 @@ pub fn accept(file: &Path, key: &HostKey) -> Result<(), Lost> {
     write().map_err(|e| Lost::HostKey(format!("{} cannot be written: {e}", file.display())))
 }
 
+/// Adds the lines of one list of known hosts to another, as far as that lacks them.
+///
+/// # Errors
+/// As [`accept`].
+pub fn merge(from: &Path, into: &Path) -> Result<(), Lost> {
+    let [new, old] = [from, into].map(|file| fs::read_to_string(file).unwrap_or_default());
+    let lacking = new.lines().filter(|line| !old.lines().any(|there| there == *line));
+    lacking.filter_map(HostKey::parse).try_for_each(|key| accept(into, &key))
+}
+
+/// Adds keys of a target that a trusted machine knows it by: the output of `ssh-keygen -F` there.
+///
+/// # Errors
+/// As [`accept`].
+pub fn vouch(target: &Target, found: &str) -> Result<(), Lost> {
+    let (route, have) = (Route::to(target), fs::read_to_string(&target.known_hosts).unwrap_or_default());
+    let is_new = |line: &&str| {
+        let key = line.split_once(' ').map_or("", |(_, key)| key);
+        !line.starts_with(['#', '@']) && !have.contains(&format!("{} {key}", route.name))
+    };
+    found
+        .lines()
+        .filter(is_new)
+        .filter_map(HostKey::parse)
+        .try_for_each(|key| accept(&target.known_hosts, &route.named(key)))
+}
+
 /// Makes sure that the run's list contains the target's key before anything connects.
 ///
 /// If the key is known, there is nothing to do: ssh itself compares it. If not, the key with the fingerprint `expected` is added.

@@ -44,6 +44,18 @@ pub fn here(program: &str, args: &[String]) -> io::Result<Output> {
     })
 }
 
+/// Opens a file in the user's editor, and waits until that is closed.
+///
+/// # Errors
+/// When it can't be started, or fails.
+pub fn edit(file: &std::path::Path) -> Result<()> {
+    // These variables hold a command line, such as `code --wait`.
+    const EDIT: &str = r#"eval "${VISUAL:-${EDITOR:-$(command -v editor || echo vi)}} \"\$1\"""#;
+    let status = Command::new("sh").args(["-c", EDIT, "sh"]).arg(file).status().context("starting the editor")?;
+    anyhow::ensure!(status.success(), "the editor has failed, so nothing was changed; $EDITOR chooses another one");
+    Ok(())
+}
+
 /// `terminal`: ssh's option for or against one.
 fn command(target: Option<&Target>, argv: &[String], terminal: &str) -> Command {
     let sudo = target.map_or(!rustix::process::geteuid().is_root(), |target| target.sudo);

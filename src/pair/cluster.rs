@@ -89,6 +89,9 @@ impl NodeView {
     }
 }
 
+/// Id of the resource that a drill adds.
+pub const DRILL_COUNTER: &str = "hapair-drill";
+
 /// A resource, or an instance of a clone.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[allow(clippy::struct_excessive_bools, reason = "crm_mon's own attributes, in any combination")]
@@ -121,6 +124,12 @@ impl ResourceView {
     /// Id of the clone, or of the resource if it has none.
     pub fn top(&self) -> &str {
         self.clone.as_deref().unwrap_or(&self.id)
+    }
+
+    /// Whether it is a VM, or stands in for one in a rehearsal. The counter of a drill is none.
+    pub fn is_vm(&self) -> bool {
+        let agents = ["hapair:vm", "heartbeat:VirtualDomain", "heartbeat:Xen", "hapair:counter", "hapair:StandIn"];
+        self.clone.is_none() && self.id != DRILL_COUNTER && agents.iter().any(|agent| self.agent.ends_with(agent))
     }
 
     /// Its requested role is `Stopped`.

@@ -415,6 +415,11 @@ pub trait Act {
         false
     }
 
+    /// What it waits for may take hours and needs no lock on the pair, so other runs may work meanwhile.
+    fn goes_on_alone(&self) -> bool {
+        false
+    }
+
     /// Its orders may cut the node off. From then on each check and order gets a new connection, and may fail to get one for a while.
     fn cuts_network(&self) -> bool {
         false

@@ -173,6 +173,7 @@ mod tests {
                 "mount",
                 "ssh-keys",
                 "witness",
+                "program",
                 "messaging",
                 "cib-bootstrap",
                 "stonith",

@@ -36,6 +36,18 @@ pub enum Ended {
     Rebooting,
 }
 
+/// The locks of a run.
+pub trait Locks: Sync {
+    /// Called once, before the first change: claims both nodes for this run.
+    fn take(&self) -> Result<(), Failure>;
+
+    /// Lets other runs work while this one only watches something that goes on by itself.
+    fn pause(&self);
+
+    /// Takes the locks back, and waits for that.
+    fn resume(&self) -> Result<(), Failure>;
+}
+
 /// Runs plans on a pair.
 pub struct Engine<'a> {
     /// The nodes.
@@ -46,8 +58,10 @@ pub struct Engine<'a> {
     pub cancel: &'a Cancel,
     /// The command that continues.
     pub resume: String,
-    /// Called once, before the first change: claims both nodes for this run.
-    pub before_change: Option<&'a (dyn Fn() -> Result<(), Failure> + Sync)>,
+    /// The command to repeat instead while nothing has been changed, if that is another one.
+    pub retry: Option<String>,
+    /// What keeps other runs away.
+    pub locks: Option<&'a dyn Locks>,
     /// The node that hapair itself runs on.
     pub local: Option<At>,
     /// The command that lets the run continue by itself after that node's reboot.
@@ -78,7 +92,8 @@ impl<'a> Engine<'a> {
             sink,
             cancel,
             resume,
-            before_change: None,
+            retry: None,
+            locks: None,
             local: None,
             continuation: None,
             memory: Mutex::new(Memory::default()),
@@ -106,10 +121,19 @@ impl<'a> Engine<'a> {
 
     fn steps(&self, steps: &[&PlannedStep]) -> Result<usize, Stop> {
         let all: Vec<&PlannedAction> = steps.iter().flat_map(|step| &step.actions).collect();
-        let mut looked = self.look(None, &all)?;
-        let satisfied = self.refusals(steps, &looked)?;
-        if let (Some(before_change), false) = (self.before_change, satisfied) {
-            before_change().map_err(|failure| Failure { resume: Some(self.resume.clone()), ..failure })?;
+        let retry = |stop: Stop| match stop {
+            Stop::Failed(failure) => {
+                Failure { resume: self.retry.clone().or(Some(self.resume.clone())), ..*failure }.into()
+            }
+            other => other,
+        };
+        let mut looked = self.look(None, &all).map_err(retry)?;
+        let satisfied = self.refusals(steps, &looked).map_err(retry)?;
+        if let (Some(locks), false) = (self.locks, satisfied) {
+            locks.take().map_err(|failure| match failure.resume {
+                Some(_) => failure.into(),
+                None => retry(failure.into()),
+            })?;
             // Another run may have changed something in the meantime.
             looked = self.look(None, &all)?;
             self.refusals(steps, &looked)?;

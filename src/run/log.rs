@@ -17,17 +17,26 @@ pub struct Log {
     /// The journal of earlier runs.
     pub lines: Vec<Line>,
     sinks: Mutex<Sinks>,
-    _lock: Lock,
 }
 
+#[derive(Default)]
 struct Sinks {
-    journal: Journal,
+    /// `None` while another run may write to it.
+    journal: Option<Journal>,
     screen: Option<Box<dyn Sink>>,
+    /// `None` if a sequence holds it, too.
+    lock: Option<Lock>,
+}
+
+impl Sinks {
+    fn keep(&mut self, event: &Event) -> Result<()> {
+        self.journal.as_mut().map_or(Ok(()), |journal| journal.event(event))
+    }
 }
 
 impl Sink for Sinks {
     fn event(&mut self, event: &Event) -> Result<()> {
-        let kept = self.journal.event(event);
+        let kept = self.keep(event);
         if let Some(screen) = &mut self.screen {
             screen.event(event)?;
         }
@@ -43,9 +52,46 @@ impl Log {
     pub fn begin(setup: &Setup, command: &str) -> Result<Self> {
         state::make(&setup.state)?;
         let lock = Lock::take(&setup.state, command)?;
+        let log = Self::begin_locked(setup, command)?;
+        log.sinks().lock = Some(lock);
+        Ok(log)
+    }
+
+    /// The same when this process holds the lock already.
+    ///
+    /// # Errors
+    /// When the journal can't be read.
+    pub fn begin_locked(setup: &Setup, command: &str) -> Result<Self> {
         let (journal, lines) = Journal::open(&setup.state, &setup.answers.cluster)?;
-        let sinks = Mutex::new(Sinks { journal, screen: None });
-        Ok(Self { command: command.to_owned(), lines, sinks, _lock: lock })
+        let sinks = Mutex::new(Sinks { journal: Some(journal), ..Sinks::default() });
+        Ok(Self { command: command.to_owned(), lines, sinks })
+    }
+
+    /// For a run that can't wait for the state folder: its events are only shown.
+    pub fn without_journal(command: &str) -> Self {
+        Self { command: command.to_owned(), lines: Vec::new(), sinks: Mutex::default() }
+    }
+
+    /// Whether it has the state folder to itself.
+    pub fn has_journal(&self) -> bool {
+        self.sinks().journal.is_some()
+    }
+
+    /// Leaves the state folder to other runs. Until [`Log::resume`], events are only shown.
+    pub fn pause(&self) {
+        let mut sinks = self.sinks();
+        (sinks.journal, sinks.lock) = (None, None);
+    }
+
+    /// Locks the state folder again.
+    ///
+    /// # Errors
+    /// As [`Log::begin`].
+    pub fn resume(&self, setup: &Setup) -> Result<()> {
+        let new = Self::begin(setup, &self.command)?;
+        let (mut own, mut new) = (self.sinks(), new.sinks());
+        (own.journal, own.lock) = (new.journal.take(), new.lock.take());
+        Ok(())
     }
 
     /// Shows events on this screen from now on.
@@ -79,7 +125,7 @@ impl Log {
     /// # Errors
     /// When it can't be written.
     pub fn keep_note(&self, text: String) -> Result<()> {
-        self.sinks().journal.event(&Event::Note { text })
+        self.sinks().keep(&Event::Note { text })
     }
 
     /// The sink for the engine.

@@ -12,7 +12,7 @@ use crate::exit;
 use crate::node::{At, Cmd, Output};
 use crate::run::failure::{Failure, refused};
 
-pub use claim::Claim;
+pub use claim::{Claim, EVERY as RENEWED_EVERY};
 pub use earlier::wait_for_previous_run;
 pub use install::Install;
 
@@ -65,6 +65,8 @@ pub struct NodeRecord {
     pub ocfs2: Option<String>,
     /// How many processes of hapair's commands are running there. If no run is at work, an interrupted one left them.
     pub orders: usize,
+    /// The VMs whose disks a restore is writing from there.
+    pub restoring: Vec<String>,
     /// It is a throw-away machine of a rehearsal.
     pub lab: bool,
 }
@@ -118,6 +120,7 @@ pub fn parse(output: &Output) -> NodeRecord {
         peer: value("drbd.peer "),
         ocfs2: value("ocfs2.made "),
         orders: text.lines().filter(|line| line.starts_with("order ")).count(),
+        restoring: text.lines().filter_map(|line| line.strip_prefix("restoring ")).map(str::to_owned).collect(),
         lab: text.lines().any(|line| line == "lab"),
     }
 }

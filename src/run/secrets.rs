@@ -11,9 +11,48 @@ use crate::plan::platform::Platform;
 use crate::plan::secrets::{Secrets, is_public};
 use crate::random;
 use crate::run::failure::unanswered;
+use crate::run::setup::Setup;
 use crate::run::state;
 
 const FILE: &str = "secrets.json";
+
+/// With a mirror for each VM, its file there has the secret.
+const VM_RESOURCES: &str = "/etc/drbd.d";
+
+impl Setup {
+    /// The pair's keys as its configuration has them, or else the state folder.
+    ///
+    /// # Errors
+    /// As [`Secrets::existing`].
+    pub fn keys(&self) -> Result<Option<Secrets>> {
+        self.stored_keys().map_or_else(|| Secrets::existing(&self.state), |keys| Ok(Some(keys)))
+    }
+
+    /// The keys to compare the nodes with. Nothing is saved, and one that does not exist yet is a placeholder.
+    ///
+    /// # Errors
+    /// As [`Secrets::of_pair`].
+    pub fn keys_to_compare(&self, pair: &Pair, platform: &Platform) -> Result<Secrets> {
+        self.keys()?.map_or_else(|| Ok(Secrets::placeholders().with_those_in_use(pair, platform)?.0), Ok)
+    }
+
+    /// The keys to install, with notes about where they are from. The state folder gets them too, so that they outlast an `undo`.
+    ///
+    /// # Errors
+    /// As [`Secrets::of_pair`].
+    pub fn keys_to_install(&self, pair: &Pair, platform: &Platform) -> Result<(Secrets, Vec<String>)> {
+        if let Some(keys) =
+            self.stored_keys().filter(|keys| Secrets::existing(&self.state).ok().flatten().as_ref() != Some(keys))
+        {
+            keys.keep(&self.state)?;
+        }
+        Secrets::of_pair(&self.state, pair, platform)
+    }
+
+    fn stored_keys(&self) -> Option<Secrets> {
+        Some(self.config.as_ref()?.head()?.content.keys)
+    }
+}
 
 impl Secrets {
     /// The secrets of the state folder, if it has any. One that was once printed is replaced by its placeholder, so that a comparison with
@@ -46,22 +85,30 @@ impl Secrets {
             let why = "a key of this cluster was publicly known, because hapair used to print it: it is replaced by a new one";
             return Ok((secrets, vec![why.to_owned()]));
         }
+        let (secrets, taken) = Self::random()?.with_those_in_use(pair, platform)?;
+        secrets.keep(state)?;
+        Ok((secrets, taken))
+    }
+
+    /// The same with the secrets that the nodes use, and notes that say where these were found.
+    fn with_those_in_use(self, pair: &Pair, platform: &Platform) -> Result<(Self, Vec<String>)> {
         let path = |key: &str| -> String {
             platform.groups.get("paths").and_then(|paths| paths.get(key)).cloned().unwrap_or_default()
         };
         let (drbd, key) = (path("drbd_resource"), path("corosync_authkey"));
-        let mut secrets = Self::random()?;
-        let mut taken = Vec::new();
-        let reads = [Cmd::read(["cat", "--", &drbd]), Cmd::read(["cat", "--", &key])];
+        let (mut secrets, mut taken) = (self, Vec::new());
+        let of_vms = ["grep", "-rhs", "--include=vm-*.res", "shared-secret", VM_RESOURCES];
+        let reads = [Cmd::read(["cat", "--", &drbd]), Cmd::read(["cat", "--", &key]), Cmd::read(of_vms)];
         let outputs = pair.read_both([&reads, &reads]).map_err(unanswered(pair))?;
         // What `read` finds in one of these files, on the first node where there is something, and that node's name.
         let first = |file: usize, read: &dyn Fn(&Output) -> Option<String>| {
             let mut nodes = pair.0.iter().zip(&outputs);
             nodes.find_map(|(node, outputs)| Some((&node.name, read(outputs.get(file).filter(|out| out.ok())?)?)))
         };
-        if let Some((name, secret)) = first(0, &|out| shared_secret(&out.text())) {
+        let in_file = |(file, path)| Some((first(file, &|out| shared_secret(&out.text()))?, path));
+        if let Some(((name, secret), path)) = [(0, drbd.as_str()), (2, VM_RESOURCES)].into_iter().find_map(in_file) {
             secrets.drbd_shared_secret = secret;
-            taken.push(format!("DRBD's shared secret was taken over from {drbd} of {name}"));
+            taken.push(format!("DRBD's shared secret was taken over from {path} of {name}"));
         }
         let (own, found) = if platform.messaging == "heartbeat" {
             (&mut secrets.heartbeat_key, first(1, &|out| heartbeat_key(&out.text())))
@@ -75,7 +122,6 @@ impl Secrets {
             *own = found;
             taken.push(format!("the cluster's key was taken over from {key} of {name}"));
         }
-        secrets.keep(state)?;
         Ok((secrets, taken))
     }
 
@@ -129,6 +175,7 @@ mod tests {
             Ok(match cmd.argv[2].as_str() {
                 "/etc/drbd.d/hapair.res" => says("resource r0 {\n    net {\n        shared-secret \"0a1b\";\n"),
                 "/etc/corosync/authkey" => Output { stdout: served.clone(), ..Output::default() },
+                "--include=vm-*.res" => fails(1, ""),
                 other => panic!("{other}"),
             })
         };
@@ -149,6 +196,24 @@ mod tests {
         // Once they are saved, the nodes are not queried again.
         assert_eq!(Secrets::of_pair(state.path(), &pair, platform).expect("kept"), (secrets, Vec::new()));
         assert_eq!(heartbeat_key("auth 1\n1 sha1 abc123\n").as_deref(), Some("abc123"));
+    }
+
+    #[test]
+    fn the_secret_of_the_mirrors_of_single_vms_is_taken_over_too() {
+        use crate::node::Node;
+        use crate::node::scripted::{Scripted, fails, says};
+        let answer =
+            |cmd: &Cmd| Ok(if cmd.argv[0] == "grep" { says("  shared-secret \"0a1b\";\n") } else { fails(1, "") });
+        let pair = Pair(
+            ["a", "b"].map(|name| Node { name: name.into(), transport: std::sync::Arc::new(Scripted::new(answer)) }),
+        );
+        let platforms =
+            Platform::load(&crate::plan::step::Catalog::load(None).expect("steps").platforms).expect("platforms");
+        let state = tempfile::tempdir().expect("a folder");
+        assert_eq!(
+            Secrets::of_pair(state.path(), &pair, &platforms[0]).expect("taken over").0.drbd_shared_secret,
+            "0a1b"
+        );
     }
 
     /// As earlier releases printed them.

@@ -6,14 +6,14 @@ use std::sync::Arc;
 
 use anyhow::Result;
 
+use crate::exit;
 use crate::node::{At, Lost, Pair};
 use crate::pair::facts::Depth;
 use crate::plan::action::Memory;
-use crate::plan::secrets::Secrets;
 use crate::plan::{Plan, PlannedAction};
 use crate::run::cancel::Cancel;
 use crate::run::continuation;
-use crate::run::engine::{Ended, Engine, Judged, Looked, judge, look};
+use crate::run::engine::{Judged, Looked, judge, look};
 use crate::run::failure::{Failure, unanswered, unreachable};
 use crate::run::journal::{self, Journal, Line};
 use crate::run::lock;
@@ -46,6 +46,7 @@ pub struct Session<'a, S = Survey> {
     pub install: Install,
     /// What actions may know about the install, with the reboots that are still pending.
     pub memory: Memory,
+    restoring: Vec<String>,
 }
 
 impl<'a> Session<'a> {
@@ -99,15 +100,16 @@ impl<'a> Session<'a> {
 
     fn knowing(setup: &'a Setup, pair: Pair, survey: Survey, install: Install, lines: &[Line]) -> Self {
         let memory = Memory { rebooted: journal::rebooted(lines, &setup.names()), ..install.memory() };
-        Self { setup, pair, survey, install, memory, absent: None }
+        let restoring = restoring(&survey.records);
+        Self { setup, pair, survey, install, memory, absent: None, restoring }
     }
 
-    /// The plan to compare with the nodes. It has the keys of the state folder, or placeholders if nothing was installed from here.
+    /// The plan to compare with the nodes. It has the pair's keys, or placeholders for those that don't exist yet.
     ///
     /// # Errors
     /// As [`Setup::plan`].
     pub fn plan(&self) -> Result<Plan> {
-        let secrets = Secrets::existing(&self.setup.state)?.unwrap_or_else(Secrets::placeholders);
+        let secrets = self.setup.keys_to_compare(&self.pair, &self.survey.platform)?;
         self.setup.plan(&self.survey.platform, &self.survey.found, &secrets)
     }
 }
@@ -159,28 +161,33 @@ impl<'a> Session<'a, ()> {
         } else {
             Install::verified(&setup.state, answers, &records)?
         };
-        Ok(Self { setup, pair, survey: (), memory: install.memory(), install, absent })
+        Ok(Self { setup, pair, survey: (), memory: install.memory(), install, absent, restoring: restoring(&records) })
     }
 }
 
 impl<S> Session<'_, S> {
     /// The claim that locks both nodes for a run before its first change.
-    pub fn claim(&self, log: &Log) -> Claim<'_> {
-        let owner = self.install.owner(&self.setup.state);
+    pub fn claim(&self, log: &Log) -> Claim {
+        // A run that works beside the one that has the state folder must not pass for it.
+        let place = if log.has_journal() { self.setup.state.clone() } else { self.setup.state.join("beside") };
+        let owner = self.install.owner(&place);
         Claim::new(&self.pair, &self.setup.answers, &self.install, owner, &lock::who(&log.command)).without(self.absent)
     }
 
-    /// Runs a plan. Both nodes are locked before the first change, until the end of the run.
+    /// Refuses work on the disks of a VM that a restore is writing.
     ///
     /// # Errors
-    /// A [`Failure`] with exit code 7 when another run has taken over a node meanwhile. The inner one is that of the engine.
-    pub fn run(&self, log: &Log, engine: Engine<'_>, plan: &Plan) -> Result<Result<Ended, Box<Failure>>, Failure> {
-        let claim = self.claim(log);
-        let take = || claim.take();
-        let mut engine = engine;
-        engine.before_change = Some(&take);
-        engine.memory = self.memory.clone().into();
-        claim.during(engine.cancel, || engine.run(plan, None))
+    /// A [`Failure`] with exit code 7.
+    pub fn refuse_restoring(&self, vm: &str) -> Result<(), Failure> {
+        if self.restoring.iter().any(|name| name == vm) {
+            return Err(Failure::new(
+                exit::LOCKED,
+                None,
+                format!("a restore is writing the disks of {vm}"),
+                "wait for it",
+            ));
+        }
+        Ok(())
     }
 
     /// Queries both nodes at once, and judges all actions of a plan.
@@ -198,4 +205,8 @@ impl<S> Session<'_, S> {
     pub fn look(&self, actions: &[&PlannedAction]) -> Result<Looked, Failure> {
         look(&self.pair, actions).map_err(unanswered(&self.pair))
     }
+}
+
+fn restoring(records: &[NodeRecord; 2]) -> Vec<String> {
+    records.iter().flat_map(|record| record.restoring.iter().cloned()).collect()
 }

@@ -2,7 +2,10 @@
 //!
 //! First the answers, so that a typing mistake touches no node. Then the connections to the nodes, then the survey of them.
 
+mod commit;
 mod connect;
+mod fetch;
+mod open;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -25,15 +28,21 @@ use crate::plan::secrets::Secrets;
 use crate::plan::step::Catalog;
 use crate::plan::template::Templates;
 use crate::plan::variables::{Found, Source, language};
+use crate::run::config::{self, Config};
 use crate::run::event::{Event, StepName};
 use crate::run::failure::{refused, unanswered};
 use crate::run::record::{self, NodeRecord};
 use crate::run::{first_copy, state};
 
+pub use open::{Amend, Purpose};
+
 /// Files and folders, according to the command line.
 #[derive(Debug, Clone, Default, clap::Args)]
 #[command(next_help_heading = "Files and folders")]
 pub struct GlobalOptions {
+    /// Take the answers from this node instead of a file; repeat it to name the other node's login too
+    #[arg(long = "host", global = true, value_name = "USER@NODE")]
+    pub hosts: Vec<String>,
     /// Folder for journals, secrets and host keys [default: $XDG_STATE_HOME/hapair]
     #[arg(long, global = true, hide_short_help = true, value_name = "DIR")]
     pub state_dir: Option<PathBuf>,
@@ -57,13 +66,12 @@ pub struct GlobalOptions {
 impl GlobalOptions {
     /// The command line of a hapair command, with these places and an answers file.
     pub fn command(&self, name: &str, answers: &Path) -> String {
-        let words = std::iter::once("hapair").chain(name.split(' ')).map(str::to_owned);
-        quote::line(&words.chain(self.options(answers)).collect::<Vec<_>>())
+        command_line(name, &self.options(&config::Source::File(answers.to_owned())))
     }
 
-    /// The same as command line options.
-    pub fn options(&self, answers: &Path) -> Vec<String> {
-        let mut words = vec!["--answers".to_owned(), answers.display().to_string()];
+    /// The options with which a command finds a pair in these places.
+    pub fn options(&self, source: &config::Source) -> Vec<String> {
+        let mut words = source.options();
         for (option, value) in [
             ("--state-dir", &self.state_dir),
             ("--steps-dir", &self.steps_dir),
@@ -103,8 +111,8 @@ impl GlobalOptions {
 pub struct Setup {
     /// The user's decisions.
     pub answers: Answers,
-    /// The file that the answers were read from; `None` if there is none (in a rehearsal).
-    pub file: Option<PathBuf>,
+    /// What the answers were made from; `None` if a program has made them (in a rehearsal).
+    pub config: Option<Config>,
     /// Warnings about the answers file: allowed, but worth mentioning.
     pub warnings: Vec<String>,
     /// Paths of the answers' secrets that come from the environment.
@@ -124,6 +132,8 @@ pub struct Setup {
     /// Warnings that the user has just read on the wizard's last screen. An install records them in its journal, but does not show them
     /// again.
     pub told: Vec<String>,
+    /// Connections that the next use of the nodes takes over.
+    pub opened: connect::Opened,
 }
 
 /// What was found on the two nodes.
@@ -140,17 +150,20 @@ pub struct Survey {
 }
 
 impl Setup {
-    /// Reads an answers file, the steps and the templates.
+    /// Reads an answers file, the steps and the templates, and asks no node.
     ///
     /// # Errors
     /// When any of them is invalid.
     pub fn load(answers: &Path, places: GlobalOptions, secrets: SecretValues) -> Result<Self> {
-        let mut loaded = load::file(answers, secrets)?;
-        if secrets == SecretValues::Leave {
+        Self::open(&config::Source::File(answers.to_owned()), places, secrets, Purpose::Offline)
+    }
+
+    fn configured(mut loaded: load::Loaded, config: Config, places: GlobalOptions) -> Result<Self> {
+        if config.secrets == SecretValues::Leave {
             hide_guest_secrets(&mut loaded.answers);
         }
         let mut setup = Self::new(loaded.answers, places)?;
-        setup.file = Some(answers.to_owned());
+        setup.config = Some(config);
         setup.warnings = loaded.warnings;
         setup.from_environment = loaded.from_environment;
         Ok(setup)
@@ -175,7 +188,7 @@ impl Setup {
         let state = state::folder(places.state_dir.as_deref(), &answers.cluster)?;
         Ok(Self {
             answers,
-            file: None,
+            config: None,
             warnings: Vec::new(),
             from_environment: Vec::new(),
             catalog,
@@ -185,6 +198,7 @@ impl Setup {
             places,
             ignore: Vec::new(),
             told: Vec::new(),
+            opened: connect::Opened::default(),
         })
     }
 
@@ -205,7 +219,15 @@ impl Setup {
 
     /// The command line of a hapair command for this pair, to be shown to the user.
     pub fn command(&self, name: &str) -> String {
-        self.places.command(name, self.file.as_deref().unwrap_or(Path::new("FILE")))
+        match &self.config {
+            Some(config) => command_line(name, &config.options),
+            None => self.places.command(name, Path::new("FILE")),
+        }
+    }
+
+    /// The answers file, if the command has one.
+    pub fn file(&self) -> Option<&Path> {
+        self.config.as_ref()?.source.file()
     }
 
     /// The event that begins a run of `command`, with the steps that `runs` selects.
@@ -404,6 +426,11 @@ impl Setup {
         }
         Plan::build(&self.catalog, &self.templates, &source)
     }
+}
+
+fn command_line(name: &str, options: &[String]) -> String {
+    let words = std::iter::once("hapair").chain(name.split(' ')).map(str::to_owned);
+    quote::line(&words.chain(options.iter().cloned()).collect::<Vec<_>>())
 }
 
 /// Replaces the passwords in the configurations of existing guests, and user data, which may have some, for a plan that is shown.

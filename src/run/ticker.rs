@@ -4,7 +4,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
 /// Does the work, and calls `meanwhile` with the time so far each time that `every` has passed.
-pub(super) fn during<T>(every: Duration, meanwhile: impl Fn(Duration) + Send, work: impl FnOnce() -> T) -> T {
+pub fn during<T>(every: Duration, meanwhile: impl Fn(Duration) + Send, work: impl FnOnce() -> T) -> T {
     let (running, ended) = mpsc::channel::<()>();
     std::thread::scope(|scope| {
         scope.spawn(move || {

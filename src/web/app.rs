@@ -1,6 +1,5 @@
 //! What all requests share.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Result, anyhow};
@@ -14,6 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::poller::Poller;
 use super::runs::Runs;
 use crate::random;
+use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
 
 /// Not in `templates/`: every command would parse them, and they would count as part of a plan.
@@ -59,7 +59,7 @@ impl IntoResponse for Refusal {
 }
 
 impl App {
-    pub(super) fn new(answers: &Path, places: GlobalOptions, read_only: bool) -> Result<Self> {
+    pub(super) fn new(source: &Source, places: GlobalOptions, read_only: bool) -> Result<Self> {
         let mut tera = Tera::new();
         tera.autoescape_on(vec![".html"]);
         let pages = PAGES.files().filter_map(|file| Some((file.path().to_str()?, file.contents_utf8()?)));
@@ -67,8 +67,8 @@ impl App {
         Ok(Self {
             token: random::hex::<24>()?,
             read_only,
-            pair_options: places.options(answers),
-            poller: Arc::new(Poller::new(answers, places)?),
+            pair_options: places.options(source),
+            poller: Arc::new(Poller::new(source, places)?),
             runs: Runs::default(),
             slots: Arc::new(Semaphore::new(SLOTS)),
             tera,

@@ -1,6 +1,5 @@
 //! Asks the nodes in the background. All tabs get the last result, so no request waits for a node.
 
-use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -12,7 +11,8 @@ use crate::command::status::monitor::Monitor;
 use crate::command::status::overview::Overview;
 use crate::command::vm::list;
 use crate::judge::status::ClusterStatus;
-use crate::run::setup::{GlobalOptions, Setup};
+use crate::run::config::Source;
+use crate::run::setup::{GlobalOptions, Purpose, Setup};
 
 /// From the start of one look to the start of the next, unless the nodes take longer.
 const INTERVAL: Duration = Duration::from_secs(2);
@@ -23,7 +23,7 @@ const LIST_INTERVAL: Duration = Duration::from_secs(60);
 const TICK: Duration = Duration::from_millis(200);
 
 pub(super) struct Poller {
-    answers: PathBuf,
+    source: Source,
     places: GlobalOptions,
     latest: Mutex<Latest>,
 }
@@ -31,7 +31,7 @@ pub(super) struct Poller {
 #[derive(Clone)]
 pub(super) struct Latest {
     pub(super) setup: Arc<Setup>,
-    /// Why the answers file can't be read any more; `setup` is then the last one that could.
+    /// Why the answers can't be read any more; `setup` is then the last one that could.
     pub(super) answers_error: Option<String>,
     /// An [`Overview`], and when it was made; `None` before the first.
     pub(super) overview: Option<(Arc<Value>, Instant)>,
@@ -43,9 +43,9 @@ pub(super) struct Latest {
 }
 
 impl Poller {
-    pub(super) fn new(answers: &Path, places: GlobalOptions) -> Result<Self> {
+    pub(super) fn new(source: &Source, places: GlobalOptions) -> Result<Self> {
         let latest = Latest {
-            setup: load(answers, &places)?,
+            setup: load(source, &places, Purpose::Offline)?,
             answers_error: None,
             overview: None,
             listing: Arc::default(),
@@ -53,7 +53,7 @@ impl Poller {
             listing_is_wanted: false,
             listed: None,
         };
-        Ok(Self { answers: answers.to_owned(), places, latest: Mutex::new(latest) })
+        Ok(Self { source: source.clone(), places, latest: Mutex::new(latest) })
     }
 
     pub(super) fn start(poller: &Arc<Self>) {
@@ -83,13 +83,20 @@ impl Poller {
 
     fn poll_health(&self) {
         let mut setup = self.latest().setup;
-        let (mut monitor, mut loaded) = (Monitor::new(Arc::clone(&setup)), None);
+        let read_file = || self.source.file().map(|file| std::fs::read(file).ok());
+        // The text of the file, and the last revision that a node has reported.
+        let (mut monitor, mut loaded, mut revision) = (Monitor::new(Arc::clone(&setup)), None, None);
         loop {
             let began = Instant::now();
-            let text = Some(std::fs::read(&self.answers).ok());
-            if text != loaded {
-                loaded = text;
-                let result = load(&self.answers, &self.places);
+            let now = Some((read_file(), revision.clone()));
+            if now != loaded {
+                loaded = now;
+                // A node that is down must not hold up the first look.
+                let result = load(
+                    &self.source,
+                    &self.places,
+                    if revision.is_some() { Purpose::Follow } else { Purpose::Offline },
+                );
                 self.lock().answers_error = result.as_ref().err().map(|error| format!("{error:#}"));
                 if let Ok(new) = result {
                     (monitor, setup) = (Monitor::new(Arc::clone(&new)), new);
@@ -103,6 +110,9 @@ impl Poller {
             };
             let status = monitor.look(&on_loss);
             let (looked, took) = (Instant::now(), began.elapsed());
+            let reported = status.nodes.iter().flatten().filter_map(|node| node.notes.get("revision").cloned()).max();
+            self.lock().is_outdated |= reported > revision;
+            revision = reported.max(revision);
             self.publish(&setup, status, looked);
             let rest = INTERVAL.saturating_sub(took).max(3 * took).min(LONGEST_REST);
             while looked.elapsed() < rest && !std::mem::take(&mut self.lock().is_outdated) {
@@ -139,6 +149,6 @@ impl Poller {
 }
 
 /// Looking at a pair needs no secrets.
-fn load(answers: &Path, places: &GlobalOptions) -> Result<Arc<Setup>> {
-    Ok(Arc::new(Setup::load(answers, places.clone(), Secrets::Leave)?))
+fn load(source: &Source, places: &GlobalOptions, purpose: Purpose) -> Result<Arc<Setup>> {
+    Ok(Arc::new(Setup::open(source, places.clone(), Secrets::Leave, purpose)?))
 }

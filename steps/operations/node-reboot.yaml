@@ -5,7 +5,7 @@ why: |
   after the reboot, `hapair node resume` finishes it; the same command would reboot the node again.
 refused:
   - "`hapair node drain` or `hapair node resume` would be refused"
-  - hapair itself runs on that node
+  - hapair itself runs on that node, and the other one has no hapair to take over
 example: { minors: "0", resync: true }
 actions:
   - include: node-drain

@@ -3,11 +3,11 @@ title: Shut the pair down
 why: |
   Shuts the VMs down where they run, and then powers both nodes off: nothing is moved, nobody is fenced,
   and both copies are equal. Once both nodes have booted, the VMs start by themselves. Works while one
-  node is down.
+  node is down. It waits for no other run of hapair: that one is interrupted. If the cluster can't stop the VMs, see
+  `hapair explain shutdown-direct`.
 consent: All VMs are shut down, and the nodes are powered off.
 refused:
-  - a pool is full, because the stop would hang and the node would be fenced
-  - the cluster is in maintenance mode, or a lost node has not been fenced yet
+  - no node answers
 example: { limit: 900, members: [], cluster_runs: true, first_is_up: true, second_is_up: true }
 actions:
   - on: "{{ cluster_node }}"

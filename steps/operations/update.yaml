@@ -6,7 +6,7 @@ why: |
   again after the first. No package is removed, and configuration files that were changed are kept.
 consent: One node after the other is drained, upgraded, and restarted by cutting its power.
 refused:
-  - a node is down, or hapair itself runs on one
+  - a node is down; or hapair itself runs on one, and the other has no hapair to take over
   - "`hapair status` reports a problem (--ignore health)"
   - "`hapair node drain` would be refused"
 example: { run: "1" }

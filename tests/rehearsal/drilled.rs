@@ -64,6 +64,8 @@ pub(super) fn run(only: &[Part], report: Option<PathBuf>, format: Format, stage:
         format,
         cancel,
         resume: "make drill (a rehearsal always starts from scratch)".to_owned(),
+        retry: None,
+        sequence: None,
     };
     let code = drill::run(setup, &drill::Options { only, report, run, ground: Some(ground), hand: &hand })?;
     ensure!(code == hapair::exit::DONE, "the drill ended with exit code {code}");

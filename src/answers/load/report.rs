@@ -159,23 +159,6 @@ pub(in crate::answers) fn secret_places(root: &Node) -> Vec<At> {
     found.into_iter().map(|hidden| hidden.at).collect()
 }
 
-/// A valid document with [`MASK`] in place of each secret.
-pub(in crate::answers) fn with_masks(source: &str, root: &Node) -> String {
-    let ranges: Vec<Hidden> = secret_places(root).into_iter().map(|at| Hidden { at, rest: false }).collect();
-    let (mut text, mut was_hidden) = (String::new(), false);
-    for (own, shown) in source.chars().zip(hide(source, &ranges).chars()) {
-        let is_hidden = shown == HIDDEN && (own != HIDDEN || was_hidden);
-        match (is_hidden, was_hidden) {
-            // Without quotes it would be an alias.
-            (true, false) => text.push_str(&format!("'{MASK}'")),
-            (true, true) => {}
-            (false, _) => text.push(own),
-        }
-        was_hidden = is_hidden;
-    }
-    text
-}
-
 /// Finds the secrets of a document.
 pub(super) fn secrets(node: &Node, pattern: &str, found: &mut Vec<Hidden>) {
     match &node.value {

@@ -8,8 +8,8 @@ use super::{Choice, configured, describe, jobs};
 use crate::answers::load::value;
 use crate::answers::{Layout, Vm};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
-use crate::command::vm::described::{alerts_step, refuse_other_file, validated};
-use crate::command::{answers_file, install, say, vm};
+use crate::command::vm::described::{alerts_step, refuse_other_file};
+use crate::command::{install, say, vm};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::backup::{Manifest, Saved, TPM_FILE};
@@ -70,7 +70,7 @@ impl Note {
 /// (5), a held lock (7).
 pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
-    let (name, file) = (request.name.as_str(), setup.file.as_deref().context("there is no answers file")?);
+    let name = request.name.as_str();
     value::vm_name(name).map_err(exit::WrongUsage)?;
     let pair = setup.connect(false)?;
     let note = Note::read(&pair, name)?.filter(|note| note.source == request.choice.vm);
@@ -86,21 +86,13 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
         }
         Some(vm) => restore.overwrite(setup, vm),
         None => {
-            let (text, beside) =
-                new_vm::add(&setup.answers, &answers_file::text(file)?, &restore.manifest, &restore.naming(setup))?;
-            let mut next = validated(setup, file, &text, beside.as_ref())
+            let (text, beside) = new_vm::add(&setup.answers, setup.text()?, &restore.manifest, &restore.naming(setup))?;
+            let mut next = setup
+                .edited(&text, beside.as_ref())
                 .with_context(|| format!("{name} would not be valid on this pair"))?;
-            refuse_other_file(file, name, beside.as_ref())?;
+            refuse_other_file(setup, name, beside.as_ref())?;
             next.measure()?;
-            let keep = Edit::After(Box::new(|| {
-                if let Some((name, text)) = &beside {
-                    answers_file::write(&file.with_file_name(name), text.as_bytes())?;
-                }
-                answers_file::rewrite(file, text.as_bytes())?;
-                say(&format!("updated {}", file.display()));
-                Ok(())
-            }));
-            match restore.create(&next, keep)? {
+            match restore.create(&next)? {
                 exit::DONE if !options.dry_run => restore.start(&next),
                 code => Ok(code),
             }
@@ -240,7 +232,7 @@ impl Restore<'_> {
     }
 
     /// Creates the VM's disks and files, and fills the disks.
-    fn create(&self, next: &Setup, keep: Edit<'_>) -> Result<u8> {
+    fn create(&self, next: &Setup) -> Result<u8> {
         let (name, description) = (self.request.name.as_str(), &self.manifest.description);
         let runner = Runner::begin(next, &self.command(), self.options)?;
         let (mut session, _) = runner.survey()?;
@@ -275,7 +267,7 @@ impl Restore<'_> {
         operation.plan.steps = [vec![noting], plan.steps, vec![writing]].concat();
         operation.consent = (has_disk && self.token.is_none())
             .then(|| self.consent(&format!("The disks that an earlier VM {name} has left")));
-        operation.edit = Some(keep);
+        operation.edit = Some(Edit::After(next));
         let cardless =
             !self.naming(next).is_same_computer && self.request.bridge.is_none() && !description.macs.is_empty();
         if let Some(preview) = operation.preview.as_mut().filter(|_| cardless) {

@@ -3,12 +3,13 @@
 use anyhow::Result;
 use serde_json::json;
 
-use super::Operation;
+use super::{Edit, Operation};
 use crate::command::plan::view::View;
-use crate::command::{print, print_json};
+use crate::command::{print, print_json, say};
 use crate::exit;
 use crate::pair::refusal::RefusalKind;
 use crate::plan::action::State;
+use crate::run::config::Config;
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
@@ -37,7 +38,15 @@ pub(super) fn show<S>(
             _ => first_change = first_change.or(Some(entry.index)),
         }
     }
-    let edited = operation.edit.as_ref().and(setup.file.as_ref()).map(|file| file.display().to_string());
+    let edited = match operation.edit {
+        Some(Edit::Before(next) | Edit::After(next)) => {
+            next.would_commit()?.iter().for_each(|note| say(note));
+            next.file()
+                .filter(|_| next.config.as_ref().is_some_and(Config::changes_file))
+                .map(|file| file.display().to_string())
+        }
+        None => None,
+    };
     let mut text = view.text();
     if format == Format::Json {
         for entry in view.steps.iter_mut().flat_map(|(_, entries)| entries) {

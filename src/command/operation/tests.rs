@@ -142,6 +142,8 @@ impl Rig {
             format: Format::Text,
             cancel: &self.cancel,
             resume: String::new(),
+            retry: None,
+            sequence: None,
         }
     }
 

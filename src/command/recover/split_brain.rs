@@ -37,6 +37,10 @@ pub(super) fn propose(
     let mut proposal = Proposal::default();
     for mirror in status.mirrors.iter().filter(wanted) {
         let resource = &mirror.resource;
+        if let Some(vm) = vm.filter(|_| mirror.vms.len() > 1) {
+            let what = format!("{} share one mirror, so the choice applies to all of them", mirror.vms.join(", "));
+            return Err(refused(None, what, &format!("leave out {vm}")));
+        }
         match status.nodes.iter().flatten().find_map(|node| node.recovery_keeps(resource)) {
             // As long as both copies are whole, the user may still choose the other one.
             _ if mirror.split_brain() => {

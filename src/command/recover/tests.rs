@@ -57,6 +57,8 @@ fn recover_alone(nodes: &[Arc<Scripted>; 2], name: &str, confirm: &str) -> Resul
         format: report::Format::Text,
         cancel: &Cancel::default(),
         resume: String::new(),
+        retry: None,
+        sequence: None,
     };
     let node = |at: At| Node { name: setup.names()[at].clone(), transport: nodes[at].clone() };
     run_on(&setup, &Request::Alone { survivor: name.into() }, &options, &|_, _| Ok(Pair(At::BOTH.map(node))))

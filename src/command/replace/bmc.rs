@@ -1,7 +1,6 @@
 //! The BMC of a machine that replaces a node.
 
 use std::io::IsTerminal as _;
-use std::path::Path;
 
 use anyhow::Result;
 use console::Term;
@@ -9,11 +8,11 @@ use dialoguer::Password;
 
 use super::typed;
 use crate::answers::{Bmc, FencingMethod, edit};
-use crate::command::vm::described::validated;
-use crate::command::{answers_file, say};
+use crate::command::say;
 use crate::exit::WrongUsage;
 use crate::node::{At, Pair};
 use crate::pair::fencing::login::{self, Login};
+use crate::run::config::Beside;
 use crate::run::failure::{refused, unreachable};
 use crate::run::setup::Setup;
 
@@ -66,39 +65,32 @@ impl NewBmc {
         given.try_fold(text.to_owned(), |text, (key, value)| edit::set(&text, &format!("{block}.{key}"), value))
     }
 
-    fn ask(old: &Bmc, password_file: &Path) -> Result<Self> {
+    /// The settings, and the file `password_file` that they name.
+    fn ask(old: &Bmc, password_file: String) -> Result<(Self, Beside)> {
         let ask = |what: &str, old: &str| {
             say(&format!("{what} of the new BMC (now {old}):"));
             typed().map(Some)
         };
         let (address, user) = (ask("Address", &old.address)?, ask("User", &old.user)?);
         let password = Password::new().with_prompt("Its password").report(false).interact_on(&Term::stderr())?;
-        answers_file::write(password_file, password.as_bytes())?;
-        Ok(Self { address, user, password: Some(format!("file:{}", std::path::absolute(password_file)?.display())) })
+        Ok((Self { address, user, password: Some(format!("file:{password_file}")) }, (password_file, password)))
     }
 }
 
-/// Makes sure that the peer can log in to the node's BMC; on a terminal, asks for its settings until it can. Returns the text of the
-/// answers, and whether these settings are new to the cluster.
-pub(super) fn settle(
-    setup: &Setup,
-    file: &Path,
-    pair: &Pair,
-    at: At,
-    mut text: String,
-    may_ask: bool,
-) -> Result<(String, bool)> {
-    let (name, peer) = (setup.answers.names()[at], pair.at(at.peer()));
+/// Makes sure that the peer can log in to the node's BMC; on a terminal, asks for its settings until it can. Returns the answers
+/// with them, and whether they are new to the cluster.
+pub(super) fn settle(mut next: Setup, pair: &Pair, at: At, may_ask: bool) -> Result<(Setup, bool)> {
+    let (name, peer) = (&pair.at(at).name, pair.at(at.peer()));
     loop {
-        let next = validated(setup, file, &text, None)?;
-        let Some((_, device, bmc)) = find(&next, at) else { return Ok((text, false)) };
+        let Some((_, device, bmc)) = find(&next, at) else { return Ok((next, false)) };
         let privilege = bmc.privilege.as_deref().unwrap_or_default();
         let test = |device: &str| {
             let read = login::read(&bmc.address, &bmc.user, bmc.password.reveal(), privilege, device);
             peer.exec(&read).map_err(|lost| unreachable(&peer.name, &lost))
         };
         let Login::Fails(what, advice) = login::judge(&test("")?, &bmc.address, &bmc.user, name) else {
-            return Ok((text, test(&device)?.line() != "trusted"));
+            let is_new = test(&device)?.line() != "trusted";
+            return Ok((next, is_new));
         };
         if !may_ask || !std::io::stdin().is_terminal() {
             return Err(refused(
@@ -109,8 +101,8 @@ pub(super) fn settle(
             .into());
         }
         say(&format!("{what}."));
-        let password_file =
-            file.with_file_name(format!("{}-bmc-{name}-{}", setup.answers.cluster, jiff::Timestamp::now().as_second()));
-        text = NewBmc::ask(bmc, &password_file)?.apply(setup, at, &text)?;
+        let password_file = format!("{}-bmc-{name}-{}", next.answers.cluster, jiff::Timestamp::now().as_second());
+        let (new, password) = NewBmc::ask(bmc, password_file)?;
+        next = next.edited(&new.apply(&next, at, next.text()?)?, Some(&password))?;
     }
 }

@@ -5,7 +5,6 @@ use serde::Serialize;
 use crate::node::Pair;
 use crate::pair::facts::Depth;
 use crate::plan::action::State;
-use crate::plan::secrets::Secrets;
 use crate::run::engine::Judged;
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -36,7 +35,7 @@ impl Drift {
     }
 
     fn found(setup: &Setup, pair: &Pair) -> anyhow::Result<Self> {
-        if Secrets::existing(&setup.state)?.is_none() {
+        if setup.keys()?.is_none() {
             return Ok(Drift::NotLooked("nothing was installed from here, so the secrets are unknown".to_owned()));
         }
         let session = Session::to_look(setup, pair.clone(), Depth::Plan)?;

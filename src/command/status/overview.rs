@@ -132,7 +132,7 @@ impl Overview {
             let follows = status.troubles.iter().filter(|trouble| trouble.because == Some(cause.as_cause()));
             Problem { cause: cause.clone(), consequences: follows.map(|trouble| trouble.what.clone()).collect() }
         };
-        let vms = answers.vms.iter().zip(&status.vms).map(|(own, vm)| of_vm(status, answers.names(), own, vm));
+        let vms = status.vms.iter().map(|vm| of_vm(status, answers.names(), answers.vm(&vm.name), vm));
         Self {
             verdict: grade.with(text::headline(&shown)),
             per_vm: answers.storage.layout == Layout::DrbdPerVm,
@@ -268,7 +268,7 @@ fn fencing(status: &ClusterStatus) -> Graded {
     }
 }
 
-fn of_vm(status: &ClusterStatus, names: [&str; 2], own: &Vm, vm: &VmStatus) -> VmOverview {
+fn of_vm(status: &ClusterStatus, names: [&str; 2], own: Option<&Vm>, vm: &VmStatus) -> VmOverview {
     let host = At::BOTH.into_iter().find(|at| vm.node.as_deref() == Some(names[*at]));
     // Until a lost node is fenced, Pacemaker goes on calling its VMs started.
     let is_silent = |at: At| status.nodes[at].is_err() || member(status, names[at]).is_some_and(|node| node.unclean);
@@ -303,6 +303,6 @@ fn of_vm(status: &ClusterStatus, names: [&str; 2], own: &Vm, vm: &VmStatus) -> V
             Grade::good_if(is_good, Grade::Warning).with(it.words())
         }),
         memory: vm.memory_mib.map(size),
-        disks: own.disks().iter().map(|disk| size(disk.bytes >> 20)).collect(),
+        disks: own.into_iter().flat_map(Vm::disks).map(|disk| size(disk.bytes >> 20)).collect(),
     }
 }

@@ -172,7 +172,11 @@ fn with_one_node_off_one_thing_is_wrong_and_no_vm_would_start_there() {
 #[test]
 fn hapairs_own_commands_are_shown_complete_and_only_a_program_gets_the_confirmation() {
     use crate::judge::status::tests::per_vm::{self, Machine};
-    let setup = Setup { file: Some("my pair.yaml".into()), ..setup("/state".as_ref()) };
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("my pair.yaml");
+    std::fs::write(&file, crate::answers::written::text(&answers()).unwrap()).unwrap();
+    let places = GlobalOptions { state_dir: Some("/state".into()), ..GlobalOptions::default() };
+    let setup = Setup::load(&file, places, crate::answers::load::Secrets::Leave).unwrap();
     let command = |for_a_program| {
         let mut status = per_vm::look(&per_vm::answers(), Machine::split([8, 8]).map(Some), &view());
         complete_advice(&setup, &mut status, for_a_program);
@@ -180,7 +184,7 @@ fn hapairs_own_commands_are_shown_complete_and_only_a_program_gets_the_confirmat
     };
     assert_eq!(
         command(false),
-        "hapair recover split-brain vm01 --keep node1 --answers 'my pair.yaml' --state-dir /state"
+        format!("hapair recover split-brain vm01 --keep node1 --answers '{}' --state-dir /state", file.display())
     );
     assert_eq!(command(true), format!("{} --confirm {}", command(false), setup.answers.cluster));
 }

@@ -1,15 +1,15 @@
 //! `hapair update --release`: takes the pair to the next release, one node after the other. The nodes' notes say where to continue.
 
-use anyhow::{Context as _, Result};
+use anyhow::Result;
 use serde_json::json;
 
 use super::pending::Pending;
-use super::{NEEDS, modules, refuse_local, require_health, take_turn};
+use super::{NEEDS, modules, require_health};
 use crate::answers::{HypervisorKind, edit};
+use crate::command::install;
 use crate::command::node::{self, LIVE_MIGRATION, NodeOperation};
+use crate::command::operation::sequence::{Sequence, Turn, Turns};
 use crate::command::operation::{Operation, Options, Runner};
-use crate::command::vm::described::validated;
-use crate::command::{answers_file, install, say};
 use crate::exit::{self, WrongUsage};
 use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd, Pair};
@@ -17,7 +17,6 @@ use crate::pair::facts::Depth;
 use crate::plan::action::{Action, State};
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::platform::{self, Platform};
-use crate::plan::secrets::Secrets;
 use crate::plan::{Plan, PlannedAction};
 use crate::run::failure::{Failure, refused, unanswered};
 use crate::run::session::Session;
@@ -53,23 +52,22 @@ struct Upgrade<'a> {
 /// # Errors
 /// A release that can't be upgraded to (2), a state in which it is not safe (4), a node that does not answer (5), a held lock (7).
 pub fn run(mut setup: Setup, id: &str, options: &Options<'_>) -> Result<u8> {
-    refuse_local(&setup)?;
     if setup.answers.hypervisor.kind == HypervisorKind::Xen {
         // The user is asked about the restarts.
         setup.ignore.push(LIVE_MIGRATION.to_owned());
     }
-    let is_confirmed = match upgrade_nodes(&setup, id, options)? {
+    let again = ["update", "--release", id, "--confirm", &setup.answers.cluster];
+    Sequence::run(&setup, &format!("update --release {id}"), &again, options, |options| stages(&setup, id, options))
+}
+
+fn stages(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
+    let text = setup.text()?;
+    let is_confirmed = match upgrade_nodes(setup, id, options)? {
         Outcome::Ended(code) => return Ok(code),
         Outcome::Upgraded { is_confirmed } => is_confirmed,
     };
-    let file = setup.file.as_deref().context("there is no answers file")?;
-    let mut text = answers_file::text(file)?;
-    if !["auto", id].contains(&setup.answers.platform.as_str()) {
-        text = edit::set(&text, "platform", id)?;
-        answers_file::rewrite(file, text.as_bytes())?;
-        say(&format!("updated {}", file.display()));
-    }
-    let mut next = validated(&setup, file, &text, None)?;
+    let is_named = ["auto", id].contains(&setup.answers.platform.as_str());
+    let mut next = setup.edited(&if is_named { text.to_owned() } else { edit::set(text, "platform", id)? }, None)?;
     next.measure()?;
     let pair = next.connect(false)?;
     // An ordinary turn that was interrupted has left a node in standby, which the install may refuse.
@@ -77,14 +75,7 @@ pub fn run(mut setup: Setup, id: &str, options: &Options<'_>) -> Result<u8> {
     let is_proving = pair.read_both([&note, &note]).map_err(unanswered(&pair))?.iter().any(|outputs| outputs[0].ok());
     let confirm = is_confirmed.then(|| next.answers.cluster.clone()).or(options.confirm.clone());
     let confirmed = Options { confirm, ..options.clone() };
-    let command = format!("update --release {id}");
-    let install = install::Run {
-        command,
-        steps: None,
-        with_needs: false,
-        continue_after_reboot: false,
-        options: options.clone(),
-    };
+    let install = install::Run::whole(&format!("update --release {id}"), options.clone());
     match if is_proving { exit::DONE } else { install::run(&next, &install)? } {
         exit::DONE => super::run(&next, &confirmed),
         code => Ok(code),
@@ -124,9 +115,9 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
     let stages = ordinary.each_ref().map(|node| node.release.as_deref());
     let is_done = |at: At| runs(at, to) && stages[at].is_none_or(|stage| stage == UPGRADED);
     let status = ClusterStatus::look(&setup.answers, &session.pair);
-    let mut turns: Vec<At> = At::BOTH.into_iter().filter(|at| !is_done(*at)).collect();
-    turns.sort_by_key(|at| (stages[*at].is_none(), status.losses[*at].taken_over.len()));
-    let Some(&first) = turns.first() else {
+    let turns =
+        Turns::new(setup, &status, "upgrade", At::BOTH.map(|at| !is_done(at)), stages.map(|stage| stage.is_some()));
+    let Some(&first) = turns.nodes.first() else {
         if stages != [None; 2] && !options.dry_run {
             return Ok(Outcome::Upgraded { is_confirmed: false });
         }
@@ -136,12 +127,12 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
         return runner.execute(&session, nothing).map(Outcome::Ended);
     };
 
-    let (found, secrets) =
-        (setup.found(&facts), Secrets::existing(&setup.state)?.unwrap_or_else(Secrets::placeholders));
+    turns.require_hand_over()?;
+    let (found, secrets) = (setup.found(&facts), setup.keys_to_compare(&session.pair, from)?);
     let (old, new) = (setup.plan(from, &found, &secrets)?, setup.plan(to, &found, &secrets)?);
     if stages == [None; 2] {
         // Debian supports the upgrade only from the latest packages, and an older OpenSSH refuses logins in the middle of it.
-        if let Some(at) = turns.iter().find(|at| !ordinary[**at].is_empty()) {
+        if let Some(at) = turns.nodes.iter().find(|at| !ordinary[**at].is_empty()) {
             return Err(refused(
                 Some(names[*at]),
                 format!("its packages of {} are not up to date", from.id),
@@ -177,7 +168,7 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
         exit::PREFLIGHT => Failure { next: advice.clone(), ..failure },
         _ => failure,
     })?;
-    let is_fresh = |at: At| turns.contains(&at) && stages[at].is_none_or(|stage| stage == "begun");
+    let is_fresh = |at: At| turns.nodes.contains(&at) && stages[at].is_none_or(|stage| stage == "begun");
     let has_release =
         |at: At| pending[at].packages.iter().any(|[name, _, new]| name == "base-files" && new.starts_with(&to.release));
     if let Some(at) = At::BOTH.into_iter().find(|at| is_fresh(*at) && !has_release(*at)) {
@@ -185,7 +176,8 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
             format!("with {} in place of {}, its package sources don't offer {}", suites[1], suites[0], to.title);
         return Err(refused(Some(names[at]), what, &advice).into());
     }
-    let first_turn = upgrade.turn(&status, first, stages[first], turns.len() == 1)?;
+    let prepare = |turn: &Turn<'_>| upgrade.prepare(turn, stages[turn.at]);
+    let first_turn = turns.plan(first, &status, &prepare)?;
     let mut download =
         Operation::load(setup, &upgrade.with_variables(Invocation::new("update-release", json!({"run": run_id()}))))?;
     for action in download.plan.steps.iter_mut().flat_map(|step| &mut step.actions) {
@@ -199,7 +191,7 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
             format!("{}: its upgrade is continued\n", names[*at])
         }
     };
-    let mut preview: String = turns.iter().map(describe).collect();
+    let mut preview: String = turns.nodes.iter().map(describe).collect();
     if options.dry_run {
         download.plan.steps.extend(first_turn.plan.steps);
         preview.push_str("What is shown for the first node is repeated for the other. Then each is fenced once.");
@@ -211,15 +203,10 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
         return Ok(Outcome::Ended(code));
     }
     drop((session, runner));
-    for (number, at) in turns.iter().copied().enumerate() {
-        match take_turn(setup, at, number > 0, options, &|status| {
-            upgrade.turn(status, at, stages[at], number + 1 == turns.len())
-        })? {
-            exit::DONE => {}
-            code => return Ok(Outcome::Ended(code)),
-        }
-    }
-    Ok(Outcome::Upgraded { is_confirmed: true })
+    Ok(match turns.run(options, &prepare)? {
+        exit::DONE => Outcome::Upgraded { is_confirmed: true },
+        code => Outcome::Ended(code),
+    })
 }
 
 impl<'a> Upgrade<'a> {
@@ -229,10 +216,10 @@ impl<'a> Upgrade<'a> {
     }
 
     /// Checks the preconditions of a node's turn, which continues after `stage`.
-    fn turn(&self, status: &ClusterStatus, at: At, stage: Option<&str>, is_last: bool) -> Result<Operation<'a>> {
-        let (setup, answers) = (self.setup, &self.setup.answers);
-        if stage.is_none() {
-            require_health(setup, status, at)?;
+    fn prepare(&self, turn: &Turn<'_>, stage: Option<&str>) -> Result<Operation<'a>> {
+        let (setup, answers, Turn { at, status, is_resumed, is_last }) = (self.setup, &self.setup.answers, *turn);
+        if !is_resumed {
+            require_health(setup, status)?;
         }
         let drains = stage.is_none_or(|stage| stage == "begun");
         let request = if drains { NodeOperation::Reboot } else { NodeOperation::Resume };
@@ -241,10 +228,10 @@ impl<'a> Upgrade<'a> {
         let invocation = self.with_variables(invocation).with(json!({
             "modules": modules(answers),
             "drains": drains,
-            "upgrades": stage != Some("booted"),
+            "upgrades": !matches!(stage, Some("booted" | UPGRADED)),
             "stops_migration": xen && drains && !is_last,
             "allows_migration": xen && is_last,
-            "all_vms": answers.vms.iter().map(|vm| &vm.name).collect::<Vec<_>>(),
+            "all_vms": status.vms.iter().map(|vm| &vm.name).collect::<Vec<_>>(),
         }));
         let mut operation = Operation { preview: ignored, ..Operation::load(setup, &invocation)? };
         for step in &mut operation.plan.steps {

@@ -1,24 +1,21 @@
-//! Adds, changes and removes VMs on a running pair. The answers file is updated too, so that it stays correct.
-
-use std::collections::BTreeMap;
-use std::path::Path;
+//! Adds, changes and removes VMs on a running pair. The answers are updated too, so that they stay correct.
 
 use anyhow::{Context as _, Result};
 
 use super::existing::{self, Existing};
-use super::keys::{self, Beside, Files, Keys};
+use super::keys::{self, Files, Keys};
 use super::query;
-use crate::answers::load::{self, LoadError};
-use crate::answers::{Interface, Secret, UNMIRRORED_TPM, edit};
-use crate::command::answers_file::{rewrite, text, with_disk, with_vm, write};
+use crate::answers::load::LoadError;
+use crate::answers::{Interface, UNMIRRORED_TPM, edit};
+use crate::command::answers_file::with_vm;
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::{first_login, install, say, undo};
 use crate::encoding;
 use crate::exit::{self, WrongUsage};
 use crate::plan::action::State;
-use crate::plan::secrets::Secrets;
 use crate::plan::vm::disk_is_gone;
 use crate::plan::{Plan, PlannedStep};
+use crate::run::config::Beside;
 use crate::run::failure::refused;
 use crate::run::measure;
 use crate::run::session::Session;
@@ -43,13 +40,12 @@ pub enum VmEdit {
     },
 }
 
-/// The arguments of [`run`], with the answers file.
+/// The arguments of [`run`].
 struct Request<'a> {
     setup: &'a Setup,
     vm: &'a str,
     change: &'a VmEdit,
     options: &'a Options<'a>,
-    file: &'a Path,
 }
 
 /// Runs it, and returns the exit code.
@@ -57,11 +53,10 @@ struct Request<'a> {
 /// # Errors
 /// A name that is in use, or that no VM has (2); answers that would be invalid (3); a pair that refuses the change (4).
 pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> Result<u8> {
-    let file = setup.file.as_deref().context("there is no answers file")?;
-    let text = text(file)?;
+    let text = setup.text()?.to_owned();
     let vms = &setup.answers.vms;
     let place = vms.iter().position(|known| known.name == vm);
-    let request = Request { setup, vm, change, options, file };
+    let request = Request { setup, vm, change, options };
     match (change, place) {
         (VmEdit::Add(..), Some(_)) => {
             Err(WrongUsage(format!("there is already a VM {vm}; to change it: hapair vm change {vm}")).into())
@@ -71,7 +66,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             let (keys, user_data) = keys::complete(&setup.answers, vm, given, files)?;
             let named = edit::set(&text, &format!("vms[{number}].name"), vm)?;
             let written = with_vm(&named, number, &keys)?;
-            let next = validated(setup, file, &written, user_data.as_ref())?;
+            let next = setup.edited(&written, user_data.as_ref())?;
             if !options.dry_run {
                 measure::download_images(next.answers.vms[number].disks())?;
             }
@@ -102,7 +97,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
         }
         (VmEdit::Remove { disk }, Some(number)) => {
             let left = edit::remove(&text, &format!("vms[{number}]"))?;
-            remove(&request, *disk, &left, validated(setup, file, &left, None)?)
+            remove(&request, *disk, &setup.edited(&left, None)?)
         }
         (VmEdit::Change { .. } | VmEdit::Remove { .. }, None) => Err(super::unknown(setup, vm).into()),
     }
@@ -121,22 +116,9 @@ fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> 
     Ok(format!("interfaces[0].{key}"))
 }
 
-/// The setup for the changed answers. Nothing is written before they are valid, not even the file that they name `beside` them.
-pub(in crate::command) fn validated(setup: &Setup, file: &Path, text: &str, beside: Option<&Beside>) -> Result<Setup> {
-    let base = file.parent().unwrap_or(Path::new("."));
-    let kept: BTreeMap<_, _> =
-        beside.iter().map(|(name, text)| (name.clone(), Secret::new(text.trim_end_matches(['\r', '\n'])))).collect();
-    let loaded = load::unwritten(text, file, base, &kept).map_err(LoadError::Problems)?;
-    let mut next = Setup::new(loaded.answers, setup.places.clone())?;
-    next.file = Some(file.to_owned());
-    next.ignore = setup.ignore.clone();
-    next.warnings = loaded.warnings;
-    Ok(next)
-}
-
 /// Refuses to replace a file beside the answers that has another content.
-pub(in crate::command) fn refuse_other_file(file: &Path, vm: &str, beside: Option<&Beside>) -> Result<()> {
-    let Some((name, text)) = beside else { return Ok(()) };
+pub(in crate::command) fn refuse_other_file(setup: &Setup, vm: &str, beside: Option<&Beside>) -> Result<()> {
+    let Some((file, (name, text))) = setup.file().zip(beside) else { return Ok(()) };
     let place = file.with_file_name(name);
     let differs = |there: Vec<u8>| !encoding::decode(&there).is_ok_and(|there| there.trim_end() == text.trim_end());
     if std::fs::read(&place).is_ok_and(differs) {
@@ -148,9 +130,9 @@ pub(in crate::command) fn refuse_other_file(file: &Path, vm: &str, beside: Optio
 
 /// Applies a new or changed description of a VM: does what an install does for this VM, and nothing else.
 fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u8> {
-    let Request { setup, vm, change, options, file } = *request;
-    let mut next = validated(setup, file, text, beside)?;
-    refuse_other_file(file, vm, beside)?;
+    let Request { setup, vm, change, options } = *request;
+    let next = setup.edited(text, beside)?;
+    refuse_other_file(setup, vm, beside)?;
     let (before, after) = (setup.answers.vm(vm), next.answers.vm(vm).context("the VM is not in the answers")?);
     if before.is_some_and(|before| setup.answers.mirrors_tpm(before)) && !after.provisioning.tpm {
         let what = format!("the TPM of {vm} can't be taken out: its state is a volume of the VM's mirror");
@@ -162,17 +144,24 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     if let (VmEdit::Add(..), Some(new)) = (change, next.answers.vms.last()) {
         next.inspect_images(new)?;
     }
-    let mut text = text.to_owned();
-    for disk in next.measure()? {
-        // The image may be deleted later, and the answers still have to tell the size.
-        text = with_disk(&text, disk.vm, disk.disk, disk.bytes)?;
-    }
-    // By then the VM is in the answers file, so an install continues with it.
+    let next = install::with_sizes(next)?;
+    // By then the VM is in the answers, so an install continues with it.
     let ignored: String = next.ignore.iter().map(|check| format!(" --ignore {check}")).collect();
-    let options = Options { resume: next.command(&format!("install{ignored}")), ..options.clone() };
+    let options = Options {
+        resume: next.command(&format!("install{ignored}")),
+        retry: Some(options.resume.clone()),
+        ..options.clone()
+    };
     let verb = if matches!(change, VmEdit::Add(..)) { "add" } else { "change" };
     let runner = Runner::begin(&next, &format!("vm {verb} {vm}"), &options)?;
     let (session, _) = runner.survey()?;
+    session.refuse_restoring(vm)?;
+    if before.is_none() && session.survey.found.defined.contains(vm) {
+        return Err(WrongUsage(format!(
+            "there is already a VM {vm} in the cluster, which the answers lack; choose another name"
+        ))
+        .into());
+    }
     // The cluster has to answer.
     query(&session, vm)?;
     let (whole, _) = runner.install_plan(&session)?;
@@ -201,26 +190,17 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
         }),
         _ => first_login::advice(&next, own),
     };
-    let edit = Edit::Before(Box::new(|| {
-        if let Some((name, text)) = beside {
-            let place = file.with_file_name(name);
-            write(&place, text.as_bytes())?;
-            say(&format!("wrote {}, the guest's own configuration", place.display()));
-        }
-        rewrite(file, text.as_bytes())?;
-        say(&format!("updated {}", file.display()));
-        Ok(())
-    }));
     let mut plan = whole.of_vm(vm);
     plan.steps.extend(alerts_step(&next, &whole));
-    let code = runner.execute(&session, Operation { edit: Some(edit), ..Operation::new(plan, summary) })?;
+    let code =
+        runner.execute(&session, Operation { edit: Some(Edit::Before(&next)), ..Operation::new(plan, summary) })?;
     if code == exit::DONE && !options.dry_run {
         measure::forget_downloads(own);
     }
     Ok(code)
 }
 
-/// The nodes check the pair against their own list of its VMs.
+/// The alerts of an earlier release check the pair against a list of VMs of their own, which this step replaces.
 pub(in crate::command) fn alerts_step(setup: &Setup, plan: &Plan) -> Option<PlannedStep> {
     setup.answers.alerts.as_ref().and(plan.step("alerts")).cloned()
 }
@@ -236,27 +216,25 @@ fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
     Err(refused(None, what, "run hapair install first; it restarts no guest").into())
 }
 
-fn remove(request: &Request<'_>, disk: bool, text: &str, mut next: Setup) -> Result<u8> {
-    let Request { setup, vm, options, file, .. } = *request;
+fn remove(request: &Request<'_>, disk: bool, next: &Setup) -> Result<u8> {
+    let Request { setup, vm, options, .. } = *request;
     let runner = Runner::begin(setup, &format!("vm remove {vm}"), options)?;
     let (session, _) = runner.survey()?;
     query(&session, vm)?.refuse_full_pool("removed").map_err(|refusal| refused(None, refusal.what, &refusal.next))?;
-    let plan = session.plan()?.of_vm(vm);
+    session.refuse_restoring(vm)?;
+    let (whole, _) = runner.install_plan(&session)?;
+    let plan = whole.of_vm(vm);
     // With the whole plan, more would be undone than what belongs to the VM.
     let first = plan.steps.first().map(|step| step.step.id.clone()).unwrap_or_default();
     let mut back = undo::prepared(&session.pair, &plan, Some(&first), &runner.history()?)?.plan;
-    if next.answers.alerts.is_some() {
-        next.measure()?;
-        let without = next.plan(&session.survey.platform, &session.survey.found, &Secrets::placeholders())?;
-        back.steps.splice(..0, alerts_step(&next, &without));
-    }
+    back.steps.splice(..0, alerts_step(setup, &whole));
     if disk {
         back.steps.extend(disk_is_gone(&setup.answers, vm).steps);
     }
     let also = if disk { ", and its disk is deleted on both nodes" } else { "; its disk stays" };
     let operation = Operation {
         consent: Some(Consent::cluster(setup, &format!("{vm} is shut down and removed from the cluster{also}."))),
-        edit: Some(Edit::After(Box::new(|| rewrite(file, text.as_bytes())))),
+        edit: Some(Edit::After(next)),
         ..Operation::new(back, (!disk).then(|| format!("If you add a VM named {vm} again, it gets this disk back.")))
     };
     runner.execute(&session, operation)

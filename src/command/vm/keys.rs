@@ -8,6 +8,7 @@ use anyhow::Result;
 use crate::answers::load::{self, value};
 use crate::answers::{Answers, HypervisorKind, Layout, Vm};
 use crate::exit::WrongUsage;
+use crate::run::config::Beside;
 
 /// The options that are no keys yet.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -22,9 +23,6 @@ pub struct Files {
 
 /// Keys of a VM with their values.
 pub type Keys = Vec<(String, String)>;
-
-/// A file that goes beside the answers file: name and content.
-pub(super) type Beside = (String, String);
 
 /// The value of a key.
 pub(super) fn get<'a>(keys: &'a Keys, key: &str) -> Option<&'a str> {

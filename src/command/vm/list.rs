@@ -8,6 +8,7 @@ use serde::Serialize;
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::command::steps::columns;
 use crate::command::{print, print_json, say};
+use crate::judge::status::vm;
 use crate::node::{At, Cmd, Lost, Output, Pair};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::health::cluster_view;
@@ -34,7 +35,7 @@ impl Listing<'_> {
 
 #[derive(Debug, Serialize)]
 struct Row<'a> {
-    name: &'a str,
+    name: String,
     state: String,
     node: Option<String>,
     snapshots: Vec<Snapshot<'a>>,
@@ -48,7 +49,7 @@ struct Snapshot<'a> {
     node: &'a str,
 }
 
-/// Prints the VMs of the answers: where each runs, its snapshots and its addresses.
+/// Prints the VMs: where each runs, its snapshots and its addresses.
 ///
 /// # Errors
 /// The cluster does not answer (4); neither node does, or one has the wrong host key or refuses the login (5).
@@ -66,13 +67,7 @@ pub fn run(setup: &Setup, format: Format) -> Result<()> {
     for vm in listing.vms {
         let snapshots: Vec<String> = vm.snapshots.iter().map(|it| format!("{} (on {})", it.name, it.node)).collect();
         let addresses: Vec<String> = vm.addresses.iter().map(IpAddr::to_string).collect();
-        rows.push([
-            vm.name.to_owned(),
-            vm.state,
-            vm.node.unwrap_or_default(),
-            snapshots.join(", "),
-            addresses.join(", "),
-        ]);
+        rows.push([vm.name, vm.state, vm.node.unwrap_or_default(), snapshots.join(", "), addresses.join(", ")]);
     }
     print(&columns(&rows))
 }
@@ -115,7 +110,7 @@ pub fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failu
     let view = views.iter().flatten().min_by_key(|view| !view.quorum);
     let view = view.ok_or_else(|| super::no_cluster(views.iter().find_map(|view| view.as_ref().err())))?;
     let mut vms = Vec::new();
-    for name in answers.vms.iter().map(|vm| vm.name.as_str()) {
+    for name in vm::names(answers, Some(view)) {
         let resource = view.resources.iter().find(|resource| resource.id == name);
         let node = resource.and_then(|resource| resource.nodes.first().cloned());
         // Until a lost node is fenced, Pacemaker goes on calling its VMs started.
@@ -130,7 +125,13 @@ pub fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failu
         for (node, pool) in &pools {
             snapshots.extend(pool.snapshots(name).map(|label| Snapshot { name: label.to_owned(), node }));
         }
-        vms.push(Row { name, state: state.to_owned(), node, snapshots, addresses: addresses(&reported, name) });
+        vms.push(Row {
+            name: name.to_owned(),
+            state: state.to_owned(),
+            node,
+            snapshots,
+            addresses: addresses(&reported, name),
+        });
     }
     Ok(Listing { vms, unreachable: down })
 }

@@ -62,7 +62,7 @@ impl Counter {
     /// # Errors
     /// When the state folder's keys can't be read, or a template can't be rendered.
     pub fn new(setup: &Setup, survey: &Survey) -> Result<Self> {
-        let secrets = Secrets::existing(&setup.state)?.map_or_else(Secrets::random, Ok)?;
+        let secrets = setup.keys()?.map_or_else(Secrets::random, Ok)?;
         let (platform, found) = (&survey.platform, &survey.found);
         let mut all = setup.answers.clone();
         all.vms.push(vm());

@@ -51,7 +51,7 @@ fn latest<'a>(seen: CheckContext<'a>, name: &str) -> Option<(i64, &'a str)> {
 pub(super) fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
     let Some(backup) = &seen.answers.backup else { return Vec::new() };
     let time = |name: &str| latest(seen, name).map(|(time, _)| time);
-    let of = |vm: &crate::answers::Vm| {
+    let of = |vm: &super::vm::VmStatus| {
         let (name, done) = (&vm.name, time(&format!("backup-done-{}", vm.name)));
         let age = time("now").zip(done.or(time(&format!("backup-since-{name}")))).map(|(now, then)| now - then);
         let failed = latest(seen, &format!("backup-failed-{name}")).filter(|(time, _)| Some(*time) > done);
@@ -60,10 +60,10 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
             last: done.and_then(|seconds| Timestamp::from_second(seconds).ok()),
             failed: failed.map(|(_, why)| why.to_owned()),
             overdue: age.zip(backup.schedule.overdue_hours()).is_some_and(|(age, hours)| age > hours * 3600),
-            possible: vm.config().is_none(),
+            possible: seen.answers.vm(name).is_none_or(|vm| vm.config().is_none()),
         }
     };
-    seen.answers.vms.iter().map(of).collect()
+    seen.vms.iter().map(of).collect()
 }
 
 pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trouble> {

@@ -94,7 +94,7 @@ impl NodeStatus {
     /// Why it can't be reached.
     pub fn look(answers: &Answers, pair: &Pair, at: At) -> Result<Self, Lost> {
         let mut all = reads(answers);
-        all.extend((!answers.vms.is_empty()).then(|| ("forecast", Forecast::read(answers.names()[at.peer()]))));
+        all.push(("forecast", Forecast::read(answers.names()[at.peer()])));
         all.extend(guest::read(answers.hypervisor.kind).map(|read| ("guests", read)));
         // After the guests: a backup notes that it pauses one before it does.
         all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));

@@ -63,10 +63,13 @@ pub(super) fn devices(replicas: &Replicas) -> Vec<(String, Device)> {
     named.collect()
 }
 
-/// The mirrors that the answers ask for, and any others that are up on a node.
-pub(super) fn mirrors(answers: &Answers, nodes: [Option<&Replicas>; 2]) -> Vec<Mirror> {
+/// The mirrors of these VMs, and any others that are up on a node.
+pub(super) fn mirrors(
+    answers: &Answers,
+    vms: impl Iterator<Item = String>,
+    nodes: [Option<&Replicas>; 2],
+) -> Vec<Mirror> {
     let shared = answers.storage.layout == Layout::Ocfs2;
-    let vms = answers.vms.iter().map(|vm| vm.name.clone());
     let mut users: BTreeMap<String, Vec<String>> = if shared {
         [(answers.storage.resource.clone(), vms.collect())].into()
     } else {

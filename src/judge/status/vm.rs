@@ -1,10 +1,10 @@
-//! The state of the VMs in the answers file.
+//! The state of the VMs: those of the answers, and all others that the cluster has.
 
 use serde::Serialize;
 
 use super::guest::GuestState;
 use super::node::NodeStatus;
-use crate::answers::Answers;
+use crate::answers::{Answers, Vm};
 use crate::node::Lost;
 use crate::pair::cluster::{BanView, ClusterView, ResourceView};
 
@@ -19,7 +19,7 @@ pub struct VmStatus {
     pub node: Option<String>,
     /// Since when it has been running there, by Pacemaker's clock.
     pub since: Option<String>,
-    /// Memory in MiB that it needs; `None` if the user wrote its configuration.
+    /// Memory in MiB that it needs; `None` if the user wrote its configuration, or the answers lack it.
     pub memory_mib: Option<u64>,
     /// Why it can't move now; `None` if it can.
     pub bound: Option<String>,
@@ -29,29 +29,32 @@ pub struct VmStatus {
     pub guest: Option<GuestState>,
 }
 
+/// The names of the VMs in the answers, and then those of the cluster's other VMs.
+pub fn names<'a>(answers: &'a Answers, view: Option<&'a ClusterView>) -> impl Iterator<Item = &'a str> {
+    let others =
+        view.into_iter().flat_map(|view| &view.resources).filter(|it| it.is_vm() && answers.vm(&it.id).is_none());
+    answers.vms.iter().map(|vm| vm.name.as_str()).chain(others.map(|resource| resource.id.as_str()))
+}
+
 /// The state of all VMs, without `bound`, which depends on the whole pair.
 pub(super) fn all(
     answers: &Answers,
     view: Option<&ClusterView>,
     nodes: &[Result<NodeStatus, Lost>; 2],
 ) -> Vec<VmStatus> {
-    answers
-        .vms
-        .iter()
+    names(answers, view)
         .map(|vm| {
-            let resource = view.and_then(|view| view.resources.iter().find(|resource| resource.id == vm.name));
+            let resource = view.and_then(|view| view.resources.iter().find(|resource| resource.id == vm));
             let node = resource.and_then(|resource| resource.nodes.first().cloned());
             let since = node.as_ref().and_then(|node| {
-                view?
-                    .operation(&vm.name, Some(node), &["start", "migrate_from"])
-                    .map(|operation| operation.changed.clone())
+                view?.operation(vm, Some(node), &["start", "migrate_from"]).map(|operation| operation.changed.clone())
             });
             let host = answers.names().into_iter().zip(nodes).find(|(name, _)| node.as_deref() == Some(name));
             let guest = host
                 .filter(|_| resource.is_some_and(|resource| resource.role == "Started"))
-                .and_then(|(_, host)| host.as_ref().ok()?.guests.as_ref()?.as_ref().ok()?.get(&vm.name).copied());
+                .and_then(|(_, host)| host.as_ref().ok()?.guests.as_ref()?.as_ref().ok()?.get(vm).copied());
             VmStatus {
-                name: vm.name.clone(),
+                name: vm.to_owned(),
                 role: match (view, resource) {
                     (None, _) => "unknown".to_owned(),
                     (Some(_), None) => "not in the CIB".to_owned(),
@@ -60,7 +63,7 @@ pub(super) fn all(
                 to_stop: resource.is_some_and(ResourceView::is_to_stop),
                 node,
                 since,
-                memory_mib: vm.memory_mib(),
+                memory_mib: answers.vm(vm).and_then(Vm::memory_mib),
                 bound: None,
                 guest,
             }

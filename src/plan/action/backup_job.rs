@@ -75,6 +75,10 @@ impl Act for BackupJob {
         Some((At::First, Cmd::read(["perl", "-e", WAIT, &unit])))
     }
 
+    fn goes_on_alone(&self) -> bool {
+        true
+    }
+
     fn settle(&self) -> Option<Settle> {
         let shell = format!("{PROGRAM} state {} | grep -q '^done '", self.vm);
         Some(Settle::within(30 * 24 * 3600, format!("the {} job of {}", self.kind, self.vm), shell))

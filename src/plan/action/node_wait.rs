@@ -172,6 +172,10 @@ impl Act for NodeWait {
         }
     }
 
+    fn goes_on_alone(&self) -> bool {
+        self.goal == Goal::Synced
+    }
+
     fn settle(&self) -> Option<Settle> {
         let shell = if self.asks_drbd() { "drbdadm wait-sync all" } else { "crm_resource --wait" };
         Some(Settle::within(self.limit, self.what(), shell))

@@ -1,21 +1,24 @@
-//! A copy of the running hapair on a node, so that the node judges the pair exactly as `hapair status` does.
+//! A copy of the running hapair on a node. It never replaces a newer one, and gives way to hapair's package.
 
 use std::fs::File;
 use std::io::Read as _;
 use std::path::PathBuf;
-use std::sync::LazyLock;
 
 use anyhow::{Context as _, Result};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use super::command::{Command, script};
 use super::undoing::Undoing;
 use super::{Act, ByHand, Order, ProbeOutputs, State};
-use crate::node::{At, Cmd};
+use crate::node::{At, Cmd, Output};
+
+/// What `hapair build` prints: the version, the time of the commit in seconds (0 if unknown), and a hash of the sources.
+pub const BUILD: &str = env!("HAPAIR_BUILD");
 
 /// Also after an upgrade has replaced the file.
 const RUNNING: &str = "/proc/self/exe";
+
+const SCRIPT: &str = include_str!("own_program.sh");
 
 /// Among the machines of a rehearsal, /proc is that of other processes.
 fn running() -> std::io::Result<File> {
@@ -27,22 +30,16 @@ fn running() -> std::io::Result<File> {
     })
 }
 
-static CHECKSUM: LazyLock<Option<String>> = LazyLock::new(|| {
-    let mut hash = Sha256::new();
-    std::io::copy(&mut running().ok()?, &mut hash).ok()?;
-    Some(format!("{:x}", hash.finalize()))
-});
-
-/// `$1` path, `$2` checksum; the program is on standard input. A copy that does not run never replaces one that does.
-const WRITE: &str = r#"set -e
-trap 'rm -f "$1.new"' EXIT
-mkdir -p "${1%/*}"
-cat >"$1.new"
-echo "$2  $1.new" | sha256sum --check --quiet
-chmod 755 "$1.new"
-"$1.new" --version >/dev/null || { echo "this hapair does not run here" >&2; exit 1; }
-sync "$1.new"
-mv -f "$1.new" "$1""#;
+/// Whether a build is the other one, or a later one. A release that knows no `build` prints nothing, and is the oldest.
+fn is_at_least(build: &str, other: &str) -> bool {
+    let age = |build: &str| {
+        let mut words = build.split(' ');
+        let version: Vec<u64> =
+            words.next().unwrap_or_default().split(['.', '-']).map_while(|it| it.parse().ok()).collect();
+        (version, words.next().and_then(|time| time.parse::<u64>().ok()))
+    };
+    build.split(' ').nth(2) == other.split(' ').nth(2) || age(build) > age(other)
+}
 
 /// This program, at a path on the node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -52,35 +49,125 @@ pub struct OwnProgram {
     pub path: String,
 }
 
+#[derive(Debug, PartialEq, Eq)]
+enum Todo {
+    Nothing,
+    Copy,
+    /// It would hide the package, which is as new.
+    Remove,
+}
+
+fn value(output: &Output, key: &str) -> Option<String> {
+    output.text().lines().find_map(|line| line.strip_prefix(key)).map(|value| value.trim().to_owned())
+}
+
+impl OwnProgram {
+    fn todo(output: &Output, own: &str) -> Todo {
+        let [package, copy, unfit] = ["package", "copy", "unfit"].map(|key| value(output, key));
+        match (package.filter(|package| is_at_least(package, own)), copy) {
+            (Some(package), Some(copy)) if is_at_least(&package, &copy) => Todo::Remove,
+            (Some(_), _) => Todo::Nothing,
+            (None, Some(copy)) if is_at_least(&copy, own) => Todo::Nothing,
+            _ if unfit.as_deref() == Some(own) => Todo::Nothing,
+            _ => Todo::Copy,
+        }
+    }
+
+    /// Why this build does not run on a node, and whether that has some other hapair; `output` is that of the action's read.
+    pub fn unfit(output: &Output) -> Option<(String, bool)> {
+        let there: Vec<String> = ["package", "copy"].into_iter().filter_map(|key| value(output, key)).collect();
+        let why = value(output, "why").filter(|_| !there.iter().any(|build| is_at_least(build, BUILD)))?;
+        Some((why, there.iter().any(|build| !build.is_empty())))
+    }
+}
+
 impl Act for OwnProgram {
     fn title(&self) -> String {
         format!("copy this hapair to {}", self.path)
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![Cmd::read(["sha256sum", "--", &self.path])]
+        vec![Cmd::read_sh(SCRIPT, ["read", &self.path])]
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        match &*CHECKSUM {
-            None => State::Unknown(format!("{RUNNING} can't be read")),
-            Some(sum) if seen.get(at, 0).text().starts_with(sum) => State::Satisfied,
-            Some(_) => State::drift(self.title()),
+        match Self::todo(seen.get(at, 0), BUILD) {
+            Todo::Nothing => State::Satisfied,
+            Todo::Copy => State::drift(self.title()),
+            Todo::Remove => State::drift(format!("remove {}, which hides hapair's package", self.path)),
         }
     }
 
-    fn orders(&self, at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+        if Self::todo(seen.get(at, 0), BUILD) == Todo::Remove {
+            return Ok(vec![Order::new(at, Cmd::write(["rm", "-f", "--", &self.path]))]);
+        }
         let mut program = Vec::new();
         running().and_then(|mut file| file.read_to_end(&mut program)).with_context(|| format!("reading {RUNNING}"))?;
-        let arguments = [self.path.as_str(), CHECKSUM.as_deref().unwrap_or_default()];
-        Ok(vec![Order::new(at, Cmd::write_sh(WRITE, arguments).stdin(program))])
+        let arguments = ["write", &self.path, BUILD, &program.len().to_string()];
+        Ok(vec![Order::new(at, Cmd::write_sh(SCRIPT, arguments).stdin(program))])
     }
 
+    /// Who builds a pair by hand wants no hapair on it.
     fn by_hand(&self, _at: At) -> Result<ByHand> {
-        Ok(ByHand { decide: Some(format!("the program hapair has been copied to {}", self.path)), ..ByHand::default() })
+        Ok(ByHand::default())
     }
 
     fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
-        vec![script(format!("remove {}", self.path), r#"rm -f "$1""#, r#"[ ! -e "$1" ]"#, [&self.path])]
+        const REMOVE: &str =
+            r#"cd /var/lib/hapair && { [ ! -e program-copied ] || rm -f "$1"; } && rm -f program-copied program-unfit"#;
+        const NOTHING: &str = "[ ! -e /var/lib/hapair/program-copied ] && [ ! -e /var/lib/hapair/program-unfit ]";
+        vec![script(format!("remove {}", self.path), REMOVE, NOTHING, [&self.path])]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::Transport as _;
+    use crate::node::local::Local;
+    use crate::plan::action::says;
+
+    #[test]
+    fn a_node_is_never_downgraded() {
+        for (there, todo) in [
+            ("", Todo::Copy),
+            ("copy \n", Todo::Copy),
+            ("copy 0.9.0 900 a\n", Todo::Copy),
+            ("copy 0.10.0 400 a\n", Todo::Copy),
+            ("copy 0.10.0 400 own\n", Todo::Nothing),
+            ("copy 0.10.0 600 a\n", Todo::Nothing),
+            ("copy 0.11.0 0 a\n", Todo::Nothing),
+            ("package 0.9.0 1 a\n", Todo::Copy),
+            ("package 1.0.0 1 a\n", Todo::Nothing),
+            ("package 1.0.0 1 a\ncopy 0.10.0 500 own\n", Todo::Remove),
+            ("package 1.0.0 1 a\ncopy 1.1.0 1 b\n", Todo::Nothing),
+            ("unfit 0.10.0 500 own\nwhy no\n", Todo::Nothing),
+            ("unfit 0.10.0 500 a\nwhy no\n", Todo::Copy),
+        ] {
+            assert_eq!(OwnProgram::todo(&says(there), "0.10.0 500 own"), todo, "{there}");
+        }
+    }
+
+    #[test]
+    fn a_build_that_does_not_run_is_noted_and_replaces_nothing() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let root = folder.path().display().to_string();
+        let (path, script) =
+            (format!("{root}/hapair"), SCRIPT.replace("/var/lib/hapair", &root).replace("/usr/bin/", "/nowhere/"));
+        let run = |words: &[&str], input: &str| {
+            Local::new().exec(&Cmd::write_sh(&script, words.iter().copied()).stdin(input)).expect("an output")
+        };
+        let write =
+            |build: &str, program: &str| run(&["write", &path, build, &program.len().to_string()], program).ok();
+        assert!(write("0.0.1 1 old", "#!/bin/sh\necho 0.0.1 1 old\n"));
+        assert!(write(BUILD, "#!/bin/sh\necho \"$0: version GLIBC_9 not found\" >&2; exit 1\n"));
+        let found = run(&["read", &path], "");
+        assert_eq!(value(&found, "copy").as_deref(), Some("0.0.1 1 old"));
+        assert_eq!(OwnProgram::todo(&found, BUILD), Todo::Nothing);
+        assert_eq!(OwnProgram::unfit(&found), Some(("version GLIBC_9 not found".to_owned(), true)));
+        assert!(!run(&["write", &path, BUILD, "999"], "#!/bin/sh\n").ok(), "a part of it");
+        assert!(write(BUILD, &format!("#!/bin/sh\necho {BUILD}\n")));
+        assert_eq!(run(&["read", &path], "").line(), format!("copy {BUILD}"));
     }
 }

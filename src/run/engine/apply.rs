@@ -76,7 +76,12 @@ impl Engine<'_> {
                 // Only the last order can end its own connection.
                 self.order(step, action, order, reboots && number + 1 == orders.len())?;
             }
-            self.until_satisfied(step, action, at, settle.as_ref())
+            let Some(locks) = self.locks.filter(|_| instance.goes_on_alone()) else {
+                return self.until_satisfied(step, action, at, settle.as_ref());
+            };
+            locks.pause();
+            self.until_satisfied(step, action, at, settle.as_ref())?;
+            Ok(locks.resume().map_err(|failure| Failure { resume: Some(self.resume.clone()), ..failure })?)
         };
         match (self.local, instance.reboots()) {
             (Some(here), Some(peer)) if here != peer && !orders.is_empty() => {

@@ -1,6 +1,7 @@
 //! The lock on each node, which allows one run at a time. It is renewed as long as the run lasts.
 
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::{DEAD_AFTER, FORMAT, Install, locked};
@@ -14,38 +15,48 @@ use crate::run::ticker;
 const CLAIM: &str = include_str!("claim.sh");
 
 /// How often a lock is renewed.
-const EVERY: Duration = Duration::from_secs(30);
+pub const EVERY: Duration = Duration::from_secs(30);
 
 /// What a run needs to claim both nodes.
-pub struct Claim<'a> {
+pub struct Claim {
     /// The nodes.
-    pub pair: &'a Pair,
-    /// Names and the cluster.
-    pub answers: &'a Answers,
-    /// Which install.
-    pub install: &'a Install,
+    pub pair: Pair,
     /// Which state folder, on which machine: see [`Install::owner`].
-    pub owner: String,
+    owner: String,
     /// Process, host, start time and command of the run.
-    pub who: String,
+    who: String,
+    /// The record for each node that has none.
+    records: [String; 2],
     gone: Option<At>,
     taken: AtomicBool,
     lost: AtomicBool,
+    /// A renewal that crosses a release would find the lock gone.
+    busy: Mutex<()>,
 }
 
-impl<'a> Claim<'a> {
+impl Claim {
     /// A claim that has not locked anything yet.
-    pub fn new(pair: &'a Pair, answers: &'a Answers, install: &'a Install, owner: String, who: &str) -> Self {
-        let who = who.replace('\n', " ").trim().to_owned();
+    pub fn new(pair: &Pair, answers: &Answers, install: &Install, owner: String, who: &str) -> Self {
+        let record = |at: At| {
+            format!(
+                "hapair-record={FORMAT}\ncluster={}\ninstall={}\nnode={}\npeer={}\nsince={}\nversion={}\n",
+                answers.cluster,
+                install.id,
+                answers.nodes[at].name,
+                answers.nodes[at.peer()].name,
+                jiff::Timestamp::now(),
+                env!("CARGO_PKG_VERSION")
+            )
+        };
         Self {
-            pair,
-            answers,
-            install,
+            pair: pair.clone(),
             owner,
-            who,
+            who: who.replace('\n', " ").trim().to_owned(),
+            records: At::BOTH.map(record),
             gone: None,
             taken: AtomicBool::new(false),
             lost: AtomicBool::new(false),
+            busy: Mutex::new(()),
         }
     }
 
@@ -55,20 +66,25 @@ impl<'a> Claim<'a> {
         Self { gone, ..self }
     }
 
-    /// The command for one node; `what`: `claim`, `renew` or `release`. Exit code 7: another run holds the lock.
+    /// The command for one node; `what`: `claim`, `seize`, `renew` or `release`. Exit code 7: another run holds the lock.
     pub fn order(&self, what: &str, at: At) -> Cmd {
-        let node = |at: At| self.answers.nodes[at].name.as_str();
-        let record = format!(
-            "hapair-record={FORMAT}\ncluster={}\ninstall={}\nnode={}\npeer={}\nsince={}\nversion={}\n",
-            self.answers.cluster,
-            self.install.id,
-            node(at),
-            node(at.peer()),
-            jiff::Timestamp::now(),
-            env!("CARGO_PKG_VERSION")
-        );
         let dead = DEAD_AFTER.to_string();
-        Cmd::write_sh(CLAIM, [what, &self.owner, &self.who, &dead, &record]).timeout(Duration::from_secs(60))
+        Cmd::write_sh(CLAIM, [what, &self.owner, &self.who, &dead, &self.records[at]]).timeout(Duration::from_secs(60))
+    }
+
+    /// Takes the locks from whichever run has them; that run ends when it next renews them. A node that can't be locked is no obstacle.
+    pub fn seize(&self) {
+        let results = At::both(|at| (self.gone != Some(at)).then(|| self.pair.at(at).exec(&self.order("seize", at))));
+        self.taken.store(results.iter().flatten().flatten().any(Output::ok), Ordering::SeqCst);
+    }
+
+    fn alone(&self) -> MutexGuard<'_, ()> {
+        self.busy.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether it has locked the nodes.
+    pub fn is_taken(&self) -> bool {
+        self.taken.load(Ordering::SeqCst)
     }
 
     /// Runs the command on each node with an open connection. A node that is away is reconnected by the run's own work, or its lock
@@ -119,17 +135,29 @@ impl<'a> Claim<'a> {
     /// # Errors
     /// A [`Failure`] with exit code 7 when another run has taken over a node meanwhile, because this one gave no sign of life.
     pub fn during<T>(&self, cancel: &Cancel, work: impl FnOnce() -> T) -> Result<T, Failure> {
-        let done = ticker::during(EVERY, |_| self.renew(cancel), work);
+        let done = self.renewed_during(cancel, work);
         self.release();
+        done
+    }
+
+    /// The same, but the locks stay.
+    ///
+    /// # Errors
+    /// As [`Claim::during`].
+    pub fn renewed_during<T>(&self, cancel: &Cancel, work: impl FnOnce() -> T) -> Result<T, Failure> {
+        let done = ticker::during(EVERY, |_| self.renew(cancel), work);
         if self.lost.load(Ordering::SeqCst) {
-            let what = "another run has taken over the nodes because this one gave no sign of life".to_owned();
+            let what =
+                "another run has taken over the nodes: a shutdown, or any run after this one gave no sign of life"
+                    .to_owned();
             return Err(Failure::new(exit::LOCKED, None, what, "wait for it, then continue"));
         }
         Ok(done)
     }
 
     /// Renews the locks, if they are taken. If another run has taken one, this run is interrupted.
-    fn renew(&self, cancel: &Cancel) {
+    pub fn renew(&self, cancel: &Cancel) {
+        let _alone = self.alone();
         // If a node does not answer right now (a reboot), its lock is not lost.
         let lost = |output: &Output| output.code == 7;
         if self.taken.load(Ordering::SeqCst) && self.where_connected("renew").iter().flatten().any(lost) {
@@ -140,6 +168,7 @@ impl<'a> Claim<'a> {
 
     /// Releases the locks. On a node that can't be reached the lock expires.
     pub fn release(&self) {
+        let _alone = self.alone();
         if self.taken.swap(false, Ordering::SeqCst) {
             self.where_connected("release");
         }

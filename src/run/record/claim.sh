@@ -1,4 +1,4 @@
-# $1 claim|renew|release, $2 owner, $3 who, $4 seconds after which an owner counts as dead; with claim: $5 the text of the record,
+# $1 claim|seize|renew|release, $2 owner, $3 who, $4 seconds after which an owner counts as dead; with claim: $5 the text of the record,
 # written if there is none. Exit code 7: another run has the lock or, with renew, it is no longer ours; then "AGE WHO" is printed.
 kept=/var/lib/hapair
 umask 077
@@ -21,7 +21,7 @@ if [ "$1" = release ]; then
 	[ "$owner" != "$2" ] || rm -f $kept/lock
 	exit 0
 fi
-if [ "$owner" != "$2" ]; then
+if [ "$owner" != "$2" ] && [ "$1" != seize ]; then
 	# A run that lost its lock while it was asleep must not take it back, even if the run that took it has released it since.
 	if [ "$1" = renew ] || { [ -n "$owner" ] && [ "$age" -lt "$4" ]; }; then
 		printf '%s %s\n' "$age" "$who"

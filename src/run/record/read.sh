@@ -12,6 +12,10 @@ for file in $(grep -sla 'hapair-orde[r]' /proc/[0-9]*/cmdline); do
 	file=${file#/proc/}
 	printf 'order %s\n' "${file%/cmdline}"
 done
+# A restore goes on without a lock.
+for file in /var/lib/hapair/restore-*; do
+	[ ! -L "/run/systemd/units/invocation:hapair-backup-job-${file#*/restore-}.service" ] || printf 'restoring %s\n' "${file#*/restore-}"
+done
 [ ! -e /etc/hapair-lab ] || echo lab
 read -r boot </proc/sys/kernel/random/boot_id && printf 'boot %s\n' "$boot"
 read -r uptime _ </proc/uptime && printf 'uptime %s\n' "${uptime%.*}"

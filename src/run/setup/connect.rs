@@ -1,7 +1,7 @@
 //! The connections to the nodes, and to the witness.
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
@@ -15,13 +15,33 @@ use crate::node::{At, Lost, Node, Pair, ReadOnly, Transport, host_key};
 use crate::run::failure::unreachable;
 use crate::run::state;
 
+/// How long a node that did not answer is not tried again.
+const STILL_LOST: Duration = Duration::from_secs(5);
+
+/// A connection, or why there is none.
+pub(super) type Attempt = Result<Arc<dyn Transport>, Lost>;
+
+/// For each node, an attempt that has been made already, and when.
+#[derive(Default)]
+pub struct Opened([Mutex<Option<(Instant, Attempt)>>; 2]);
+
+impl std::fmt::Debug for Opened {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Opened")
+    }
+}
+
 impl Setup {
     /// Connections to both nodes; none is made before the first command.
     ///
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) with exit code 5 when a host key is not the expected one.
     pub fn connect(&self, may_write: bool) -> Result<Pair> {
-        self.pair(may_write, |node| Ok(self.way(node, may_write).map_err(|lost| unreachable(&node.name, &lost))?))
+        let ways = self.ways()?;
+        for (node, way) in self.answers.nodes.iter().zip(&ways) {
+            way.as_ref().map_err(|lost| unreachable(&node.name, lost))?;
+        }
+        Ok(self.pair(ways, may_write))
     }
 
     /// Read-only connections, one of which may be dead: if a node is gone or its host key is not the expected one, every command on it
@@ -38,25 +58,27 @@ impl Setup {
     /// # Errors
     /// When the state folder can't be created.
     pub fn connect_even_one(&self, may_write: bool) -> Result<Pair> {
-        self.pair(may_write, |node| Ok(self.way(node, may_write).unwrap_or_else(|lost| Arc::new(lost))))
+        Ok(self.pair(self.ways()?, may_write))
     }
 
-    fn pair(&self, may_write: bool, way: impl Fn(&NodeAnswers) -> Result<Arc<dyn Transport>>) -> Result<Pair> {
-        let nodes = &self.answers.nodes;
-        if nodes.iter().any(|node| node.ssh != Reach::Local) {
-            // For the list of known host keys.
-            state::make(&self.state)?;
-        }
-        let [first, second] =
-            nodes.each_ref().map(|node| anyhow::Ok(Node { name: node.name.clone(), transport: way(node)? }));
-        let mut pair = Pair([first?, second?]);
+    fn ways(&self) -> Result<[Attempt; 2]> {
+        // For the list of known host keys.
+        state::make(&self.state)?;
+        Ok(At::both(|at| self.way(at)))
+    }
+
+    fn pair(&self, ways: [Attempt; 2], may_write: bool) -> Pair {
+        let mut pair = Pair(At::BOTH.map(|at| {
+            let transport = ways[at].clone().map_or_else(|lost| Arc::new(lost) as _, |way| guarded(way, may_write));
+            Node { name: self.answers.nodes[at].name.clone(), transport }
+        }));
         if let Some(witness) = &self.answers.witness {
             let (target, host_key) = (self.target_of(&witness.ssh), witness.host_key.clone());
-            let connect = move || open(target.clone(), host_key.as_deref(), may_write);
+            let connect = move || Ok(guarded(open(target.clone(), host_key.as_deref())?, may_write));
             let first = &mut pair.0[At::First].transport;
             *first = Arc::new(WithWitness::new(Arc::clone(first), Box::new(connect)));
         }
-        Ok(pair)
+        pair
     }
 
     /// How to log in to a node; `None` for the one that hapair itself runs on.
@@ -71,19 +93,44 @@ impl Setup {
     }
 
     /// The connection to a node, or the reason why there is none.
-    fn way(&self, node: &NodeAnswers, may_write: bool) -> Result<Arc<dyn Transport>, Lost> {
-        open(self.target(node), node.host_key.as_deref(), may_write)
+    fn way(&self, at: At) -> Attempt {
+        let node = &self.answers.nodes[at];
+        match self.opened.0[at].lock().unwrap_or_else(PoisonError::into_inner).take() {
+            Some((_, Ok(transport))) => Ok(transport),
+            Some((when, Err(lost))) if when.elapsed() < STILL_LOST => Err(lost),
+            _ => open(self.target(node), node.host_key.as_deref()),
+        }
+    }
+
+    /// Reads from the nodes before the command proper, which then gets the same connections and does not wait for a dead node again.
+    /// `look` also returns why a node did not answer.
+    pub(super) fn look_first<T>(&self, look: impl FnOnce(&Pair) -> (T, [Option<Lost>; 2])) -> Result<T> {
+        let ways = self.ways()?;
+        let (found, lost) = look(&self.pair(ways.clone(), false));
+        for (at, (way, lost)) in At::BOTH.into_iter().zip(ways.into_iter().zip(lost)) {
+            self.reuse(at, lost.map_or(way, Err));
+        }
+        Ok(found)
+    }
+
+    /// Keeps an attempt for the next connection to that node.
+    pub(super) fn reuse(&self, at: At, attempt: Attempt) {
+        *self.opened.0[at].lock().unwrap_or_else(PoisonError::into_inner) = Some((Instant::now(), attempt));
+    }
+
+    /// Takes what another setup of the same nodes has kept.
+    pub(super) fn take_connections(&mut self, other: &mut Self) {
+        self.opened = std::mem::take(&mut other.opened);
     }
 }
 
-fn open(target: Option<Target>, host_key: Option<&str>, may_write: bool) -> Result<Arc<dyn Transport>, Lost> {
-    let Some(target) = target else {
-        return Ok(guarded(Local::new().sudo(!rustix::process::geteuid().is_root()), may_write));
-    };
+/// A connection that may write; `None` is this machine.
+pub(super) fn open(target: Option<Target>, host_key: Option<&str>) -> Attempt {
+    let Some(target) = target else { return Ok(Arc::new(Local::new().sudo(!rustix::process::geteuid().is_root()))) };
     host_key::settle(&target, host_key)?;
-    Ok(guarded(Ssh::new(target), may_write))
+    Ok(Arc::new(Ssh::new(target)))
 }
 
-fn guarded(transport: impl Transport + 'static, may_write: bool) -> Arc<dyn Transport> {
-    if may_write { Arc::new(transport) } else { Arc::new(ReadOnly(transport)) }
+fn guarded(transport: Arc<dyn Transport>, may_write: bool) -> Arc<dyn Transport> {
+    if may_write { transport } else { Arc::new(ReadOnly(transport)) }
 }

@@ -66,6 +66,8 @@ fn child_that_drills() {
             format: Format::Json,
             cancel: &stage.cancel,
             resume: "hapair drill --answers pair.yaml".to_owned(),
+            retry: None,
+            sequence: None,
         },
         ground: None,
         hand: &hand,

@@ -112,8 +112,19 @@ fn a_pair_with_emulated_guests_is_healthy_with_and_without_vms() {
     assert_eq!((&status.vms[0].bound, status.losses[0].obstacles.len()), (&None, 0));
     assert_eq!(status.losses[0].would_start, ["vm01"]);
     let empty = Some(Machine { mirrors: "=== volumes\n".into(), ..Machine::new(WHOLE) });
-    let status = look(&Answers { vms: Vec::new(), ..answers() }, [empty.clone(), empty], &view());
+    let mut without = view();
+    without.resources.retain(|resource| resource.id != "vm01");
+    let status = look(&Answers { vms: Vec::new(), ..answers() }, [empty.clone(), empty], &without);
     assert_eq!(names(&status), [""; 0]);
+}
+
+#[test]
+fn a_vm_that_the_answers_lack_counts_all_the_same() {
+    let nodes = [Some(Machine::new(WHOLE)), Some(Machine::new(WHOLE))];
+    let status = look(&Answers { vms: Vec::new(), ..answers() }, nodes, &view());
+    assert_eq!(names(&status), [""; 0]);
+    assert_eq!(status.losses[0].would_start, ["vm01"]);
+    assert_eq!(status.mirrors[0].vms, ["vm01"]);
 }
 
 #[test]

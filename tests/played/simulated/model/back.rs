@@ -32,6 +32,7 @@ pub fn nothing(world: &World, at: At, words: &[&str]) -> Option<bool> {
     }
     Some(match *script {
         ":" => true,
+        script if script.contains("program-copied") => true,
         "[ ! -e /var/lib/hapair/record ]" => machine.left,
         script if script.contains("uname -n") => machine.name == machine.text("/etc/hostname").trim(),
         script if script.contains("grep -qxF -e \"$1\" -e \"$2\" /etc/hosts") => {

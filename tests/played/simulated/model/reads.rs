@@ -35,6 +35,8 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
         }
         // Nothing else writes /etc/hosts there, and no probe ever fails.
         (Action::HostNames(_), 2) | (Action::SshTrust(_), 1) | (Action::StaleProbes(_), _) => says(""),
+        // A copy for each of thousands of runs would take too long.
+        (Action::OwnProgram(_), _) => says(format!("package {}\n", hapair::plan::action::own_program::BUILD)),
         (Action::Packages(_), _) => {
             let mut text = String::new();
             for name in &cmd.argv[4..] {

@@ -1,0 +1,37 @@
+//! The subcommands of `hapair config`.
+
+use std::path::PathBuf;
+
+use clap::Subcommand;
+
+/// What to do.
+#[derive(Debug, Subcommand)]
+pub enum ConfigCommand {
+    /// Print the answers that the pair keeps
+    Show {
+        /// An earlier revision, as `hapair config history` numbers them [default: the last one]
+        #[arg(long, value_name = "NUMBER")]
+        revision: Option<u64>,
+        /// Show the secrets that are written in them, too
+        #[arg(long)]
+        secrets: bool,
+    },
+    /// Change the answers in $EDITOR, and install them
+    ///
+    /// On a terminal it shows what you have changed, and asks before it installs.
+    Edit {
+        /// Skip this preflight check; can be repeated
+        #[arg(long, value_name = "NAME")]
+        ignore: Vec<String>,
+    },
+    /// List who has changed what, and when
+    History,
+    /// Write the answers to a file, or bring a file up to date
+    ///
+    /// The secrets and small files that they name are written beside it, readable by you only. A file that exists keeps its logins, and
+    /// the changes that you have not installed yet.
+    Export {
+        /// The file to write
+        file: PathBuf,
+    },
+}

@@ -1,0 +1,244 @@
+//! `hapair config`: the answers that the pair keeps, and their history.
+
+use std::io::IsTerminal as _;
+use std::path::Path;
+
+use anyhow::{Context as _, Result};
+use console::Term;
+use dialoguer::Confirm;
+use serde_json::json;
+
+use super::operation::Options;
+use super::{install, print, print_json, print_script, say};
+use crate::answers::document::{Document, read_named};
+use crate::answers::load;
+use crate::answers::settings::{Change, Settings};
+use crate::exit::{self, WrongUsage};
+use crate::node::interactive;
+use crate::run::config::export;
+use crate::run::config::proposal::{self, Stale};
+use crate::run::config::revision::{FileVersion, Revision};
+use crate::run::config::store::Store;
+use crate::run::failure::refused;
+use crate::run::setup::Setup;
+use crate::run::{atomic, state};
+use crate::ui::report::Format;
+use crate::ui::report::style::Style;
+use crate::ui::theme::Theme;
+
+/// All revisions, of which there is at least one.
+fn revisions(setup: &Setup) -> Result<Store> {
+    let store = setup.read_store(true)?;
+    store.conflict().iter().for_each(|it| say(&format!("warning: {}", it.to_string().trim_end())));
+    if store.history().is_empty() {
+        // Reports a node that does not answer.
+        setup.connect(false)?;
+        let what = "the pair keeps no configuration yet".to_owned();
+        return Err(refused(None, what, &format!("it gets it from: {}", setup.command("install"))).into());
+    }
+    Ok(store)
+}
+
+/// Prints the answers of a revision, or of the last one.
+///
+/// # Errors
+/// No such revision (2), a pair without a configuration (4), no node that answers (5).
+pub fn show(setup: &Setup, number: Option<u64>, with_secrets: bool, format: Format) -> Result<u8> {
+    let store = revisions(setup)?;
+    let found = store.history().iter().rfind(|it| number.is_none_or(|number| it.number() == number));
+    let unknown =
+        || WrongUsage(format!("there is no revision {}; `hapair config history` lists them", number.unwrap_or(0)));
+    let revision = found.ok_or_else(unknown)?;
+    let text = if with_secrets { revision.document().text } else { revision.document().masked() };
+    if format == Format::Json {
+        print_json(&format!("{:#}\n", json!({"revision": revision.number(), "answers": text})))?;
+    } else {
+        say(&revision.describe());
+        print_script(&text)?;
+    }
+    Ok(exit::DONE)
+}
+
+/// Prints each revision with what it has changed, oldest first.
+///
+/// # Errors
+/// As [`show`].
+pub fn history(setup: &Setup, format: Format) -> Result<u8> {
+    let store = revisions(setup)?;
+    let (mut text, mut rows, mut before) = (String::new(), Vec::new(), None::<(&Revision, Settings)>);
+    for revision in store.history() {
+        let (own, settings) = (&revision.content, revision.document().settings());
+        let mut changes = Vec::new();
+        if let Some((last, old)) = &before {
+            changes.extend(old.changes(&settings).iter().map(ToString::to_string));
+            changes.extend((last.content.keys != own.keys).then(|| "a key of the cluster was replaced".to_owned()));
+            changes.extend((last.content.overrides != own.overrides).then(|| "other steps or templates".to_owned()));
+        }
+        let file = own.file.as_ref().map(|file| &file.path);
+        text.push_str(&format!(
+            "{}{}\n",
+            revision.describe(),
+            file.map(|path| format!(", with {path}")).unwrap_or_default()
+        ));
+        text.extend(changes.iter().map(|change| format!("  {change}\n")));
+        if changes.is_empty() {
+            text.push_str(if before.is_some() {
+                "  only comments, layout or logins\n"
+            } else {
+                "  the first answers\n"
+            });
+        }
+        rows.push(json!({
+            "revision": revision.number(),
+            "time": own.time,
+            "author": own.author,
+            "command": own.command,
+            "file": file,
+            "changes": changes,
+        }));
+        before = Some((revision, settings));
+    }
+    if format == Format::Json {
+        print_json(&format!("{:#}\n", json!({"revisions": rows})))?
+    } else {
+        print(&text)?
+    }
+    Ok(exit::DONE)
+}
+
+/// Writes the pair's answers to a file. One that exists keeps its logins, and as many of its own changes as it can.
+///
+/// # Errors
+/// As [`show`]; a file that is something else (2), or can't be written (1).
+pub fn export(setup: &Setup, path: &Path, dry_run: bool) -> Result<u8> {
+    let store = revisions(setup)?;
+    let head = store.history().last().context("there is no revision")?;
+    let (stored, name) = (head.document(), path.display());
+    let (mut wanted, mut lost) = (stored.with_logins(&logins(setup, &stored))?, Vec::new());
+    if path.metadata().is_ok_and(|it| !it.is_file() || it.len() > 0) {
+        let text = if path.is_file() { load::read(path)?.0 } else { String::new() };
+        let own =
+            Document::new(&text, |it| read_named(it, atomic::folder(path)).or_else(|| stored.named.get(it).cloned()));
+        let (settings, is_complete) =
+            (own.settings(), own.named.keys().all(|it| read_named(it, atomic::folder(path)).is_some()));
+        if !settings.has_part("storage") && settings.get("cluster").is_none()
+            || !settings.agrees(&stored.settings(), "cluster")
+        {
+            return Err(WrongUsage(format!(
+                "{name} exists, and is no answers file of {}; choose another name",
+                head.content.cluster
+            ))
+            .into());
+        }
+        match Stale::judge(settings.clone(), &FileVersion::of(path), &setup.state, store.history()) {
+            Some(stale) => {
+                let (colliding, free): (Vec<_>, Vec<_>) =
+                    stale.own_changes().into_iter().partition(|it| stale.collides(it));
+                let left;
+                (wanted, left) = stored.with_logins(&settings)?.with_changes(&own, free);
+                lost.extend(colliding.iter().chain(&left).map(ToString::to_string));
+            }
+            None if is_complete => {
+                say(&format!("{name} has everything of revision {} already.", head.number()));
+                return if dry_run { Ok(()) } else { proposal::note_seen(&setup.state, FileVersion::of(path), head) }
+                    .map(|()| exit::DONE);
+            }
+            None => wanted = own.clone(),
+        }
+    }
+    if dry_run {
+        say(&format!("{name} would get revision {}.", head.number()));
+    } else {
+        if !lost.is_empty() {
+            say(&format!("{name} is kept as {}", export::keep_old(path)?.display()));
+        }
+        export::write(path, &wanted, &|text| {
+            say(&text);
+            Ok(())
+        })?;
+        proposal::note_seen(&setup.state, FileVersion::of(path), head)?;
+        say(&format!(
+            "{name} has revision {} now. It holds the pair's passwords, or names files that do.",
+            head.number()
+        ));
+    }
+    list("Your own changes in it, which are not installed yet:", &stored.settings().changes(&wanted.settings()));
+    if !lost.is_empty() {
+        say(&format!(
+            "Your changes that could not be carried over; make them again if you want them:\n  {}",
+            lost.join("\n  ")
+        ));
+    }
+    Ok(exit::DONE)
+}
+
+/// The logins for a new file: those that work from here. On a node they stay as they are, since the file is for some other machine.
+fn logins(setup: &Setup, stored: &Document) -> Settings {
+    let ([first, second], is_node) = (&setup.answers.nodes, setup.local().is_some());
+    let text = json!({"nodes": [{"ssh": first.ssh.to_string()}, {"ssh": second.ssh.to_string()}]}).to_string();
+    Settings::of(if is_node { "" } else { &text }, &stored.named)
+}
+
+fn list(head: &str, changes: &[Change<'_>]) {
+    if !changes.is_empty() {
+        say(&format!("{head}{}", changes.iter().map(|change| format!("\n  {change}")).collect::<String>()));
+    }
+}
+
+/// Lets the user edit the answers, and installs them. Returns the exit code.
+///
+/// # Errors
+/// Answers that are invalid (3); otherwise as [`install::run`].
+pub fn edit(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+    setup.text()?;
+    let old = &setup.config()?.document;
+    state::make(&setup.state)?;
+    let draft = tempfile::Builder::new().prefix("edit-").suffix(".yaml").tempfile_in(&setup.state)?.into_temp_path();
+    std::fs::write(&draft, old.masked()).with_context(|| format!("writing {}", draft.display()))?;
+    let result = edit_draft(setup, old, &draft, options);
+    let is_stored = setup
+        .config()?
+        .head()
+        .is_some_and(|head| head.document().masked().as_bytes() == std::fs::read(&draft).unwrap_or_default());
+    let is_edited = std::fs::read(&draft).is_ok_and(|text| text != old.masked().as_bytes());
+    if is_edited && !is_stored && !matches!(result, Ok(exit::DONE)) {
+        say(&format!("Your edit is kept in {}.", draft.keep()?.display()));
+    }
+    result
+}
+
+fn edit_draft(setup: &Setup, old: &Document, draft: &Path, options: &Options<'_>) -> Result<u8> {
+    let ask = |question: &str, default: bool| {
+        let theme = Theme::new(Style::here());
+        Confirm::with_theme(&theme).with_prompt(question).default(default).interact_on(&Term::stderr())
+    };
+    let is_terminal = std::io::stdin().is_terminal();
+    let next = loop {
+        interactive::edit(draft)?;
+        let text = load::read(draft)?.0;
+        if text == old.masked() {
+            say("Nothing was changed.");
+            return Ok(exit::DONE);
+        }
+        let unmasked = old.unmask(&text).map_err(|error| WrongUsage(format!("{error:#}")).into());
+        match unmasked.and_then(|text| setup.edited(&text, None)) {
+            Ok(next) => break next,
+            Err(error) if is_terminal => {
+                say(format!("{error:#}").trim_end());
+                if !ask("Edit it again?", true)? {
+                    return Ok(exit::ANSWERS);
+                }
+            }
+            Err(error) => return Err(error),
+        }
+    };
+    list("You have changed:", &old.settings().changes(&next.config()?.document.settings()));
+    if is_terminal
+        && !options.dry_run
+        && !ask("Install this? `hapair config edit --dry-run` would only show its plan.", false)?
+    {
+        return Ok(exit::USAGE);
+    }
+    let options = Options { resume: next.command("install"), retry: Some(options.resume.clone()), ..options.clone() };
+    install::run_with_images(next, &install::Run::whole("config edit", options))
+}

@@ -1,0 +1,130 @@
+//! The locks of one run, and what it stores under them.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use anyhow::Result;
+
+use super::{Edit, Options};
+use crate::exit;
+use crate::node::Pair;
+use crate::plan::secrets::Secrets;
+use crate::run::engine::Locks;
+use crate::run::failure::{Failure, failed};
+use crate::run::lock::Held;
+use crate::run::log::Log;
+use crate::run::record::Claim;
+use crate::run::setup::Setup;
+
+/// Between two attempts to get the locks back.
+const BETWEEN: Duration = Duration::from_secs(2);
+
+pub(super) struct RunLocks<'a> {
+    pub(super) setup: &'a Setup,
+    pub(super) options: &'a Options<'a>,
+    pub(super) log: &'a Log,
+    pub(super) claim: &'a Claim,
+    /// `None` if a node is down.
+    pub(super) both: Option<&'a Pair>,
+    pub(super) edit: Option<Edit<'a>>,
+    pub(super) keys: Option<&'a Secrets>,
+    /// It takes the locks from any other run.
+    pub(super) is_urgent: bool,
+    pub(super) has_begun: AtomicBool,
+}
+
+impl RunLocks<'_> {
+    /// After a run that has succeeded: stores what is left to store, also if it had nothing else to do.
+    pub(super) fn finish(&self) -> Result<(), Failure> {
+        let has_to_commit = |next: &Setup| next.has_to_commit(self.keys).map_err(failure);
+        let is_left = match self.edit {
+            Some(Edit::Before(next) | Edit::After(next)) => has_to_commit(next)?,
+            None => self.catches_up().is_some(),
+        };
+        if is_left && !self.has_begun.load(Ordering::SeqCst) {
+            self.take()?;
+        }
+        match self.edit {
+            Some(Edit::After(next)) if is_left => self.commit(next),
+            Some(Edit::Before(next)) => next.note_seen().map_err(failure),
+            _ => Ok(()),
+        }
+    }
+
+    fn catches_up(&self) -> Option<&Pair> {
+        self.both.filter(|_| !self.is_urgent && self.setup.has_to_catch_up())
+    }
+
+    fn commit(&self, next: &Setup) -> Result<(), Failure> {
+        next.commit(&self.claim.pair, self.keys, &self.log.command, &|text| self.log.note(text)).map_err(failure)
+    }
+
+    /// Whether the locks are back; otherwise who has them.
+    fn try_resume(&self) -> Result<Result<(), String>, Failure> {
+        match self.log.resume(self.setup) {
+            Err(error) if error.is::<Held>() => return Ok(Err(error.downcast::<Held>().map_err(failure)?.owner)),
+            result => result.map_err(failure)?,
+        }
+        match self.claim.take() {
+            Err(failure) if failure.exit == exit::LOCKED => {
+                self.log.pause();
+                Ok(Err(failure.what))
+            }
+            result => result.map(Ok),
+        }
+    }
+}
+
+impl Locks for RunLocks<'_> {
+    fn take(&self) -> Result<(), Failure> {
+        self.has_begun.store(true, Ordering::SeqCst);
+        if self.is_urgent {
+            self.claim.seize();
+            return Ok(());
+        }
+        self.claim.take()?;
+        if let Some(Edit::Before(next)) = self.edit {
+            // Unless it was refused, the file or one node may have the edit by now.
+            let is_refusal = |failure: &Failure| [exit::LOCKED, exit::PREFLIGHT].contains(&failure.exit);
+            let resume = |failure: &Failure| (!is_refusal(failure)).then(|| self.options.resume.clone());
+            return self.commit(next).map_err(|failure| Failure { resume: resume(&failure), ..failure });
+        }
+        // Whatever would keep the edit from being stored must stop the run before its first change.
+        if matches!(self.edit, Some(Edit::After(next)) if !std::ptr::eq(next, self.setup)) {
+            return self.commit(self.setup);
+        }
+        // The work at hand does not depend on it.
+        if let Some(Err(error)) = self.catches_up().map(|pair| self.setup.catch_up(pair, &|text| self.log.note(text))) {
+            self.log.note(format!("warning: {error:#}")).map_err(failure)?;
+        }
+        Ok(())
+    }
+
+    fn pause(&self) {
+        if self.options.sequence.is_none() {
+            self.claim.release();
+            self.log.pause();
+        }
+    }
+
+    fn resume(&self) -> Result<(), Failure> {
+        let mut is_told = false;
+        while self.options.sequence.is_none()
+            && let Err(other) = self.try_resume()?
+        {
+            if self.options.cancel.requested() {
+                let what = "interrupted while waiting for another run".to_owned();
+                return Err(Failure::new(exit::INTERRUPTED, None, what, ""));
+            }
+            if !std::mem::replace(&mut is_told, true) {
+                self.log.note(format!("waiting for another run: {}", other.trim())).map_err(failure)?;
+            }
+            std::thread::sleep(BETWEEN);
+        }
+        Ok(())
+    }
+}
+
+fn failure(error: anyhow::Error) -> Failure {
+    error.downcast().unwrap_or_else(|error| failed(None, format!("{error:#}"), ""))
+}

@@ -1,0 +1,193 @@
+//! A command of several runs, under one lock; and the one way to work on one node after the other.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+
+use super::hand_over::{self, OwnTurn};
+use super::{Operation, Options, Runner};
+use crate::exit;
+use crate::judge::status::ClusterStatus;
+use crate::node::At;
+use crate::plan::PlannedAction;
+use crate::plan::action::Action;
+use crate::plan::action::command::{Command, script};
+use crate::run::failure::{Failure, refused};
+use crate::run::lock::Lock;
+use crate::run::record::{Claim, RENEWED_EVERY};
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+use crate::run::{state, ticker};
+
+/// How long the pair gets to become healthy after the first node's turn.
+const SETTLE: Duration = Duration::from_secs(180);
+
+/// Holds the nodes' locks from the first change of a command to its end.
+#[derive(Default)]
+pub struct Sequence(Mutex<Option<Arc<Claim>>>);
+
+impl Sequence {
+    /// Runs `stages` with options under which all runs share one lock. If they come to the turn of the node that hapair runs on, its
+    /// peer goes on with the words `again`.
+    pub(in crate::command) fn run(
+        setup: &Setup,
+        command: &str,
+        again: &[&str],
+        options: &Options<'_>,
+        stages: impl FnOnce(&Options<'_>) -> Result<u8>,
+    ) -> Result<u8> {
+        if options.dry_run || options.sequence.is_some() {
+            return stages(options);
+        }
+        state::make(&setup.state)?;
+        let (lock, sequence) = (Lock::take(&setup.state, command)?, Self::default());
+        let renew = |_| sequence.held().iter().for_each(|claim| claim.renew(options.cancel));
+        let result =
+            ticker::during(RENEWED_EVERY, renew, || stages(&Options { sequence: Some(&sequence), ..options.clone() }));
+        sequence.held().iter().for_each(|claim| claim.release());
+        drop(lock);
+        match result {
+            Err(error) if error.is::<OwnTurn>() => hand_over::run(setup, again, options),
+            result => result,
+        }
+    }
+
+    /// Takes over the locks of a run that has ended.
+    pub(super) fn keep(&self, claim: Claim) {
+        if claim.is_taken() {
+            *self.slot() = Some(Arc::new(claim));
+        }
+    }
+
+    fn held(&self) -> Option<Arc<Claim>> {
+        self.slot().clone()
+    }
+
+    fn slot(&self) -> MutexGuard<'_, Option<Arc<Claim>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Work for which each node is drained, restarted and resumed. While a node has its turn, both keep a mark that names it. By that the same
+/// command, from anywhere, knows where to go on, and that the standby is its own.
+pub(in crate::command) struct Turns<'a> {
+    setup: &'a Setup,
+    /// The end of the mark's name.
+    work: &'static str,
+    /// In their order.
+    pub(in crate::command) nodes: Vec<At>,
+    interrupted: [bool; 2],
+}
+
+/// One node's turn, about to begin.
+#[derive(Clone, Copy)]
+pub(in crate::command) struct Turn<'a> {
+    pub(in crate::command) at: At,
+    pub(in crate::command) status: &'a ClusterStatus,
+    /// It was interrupted, and has left troubles of its own.
+    pub(in crate::command) is_resumed: bool,
+    pub(in crate::command) is_last: bool,
+}
+
+/// Checks the preconditions of a turn, and returns what to do in it.
+type Prepare<'p, 'a> = &'p dyn Fn(&Turn<'_>) -> Result<Operation<'a>>;
+
+/// The node whose turn in this work was interrupted.
+pub(in crate::command) fn marked(setup: &Setup, status: &ClusterStatus, work: &str) -> Option<At> {
+    let marks = || status.nodes.iter().flatten().filter_map(|node| node.notes.get(&format!("turn-{work}")));
+    At::BOTH.into_iter().find(|at| marks().any(|name| name == setup.answers.names()[*at]))
+}
+
+impl<'a> Turns<'a> {
+    /// For the nodes that are `open`. `begun`: those of them that show by other signs that they were interrupted.
+    pub(in crate::command) fn new(
+        setup: &'a Setup,
+        status: &ClusterStatus,
+        work: &'static str,
+        open: [bool; 2],
+        begun: [bool; 2],
+    ) -> Self {
+        let marked = marked(setup, status, work);
+        let interrupted = At::BOTH.map(|at| marked == Some(at) || (open[at] && begun[at]));
+        let mut nodes: Vec<At> = At::BOTH.into_iter().filter(|at| open[*at] || interrupted[*at]).collect();
+        // The node that hapair runs on last, so that one hand-over does. Otherwise fewer VMs first: that takes the fewest moves.
+        nodes.sort_by_key(|at| (!interrupted[*at], setup.local() == Some(*at), status.losses[*at].taken_over.len()));
+        Self { setup, work, nodes, interrupted }
+    }
+
+    /// What a node's turn would do on a pair in this state.
+    pub(in crate::command) fn plan<'o>(
+        &self,
+        at: At,
+        status: &ClusterStatus,
+        prepare: Prepare<'_, 'o>,
+    ) -> Result<Operation<'o>> {
+        let (name, is_resumed) = (self.setup.answers.names()[at], self.interrupted[at]);
+        // The turn would end a standby that somebody has set for a reason.
+        if !is_resumed && status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
+            return Err(refused(None, format!("{name} is in standby"), &format!("hapair node resume {name}")).into());
+        }
+        let mut operation = prepare(&Turn { at, status, is_resumed, is_last: self.nodes.last() == Some(&at) })?;
+        let mark = format!("turn-{}", self.work);
+        let on_both = |id: &str, command: Command| PlannedAction {
+            id: id.to_owned(),
+            vm: None,
+            instances: At::BOTH.map(|_| Some(Action::Command(command.clone()))),
+        };
+        if let Some(first) = operation.plan.steps.first_mut() {
+            first
+                .actions
+                .insert(0, on_both("begin-turn", set_mark(format!("note that it is the turn of {name}"), &mark, name)));
+        }
+        if let Some(last) = operation.plan.steps.last_mut() {
+            last.actions.push(on_both("end-turn", remove_mark(format!("note that {name} has had its turn"), &mark)));
+        }
+        Ok(operation)
+    }
+
+    /// Refuses before any change what would stop half way for want of a peer that can take over the command.
+    pub(in crate::command) fn require_hand_over(&self) -> Result<(), Failure> {
+        self.setup.local().filter(|at| self.nodes.contains(at)).map_or(Ok(()), |at| hand_over::check(self.setup, at))
+    }
+
+    /// Gives each node its turn, as a run of its own that begins with a look at the pair. Returns the exit code.
+    pub(in crate::command) fn run(&self, options: &Options<'_>, prepare: Prepare<'_, '_>) -> Result<u8> {
+        let setup = self.setup;
+        self.require_hand_over()?;
+        for (number, at) in self.nodes.iter().copied().enumerate() {
+            let name = setup.answers.names()[at];
+            let runner = Runner::begin(setup, &format!("{} {name}", self.work), options)?;
+            let session =
+                runner.live(&Setup::connect_even_one, Needs::Both("a node has its turn only while both are up"))?;
+            let began = Instant::now();
+            let operation = loop {
+                match self.plan(at, &ClusterStatus::look(&setup.answers, &session.pair), prepare) {
+                    Err(_) if options.cancel.requested() => return Ok(exit::INTERRUPTED),
+                    Err(_) if number > 0 && began.elapsed() < SETTLE => std::thread::sleep(Duration::from_secs(10)),
+                    Err(error) => return Err(error.context(format!("{name} was left alone"))),
+                    Ok(operation) => break operation,
+                }
+            };
+            if setup.local() == Some(at) && !options.dry_run {
+                return Err(OwnTurn.into());
+            }
+            match runner.execute(&session, operation)? {
+                exit::DONE => {}
+                code => return Ok(code),
+            }
+        }
+        Ok(exit::DONE)
+    }
+}
+
+/// Writes a mark of unfinished work into a node's record.
+pub(in crate::command) fn set_mark(title: String, name: &str, text: &str) -> Command {
+    const SET: &str = r#"cd /var/lib/hapair && echo "$2" >.mark && sync .mark && mv -f .mark "$1" && sync ."#;
+    script(title, SET, r#"grep -qsxF "$2" "/var/lib/hapair/$1""#, [name, text])
+}
+
+/// Removes it.
+pub(in crate::command) fn remove_mark(title: String, name: &str) -> Command {
+    script(title, r#"rm -f "/var/lib/hapair/$1" && sync /var/lib/hapair"#, r#"[ ! -e "/var/lib/hapair/$1" ]"#, [name])
+}

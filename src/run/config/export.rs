@@ -1,0 +1,116 @@
+//! Writes the pair's answers to a file, with the files that they name.
+
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, Result};
+
+use crate::answers::document::{Document, read_named};
+use crate::answers::edit;
+use crate::run::atomic;
+
+/// Writes answers so that they load on this machine, and returns them as they are then. What they name and this machine lacks goes into
+/// files beside them; no other file is overwritten. A file that is replaced and had comments of its own stays as `FILE.old`.
+///
+/// # Errors
+/// When a file can't be written.
+pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<()>) -> Result<Document> {
+    let (base, mut text) = (atomic::folder(path), document.text.clone());
+    let is_there = |name: &str, content| read_named(name, base).as_ref() == Some(content);
+    for setting in document.settings().iter() {
+        let Some((name, content)) = setting.name().and_then(|name| document.named.get_key_value(name)) else {
+            continue;
+        };
+        // A variable is gone with this shell, but whoever has set it wants no file instead.
+        if is_there(name, content) {
+            continue;
+        }
+        let wanted = name.rsplit(['/', ':']).next().unwrap_or(name).trim_start_matches(['~', '.']);
+        let names = (1..).map(|number| if number == 1 { wanted.to_owned() } else { format!("{wanted}-{number}") });
+        let is_free = |name: &String| {
+            base.join(name) != base.join(path.file_name().unwrap_or_default())
+                && base.join(name).symlink_metadata().is_err()
+        };
+        let own = { names }.find(|name| is_free(name) || is_there(name, content)).context("no file name is free")?;
+        if is_free(&own) {
+            create(&base.join(&own), &format!("{}\n", content.reveal()))?;
+            tell(format!("wrote {}", base.join(&own).display()))?;
+        }
+        // An alias follows its anchor.
+        if own != *name && edit::find(&text, &setting.path).is_some_and(|node| node.origin.is_none()) {
+            text = edit::set(&text, &setting.path, &setting.naming(&own))?;
+        }
+    }
+    match std::fs::read(path) {
+        Ok(old) => {
+            let comment = |line: &str| line.split_once('#').map(|(_, words)| words.trim().to_owned());
+            if String::from_utf8_lossy(&old).lines().filter_map(comment).any(|words| !text.contains(&words)) {
+                tell(format!(
+                    "{} had comments that the pair's answers lack; it is kept as {}",
+                    path.display(),
+                    keep_old(path)?.display()
+                ))?;
+            }
+            // It may get secrets that it did not have.
+            if document.text != document.masked() {
+                let mode = path.metadata()?.permissions().mode() & 0o770;
+                std::fs::set_permissions(path, Permissions::from_mode(mode))
+                    .with_context(|| format!("writing {}", path.display()))?;
+            }
+            rewrite(path, &text)?;
+        }
+        Err(_) => create(path, &text)?,
+    }
+    Ok(Document::new(&text, |name| read_named(name, base)))
+}
+
+/// Copies a file to `FILE.old`, or to the first name after that which is free.
+///
+/// # Errors
+/// When it can't be copied.
+pub fn keep_old(path: &Path) -> Result<PathBuf> {
+    let bytes = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
+    let name = |number: u32| {
+        format!("{}.old{}", path.display(), if number == 1 { String::new() } else { format!("-{number}") })
+    };
+    let fits = |old: &PathBuf| old.symlink_metadata().is_err() || std::fs::read(old).is_ok_and(|there| there == bytes);
+    let old = (1..).map(|number| PathBuf::from(name(number))).find(fits).context("no file name is free")?;
+    atomic::write(&old, &bytes, 0o600).with_context(|| format!("writing {}", old.display()))?;
+    Ok(old)
+}
+
+/// Replaces the text of a file that exists: it keeps its owner and permissions, and a link to it stays a link.
+pub(in crate::run) fn rewrite(path: &Path, text: &str) -> Result<()> {
+    let written = path.canonicalize().and_then(|file| atomic::replace(&file, text.as_bytes()));
+    written.with_context(|| format!("writing {}", path.display()))
+}
+
+fn create(path: &Path, text: &str) -> Result<()> {
+    atomic::write(path, text.as_bytes(), 0o600).with_context(|| format!("writing {}", path.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::MetadataExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_changed_file_keeps_its_permissions_and_its_links() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let (file, link) = (folder.path().join("pair.yaml"), folder.path().join("hapair.yaml"));
+        create(&file, "one").expect("written");
+        std::fs::set_permissions(&file, Permissions::from_mode(0o666)).expect("a mode");
+        std::os::unix::fs::symlink("pair.yaml", &link).expect("a link");
+        // Fails for anybody but root, and then the owner stays the same all the more.
+        let _ = std::os::unix::fs::chown(&file, Some(1234), Some(1234));
+        let owner = || file.metadata().map(|it| (it.uid(), it.gid())).expect("the file");
+        let before = owner();
+        rewrite(&link, "two").expect("written");
+        assert!(link.is_symlink());
+        assert_eq!(owner(), before);
+        assert_eq!(std::fs::read(&file).expect("the file"), b"two");
+        assert_eq!(file.metadata().expect("the file").mode() & 0o777, 0o666);
+    }
+}

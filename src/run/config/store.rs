@@ -1,0 +1,167 @@
+//! The revisions on both nodes: which one counts, and how a node gets those that it lacks.
+
+use std::time::Duration;
+
+use super::revision::{Damaged, Revision, number};
+use crate::node::{At, Cmd, Lost, Node, Output, Pair};
+use crate::run::failure::{Failure, failed, refused, unreachable};
+
+/// On each node.
+pub const FOLDER: &str = "/etc/hapair/config";
+
+const READ: &str = include_str!("read.sh");
+const WRITE: &str = include_str!("write.sh");
+
+/// What one node has.
+#[derive(Debug, Clone, Default)]
+pub struct Replica {
+    /// The node's name, by its record.
+    pub node: Option<String>,
+    /// Oldest first.
+    names: Vec<String>,
+    /// Those that were read and can be used, oldest first.
+    revisions: Vec<Revision>,
+    /// Why its last revision can't be used, and whether an intact copy would help.
+    flaw: Option<(String, bool)>,
+}
+
+impl Replica {
+    /// The read for [`Replica::parse`]; of all revisions, or of the last one.
+    pub fn read(all: bool) -> Cmd {
+        Cmd::read_sh(READ, [if all { "all" } else { "last" }]).secret(true).timeout(Duration::from_secs(30))
+    }
+
+    /// Parses the output of [`Replica::read`].
+    pub fn parse(output: &Output) -> Self {
+        let (text, mut replica) = (output.text(), Self::default());
+        let mut parts = text.split("\nrevision ");
+        replica.node = parts.next().and_then(|head| head.trim().strip_prefix("node ")).map(str::to_owned);
+        for part in parts {
+            let (name, file) = part.split_once('\n').unwrap_or((part, ""));
+            replica.names.push(name.to_owned());
+            replica.flaw = match Revision::parse(name, file.trim_end()) {
+                Ok(revision) => {
+                    replica.revisions.push(revision);
+                    None
+                }
+                Err(why) => Some((format!("{FOLDER}/{name}.json {why}"), why.is::<Damaged>())),
+            };
+        }
+        replica
+    }
+
+    /// Its last revision, if that can be used.
+    pub fn head(&self) -> Option<&Revision> {
+        self.revisions.last().filter(|_| self.flaw.is_none())
+    }
+
+    /// Why it has revisions, but no [`Replica::head`].
+    pub fn flaw(&self) -> Option<&str> {
+        self.flaw.as_ref().map(|(what, _)| what.as_str())
+    }
+
+    /// The names without that of a damaged last revision.
+    fn intact(&self) -> &[String] {
+        &self.names[..self.names.len() - usize::from(matches!(self.flaw, Some((_, true))))]
+    }
+}
+
+/// What the nodes have that answer.
+#[derive(Debug, Clone, Default)]
+pub struct Store {
+    names: [String; 2],
+    replicas: [Option<Replica>; 2],
+}
+
+impl Store {
+    /// Asks both nodes at once, and returns why one did not answer.
+    pub fn read(pair: &Pair, cluster: &str, all: bool) -> (Self, [Option<Lost>; 2]) {
+        let replies = At::both(|at| pair.at(at).exec(&Replica::read(all)));
+        // The check of the nodes' records refuses those of another pair.
+        let is_ours = |replica: &Replica| replica.head().is_none_or(|head| head.content.cluster == cluster);
+        let replicas = replies.each_ref().map(|reply| reply.as_ref().ok().map(Replica::parse).filter(is_ours));
+        (Self { names: pair.0.each_ref().map(|node| node.name.clone()), replicas }, replies.map(Result::err))
+    }
+
+    fn each(&self) -> impl Iterator<Item = (At, &Replica)> {
+        At::BOTH.into_iter().filter_map(|at| Some((at, self.replicas[at].as_ref()?)))
+    }
+
+    /// The node with the latest revision that can be used.
+    fn leader(&self) -> Option<(At, &Replica, &Revision)> {
+        let usable = self.each().filter_map(|(at, replica)| Some((at, replica, replica.head()?)));
+        usable.max_by_key(|(_, _, head)| (head.number(), head.content.time))
+    }
+
+    /// The revision that counts; `None` for a pair that keeps none yet.
+    pub fn head(&self) -> Option<&Revision> {
+        self.leader().map(|(_, _, head)| head)
+    }
+
+    /// The revisions that were read, oldest first.
+    pub fn history(&self) -> &[Revision] {
+        self.leader().map_or(&[], |(_, replica, _)| &replica.revisions)
+    }
+
+    /// Why no revision may be added: one would get lost. Histories are never merged.
+    pub fn conflict(&self) -> Option<Failure> {
+        let leading = self.leader().map_or(&[][..], |(_, replica, _)| &replica.names);
+        let (at, other) = self.each().find(|(_, replica)| !leading.starts_with(&replica.names))?;
+        let name = &self.names[at];
+        if let Some((what, is_damaged)) = &other.flaw {
+            let next = if *is_damaged { "move that file away; the revision before it then counts" } else { "" };
+            return Some(refused(Some(name), what.clone(), next));
+        }
+        let ends =
+            self.each().filter_map(|(at, it)| Some(format!("\n  {}: {}", self.names[at], it.head()?.describe())));
+        let what = format!("the nodes have different histories of the configuration:{}", ends.collect::<String>());
+        let next = format!(
+            "on the node whose changes are to be dropped: mv {FOLDER} {FOLDER}.dropped; then run hapair install"
+        );
+        Some(refused(None, what, &next))
+    }
+
+    /// The node that answers and lacks revisions.
+    pub fn behind(&self) -> Option<At> {
+        let (_, leader, _) = self.leader().filter(|_| self.conflict().is_none())?;
+        self.each().find(|(_, replica)| replica.intact() != leader.names).map(|(at, _)| at)
+    }
+
+    /// Copies to a node what it lacks, and says so. The caller holds the nodes' lock.
+    ///
+    /// # Errors
+    /// A [`Failure`]: a node does not answer (5), or can't be written (1).
+    pub fn catch_up(&self, pair: &Pair) -> Result<Option<String>, Failure> {
+        let Some(at) = self.behind() else { return Ok(None) };
+        let (source, target) = (pair.at(at.peer()), pair.at(at));
+        let all = Replica::parse(&source.exec(&Replica::read(true)).map_err(|lost| unreachable(&source.name, &lost))?);
+        let has = self.replicas[at].as_ref().map_or(0, |replica| replica.intact().len());
+        for (index, name) in all.names.iter().enumerate().skip(has) {
+            // An old revision that is damaged must not keep the later ones from the node; it stays a damaged one there.
+            let line = all.revisions.iter().find(|it| it.name == *name).map_or("", |it| &it.line);
+            write(target, name, index.checked_sub(1).map(|before| all.names[before].as_str()), line)?;
+        }
+        let last = all.names.last().map_or(0, |name| number(name));
+        Ok(Some(format!("{} has got the configuration up to revision {last} from {}", target.name, source.name)))
+    }
+}
+
+/// Adds a revision on one node after the other. From the first one on it counts. The caller holds the nodes' lock.
+///
+/// # Errors
+/// A [`Failure`]: a node does not answer (5), or can't be written (1).
+pub fn add(pair: &Pair, revision: &Revision) -> Result<(), Failure> {
+    pair.0.iter().try_for_each(|node| write(node, &revision.name, revision.content.parent.as_deref(), &revision.line))
+}
+
+fn write(node: &Node, name: &str, parent: Option<&str>, line: &str) -> Result<(), Failure> {
+    let file = format!("{line}\n");
+    let order =
+        Cmd::write_sh(WRITE, [name, parent.unwrap_or_default(), &file.len().to_string()]).stdin(file).secret(true);
+    let output = node.exec(&order).map_err(|lost| unreachable(&node.name, &lost))?;
+    if !output.ok() {
+        let what = format!("revision {} can't be written to {FOLDER}: {}", number(name), output.errors().trim());
+        return Err(failed(Some(&node.name), what, "free some space there, or make it writable"));
+    }
+    Ok(())
+}

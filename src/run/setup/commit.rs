@@ -1,0 +1,213 @@
+//! Makes a command's answers the pair's next revision. Only the runner does that, while it holds the lock of both nodes.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Context as _, Result};
+
+use super::Setup;
+use crate::answers::document::Document;
+use crate::answers::load;
+use crate::answers::settings::Change;
+use crate::node::{At, Pair};
+use crate::plan::secrets::Secrets;
+use crate::run::atomic;
+use crate::run::config::revision::{Content, FORMAT, FileVersion, Revision};
+use crate::run::config::store::{self, Store};
+use crate::run::config::{Config, export, proposal};
+use crate::run::failure::{Failure, unreachable};
+use crate::{exit, folder};
+
+/// Receives what was done.
+type Tell<'a> = &'a (dyn Fn(String) -> Result<()> + Sync);
+
+impl Setup {
+    /// Whether [`Setup::commit`] would write anything.
+    ///
+    /// # Errors
+    /// When the user's own steps or templates can't be read.
+    pub fn has_to_commit(&self, keys: Option<&Secrets>) -> Result<bool> {
+        let Some(config) = &self.config else { return Ok(false) };
+        Ok(self.has_to_catch_up() || config.changes_file() || self.draft(keys, "", None)?.is_some())
+    }
+
+    /// For a preview: a sentence, if a pair that keeps its configuration would get a new revision.
+    ///
+    /// # Errors
+    /// As [`Setup::has_to_commit`].
+    pub fn would_commit(&self) -> Result<Option<String>> {
+        let Some(head) = self.config.as_ref().and_then(Config::head) else { return Ok(None) };
+        Ok(self
+            .draft(None, "", None)?
+            .map(|_| format!("The nodes would keep these answers as revision {}.", head.number() + 1)))
+    }
+
+    /// Whether a node was found to lack revisions.
+    pub fn has_to_catch_up(&self) -> bool {
+        self.config.as_ref().is_some_and(|config| config.known().is_behind)
+    }
+
+    /// Copies to a node the revisions that it lacks, and returns what both had before.
+    ///
+    /// # Errors
+    /// A [`Failure`]: a node does not answer (5), or can't be written (1).
+    pub fn catch_up(&self, pair: &Pair, tell: Tell<'_>) -> Result<Store> {
+        let (store, lost) = Store::read(pair, &self.answers.cluster, false);
+        if let Some((at, lost)) = At::BOTH.into_iter().find_map(|at| Some((at, lost[at].as_ref()?))) {
+            return Err(unreachable(&pair.at(at).name, lost).into());
+        }
+        store.catch_up(pair)?.map(tell).transpose()?;
+        self.config.iter().for_each(|config| config.known().is_behind = false);
+        Ok(store)
+    }
+
+    /// Writes these answers to their file and to both nodes, as far as they differ from what is there. `keys` are those of the plan; a
+    /// pair that keeps no configuration yet gets none without them.
+    ///
+    /// # Errors
+    /// A [`Failure`]: the nodes disagree (4) or do not answer (5), or another run has changed the configuration meanwhile (7).
+    pub fn commit(&self, pair: &Pair, keys: Option<&Secrets>, command: &str, tell: Tell<'_>) -> Result<()> {
+        let Some(config) = &self.config else { return Ok(()) };
+        let store = self.catch_up(pair, tell)?;
+        if let Some(conflict) = store.conflict() {
+            return Err(conflict.into());
+        }
+        if store.head().map(|head| &head.name) != config.head().as_ref().map(|head| &head.name) {
+            let now = store.head().map_or_else(|| "it was removed".to_owned(), Revision::describe);
+            let what = format!("the pair's configuration has changed since this command read it: {now}");
+            return Err(Failure::new(exit::LOCKED, None, what, "run this command again").into());
+        }
+        // The file first. A revision says that its file has all of it, so a file that was left behind would take it back unnoticed.
+        let file = config.write_file(tell)?;
+        if let Some(content) = self.draft(keys, command, file)? {
+            let revision = Revision::new(content)?;
+            store::add(pair, &revision)?;
+            tell(format!("both nodes keep the configuration as revision {}", revision.number()))?;
+            config.known().head = Some(revision);
+        }
+        self.note_seen()
+    }
+
+    /// Notes in the state folder that the file has everything of the pair's last revision, if it has.
+    ///
+    /// # Errors
+    /// When that can't be written.
+    pub fn note_seen(&self) -> Result<()> {
+        let Some(known) = self.config.as_ref().map(Config::known) else { return Ok(()) };
+        match (&known.file, &known.head) {
+            (Some((version, own)), Some(head)) if head.document().settings().changes(&own.settings()).is_empty() => {
+                proposal::note_seen(&self.state, version.clone(), head)
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The next revision, unless the last one says the same.
+    fn draft(&self, keys: Option<&Secrets>, command: &str, file: Option<FileVersion>) -> Result<Option<Content>> {
+        let (config, overrides) = (self.config()?, self.overrides()?);
+        let (head, document) = (config.head(), &config.document);
+        let Some(keys) = keys.or(head.as_ref().map(|head| &head.content.keys)) else { return Ok(None) };
+        if let Some(head) = &head {
+            // Comments and logins differ between workstations, which must not take turns at storing theirs.
+            let is_author = match (&config.known().file, &head.content.file) {
+                (Some((own, _)), theirs) => theirs.as_ref().is_some_and(|theirs| own.follows(theirs)),
+                (None, _) => true,
+            };
+            let is_same = head.document().settings().changes(&document.settings()).is_empty()
+                && (!is_author || head.content.answers == document.text)
+                && (&head.content.keys, &head.content.overrides) == (keys, &overrides);
+            if is_same {
+                return Ok(None);
+            }
+        }
+        Ok(Some(Content {
+            format: FORMAT,
+            cluster: self.answers.cluster.clone(),
+            parent: head.as_ref().map(|head| head.name.clone()),
+            time: jiff::Timestamp::now(),
+            author: author(),
+            command: command.to_owned(),
+            file,
+            answers: document.text.clone(),
+            named: document.named.iter().map(|(name, text)| (name.clone(), text.reveal().to_owned())).collect(),
+            keys: keys.clone(),
+            overrides,
+            lab: self.answers.lab,
+        }))
+    }
+
+    fn overrides(&self) -> Result<BTreeMap<String, String>> {
+        let (steps, templates) = (&self.places.steps_dir, &self.places.templates_dir);
+        let mut all = BTreeMap::new();
+        for (kind, dir, extension) in
+            [("steps", steps, "yaml"), ("steps", steps, "sh"), ("templates", templates, "tera")]
+        {
+            let Some(dir) = dir else { continue };
+            all.extend(folder::texts(dir, extension)?.into_iter().map(|(name, text)| (format!("{kind}/{name}"), text)));
+        }
+        Ok(all)
+    }
+}
+
+impl Config {
+    /// Whether the answers differ from what their file says.
+    pub fn changes_file(&self) -> bool {
+        self.known().file.as_ref().is_some_and(|(_, own)| own.text != self.document.text)
+    }
+
+    /// Brings the file up to these answers, and returns its version if it then has them.
+    fn write_file(&self, tell: Tell<'_>) -> Result<Option<FileVersion>> {
+        let (Some(path), Some((version, own))) = (self.source.file(), self.known().file.clone()) else {
+            return Ok(None);
+        };
+        if !self.changes_file() {
+            return Ok(Some(version));
+        }
+        if path.is_file() && load::read(path)?.0 != own.text {
+            tell(format!(
+                "warning: {} was edited meanwhile, so it is left alone, and lacks this change",
+                path.display()
+            ))?;
+            return Ok(None);
+        }
+        let written =
+            if self.is_pairs() { export::write(path, &self.document, tell) } else { self.write_edit(path, tell) };
+        match written {
+            Ok(document) => {
+                tell(format!("updated {}", path.display()))?;
+                let version = FileVersion::of(path);
+                self.known().file = Some((version.clone(), document));
+                Ok(Some(version))
+            }
+            // An install must work from a file that is read-only.
+            Err(error) if own.settings().changes(&self.document.settings()).iter().all(adds_a_size) => {
+                tell(format!("warning: the sizes of the images are not noted in the answers file: {error:#}"))?;
+                Ok(Some(version))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn write_edit(&self, path: &Path, tell: Tell<'_>) -> Result<Document> {
+        for (name, text) in self.beside.iter().filter(|(name, _)| self.document.named.contains_key(name)) {
+            let place = path.with_file_name(name);
+            atomic::write(&place, text.as_bytes(), 0o600).with_context(|| format!("writing {}", place.display()))?;
+            tell(format!("wrote {}", place.display()))?;
+        }
+        export::rewrite(path, &self.document.text)?;
+        Ok(self.document.clone())
+    }
+}
+
+fn adds_a_size(change: &Change<'_>) -> bool {
+    change.old.is_none() && matches!(change.key.rsplit('.').next(), Some("disk" | "size"))
+}
+
+/// Who runs this, and where. On a node all are root, so it also says where they have come from.
+fn author() -> String {
+    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    let user = ["SUDO_USER", "USER", "LOGNAME"].into_iter().find_map(variable);
+    let user = user.unwrap_or_else(|| format!("uid {}", rustix::process::getuid().as_raw()));
+    let from = variable("SSH_CONNECTION").and_then(|words| Some(format!(" (from {})", words.split(' ').next()?)));
+    format!("{user}@{}{}", rustix::system::uname().nodename().to_string_lossy(), from.unwrap_or_default())
+}

@@ -1,0 +1,174 @@
+//! Gets the configuration without a file: from this machine, or from the nodes that `--host` names.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::Result;
+
+use super::connect::{self, Attempt};
+use super::{GlobalOptions, Setup};
+use crate::answers::load::net;
+use crate::answers::{Answers, Reach};
+use crate::exit::WrongUsage;
+use crate::node::{At, Cmd, Lost, Output, Transport, host_key};
+use crate::run::config::revision::Revision;
+use crate::run::config::store::{FOLDER, Replica};
+use crate::run::failure::{Failure, refused, unreachable};
+use crate::run::state;
+
+/// A node vouches for the host keys of its peer.
+const PEER_KEYS: &str = r#"ssh-keygen -F "$(sed -n 's/^peer=//p' /var/lib/hapair/record)" -f /root/.ssh/known_hosts"#;
+
+/// The state folder that has the host keys while the cluster's name is not known. No cluster has this name.
+const NO_CLUSTER: &str = ".hosts";
+
+/// What the machines have said that were asked.
+pub(super) struct Fetched {
+    pub(super) head: Revision,
+    replies: Vec<Reply>,
+}
+
+struct Reply {
+    reach: Reach,
+    attempt: Attempt,
+    replica: Replica,
+    peer_keys: String,
+}
+
+impl Fetched {
+    /// `logins`: those of `--host`; none on a node.
+    pub(super) fn ask(logins: &[String], places: &GlobalOptions) -> Result<Self> {
+        let parse = |login: &String| match net::reach(login) {
+            Ok(reach) if reach != Reach::Local => Ok(reach),
+            Ok(_) => Err(WrongUsage("--host local: on a node, leave this option out".to_owned())),
+            Err(why) => Err(WrongUsage(format!("--host: {why}"))),
+        };
+        let mut reaches = logins.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
+        if reaches.len() > 2 {
+            return Err(WrongUsage("--host: a pair has two nodes; name one of them, or both".to_owned()).into());
+        }
+        let known_hosts = if reaches.is_empty() {
+            reaches.push(Reach::Local);
+            std::path::PathBuf::new()
+        } else {
+            all_known_hosts(places)?
+        };
+        let replies = At::both(|at| Some(Reply::ask(reaches.get(at.index())?, places, &known_hosts)));
+        let replies: Vec<Reply> = replies.into_iter().flatten().collect();
+        match replies.iter().filter_map(|reply| reply.replica.head()).max_by_key(|head| head.number()).cloned() {
+            Some(head) => Ok(Self { head, replies }),
+            None => Err(replies.iter().map(Reply::failure).min_by_key(|it| it.exit).expect("one was asked").into()),
+        }
+    }
+
+    /// How to log in to each node from here.
+    pub(super) fn logins(&self, answers: &Answers) -> Result<[Reach; 2], Failure> {
+        let mut logins = [None, None];
+        for reply in self.replies.iter().filter(|reply| reply.attempt.is_ok()) {
+            let at = reply.at(answers).filter(|at| logins[*at].is_none());
+            // A machine that is to replace a node has no record yet.
+            match (at, &reply.replica.node) {
+                (Some(at), _) => logins[at] = Some(reply.reach.clone()),
+                (None, None) => {}
+                (None, Some(name)) => {
+                    let what = format!("it is {name}, and not the other node of {}", answers.cluster);
+                    return Err(refused(Some(&reply.reach.to_string()), what, "correct --host"));
+                }
+            }
+        }
+        let Some(known) = At::BOTH.into_iter().find(|at| logins[*at].is_some()) else {
+            let what =
+                format!("this machine has the configuration of {}, but no record as one of its nodes", answers.cluster);
+            return Err(refused(None, what, "run hapair install on the other node"));
+        };
+        let other = &answers.nodes[known.peer()];
+        let named = self.replies.iter().find(|reply| reply.at(answers).is_none()).map(|reply| reply.reach.clone());
+        let guessed = match (&logins[known], &other.ssh) {
+            (Some(Reach::Ssh { user, .. }), Reach::Ssh { host, port, .. }) => {
+                Reach::Ssh { user: user.clone(), host: host.clone(), port: *port }
+            }
+            (Some(Reach::Ssh { user, port, .. }), _) => {
+                Reach::Ssh { user: user.clone(), host: other.name.clone(), port: *port }
+            }
+            // The step ssh-keys has set this login up.
+            _ => Reach::Ssh { user: "root".to_owned(), host: other.name.clone(), port: None },
+        };
+        Ok(logins.map(|login| login.or(named.clone()).unwrap_or(guessed.clone())))
+    }
+
+    /// Passes the connections and the host keys on to the setup.
+    pub(super) fn hand_to(self, setup: &Setup) -> Result<()> {
+        for reply in self.replies {
+            let Some(at) = At::BOTH.into_iter().find(|at| setup.answers.nodes[*at].ssh == reply.reach) else {
+                continue;
+            };
+            if let Some(peer) = setup.target(&setup.answers.nodes[at.peer()]).filter(|_| reply.reach != Reach::Local) {
+                let lost = |lost: Lost| unreachable(&setup.answers.nodes[at].name, &lost);
+                state::make(&setup.state)?;
+                let all = state::folder(setup.places.state_dir.as_deref(), NO_CLUSTER)?.join("known_hosts");
+                host_key::merge(&all, &peer.known_hosts).map_err(lost)?;
+                host_key::vouch(&peer, &reply.peer_keys).map_err(lost)?;
+            }
+            setup.reuse(at, reply.attempt);
+        }
+        Ok(())
+    }
+}
+
+impl Reply {
+    fn ask(reach: &Reach, places: &GlobalOptions, known_hosts: &Path) -> Self {
+        let mut reads = vec![Replica::read(false)];
+        reads.extend((*reach != Reach::Local).then(|| Cmd::read_sh(PEER_KEYS, [""; 0])));
+        let ask = |transport: Arc<dyn Transport>| Ok((transport.exec_all(&reads)?, transport));
+        let (outputs, attempt) = match connect::open(places.target(reach, known_hosts.to_owned()), None).and_then(ask) {
+            Ok((outputs, transport)) => (outputs, Ok(transport)),
+            Err(lost) => (Vec::new(), Err(lost)),
+        };
+        let (replica, peer_keys) = (outputs.first().map(Replica::parse), outputs.get(1).map(Output::text));
+        Self {
+            reach: reach.clone(),
+            attempt,
+            replica: replica.unwrap_or_default(),
+            peer_keys: peer_keys.unwrap_or_default(),
+        }
+    }
+
+    fn at(&self, answers: &Answers) -> Option<At> {
+        At::BOTH.into_iter().find(|at| self.replica.node.as_deref() == Some(answers.names()[*at]))
+    }
+
+    /// Why it gave no configuration.
+    fn failure(&self) -> Failure {
+        let name = if self.reach == Reach::Local { "this machine".to_owned() } else { self.reach.to_string() };
+        match (&self.attempt, self.replica.flaw()) {
+            (Err(lost @ Lost::HostKey(_)), _) => Failure {
+                next: "log in to it once with ssh, after you have compared the fingerprint on its own console"
+                    .to_owned(),
+                ..unreachable(&name, lost)
+            },
+            (Err(lost @ (Lost::Unreachable(_) | Lost::Dropped(_))), _) => {
+                Failure { next: "name the other node with --host".to_owned(), ..unreachable(&name, lost) }
+            }
+            (Err(lost), _) => unreachable(&name, lost),
+            (Ok(_), Some(flaw)) => {
+                refused(Some(&name), flaw.to_owned(), "run hapair on the other node, or name that with --host")
+            }
+            (Ok(_), None) => refused(
+                Some(&name),
+                format!("it has no configuration in {FOLDER}"),
+                "name the other node; a pair that has none gets it from hapair install --answers FILE",
+            ),
+        }
+    }
+}
+
+/// One list with the host keys of all pairs that were ever reached from here.
+fn all_known_hosts(places: &GlobalOptions) -> Result<std::path::PathBuf> {
+    let folder = state::folder(places.state_dir.as_deref(), NO_CLUSTER)?;
+    state::make(&folder)?;
+    let all = folder.join("known_hosts");
+    for cluster in folder.parent().and_then(|base| base.read_dir().ok()).into_iter().flatten().flatten() {
+        host_key::merge(&cluster.path().join("known_hosts"), &all)?;
+    }
+    Ok(all)
+}

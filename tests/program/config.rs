@@ -1,0 +1,240 @@
+//! The configuration that the pair keeps, with two administrators. `step hosts` stands for an install: it stores the answers in the same way.
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use crate::pair::{Pair, assert_no_secret};
+use crate::sshd::whoami;
+
+const BACKUP: &str = "backup: { repository: /mnt/backup, password: 'file:restic' }\n";
+const MAIL: &str = "vms: [{ name: mail, memory: 512M, disk: 1G }]";
+
+/// A folder with an answers file and a state folder of its own.
+struct Workstation<'a> {
+    pair: &'a Pair,
+    folder: PathBuf,
+}
+
+impl<'a> Workstation<'a> {
+    fn empty(pair: &'a Pair, name: &str) -> Self {
+        let folder = pair.place().join(name);
+        fs::create_dir(&folder).unwrap();
+        Self { pair, folder }
+    }
+
+    /// With the first answers.
+    fn new(pair: &'a Pair, name: &str) -> Self {
+        let new = Self::empty(pair, name);
+        fs::copy(pair.place().join("web.yaml"), new.folder.join("hapair.yaml")).unwrap();
+        new
+    }
+
+    fn text(&self) -> String {
+        fs::read_to_string(self.folder.join("hapair.yaml")).unwrap()
+    }
+
+    fn edit(&self, old: &str, new: &str) {
+        assert!(self.text().contains(old), "{old}");
+        fs::write(self.folder.join("hapair.yaml"), self.text().replacen(old, new, 1)).unwrap();
+    }
+
+    fn add_backup(&self) {
+        fs::write(self.folder.join("restic"), "geheim-eins\n").unwrap();
+        self.edit("vms:", &format!("{BACKUP}vms:"));
+    }
+
+    fn run(&self, words: &str) -> (i32, String) {
+        let place = self.pair.place();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_hapair"));
+        command.args(words.split(' ')).args(["--state-dir", "state", "--identity"]).arg(place.join("user"));
+        command.arg("--ssh-config").arg(place.join("client")).env("XDG_RUNTIME_DIR", &place);
+        let output = command.current_dir(&self.folder).stdin(Stdio::null()).output().unwrap();
+        (output.status.code().unwrap(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    }
+
+    /// Expects this exit code and these words, and no secret.
+    #[track_caller]
+    fn says(&self, words: &str, code: i32, parts: &[&str]) -> String {
+        let (ended, said) = self.run(words);
+        assert_no_secret(&said);
+        assert!(ended == code && parts.iter().all(|part| said.contains(part)), "{words}: {ended}\n{said}");
+        said
+    }
+
+    #[track_caller]
+    fn install(&self) {
+        self.says("step hosts", 0, &[]);
+    }
+}
+
+fn revisions(pair: &Pair, node: usize) -> Vec<PathBuf> {
+    let mut all: Vec<_> =
+        fs::read_dir(pair.root(node).join("etc/hapair/config")).unwrap().map(|it| it.unwrap().path()).collect();
+    all.sort();
+    all
+}
+
+fn are_equal(pair: &Pair) -> bool {
+    let [first, second] =
+        [1, 2].map(|node| revisions(pair, node).iter().map(|path| fs::read(path).unwrap()).collect::<Vec<_>>());
+    first == second
+}
+
+fn host(pair: &Pair, node: usize) -> String {
+    format!("--host {}@127.0.0.1:{}", whoami(), pair.root(node).file_name().unwrap().display())
+}
+
+#[test]
+fn one_file_can_be_edited_back_and_forth_with_a_new_state_folder_each_time() {
+    let pair = Pair::new();
+    let desk = Workstation::new(&pair, "desk");
+    let first = desk.text();
+    let install = || {
+        let _ = fs::remove_dir_all(desk.folder.join("state"));
+        let before = desk.text();
+        desk.install();
+        assert_eq!(desk.text(), before);
+    };
+    install();
+    desk.add_backup();
+    install();
+    fs::write(desk.folder.join("hapair.yaml"), first).unwrap();
+    install();
+    let all = revisions(&pair, 1);
+    assert!(all.len() == 3 && are_equal(&pair));
+    let mode = |path: &std::path::Path| path.metadata().unwrap().permissions().mode() & 0o777;
+    assert_eq!((mode(&all[0]), mode(all[0].parent().unwrap())), (0o600, 0o700));
+    let keys = |path| serde_json::from_slice::<serde_json::Value>(&fs::read(path).unwrap()).unwrap()["keys"].clone();
+    assert!(keys(&all[0]).is_object() && keys(&all[0]) == keys(&all[2]));
+    let content = pair.content();
+    install();
+    assert!(pair.content() == content, "a second install has written something");
+    desk.says(
+        "config history",
+        0,
+        &["revision 3", "backup.repository: /mnt/backup (added)", "backup.repository: /mnt/backup (removed)"],
+    );
+}
+
+#[test]
+fn a_file_that_would_take_back_a_change_is_refused_until_it_is_brought_up_to_date() {
+    let pair = Pair::new();
+    let [desk, laptop, drawer] = ["desk", "laptop", "drawer"].map(|name| Workstation::new(&pair, name));
+    desk.install();
+    laptop.add_backup();
+    laptop.edit("vms: []", MAIL);
+    laptop.install();
+    desk.edit("vms: []", "# the database\nvms: [{ name: db, memory: 256M, disk: 1G }]");
+    let content = pair.content();
+    for words in ["install", "install --dry-run", "plan", "check", "step hosts", "vm add web"] {
+        desk.says(
+            words,
+            4,
+            &["would take back", "vms[mail].memory: 512M", "backup.repository", "revision 2", "config export"],
+        );
+    }
+    // The pair has never seen this copy.
+    drawer.says("install --dry-run", 4, &["would take back", "backup.repository"]);
+    drawer.says("vm add mail --dry-run", 2, &["there is already a VM mail"]);
+    assert!(pair.content() == content);
+
+    desk.says("config export hapair.yaml", 0, &["vms[db].name: db (added)", "hapair.yaml.old"]);
+    assert_eq!(fs::read_to_string(desk.folder.join("restic")).unwrap(), "geheim-eins\n");
+    desk.install();
+    laptop.says("config show", 0, &["name: mail", "name: db", "/mnt/backup", "'********'"]);
+    // What it has seen, it may take back.
+    desk.edit(BACKUP, "");
+    desk.install();
+    // Both have changed the same key.
+    laptop.says("config export hapair.yaml", 0, &[]);
+    desk.edit("512M", "1G");
+    desk.install();
+    laptop.edit("512M", "2G");
+    laptop.says("plan", 4, &["vms[mail].memory: 512M -> 1G"]);
+    laptop.says("config export hapair.yaml", 0, &["could not be carried over", "512M -> 2G"]);
+    assert!(!laptop.text().contains("2G"));
+}
+
+#[test]
+fn an_older_copy_in_the_place_of_the_file_is_refused() {
+    let pair = Pair::new();
+    let desk = Workstation::new(&pair, "desk");
+    let (file, copy) = (desk.folder.join("hapair.yaml"), desk.folder.join("copy"));
+    fs::copy(&file, &copy).unwrap();
+    desk.install();
+    desk.add_backup();
+    desk.install();
+    fs::rename(copy, file).unwrap();
+    desk.says("step hosts", 4, &["would take back", "backup.password"]);
+}
+
+#[test]
+fn without_a_file_either_node_answers_and_an_export_is_complete() {
+    let pair = Pair::new();
+    let (desk, new) = (Workstation::new(&pair, "desk"), Workstation::empty(&pair, "new"));
+    new.says(&format!("config show {}", host(&pair, 1)), 4, &["no configuration", "hapair install"]);
+    desk.add_backup();
+    desk.install();
+    fs::remove_dir_all(&desk.folder).unwrap();
+    for node in [1, 2] {
+        new.says(&format!("step hosts {}", host(&pair, node)), 0, &["Nothing to do"]);
+    }
+    assert!(new.run(&format!("config show --secrets {}", host(&pair, 1))).1.contains("geheim-zwei"));
+    new.says(&format!("config show --revision 7 {}", host(&pair, 1)), 2, &["no revision 7"]);
+    pair.set_power(1, false);
+    new.says(&format!("config history {}", host(&pair, 1)), 5, &["name the other node"]);
+    new.says(&format!("config history {} {}", host(&pair, 1), host(&pair, 2)), 0, &["revision 1"]);
+    new.says(&format!("config export hapair.yaml {}", host(&pair, 2)), 0, &["restic"]);
+    fs::write(new.folder.join("letter"), "Dear all\n").unwrap();
+    new.says(&format!("config export letter {}", host(&pair, 2)), 2, &["no answers file"]);
+    pair.set_power(1, true);
+    new.install();
+    assert_eq!(revisions(&pair, 1).len(), 1);
+}
+
+#[test]
+fn a_node_that_lacks_revisions_gets_them_and_two_histories_are_never_merged() {
+    let pair = Pair::new();
+    let desk = Workstation::new(&pair, "desk");
+    desk.install();
+    desk.add_backup();
+    desk.install();
+    let last = |node: usize| revisions(&pair, node).pop().unwrap();
+    let damages: [&dyn Fn(); 3] =
+        [&|| fs::remove_file(last(2)).unwrap(), &|| fs::write(last(1), "{\"format\":1,").unwrap(), &|| {
+            fs::remove_dir_all(pair.root(1).join("etc/hapair/config")).unwrap()
+        }];
+    for damage in damages {
+        damage();
+        desk.says("config show", 0, &["revision 2", "/mnt/backup"]);
+        desk.says("step hosts", 0, &["lacks revision 2", "has got the configuration"]);
+        assert!(are_equal(&pair) && revisions(&pair, 1).len() == 2);
+    }
+    // The first node was away with a revision that the second has never got.
+    let away = (last(1), fs::read(last(1)).unwrap());
+    [1, 2].into_iter().for_each(|node| fs::remove_file(last(node)).unwrap());
+    desk.edit("vms: []", MAIL);
+    desk.install();
+    fs::remove_file(last(1)).unwrap();
+    fs::write(away.0, away.1).unwrap();
+    desk.says("config history", 0, &["different histories"]);
+    desk.edit("512M", "1G");
+    desk.says("step hosts", 4, &["different histories", "mv /etc/hapair/config"]);
+    fs::remove_dir_all(pair.root(1).join("etc/hapair/config")).unwrap();
+    desk.install();
+    assert!(are_equal(&pair) && revisions(&pair, 1).len() == 3);
+}
+
+#[test]
+fn own_templates_are_kept_with_the_answers() {
+    let pair = Pair::new();
+    let (desk, new) = (Workstation::new(&pair, "desk"), Workstation::empty(&pair, "new"));
+    fs::create_dir_all(desk.folder.join("own/upgrades")).unwrap();
+    fs::write(desk.folder.join("own/upgrades/apt.conf.tera"), "// our own\n").unwrap();
+    desk.says("step hosts --templates-dir own", 0, &[]);
+    new.says(&format!("render --out out {}", host(&pair, 2)), 0, &[]);
+    assert_eq!(fs::read_to_string(new.folder.join("out/node1/etc/apt/apt.conf.d/52hapair")).unwrap(), "// our own\n");
+}
