@@ -79,9 +79,40 @@ fn result(pair: &Pair, at: At, vm: &str) -> Option<(String, String)> {
     text.split_once(' ').map(|(first, rest)| (first.to_owned(), rest.to_owned()))
 }
 
+/// The pair that asks, as its backups name it.
+struct Owner<'a> {
+    cluster: &'a str,
+    /// `None` while its nodes save backups without it.
+    install: Option<String>,
+}
+
+impl Owner<'_> {
+    fn owns(&self, saved: &Saved) -> bool {
+        saved.cluster == self.cluster && saved.install == self.install
+    }
+
+    /// Whether a backup has this pair's name, and is not known to be its own.
+    fn is_namesake(&self, saved: &Saved) -> bool {
+        saved.cluster == self.cluster && !self.owns(saved)
+    }
+}
+
+/// All backups in the repository, oldest first, and who asks.
+fn catalog<'a>(setup: &'a Setup, pair: &Pair) -> Result<(Vec<Saved>, Owner<'a>)> {
+    let all = Saved::parse(&ask_repository(pair, &Saved::read())?)?;
+    let install = Some(ask_repository(pair, &Saved::read_install())?.trim().to_owned()).filter(|id| !id.is_empty());
+    Ok((all, Owner { cluster: &setup.answers.cluster, install }))
+}
+
+/// The pair of a backup, told from others of its name.
+fn with_install(saved: &Saved) -> String {
+    format!("{} (install {:.8})", saved.cluster, saved.install.as_deref().unwrap_or("unknown"))
+}
+
 impl Choice {
-    /// Without an id this pair's own backups come first, and those of another pair count only if there is just one.
-    fn select<'a>(&self, all: &'a [Saved], cluster: &str) -> Result<&'a Saved, WrongUsage> {
+    /// Without an id this install's own backups come first, then those under this pair's name, then all. Any but its own count only if
+    /// they are all of one install.
+    fn select<'a>(&self, all: &'a [Saved], owner: &Owner<'_>) -> Result<&'a Saved, WrongUsage> {
         let (vm, list) = (&self.vm, "`hapair backup list` shows them");
         let mut of_vm = all.iter().rev().filter(|saved| saved.vm == *vm);
         if let Some(id) = &self.id {
@@ -89,15 +120,30 @@ impl Choice {
                 .find(|saved| id.starts_with(&saved.id))
                 .ok_or_else(|| WrongUsage(format!("{vm} has no backup {id}; {list}")));
         }
-        let latest = of_vm.clone().next().ok_or_else(|| WrongUsage(format!("there is no backup of {vm}; {list}")))?;
-        let only = of_vm.clone().all(|saved| saved.cluster == latest.cluster).then_some(latest);
-        let several = || WrongUsage(format!("several pairs have backups of a VM {vm}; choose one with --id: {list}"));
-        of_vm.find(|saved| saved.cluster == cluster).or(only).ok_or_else(several)
+        if let Some(own) = of_vm.clone().find(|saved| owner.owns(saved)) {
+            return Ok(own);
+        }
+        let has_namesakes = of_vm.clone().any(|saved| owner.is_namesake(saved));
+        let mut others = of_vm.filter(|saved| !has_namesakes || owner.is_namesake(saved));
+        let latest = others.next().ok_or_else(|| WrongUsage(format!("there is no backup of {vm}; {list}")))?;
+        if others.any(|saved| (&saved.cluster, &saved.install) != (&latest.cluster, &latest.install)) {
+            return Err(WrongUsage(format!(
+                "several pairs or installs have backups of a VM {vm}, and this one has none; choose one with --id: {list}"
+            )));
+        }
+        Ok(latest)
     }
 
     fn find(&self, setup: &Setup, pair: &Pair) -> Result<(Saved, Manifest)> {
-        let all = Saved::parse(&ask_repository(pair, &Saved::read())?)?;
-        let saved = self.select(&all, &setup.answers.cluster)?;
+        let (all, owner) = catalog(setup, pair)?;
+        let saved = self.select(&all, &owner)?;
+        if owner.is_namesake(saved) {
+            say(&format!(
+                "warning: the backup {} is of {}, which may be another pair of this name",
+                saved.id,
+                with_install(saved)
+            ));
+        }
         let manifest = Manifest::parse(&ask_repository(pair, &saved.read_manifest())?).map_err(|why| {
             refused(None, format!("the backup {} can't be used: {why:#}", saved.id), "choose another with --id")
         })?;
@@ -121,13 +167,13 @@ fn describe(saved: &Saved) -> String {
 /// A repository that can't be read (1), answers without `backup` (4), no node that answers (5).
 pub fn list(setup: &Setup, vm: Option<&str>, format: Format) -> Result<u8> {
     configured(setup)?;
-    let mut all = Saved::parse(&ask_repository(&setup.connect_what_answers()?, &Saved::read())?)?;
+    let (mut all, owner) = catalog(setup, &setup.connect_what_answers()?)?;
     all.retain(|saved| vm.is_none_or(|vm| saved.vm == vm));
     let row = |it: &Saved| {
         [
             it.id.clone(),
             it.vm.clone(),
-            it.cluster.clone(),
+            if owner.is_namesake(it) { with_install(it) } else { it.cluster.clone() },
             local_time(it.time),
             bytes(it.bytes),
             consistency(&it.guest).to_owned(),
@@ -140,6 +186,11 @@ pub fn list(setup: &Setup, vm: Option<&str>, format: Format) -> Result<u8> {
     } else {
         let head = ["ID", "VM", "PAIR", "TAKEN", "SIZE", "GUEST"].map(str::to_owned);
         print(&columns(&[head].into_iter().chain(all.iter().map(row)).collect::<Vec<_>>()))?;
+        if all.iter().any(|saved| owner.is_namesake(saved)) {
+            say(
+                "This pair never removes the backups that are listed with an install. If they are its own, run on a node: hapair-backup adopt INSTALL",
+            );
+        }
     }
     Ok(exit::DONE)
 }
@@ -217,21 +268,30 @@ fn reader(pair: &Pair, vm: &str) -> Result<(At, String), Failure> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn another_pairs_backup_is_taken_only_if_there_is_no_doubt() {
-        let saved = |id: &str, cluster: &str| Saved {
-            id: id.to_owned(),
+    /// The id that is chosen among backups, each "PAIR" or "PAIR/INSTALL" and numbered from 1, when `asks` does.
+    fn chosen(all: &[&str], id: Option<&str>, asks: &str) -> String {
+        fn owner(text: &str) -> Owner<'_> {
+            let (cluster, install) =
+                text.split_once('/').map_or((text, None), |(name, id)| (name, Some(id.to_owned())));
+            Owner { cluster, install }
+        }
+        let saved = |(text, number): (&&str, u32)| Saved {
+            id: number.to_string(),
             vm: "web".to_owned(),
-            cluster: cluster.to_owned(),
+            cluster: owner(text).cluster.to_owned(),
+            install: owner(text).install,
             time: jiff::Timestamp::UNIX_EPOCH,
             bytes: 1,
             guest: "off".to_owned(),
         };
-        let all = [saved("1", "office"), saved("2", "office"), saved("3", "shop")];
-        let chosen = |all: &[Saved], id: Option<&str>, cluster: &str| {
-            let choice = Choice { vm: "web".to_owned(), id: id.map(str::to_owned) };
-            choice.select(all, cluster).map_or_else(|_| "none".to_owned(), |saved| saved.id.clone())
-        };
+        let all: Vec<Saved> = all.iter().zip(1..).map(saved).collect();
+        let choice = Choice { vm: "web".to_owned(), id: id.map(str::to_owned) };
+        choice.select(&all, &owner(asks)).map_or_else(|_| "none".to_owned(), |saved| saved.id.clone())
+    }
+
+    #[test]
+    fn another_pairs_backup_is_taken_only_if_there_is_no_doubt() {
+        let all = ["office", "office", "shop"];
         assert_eq!(
             [chosen(&all, None, "office"), chosen(&all[..2], None, "new"), chosen(&all, Some("3"), "office")],
             ["2", "2", "3"]
@@ -240,5 +300,22 @@ mod tests {
             [chosen(&all, None, "new"), chosen(&all, Some("4"), "office"), chosen(&[], None, "office")],
             ["none"; 3]
         );
+    }
+
+    #[test]
+    fn the_latest_backup_goes_by_the_install_and_not_by_the_name() {
+        for (all, asks, expected) in [
+            (&["office/a", "office/b", "office"][..], "office/a", "1"),
+            // Right after an upgrade, and after the pair was built anew.
+            (&["office", "office", "shop/b"], "office/a", "2"),
+            (&["office/b", "office/b", "shop/c"], "office/a", "2"),
+            (&["office", "office/b"], "office/a", "none"),
+            (&["office/b", "office/c"], "office/a", "none"),
+            (&["shop/b", "shop/c"], "office/a", "none"),
+            // Its nodes still have the earlier program.
+            (&["office", "office/b"], "office", "1"),
+        ] {
+            assert_eq!(chosen(all, None, asks), expected, "{all:?}, {asks}");
+        }
     }
 }

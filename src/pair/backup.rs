@@ -35,6 +35,8 @@ pub struct Saved {
     pub vm: String,
     /// The pair that it ran on.
     pub cluster: String,
+    /// The id of that pair's install; the first release with backups did not save it.
+    pub install: Option<String>,
     /// When its disks were in this state.
     pub time: jiff::Timestamp,
     /// Size of all its volumes.
@@ -68,6 +70,7 @@ impl Saved {
                 time: jiff::Timestamp::from_second(tag("taken=")?.parse().ok()?).ok()?,
                 bytes: tag("bytes=")?.parse().ok()?,
                 guest: tag("guest=")?.to_owned(),
+                install: tag("install=").map(str::to_owned),
                 id: snapshot.short_id,
                 cluster: snapshot.hostname,
             })
@@ -76,6 +79,11 @@ impl Saved {
         let mut all: Vec<Self> = snapshots.into_iter().flatten().filter_map(saved).collect();
         all.sort_by_key(|saved| saved.time);
         Ok(all)
+    }
+
+    /// The command that prints the id under which a node saves its backups; nothing if its program saves them without one.
+    pub fn read_install() -> Cmd {
+        Cmd::read(["sh", "-c", r#""$0" install_id 2>/dev/null; exit 0"#, PROGRAM])
     }
 
     /// The command that prints its manifest.
