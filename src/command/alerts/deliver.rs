@@ -45,28 +45,44 @@ impl Channel {
                 Cmd::write_sh(r#"PATH=$PATH:/usr/sbin; exec sendmail -i "$1""#, [to]).stdin(mail(to, message))
             }
             (Self::Mail, Some(to), Some(url), _) => {
+                let options = config(&[("url", url.reveal()), ("mail-from", to), ("mail-rcpt", to)]);
                 // A password must not travel in clear text.
                 let tls = if url.reveal().contains('@') { "ssl-reqd\n" } else { "" };
-                let options = config(&[("url", url.reveal()), ("mail-from", to), ("mail-rcpt", to)]);
-                Cmd::write_sh(include_str!("smtp.sh"), [mail(to, message)]).stdin(format!("{options}{tls}"))
+                let is_plain = tls.is_empty() && url.reveal().to_ascii_lowercase().starts_with("smtp:");
+                Cmd::write_sh(include_str!("smtp.sh"), [mail(to, message), is_plain.to_string()])
+                    .stdin(format!("{options}{tls}"))
             }
             (Self::Webhook, _, _, Some(url)) => {
                 let json = serde_json::to_string(message).map_err(|error| error.to_string())?;
-                curl(&[("url", url.reveal()), ("header", "Content-Type: application/json"), ("data-raw", &json)])
+                let options =
+                    [("url", url.reveal()), ("header", "Content-Type: application/json"), ("data-raw", &json)];
+                return request(&options).map_err(|why| format!("webhook: {why}"));
             }
             _ => return Ok(()),
         };
-        run(cmd).map_err(|why| format!("{}: {why}", if self == Self::Mail { "mail" } else { "webhook" }))
+        run(cmd).map(drop).map_err(|why| format!("mail: {why}"))
     }
 }
 
 pub(super) fn heartbeat(url: &Secret) -> Result<(), String> {
-    run(curl(&[("url", url.reveal())])).map_err(|why| format!("heartbeat: {why}"))
+    request(&[("url", url.reveal())]).map_err(|why| format!("heartbeat: {why}"))
 }
 
-fn curl(options: &[(&str, &str)]) -> Cmd {
-    let words = "curl --disable --silent --show-error --fail --globoff --max-time 20 --output /dev/null --config -";
-    Cmd::write(words.split(' ')).stdin(config(options))
+/// Only a status of 2xx counts. A redirect is not followed: that would turn the POST into a GET, or take the message to a login page or
+/// another host. Its target is not shown, since it usually repeats the secret.
+fn request(options: &[(&str, &str)]) -> Result<(), String> {
+    let words = "curl --disable --silent --show-error --fail --globoff --max-time 20 --output /dev/null --write-out %{http_code} --config -";
+    let status = run(Cmd::write(words.split(' ')).stdin(config(options)))?;
+    match status.parse::<u16>() {
+        Ok(200..300) => Ok(()),
+        Ok(300..400) => Err(format!(
+            "the server answers with a redirect (HTTP {status}), so nothing was delivered; put the URL that it has moved to into the answers \
+             (often https:// for http://), and run hapair install"
+        )),
+        _ => Err(format!(
+            "the server answers with HTTP {status}, so nothing was delivered; check the URL in the answers"
+        )),
+    }
 }
 
 /// Lines for `curl --config`.
@@ -89,11 +105,12 @@ fn mail(to: &str, message: &Message) -> String {
     )
 }
 
-fn run(cmd: Cmd) -> Result<(), String> {
+/// Returns what it has printed.
+fn run(cmd: Cmd) -> Result<String, String> {
     let output =
         Local::new().exec(&cmd.secret(true).timeout(Duration::from_secs(60))).map_err(|lost| lost.to_string())?;
     match output.code {
-        0 => Ok(()),
+        0 => Ok(output.line()),
         127 => Err(format!("{}; for mail, install dma or set alerts.smtp", output.errors().trim())),
         code => Err(output.errors().lines().last().map_or_else(|| format!("exit code {code}"), str::to_owned)),
     }
