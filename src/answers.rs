@@ -40,7 +40,7 @@ pub use load::repository::Repository;
 pub use load::{LoadError, Loaded, Problem, Problems, Secrets, file, text};
 pub use networks::Network;
 pub use nodes::{NodeAnswers, Reach};
-pub use origin::{Download, Machine, Origin};
+pub use origin::{DiskFormat, Download, Machine, Origin};
 pub use packages::Packages;
 pub use provisioning::{CloudInit, Os, Provisioning, UNMIRRORED_TPM};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};

@@ -278,6 +278,18 @@ pub static FIELDS: &[Field] = &[
     ),
     text("vms[].sha256", &form::SHA256, Optional, "The checksum that the download of `from` must have."),
     text("vms[].member", &form::MEMBER, Optional, "Which disk, if `from` is an OVA with several: its file name there."),
+    text(
+        "vms[].format",
+        &form::DISK_FORMAT,
+        Optional,
+        "`raw` copies `from` as it is; with `auto` its content tells the format. Without this key, a block device is raw, and so is a disk that `definition` gives no other format.",
+    ),
+    text(
+        "vms[].other_files",
+        &form::FLAG,
+        Optional,
+        "Allows a `from` on a node to bring the files that it names: a backing file, a data file, or the parts of a VMDK. The guest gets their content.",
+    ),
     field(
         "vms[].disks",
         Kind::Sections,
@@ -299,6 +311,8 @@ pub static FIELDS: &[Field] = &[
     text("vms[].disks[].from", &form::SOURCE, Optional, "An existing disk image, as `from` of a VM with one disk."),
     text("vms[].disks[].sha256", &form::SHA256, Optional, "As `sha256` of a VM with one disk."),
     text("vms[].disks[].member", &form::MEMBER, Optional, "As `member` of a VM with one disk."),
+    text("vms[].disks[].format", &form::DISK_FORMAT, Optional, "As `format` of a VM with one disk."),
+    text("vms[].disks[].other_files", &form::FLAG, Optional, "As `other_files` of a VM with one disk."),
     text(
         "vms[].os",
         &form::OS,

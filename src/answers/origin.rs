@@ -2,12 +2,12 @@
 
 use std::path::PathBuf;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::NodeAnswers;
 use super::load::read::{Got, Reader, Section};
-use super::load::value;
+use super::load::{form, value};
 
 /// A file on one of three machines.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -19,9 +19,35 @@ pub struct Origin {
     /// Which file in it, if it is an OVA with several disks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub member: Option<String>,
+    /// How it is read, if the answers say so.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub format: Option<DiskFormat>,
+    /// The files that it names are read too.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub other_files: bool,
     /// Where it has to be fetched from first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub download: Option<Download>,
+}
+
+/// How the file of a disk is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum DiskFormat {
+    /// As it is, whatever it contains.
+    Raw,
+    /// Its signature decides.
+    Auto,
+}
+
+impl DiskFormat {
+    /// As the answers have it.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Raw => "raw",
+            Self::Auto => "auto",
+        }
+    }
 }
 
 /// A file on the web.
@@ -71,23 +97,34 @@ impl Reader<'_> {
                 return None;
             }
         };
-        Some(Origin { machine, path: path.clone(), member: None, download: None })
+        Some(Origin { machine, path: path.clone(), member: None, format: None, other_files: false, download: None })
     }
 
-    /// The keys `from`, `sha256` and `member` of a disk.
+    /// The key `from` of a disk, and those that go with it.
     pub(super) fn image_origin(&mut self, section: &Section<'_>) -> Option<Origin> {
         let from = self.read(section, "from", value::image_source)?;
         let (sha256, member) = (self.read(section, "sha256", value::sha256), self.take(section, "member", value::line));
+        let format = self.one_of(section, "format", &form::DISK_FORMAT);
+        let other_files = self.read(section, "other_files", value::flag).filter(|got| got.value);
+        let is_here = value::is_url(&from.value)
+            || value::from(&from.value)
+                .is_ok_and(|(name, _)| self.node_named(&name).is_none() && name.eq_ignore_ascii_case("here"));
+        if let Some(got) = other_files.as_ref().filter(|_| is_here) {
+            self.refuse(
+                got,
+                "is only for an image that lies on a node; put all its files there, and name it as NODE:/path",
+            );
+        }
         if !value::is_url(&from.value) {
             if let Some(got) = &sha256 {
                 self.refuse(got, "is only for a `from` that is a URL; delete this line");
             }
             let place = Got { value: value::from(&from.value).ok()?, at: from.at, path: from.path };
-            return Some(Origin { member, ..self.origin(&place)? });
+            return Some(Origin { member, format, other_files: other_files.is_some(), ..self.origin(&place)? });
         }
         let download = Download { url: from.value, sha256: sha256.map(|got| got.value) };
         let path = self.cached(&download).to_string_lossy().into_owned();
-        Some(Origin { machine: Machine::Here, path, member, download: Some(download) })
+        Some(Origin { machine: Machine::Here, path, member, format, other_files: false, download: Some(download) })
     }
 
     /// Where a download is kept.

@@ -10,7 +10,7 @@ use super::load::read::{Got, Reader, Section};
 use super::load::{form, net, size, value};
 use super::tree::Value;
 use super::written::{self, File};
-use super::{NodeAnswers, Origin, Provisioning};
+use super::{DiskFormat, NodeAnswers, Origin, Provisioning};
 
 /// Initial content of a VM's disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -233,6 +233,8 @@ impl Disk {
             Image::From(origin) => {
                 file.set(&at("from"), &origin.written(nodes))?;
                 file.optional(&at("sha256"), origin.download.as_ref().and_then(|it| it.sha256.as_deref()))?;
+                file.optional(&at("format"), origin.format.map(DiskFormat::word))?;
+                file.optional(&at("other_files"), origin.other_files.then_some("true"))?;
                 file.optional(&at("member"), origin.member.as_deref())
             }
             image => file.keyword(&at("image"), image),
@@ -328,7 +330,7 @@ impl Reader<'_> {
             self.exclude(
                 section,
                 "disks",
-                &["disk", "image", "from", "sha256", "member"],
+                &["disk", "image", "from", "sha256", "member", "format", "other_files"],
                 ", which lists every disk; move it there",
             );
             self.disks(section)
@@ -400,7 +402,8 @@ impl Reader<'_> {
     fn disk(&mut self, section: &Section<'_>, key: &str) -> Option<Disk> {
         let bytes = self.take(section, key, size::disk);
         if !section.has("from") {
-            for entry in ["sha256", "member"].into_iter().filter_map(|key| section.entry(key)) {
+            for entry in ["sha256", "member", "format", "other_files"].into_iter().filter_map(|key| section.entry(key))
+            {
                 self.problem(entry.at, section.path_of(&entry.key), "has no effect without `from`; delete this line");
             }
             return Some(Disk { bytes: bytes?, image: self.take(section, "image", value::image)? });

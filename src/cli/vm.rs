@@ -28,6 +28,12 @@ pub enum Order {
         /// The checksum that the download must have
         #[arg(long, value_name = "HEX", requires = "from")]
         sha256: Option<String>,
+        /// `raw` copies the disk as it is; with `auto` its content tells the format [default: what its configuration declares; raw for a block device; else auto]
+        #[arg(long, value_name = "FORMAT", requires = "from")]
+        disk_format: Option<String>,
+        /// Also read the files that an image on a node names, such as its backing file
+        #[arg(long, requires = "from")]
+        other_files: bool,
         /// The CD of an installer, here or as NODE:/path; once more for a CD with drivers
         #[arg(long, value_name = "FILE", conflicts_with = "config")]
         iso: Vec<String>,
@@ -210,10 +216,12 @@ impl Order {
     /// `change` without anything to change.
     pub fn described(&self) -> Result<Option<(String, described::VmEdit, Option<String>)>, WrongUsage> {
         Ok(match self.clone() {
-            Self::Add { name, keys, from, sha256, iso, cloud, disk, image, config } => {
+            Self::Add { name, keys, from, sha256, disk_format, other_files, iso, cloud, disk, image, config } => {
                 let own = given([
                     ("from", from),
                     ("sha256", sha256),
+                    ("format", disk_format),
+                    ("other_files", other_files.then(|| "true".to_owned())),
                     ("disk", disk),
                     ("image", image),
                     ("config", config),

@@ -1,12 +1,18 @@
 //! Recognises the content of a file that is to become a VM's disk: by its signature, never by its name.
 
 pub mod inspection;
+mod reading;
+
+pub use reading::Reading;
 
 use crate::node::Output;
 use crate::pair::device::bytes;
 
-/// The read for [`File::parse`]. `$1` is the file, or empty.
-pub const READ: &str = include_str!("image/read.sh");
+/// Shell functions that find the files that an image refers to.
+pub const OTHER_FILES: &str = include_str!("image/other_files.sh");
+
+/// The read for [`File::parse`]. `$1` is the file, or empty. For a VM's disk, use [`Reading::read`].
+pub const READ: &str = concat!(include_str!("image/other_files.sh"), include_str!("image/read.sh"));
 
 /// The format of a file that is not a raw disk image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -73,6 +79,10 @@ pub struct File {
     inner: Vec<u8>,
     /// The image that an incremental one is based on, if it is missing.
     without: Option<String>,
+    /// The files that it refers to, each with the offset of the member of an OVA that does, or 0.
+    others: Vec<(u64, String)>,
+    /// It is taken for a raw disk, whatever it contains.
+    raw: bool,
     members: Vec<Member>,
     encrypted: bool,
     /// Size of the disk according to qemu-img.
@@ -126,6 +136,10 @@ impl File {
                 name: words.next()?.to_owned(),
             })
         };
+        let other = |line: &str| {
+            let (offset, name) = line.strip_prefix("source-other ")?.split_once(' ')?;
+            Some((offset.parse().ok()?, name.to_owned()))
+        };
         Some(Self {
             bytes: value("source-size ")?.parse().unwrap_or(0),
             head: hex("source-head "),
@@ -135,6 +149,8 @@ impl File {
             tail: hex("source-tail "),
             inner: hex("source-inner "),
             without: value("source-without ").map(str::to_owned),
+            others: text.lines().filter_map(other).collect(),
+            raw: value("source-raw").is_some(),
             members: text.lines().filter_map(member).collect(),
             encrypted: value("source-encrypted").is_some(),
             disk: value("source-disk ").and_then(|text| text.parse().ok()),
@@ -154,6 +170,9 @@ impl File {
 
     /// Its format; `None` for a raw disk image.
     pub fn format(&self) -> Option<Format> {
+        if self.raw {
+            return (1..=LARGEST_TEXT).contains(&self.bytes).then_some(TEXT);
+        }
         // ISO 9660 or, without it, UDF. Many ISOs begin like a disk, so that they can be written to a USB stick.
         if [&b"CD001"[..], b"BEA01"].contains(&&self.cd[..]) {
             return Some(Cd);
@@ -207,7 +226,7 @@ impl File {
     pub fn disk_in(&self, path: &str, member: Option<&str>) -> Result<DiskSource, Problem> {
         let problem = |what: &str, next: &str| Err((format!("{path} ({}) {what}", bytes(self.bytes)), next.to_owned()));
         if let Some(base) = &self.without {
-            let next = format!("put {base} there, or merge both first: qemu-img rebase -b '' {path}");
+            let next = format!("use an image that is complete in itself; if both are your own, put {base} there");
             return problem(&format!("contains only the differences to {base}, which does not exist"), &next);
         }
         let plain = |format, bytes| DiskSource { format, unpack: &[], part: None, bytes };

@@ -11,7 +11,7 @@ use crate::answers::load::size;
 use crate::answers::{Disk, Image, Machine, Origin, Vm, VmSource};
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Lost, Output, Pair, Transport as _};
-use crate::pair::image::{self, DiskSource, File, inspection};
+use crate::pair::image::{self, File, Reading, inspection};
 
 /// The size of a disk that was read from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,12 +55,15 @@ impl Setup {
         for disk in vm.disks() {
             let Image::From(origin) = &disk.image else { continue };
             let mut run = |read: &Cmd| self.read_where(origin.machine, &mut pair, read).map(Result::ok);
-            let file = run(&Cmd::read_sh(image::READ, [origin.path.as_str()]))?.and_then(|output| File::parse(&output));
-            let Some(source) = file.map(|file| disk_of(&file, origin)).transpose().map_err(refuse)? else { continue };
+            let reading = Reading::of(vm, origin);
+            let Some(file) = run(&reading.read(&origin.path))?.and_then(|output| File::parse(&output)) else {
+                continue;
+            };
+            let source = reading.disk(&file, name(origin), origin.member.as_deref()).map_err(refuse)?;
             if let Some(read) = inspection::read(&origin.path, &source)
                 && let Some(output) = run(&read)?
             {
-                inspection::judge(&origin.path, &output, origin.machine == Machine::Here).map_err(refuse)?;
+                inspection::judge(&origin.path, &output).map_err(refuse)?;
             }
         }
         Ok(())
@@ -80,7 +83,7 @@ impl Setup {
                 if origin.download.is_some() && !Path::new(&origin.path).exists() {
                     continue;
                 }
-                let read = Cmd::read_sh(image::READ, [origin.path.as_str()]);
+                let read = Reading::of(vm, origin).read(&origin.path);
                 // Whatever the command does next reports a node that does not answer.
                 let Ok(output) = self.read_where(origin.machine, &mut pair, &read)? else { return Ok(measured) };
                 let missing = || {
@@ -88,7 +91,8 @@ impl Setup {
                     let next = "put it there, or correct `from`; if the VM exists already, add the size of this disk";
                     refused(None, what, next)
                 };
-                let disk = disk_of(&File::parse(&output).ok_or_else(missing)?, origin);
+                // Other files are no obstacle here: the size is in the image itself, and its VM may exist already.
+                let disk = File::parse(&output).ok_or_else(missing)?.disk_in(name(origin), origin.member.as_deref());
                 let disk = disk.map_err(|(what, next)| refused(None, format!("{}: {what}", vm.name), &next))?;
                 let bytes = disk.bytes.filter(|bytes| *bytes > 0).ok_or_else(|| {
                     let what = format!("{}: {} does not tell how large the disk in it is", vm.name, origin.path);
@@ -131,8 +135,9 @@ pub fn forget_downloads(vm: &Vm) {
     }
 }
 
-fn disk_of(file: &File, origin: &Origin) -> Result<DiskSource, image::Problem> {
-    file.disk_in(origin.download.as_ref().map_or(&origin.path, |download| &download.url), origin.member.as_deref())
+/// What the user calls it.
+fn name(origin: &Origin) -> &str {
+    origin.download.as_ref().map_or(&origin.path, |download| &download.url)
 }
 
 /// The node that a machine is, if it is one.

@@ -60,6 +60,8 @@ const ADD: &[Field] = &[
     argument("name", "Name", "web"),
     option("from", "Cloud image, disk or definition", "a file, NODE:/path or a URL"),
     option("sha256", "SHA-256 of the download", ""),
+    option("disk-format", "Format of that disk", "raw or auto"),
+    flag("other-files", "Also read the files that an image on a node names"),
     option("iso", "Or the CD of an installer", "a file or NODE:/path"),
     option("os", "System", "linux or windows"),
     MEMORY,

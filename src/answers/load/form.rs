@@ -99,6 +99,7 @@ forms! {
     FROM: "NODE:/path or here:/path", Pattern("^[A-Za-z0-9-]+:/.*[^/]$"), value::from;
     SOURCE: "NODE:/path, here:/path or a URL", Pattern("^[A-Za-z0-9-]+:/.*[^/]$"), value::image_source;
     SHA256: "a SHA-256 checksum", Pattern("^[0-9A-Fa-f]{64}$"), value::sha256;
+    DISK_FORMAT: "`raw` or `auto`", OneOf(&["raw", "auto"]), |text| DISK_FORMAT.choice(text);
     MEMBER: "the name of a file", Any, value::line;
     OS: "`linux` or `windows`", OneOf(&["linux", "windows"]), |text| OS.choice(text);
     FLAG: "`true` or `false`", Flag, value::flag;

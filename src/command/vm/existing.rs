@@ -9,7 +9,7 @@ use crate::command::say;
 use crate::encoding;
 use crate::node::Cmd;
 use crate::pair::guest::taken::{self, Described, ovf};
-use crate::pair::image::{self, File};
+use crate::pair::image::{self, File, Reading};
 use crate::plan::variables::language;
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
@@ -41,8 +41,9 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     let mut pair = None;
     let mut run = |words: &Cmd| setup.read_where(origin.machine, &mut pair, words);
     // A machine that does not answer is reported later, and so is a missing file.
-    let Ok(output) = run(&Cmd::read_sh(image::READ, [origin.path.as_str()]))? else { return Ok(None) };
+    let Ok(output) = run(&Reading::of(vm, origin).read(&origin.path))? else { return Ok(None) };
     let Some(file) = File::parse(&output) else { return Ok(None) };
+    warn_of_signature(&origin.path, &file);
     let read = match file.descriptor() {
         Some(name) => Cmd::read(["tar", "--no-wildcards", "--occurrence", "-xOf", &origin.path, "--", name]),
         None if !file.is_text() || origin.download.is_some() => return Ok(None),
@@ -83,10 +84,18 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     let language = language(&setup.answers);
     let described = taken::describe(language, &text)
         .map_err(|why| refuse(vm, format!("{}: {why}", origin.path), "correct that, or name its disk image instead"))?;
+    for path in &described.disks {
+        let format = origin.format.or_else(|| taken::declared_format(&text, path));
+        if let Some(file) =
+            run(&Reading { format, ..Reading::default() }.read(path))?.ok().as_ref().and_then(File::parse)
+        {
+            warn_of_signature(path, &file);
+        }
+    }
     let mut variables = None;
     if let Some(path) = described.uefi_variables.as_deref().filter(|_| described.uefi) {
         let file = run(&Cmd::read_sh(image::READ, [path]))?.ok().and_then(|output| File::parse(&output));
-        let size = file.and_then(|file| file.disk(path).ok()).and_then(|disk| disk.bytes);
+        let size = file.and_then(|file| Reading::default().disk(&file, path, None).ok()).and_then(|disk| disk.bytes);
         if size == Some(UEFI_VARIABLES) {
             variables = Some(path);
         } else {
@@ -111,6 +120,15 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     Ok(Some(Existing { keys, file: Some((file, text.into_owned())) }))
 }
 
+/// Copied as it is, an image of another format gives a guest that does not boot.
+fn warn_of_signature(path: &str, file: &File) {
+    if let Some(format) = file.resembles() {
+        say(&format!(
+            "warning: {path} is copied as a raw disk, although it begins like a file of the format {format}; if it is one, and no guest has written that, add --disk-format auto"
+        ));
+    }
+}
+
 /// The keys of all disks in an OVA.
 fn disks_of_ova(setup: &Setup, origin: &Origin, disks: &[ovf::Disk]) -> Vec<(String, String)> {
     let several = disks.iter().filter(|disk| matches!(disk, ovf::Disk::File(_))).count() > 1;
@@ -124,6 +142,7 @@ fn disks_of_ova(setup: &Setup, origin: &Origin, disks: &[ovf::Disk]) -> Vec<(Str
             ovf::Disk::File(name) => vec![
                 ("from", Some(origin.written(&setup.answers.nodes))),
                 ("sha256", origin.download.as_ref().and_then(|download| download.sha256.clone())),
+                ("format", origin.format.map(|format| format.word().to_owned())),
                 ("member", several.then(|| name.clone())),
             ],
         };
@@ -157,6 +176,11 @@ fn keys(
     }
     for (number, path) in described.disks.iter().enumerate() {
         add(&format!("disks[{number}].from"), format!("{machine}:{path}"));
+        for key in ["format", "other_files"] {
+            if let Some(value) = own(key) {
+                add(&format!("disks[{number}].{key}"), value.to_owned());
+            }
+        }
     }
     if let Some(size) = own("disk") {
         add("disks[0].size", size.to_owned());
@@ -182,7 +206,7 @@ fn keys(
 
 /// Whether a key of a new VM is left out if the guest's own configuration describes it.
 pub(super) fn replaced(key: &str) -> bool {
-    ["from", "sha256", "disk", "bridge", "mac"].contains(&key)
+    ["from", "sha256", "format", "other_files", "disk", "bridge", "mac"].contains(&key)
 }
 
 #[cfg(test)]

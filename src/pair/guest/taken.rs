@@ -6,6 +6,7 @@ pub mod ovf;
 mod xl;
 
 use super::Language;
+use crate::answers::DiskFormat;
 
 /// What the answers file needs to know about a guest.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -91,6 +92,13 @@ pub fn read(language: Language, text: &str) -> Result<Described, String> {
     }
 }
 
+/// How a configuration has the disk at this path read; `None` if it has no such disk. Neither libvirt nor xl looks into a disk: without
+/// a format it is raw.
+pub fn declared_format(text: &str, path: &str) -> Option<DiskFormat> {
+    let is_raw = if text.trim_start().starts_with('<') { domain::is_raw(text, path) } else { xl::is_raw(text, path) };
+    is_raw.map(|raw| if raw { DiskFormat::Raw } else { DiskFormat::Auto })
+}
+
 /// The configuration for the pair.
 ///
 /// # Errors
@@ -99,5 +107,38 @@ pub fn adapt(language: Language, text: &str, place: &Place<'_>) -> Result<String
     match language {
         Language::Xl => Ok(xl::adapt(text, place)),
         Language::Libvirt => domain::adapt(text, place),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_disk_is_raw_unless_its_configuration_names_another_format() {
+        let domain =
+            |driver: &str| format!("<domain><devices><disk>{driver}<source dev='/a'/></disk></devices></domain>");
+        let xl = |disk: &str| format!("disk = [ '/b,qcow2,xvdb,w', '{disk}' ]");
+        let raw = [
+            "phy:/a,xvda,w",
+            "file:/a,xvda,w",
+            "/a,raw,xvda,w",
+            "/a,,xvda",
+            "tap:aio:/a,xvda,w",
+            "vdev=xvda,target=/a",
+        ];
+        for text in raw.map(xl).into_iter().chain(["", "<driver name='qemu'/>", "<driver type='raw'/>"].map(domain)) {
+            assert_eq!(declared_format(&text, "/a"), Some(DiskFormat::Raw), "{text}");
+            assert_eq!(declared_format(&text, "/c"), None, "{text}");
+        }
+        let other = [
+            "/a, qcow2, xvda, w",
+            "tap:qcow2:/a,xvda,w",
+            "tap2:tapdisk:vhd:/a,xvda,w",
+            "format=qed,vdev=xvda,target=/a",
+        ];
+        for text in other.map(xl).into_iter().chain([domain("<driver type='qcow2'/>")]) {
+            assert_eq!(declared_format(&text, "/a"), Some(DiskFormat::Auto), "{text}");
+        }
     }
 }

@@ -1,11 +1,8 @@
-# Describes the file $1 for `File::parse`. Prints nothing if there is no such file.
+# Describes the file $1 for `File::parse`. Prints nothing if there is no such file. $2 is `raw`, `auto` or `default`; see `Reading`.
 [ -n "$1" ] || exit 0
 if [ -b "$1" ]; then size=$(blockdev --getsize64 "$1") || exit 0
 elif [ -f "$1" ]; then size=$(stat -L -c %s -- "$1")
 else exit 0; fi
-hex() { od -An -v -tx1 | tr -d ' \n'; echo; }
-# The number in the $2 bytes at $1, big-endian.
-number() { printf '%d' "0x$(dd if="$file" bs=1 skip="$1" count="$2" 2>/dev/null | hex)"; }
 file=$1
 echo "source-size $size"
 head=$(head -c 600 -- "$file" | hex)
@@ -26,6 +23,12 @@ elif command -v losetup >/dev/null; then
     [ -z "$(losetup -j "$file" 2>/dev/null)" ] || echo source-used
 fi
 
+# A guest can write anything to its raw disk, also the header of an image that names a file of the host.
+if [ "${2-}" = raw ] || { [ "${2-}" = default ] && [ -b "$file" ]; }; then
+    echo source-raw
+    exit 0
+fi
+
 # What a compressed file contains.
 unpack=
 case $head in
@@ -36,12 +39,25 @@ fd377a585a00*) unpack='xz -dc' ;;
 esac
 [ -z "$unpack" ] || { printf 'source-inner '; $unpack <"$file" 2>/dev/null | head -c 600 | hex; }
 
-# An incremental qcow2 image names the image that it is based on.
+# The files that it names, and those that these name. The list is cut off, since names can form a circle.
+chain() (
+    image=$1
+    content() { cat -- "$image"; }
+    other_files | while IFS= read -r name; do
+        case $name in /* | *:* | '('*) ;; *) name=$(dirname -- "$image")/$name ;; esac
+        printf 'source-other 0 %s\n' "$name" || exit
+        if [ "$2" -lt 16 ] && { [ -f "$name" ] || [ -b "$name" ]; }; then chain "$name" $(($2 + 1)) || exit; fi
+    done
+)
+content() { ${unpack:-cat} <"$file"; }
+if [ -n "$unpack" ]; then other_files | sed 's/^/source-other 0 /'; else chain "$file" 1 2>/dev/null; fi |
+    sed '51{s/.*/source-other 0 (and more)/;q;}'
+
+# An incremental qcow2 image needs the image that it is based on.
 case $head in
 514649fb0000000[23]*)
-    length=$(number 16 4)
-    if [ "$(number 8 8)" -gt 0 ] && [ "$length" -gt 0 ] && [ "$length" -lt 1024 ]; then
-        base=$(dd if="$file" bs=1 skip="$(number 8 8)" count="$length" 2>/dev/null)
+    if [ "$(number 12)" -gt 0 ] && [ "$(number 16)" -gt 0 ]; then
+        base=$(name_at "$(number 12)" "$(number 16)")
         case $base in /* | *:*) ;; *) base=$(dirname -- "$file")/$base ;; esac
         case $base in *:*) ;; *) [ -e "$base" ] || echo "source-without $base" ;; esac
     fi
@@ -60,16 +76,28 @@ if [ "$(dd if="$file" bs=1 skip=257 count=5 2>/dev/null)" = ustar ]; then
                     echo "source-encrypted"
                 ;;
             esac
+            unpack=
             # OVF allows gzip for each file.
             case $(dd if="$file" bs=1 skip=$((start * 512)) count=2 2>/dev/null | hex) in
-            1f8b) echo "source-gzip $((start * 512)) $(dd if="$file" bs=512 skip=$start count=256 2>/dev/null | gzip -dc 2>/dev/null | head -c 64 | hex)" ;;
+            1f8b) unpack='gzip -dc' && echo "source-gzip $((start * 512)) $(dd if="$file" bs=512 skip=$start count=256 2>/dev/null | gzip -dc 2>/dev/null | head -c 64 | hex)" ;;
             esac
+            content() { tail -c +$((start * 512 + 1)) -- "$file" | head -c "$size" | ${unpack:-cat}; }
+            other_files | head -n 50 | sed "s/^/source-other $((start * 512)) /"
             echo "source-member $((start * 512)) $size $(dd if="$file" bs=512 skip=$start count=1 2>/dev/null | head -c 64 | hex) $name"
         done
 fi
 
-# Only qemu-img knows the size of the disk in some formats.
-if command -v qemu-img >/dev/null; then
-    qemu-img info -U --output=json -- "$file" 2>/dev/null | sed -n 's/^    "virtual-size": *\([0-9]*\).*/source-disk \1/p'
+# Only qemu-img knows the size of the disk in some formats. It gets only those that name no other files, and does not guess.
+format=
+case $head in
+7668647866696c65*) format=vhdx ;;
+576974686f75*) format=parallels ;;
+426f636873*) format=bochs ;;
+434f5744*) echo "source-disk $(($(little 12) * 512))" ;;
+23204469736b2044*) part 0 1048576 | awk '$1 == "RW" { sum += $2 } END { if (sum) printf "source-disk %.0f\n", sum * 512 }' ;;
+*) [ "$(tail -c 512 -- "$file" | head -c 4 | hex)" != 6b6f6c79 ] || format=dmg ;;
+esac
+if [ -n "$format" ] && command -v qemu-img >/dev/null; then
+    qemu-img info -U --output=json -f $format -- "$file" 2>/dev/null | sed -n 's/^    "virtual-size": *\([0-9]*\).*/source-disk \1/p'
 fi
 exit 0

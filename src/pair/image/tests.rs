@@ -84,7 +84,7 @@ fn images_that_can_not_be_used_are_refused_with_a_reason() {
         ("gpt", "is truncated: its partitions need 8 MiB", "copy the image again"),
         ("dos", "is truncated", "copy the image again"),
         ("vdi", "is a truncated VDI", "copy the image again"),
-        ("based", "gone.img, which does not exist", "qemu-img rebase"),
+        ("based", "gone.img, which does not exist", "complete in itself"),
         ("locked", "encrypted qcow2", "decrypt it first"),
         ("two.ova", "contains 2 disks: a.vmdk, b.vmdk", "as `member`"),
         ("locked.ova", "encrypted OVA", "without encryption"),
@@ -121,24 +121,24 @@ fn what_would_be_copied_as_something_else_is_refused() {
 }
 
 #[test]
-fn qemu_img_finds_damage_and_further_files() {
+fn qemu_img_finds_damage() {
     let folder = made(
         "qemu-img convert -f raw -O vmdk disk.raw base.vmdk; head -c 500000 base.vmdk >short.vmdk; cp base.vmdk gone.vmdk
          qemu-img create -q -f vmdk -b gone.vmdk -F vmdk snapshot.vmdk; rm gone.vmdk
          qemu-img convert -f raw -O vmdk -o subformat=monolithicFlat disk.raw esxi.vmdk
          qemu-img create -q -f qcow2 -b disk.raw -F raw overlay",
     );
-    let inspected = |name: &str, alone: bool| {
+    let inspected = |name: &str| {
         let path = folder.path().join(name).display().to_string();
         let command = inspection::read(&path, &read(folder.path(), name).expect(name)).expect("a read");
-        inspection::judge(&path, &Local::new().exec(&command).expect("an output"), alone).map_err(|(what, _)| what)
+        inspection::judge(&path, &Local::new().exec(&command).expect("an output")).map_err(|(what, _)| what)
     };
-    assert_eq!(inspected("base.vmdk", true), Ok(()));
+    assert_eq!(inspected("base.vmdk"), Ok(()));
     for name in ["short.vmdk", "snapshot.vmdk"] {
-        assert!(inspected(name, false).is_err_and(|what| what.contains("damaged or incomplete")), "{name}");
+        assert!(inspected(name).is_err_and(|what| what.contains("damaged or incomplete")), "{name}");
     }
-    for (name, other) in [("esxi.vmdk", "esxi-flat.vmdk"), ("overlay", "disk.raw")] {
-        assert_eq!(inspected(name, false), Ok(()));
-        assert!(inspected(name, true).is_err_and(|what| what.contains(other)), "{name}");
+    for name in ["esxi.vmdk", "overlay"] {
+        assert_eq!(inspected(name), Ok(()));
+        assert_eq!(read(folder.path(), name).expect(name).bytes, Some(8 * MIB));
     }
 }

@@ -10,12 +10,13 @@ use super::given::{flag, number};
 use super::shared_file::{mounted, not_mounted};
 use super::upload::{self, Upload, progress};
 use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
+use crate::answers::DiskFormat;
 use crate::change::{Change, Progress};
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Transport as _};
 use crate::pair::device::bytes;
 use crate::pair::drbd::AS_PRIMARY;
-use crate::pair::image::{self, DiskSource, File};
+use crate::pair::image::{DiskSource, File, OTHER_FILES, Reading};
 use crate::pair::lvm::{self, Lvm};
 use crate::plan::action::disk_copy::COPY;
 use crate::plan::variables::UEFI_VOLUME;
@@ -46,6 +47,12 @@ pub struct ImageImport {
     /// The disk's file in an OVA; empty if there is only one.
     #[serde(default)]
     pub member: String,
+    /// `raw` or `auto`; otherwise a block device is raw, and the content of a file decides.
+    #[serde(default)]
+    pub format: String,
+    /// The files that an image on a node names may be read too.
+    #[serde(default, deserialize_with = "flag")]
+    pub other_files: bool,
     /// The VM's disk: a DRBD device, or a file on the shared mount.
     pub target: String,
     /// Its size in MiB; 0: as large as what is in the file.
@@ -76,20 +83,27 @@ impl ImageImport {
         }
     }
 
+    fn reading(&self) -> Reading {
+        let on_node = self.local.is_empty();
+        let format = [DiskFormat::Raw, DiskFormat::Auto].into_iter().find(|format| format.word() == self.format);
+        Reading { format, on_node, other_files: self.other_files && on_node }
+    }
+
     fn disk(&self, seen: &ProbeOutputs<'_>) -> Result<DiskSource, State> {
         let (path, place, file) = if self.local.is_empty() {
             let place = if self.on_second { "on the second node" } else { "on the first node" };
             (&self.source, place, File::parse(seen.get(self.at(), 0)))
         } else {
-            let read = Local::new().exec(&Cmd::read_sh(image::READ, [self.local.as_str()]));
+            let read = Local::new().exec(&self.reading().read(&self.local));
             (&self.local, "here", read.ok().and_then(|output| File::parse(&output)))
         };
         let Some(file) = file else {
             let what = format!("there is no file {path} {place}");
             return Err(State::preflight(what, "put it there, or correct `from` in the answers"));
         };
-        let disk = file
-            .disk_in(path, Some(self.member.as_str()).filter(|name| !name.is_empty()))
+        let disk = self
+            .reading()
+            .disk(&file, path, Some(self.member.as_str()).filter(|name| !name.is_empty()))
             .map_err(|(what, next)| State::preflight(what, next))?;
         if file.used {
             return Err(State::preflight(
@@ -158,7 +172,7 @@ impl ImageImport {
         let (offset, length) = disk.part.unwrap_or_default();
         let words = [
             self.disk.clone(),
-            format!("{AS_PRIMARY}{IMPORT}"),
+            format!("{AS_PRIMARY}{OTHER_FILES}{IMPORT}"),
             self.source.clone(),
             disk.format.to_owned(),
             disk.unpack.join(" "),
@@ -169,6 +183,7 @@ impl ImageImport {
             self.resource.clone(),
             self.backing.clone(),
             COPY.to_owned(),
+            self.reading().other_files.to_string(),
         ];
         Order::new(self.at(), Cmd::write_sh(START, words))
     }
@@ -182,7 +197,9 @@ impl Act for ImageImport {
 
     fn reads(&self, at: At) -> Vec<Cmd> {
         let (file, vm) = if at == self.at() { (self.source.as_str(), self.disk.as_str()) } else { ("", "-") };
-        let mut reads = vec![Cmd::read_sh(image::READ, [file]), Cmd::read_sh(STATE, [vm])];
+        // A file from this machine is described here, and its copy is left alone until the job checks it.
+        let file = if self.local.is_empty() { file } else { "" };
+        let mut reads = vec![self.reading().read(file), Cmd::read_sh(STATE, [vm])];
         if self.resource.is_empty() {
             reads.extend([mounted(&self.mount), Cmd::read_sh(TARGET, [self.target.as_str()])]);
         } else {
@@ -225,7 +242,7 @@ impl Act for ImageImport {
     }
 
     fn by_hand(&self, _at: At) -> Result<ByHand> {
-        let disk = DiskSource { format: "auto", unpack: &[], part: None, bytes: None };
+        let disk = DiskSource { format: self.reading().word(), unpack: &[], part: None, bytes: None };
         Ok(ByHand { orders: vec![self.order(&disk)], ..ByHand::default() })
     }
 
@@ -262,6 +279,9 @@ impl Act for ImageImport {
 }
 
 #[cfg(test)]
+mod other_files_tests;
+
+#[cfg(test)]
 mod tests {
     use std::time::Duration;
 
@@ -270,7 +290,7 @@ mod tests {
     use crate::pair::refusal::RefusalKind;
     use crate::plan::action::says;
 
-    fn import(backing: &str) -> ImageImport {
+    pub(super) fn import(backing: &str) -> ImageImport {
         ImageImport {
             disk: "web".into(),
             source: "/srv/web.qcow2".into(),
@@ -278,6 +298,8 @@ mod tests {
             local: String::new(),
             url: String::new(),
             member: String::new(),
+            format: String::new(),
+            other_files: false,
             target: "/dev/drbd1".into(),
             mib: 1024,
             resource: backing.into(),
@@ -294,7 +316,7 @@ mod tests {
         import("vm-web").judge(At::First, &ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING })
     }
 
-    const NEW: &str = "volume=vm-web|1077936128|Vwi-aotz--|hapair-empty|1|\n";
+    pub(super) const NEW: &str = "volume=vm-web|1077936128|Vwi-aotz--|hapair-empty|1|\n";
 
     #[test]
     fn an_image_is_copied_once() {

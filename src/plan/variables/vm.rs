@@ -5,6 +5,7 @@ use sha2::{Digest, Sha256};
 
 use crate::answers::{Answers, Disk, Firmware, HypervisorKind, Image, Machine, Origin, Vm, VmSource};
 use crate::pair::drbd::VOLUMES;
+use crate::pair::image::Reading;
 
 /// Folder on the shared mount that holds a VM's disk and configuration.
 pub(crate) fn vm_folder(answers: &Answers, vm: &str) -> String {
@@ -102,6 +103,8 @@ fn volume(answers: &Answers, vm: &Vm, number: usize, disk: &Disk) -> Value {
             Image::Demo | Image::Blank => String::new(),
         },
         "member": origin.and_then(|origin| origin.member.as_deref()).unwrap_or_default(),
+        "format": origin.map(|origin| Reading::of(vm, origin)).unwrap_or_default().word(),
+        "other_files": origin.is_some_and(|origin| origin.other_files),
         "url": origin.and_then(|origin| origin.download.as_ref()).map_or("", |download| download.url.as_str()),
         "source_on_second": origin.is_some_and(|origin| origin.machine == Machine::Second),
         "source_here": origin.filter(|origin| origin.machine == Machine::Here).map_or("", |origin| origin.path.as_str()),

@@ -60,6 +60,13 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     })
 }
 
+/// Whether the disk at this path is raw; `None` if there is none. The format is a prefix, a word of its own, or has the key `format`.
+pub(super) fn is_raw(text: &str, path: &str) -> Option<bool> {
+    let guest = Assignments::read(text);
+    let disk = guest.all("disk").iter().find(|disk| !is_cd(disk) && target(disk) == path)?.replace(path, "");
+    Some(!disk.split([',', ':', '=']).any(|word| ["qcow", "qcow2", "vhd", "qed"].contains(&word.trim())))
+}
+
 /// As xl reads it: hexadecimal after `0x`, and octal after `0`.
 fn number(text: &str) -> Option<u64> {
     let (digits, radix) =

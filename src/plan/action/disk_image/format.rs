@@ -29,7 +29,14 @@ fn complaint(file: &File, path: &str) -> Option<(String, String)> {
     };
     let raw = format!("{path}.raw");
     let then = "then name that file in the answers";
+    let disk = file.disk(path).ok();
+    let others = disk.as_ref().map(|disk| file.other_files(disk)).unwrap_or_default();
     Some(match file.format()? {
+        // Converting it would copy them too.
+        Disk(name, _) if !others.is_empty() => (
+            format!("{path} ({size}) is a {name} image that refers to other files: {}", others.join(", ")),
+            "if every one of them belongs to this guest, name it as `from` instead, with `other_files: true`".to_owned(),
+        ),
         Disk(name, format) => (
             format!("{path} ({size}) is a {name} image; a raw one is needed"),
             format!(
@@ -109,12 +116,18 @@ mod tests {
     }
 
     #[test]
+    fn nobody_is_told_to_convert_an_image_that_names_other_files() {
+        let descriptor = b"# Disk DescriptorFile\nversion=1\nRW 8 FLAT \"/srv/other disk\" 0\n";
+        let (what, next) = judged(SIZE, &[(0, descriptor)]).expect("a complaint");
+        assert!(what.ends_with("other files: /srv/other disk") && !next.contains("convert"), "{what}\n{next}");
+    }
+
+    #[test]
     fn other_disk_formats_are_converted_with_one_command() {
         for (at, mark, format) in [
             (0, &b"QFI\xfb\0\0\0\x03"[..], "qcow2"),
             (0, b"QFI\xfb\0\0\0\x01", "qcow"),
-            (0, b"KDMV\x01", "vmdk"),
-            (0, b"# Disk DescriptorFile\nversion=1\n", "vmdk"),
+            (0, b"KDMV\x01\0\0\0\0\0\0\0\x80", "vmdk"),
             (64, b"\x7f\x10\xda\xbe", "vdi"),
             (0, b"vhdxfile", "vhdx"),
             (0, b"conectix", "vpc"),

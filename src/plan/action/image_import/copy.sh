@@ -1,7 +1,10 @@
 # Copies the disk in the file $source to the disk of a VM. It may be killed and started again: what is already there is not written twice.
 disk=$1 source=$2 format=$3 unpack=$4 offset=$5 length=$6 target=$7 mib=$8 resource=$9
 shift 9
-backing=$1 copy=$2
+backing=$1 copy=$2 follow=$3
+# What was unpacked or is part of an archive has no files beside it.
+[ -z "$unpack" ] && [ "$length" = 0 ] || follow=false
+named=$source
 note=/var/lib/hapair/import/$disk
 nbd=
 rules=/run/udev/rules.d/59-hapair-import-$disk.rules
@@ -19,11 +22,26 @@ if [ -z "$resource" ] && [ -e "$target" ]; then
     exit
 fi
 
-[ "$format" != auto ] || format=$(qemu-img info -U --output=json -- "$source" | sed -n 's/^    "format": "\(.*\)".*/\1/p')
+content() { if [ "$length" -gt 0 ]; then tail -c +$((offset + 1)) | head -c "$length"; else cat; fi <"$source"; }
+# QEMU would copy whatever file of this node the image names into the guest's disk.
+refuse_other_files() {
+    [ "$follow" != true ] || return 0
+    others=$(other_files "$@" | head -n 5 | paste -s -d ' ')
+    [ -z "$others" ] ||
+        fail "$named refers to other files, which are not read: $others. Use an image that is complete in itself; only one that lies unpacked on a node may have others, with \`other_files: true\`"
+}
+
+# A printed script does not know the format. `default` is `auto`, except for a block device.
+if [ "$format" = default ] && [ -b "$source" ]; then format=raw; fi
+case $format in auto | default)
+    refuse_other_files
+    format=$(qemu-img info -U --output=json -- "$source" | sed -n 's/^    "format": "\(.*\)".*/\1/p')
+    ;;
+esac
 
 # These formats can't be read from the beginning to the end.
 if [ -n "$unpack" ] && [ "$format" != raw ]; then
-    said=$({ if [ "$length" -gt 0 ]; then tail -c +$((offset + 1)) | head -c "$length"; else cat; fi | $unpack; } <"$source" 2>&1 >"$note.unpacked") ||
+    said=$({ content | $unpack; } 2>&1 >"$note.unpacked") ||
         fail "$source can't be decompressed into $note.unpacked: $(last "$said")"
     source=$note.unpacked unpack= length=0
 fi
@@ -32,6 +50,7 @@ if [ "$format" = raw ] && [ -z "$unpack" ]; then
     from=$source
     if [ -b "$source" ]; then size=$(blockdev --getsize64 "$source"); else size=$(stat -L -c %s -- "$source"); fi
 elif [ "$format" != raw ]; then
+    case $format in qcow | qcow2 | qed | vmdk) refuse_other_files "$format" ;; esac
     # QEMU reads what is missing at the end of an image as zeros; only a check finds that.
     if [ "$length" -gt 0 ]; then
         file=$(printf %s "$source" | sed 's/,/,,/g')
