@@ -1,11 +1,13 @@
 # make rehearse      the main job, for real, on two throw-away machines (a quarter of an hour); ARGS=--with-apt installs every package with apt
 # make rehearse-xen  the same under real Xen in QEMU (minutes with KVM, about an hour emulated)
 # make rehearse-kvm  the same with KVM in place of Xen (minutes with KVM, half an hour emulated)
-# make test          all tests: `make check`, `make tests`, then the rehearsal on two machines (half an hour from a warm build)
+# make test          all tests: `make check`, `make tests`, then the rehearsal on two machines (under 45 minutes from a warm build)
 # make check         format, lints, generated pages (seconds from a warm build)
 # make tests         the unit and integration tests alone
 # make test-often    the same 20 times, several at a time, so that every core is busy (TIMES=N): none may fail
 # make soak SEED=n   a drawn sequence of failures and planned work on a saved pair with a real guest; docs/soak.md has the options
+# make scenario NAME='a b'  scenarios of tests/scenarios and events of the soak, on such a pair; docs/scenarios.md has them and the options
+# make machines      starts such a pair and leaves it running, for `make scenario MACHINES=target/machines`
 # make matrix PART=name  one part of the proofs that take long (each under an hour); docs/proofs.md says what touches which.
 #                    The kill, power and undo parts take LAYOUT=drbd-per-vm|ocfs2, as make drill does
 # make matrix        all of them, one after the other (most of a day)
@@ -16,6 +18,7 @@
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
 #                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
 #                    takeovers beside a pair that is configured by hand, and the disks beside plain DRBD (two hours)
+# make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install
@@ -40,6 +43,7 @@ SEED ?= 1
 EVENTS ?= 30
 LAYOUT ?= drbd-per-vm
 PLATFORM ?= debian-12
+NAME ?=
 # Without Xen the first step that installs anything, and it installs all. What is done to apt-get and dpkg in mid-work is seen only
 # where the packages are not there from the start.
 INSTALLING = drbd-module
@@ -49,12 +53,16 @@ REHEARSE = $(MATRIX) --engine uml
 # With one mirror for all VMs, written by both nodes.
 SHARED = $(REHEARSE) --layout ocfs2
 EITHER = $(REHEARSE) --layout $(LAYOUT)
+LAB = CARGO="$(CARGO)" LAYOUT="$(LAYOUT)" PLATFORM="$(PLATFORM)" tests/lab/run
+SCENARIO = $(MAKE) --no-print-directory scenario
+# Machines without a pair, on which a small service stands in for each VM.
+STAND_INS = --engine uml --lab stand-in --preinstalled
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
-	backups maintenance release new-blocks witness cuts saturation
+	everyday backups maintenance release new-blocks witness cuts saturation
 
-.PHONY: soak rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test tests test-often check docs screenshots deny fresh \
+.PHONY: soak scenario machines bench-list rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test tests test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
 	$(PARTS:%=part-%) $(PROGRAMS:%=tests-%)
 
@@ -81,7 +89,8 @@ part-guards: guards
 part-heartbeat:
 	$(CARGO) test --test machines -- --ignored --nocapture heartbeat_takes
 part-wizard:
-	$(CARGO) test --test program -- --ignored --nocapture two_machines
+	$(CARGO) test --test program --no-run
+	FRESH="$(STAND_INS)" $(LAB) --command $(CARGO) test --offline --test program -- --ignored --nocapture two_machines
 part-undo:
 	$(EITHER) --preinstalled --fault kill-steps --no-outage --undo
 part-kill-actions:
@@ -120,31 +129,29 @@ part-away-with-bmc:
 	$(REHEARSE) --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform debian-13
 part-bridges part-first-vm: part-%:
 	tests/tools guests
-	$(CARGO) build
-	tests/guests/$* $(BUILT)/debug/hapair
-# Chromium needs a /proc in which it finds itself.
+	$(SCENARIO) NAME=$*
 part-web:
 	$(CARGO) test --test program --no-run
-	CARGO="$(CARGO)" SEED=1 EVENTS=1 LAYOUT=drbd-per-vm PLATFORM="$(PLATFORM)" tests/soak/run $(BUILT)/debug/hapair \
-		unshare --pid --fork --kill-child --mount-proc --wd=$(CURDIR) $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
+	$(LAB) --command $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
 part-new-blocks:
-	$(MAKE) soak LAYOUT=ocfs2 REPLAY=new-blocks
+	$(SCENARIO) LAYOUT=ocfs2 NAME=new-blocks
 part-witness:
-	$(MAKE) soak REPLAY='witness power-cut:1 power-on:1'
-	$(MAKE) soak WITNESS=levels REPLAY='unplug:1 power-on:1 unplug:2 power-on:2 stale-copy:1'
+	$(SCENARIO) NAME='witness power-cut:1 power-on:1'
+	$(SCENARIO) WITNESS=levels NAME='unplug:1 power-on:1 unplug:2 power-on:2 stale-copy:1'
 part-cuts part-saturation: part-%:
-	$(MAKE) soak REPLAY='$* power-cut:1 power-on:1'
+	$(SCENARIO) NAME='$* power-cut:1 power-on:1'
+part-everyday:
+	$(SCENARIO) NAME=everyday LAYOUT=ocfs2
 part-backups:
-	$(MAKE) soak REPLAY='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
+	$(SCENARIO) NAME='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
 part-maintenance:
-	$(MAKE) soak REPLAY='update update-killed update-faults shutdown shutdown-killed disk-fail:1 replace-disk:1 power-cut:2 replace-node-killed:2 new-bmc'
+	$(SCENARIO) NAME='update update-killed update-faults shutdown shutdown-killed disk-fail:1 replace-disk:1 power-cut:2 replace-node-killed:2 new-bmc'
 part-release:
-	$(MAKE) soak PLATFORM=debian-12 REPLAY='release power-cut:1 power-on:1 power-cut:2 power-on:2'
+	$(SCENARIO) PLATFORM=debian-12 NAME='release power-cut:1 power-on:1 power-cut:2 power-on:2'
 part-upgrade:
-	$(CARGO) build
-	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair fd1e3de vms
-	CARGO="$(CARGO)" tests/upgrade $(BUILT)/debug/hapair 8546e3b vms
-	$(MAKE) soak FROM=8546e3b LAYOUT=drbd-per-vm REPLAY='install poweroff:1 power-on:1'
+	$(SCENARIO) NAME=upgrade FROM=fd1e3de
+	$(SCENARIO) NAME=upgrade FROM=8546e3b
+	$(SCENARIO) FROM=8546e3b LAYOUT=drbd-per-vm NAME='install poweroff:1 power-on:1'
 
 figures:
 	tests/tools test
@@ -156,8 +163,7 @@ figures:
 xen-guest:
 	QEMU="$(QEMU)" tests/tools rehearse-xen
 	tests/tools guests
-	$(CARGO) build
-	QEMU="$(QEMU)" tests/guests/xen $(BUILT)/debug/hapair
+	$(SCENARIO) NAME=xen QEMU="$(QEMU)"
 
 matrix-xen: xen-guest
 	$(MATRIX) --engine qemu --layout ocfs2 --fault power --fault-in xen-boot,vms $(if $(QEMU),--qemu $(QEMU))
@@ -169,13 +175,23 @@ matrix-xen: xen-guest
 soak:
 	tests/tools soak
 	$(CARGO) build
-	CARGO="$(CARGO)" SEED="$(SEED)" EVENTS="$(EVENTS)" LAYOUT="$(LAYOUT)" PLATFORM="$(PLATFORM)" WITNESS="$(WITNESS)" tests/soak/run $(BUILT)/debug/hapair
+	SEED="$(SEED)" EVENTS="$(EVENTS)" $(LAB)
+
+scenario:
+	$(if $(NAME),,$(error say which, such as NAME=backup; there are: $(notdir $(wildcard tests/scenarios/*))))tests/tools soak
+	$(CARGO) build
+	$(LAB) $(NAME)
+
+machines:
+	tests/tools soak
+	$(CARGO) build
+	KEEP=1 $(LAB) --command true
 
 drill:
 	tests/tools rehearse
 	$(EITHER) --preinstalled --drill --drill-report drill.html
 
-ON_A_PAIR = CARGO="$(CARGO)" SEED=1 EVENTS=1 PLATFORM=debian-12 ROUNDS=$(ROUNDS) tests/soak/run $(BUILT)/release/hapair
+BENCH = CARGO="$(CARGO)" PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/lab/run --command
 
 bench:
 	tests/tools test
@@ -183,11 +199,17 @@ bench:
 	$(CARGO) build --release
 	tests/bench/offline $(BUILT)/release/hapair $(ROUNDS)
 	PROGRAM=$(abspath $(BUILT))/release/hapair ROUNDS=$(ROUNDS) $(CARGO) test --quiet --test program -- --ignored --nocapture web::bench
-	tests/bench/run $(BUILT)/release/hapair $(ROUNDS)
-	LAYOUT=drbd-per-vm $(ON_A_PAIR) tests/bench/backup
-	LAYOUT=drbd-per-vm $(ON_A_PAIR) tests/bench/takeover
-	LAYOUT=drbd-per-vm $(ON_A_PAIR) tests/bench/disks
-	LAYOUT=ocfs2 $(ON_A_PAIR) tests/bench/disks
+	FRESH="$(STAND_INS) --layout ocfs2" $(BENCH) tests/bench/run
+	LAYOUT=drbd-per-vm $(BENCH) tests/bench/list
+	LAYOUT=drbd-per-vm $(BENCH) tests/bench/backup
+	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
+	LAYOUT=drbd-per-vm $(BENCH) tests/bench/disks
+	LAYOUT=ocfs2 $(BENCH) tests/bench/disks
+
+bench-list:
+	tests/tools soak
+	$(CARGO) build --release
+	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/list
 
 guards:
 	tests/tools test

@@ -48,9 +48,11 @@ const TO_THE_END: [&str; 7] = [
 const FRESH: &str = "hapair check, on the fresh machines:";
 const KILLED: &str = "proof: the installer killed in each step, between intent and result";
 const MOVED_LIVE: &str = "proof: the guest kept running through two moves, and has every record that it synced";
+const EVERYDAY: &str = "proof: a bridge, a new VM, its backup and restore, and the reboot of its node";
 const NO_SECRET: &str = "proof: no secret was seen in a list of processes";
 
 /// Two kills on the way: each costs a look at what is there, and no wait for a machine. `make matrix` does all of them.
+/// Then the pair is used as its owner would use it.
 #[test]
 fn two_fresh_machines_become_a_pair_though_the_installer_is_killed() {
     let outages = [
@@ -62,13 +64,14 @@ fn two_fresh_machines_become_a_pair_though_the_installer_is_killed() {
     ];
     let proofs =
         [&[FRESH, KILLED, "2 of 2 places", NO_SECRET][..], &A_MIRROR_FOR_EACH_VM, &A_PAIR, &outages, &TO_THE_END[2..]];
-    rehearse(&["--fault", "kill-steps", "--fault-in", "drbd-resource,vms"], &proofs.concat());
+    let rehearsal = driver(&["--fault", "kill-steps", "--fault-in", "drbd-resource,vms", "--keep"]);
+    rehearse(followed_by(&rehearsal, "everyday"), &[&proofs.concat()[..], &[EVERYDAY]].concat());
 }
 
 #[test]
 fn the_tutorials_own_design_moves_a_guest_live() {
     let proofs = [&[FRESH][..], &ONE_MIRROR_FOR_ALL, &A_PAIR, &[MOVED_LIVE], &TO_THE_END[2..]];
-    rehearse(&["--layout", "ocfs2", "--no-outage"], &proofs.concat());
+    rehearse(driver(&["--layout", "ocfs2", "--no-outage"]), &proofs.concat());
 }
 
 #[test]
@@ -85,10 +88,19 @@ fn driver(options: &[&str]) -> Command {
     command
 }
 
-fn rehearse(more: &[&str], proofs: &[&str]) {
+/// The lab client runs the rehearsal, which has to keep its machines, and then a scenario on them.
+fn followed_by(rehearsal: &Command, scenario: &str) -> Command {
+    let mut command = Command::new("tests/lab/run");
+    command.args(["--command", &format!("tests/scenarios/{scenario}")]).stdin(Stdio::null());
+    command.envs(rehearsal.get_envs().filter_map(|(name, value)| Some((name, value?))));
+    command.env("REHEARSAL", rehearsal.get_program()).env("PROGRAM", matrix::program());
+    command
+}
+
+fn rehearse(mut command: Command, proofs: &[&str]) {
     let _alone = MACHINES.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     // Its progress goes to this test's own stderr: a run of minutes should show where it is.
-    let output = driver(more).stderr(Stdio::inherit()).output().unwrap();
+    let output = command.stderr(Stdio::inherit()).output().unwrap();
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{}\n{said}", output.status);
     let mut rest = said.as_str();

@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use anyhow::{Context, Result};
+use anyhow::{Result, bail};
 use hapair::node::At;
 use sha2::{Digest as _, Sha256};
+
+use crate::scenario::{Restarts, Scenario};
 
 /// How many faults may be open at once.
 const MOST_OPEN: usize = 3;
@@ -69,25 +71,8 @@ pub(crate) enum Event {
     Update(Run),
     Shutdown(Run),
     PoolGrow(Run),
-    /// A file in `scripts/`.
-    Script(&'static str, Run),
+    Scenario(Scenario, Run),
 }
-
-/// The scripts that are drawn, and that can be killed.
-const SCRIPTS: [&str; 2] = ["backup", "alerts"];
-/// Those that take too long or change too much for that: only `REPLAY` runs them.
-const PROOFS: [&str; 10] = [
-    "backup-guest",
-    "backup-faults",
-    "backup-schedule",
-    "update-faults",
-    "new-bmc",
-    "release",
-    "witness",
-    "saturation",
-    "cuts",
-    "new-blocks",
-];
 
 /// What the pair of a soak has.
 #[derive(Debug, Clone, Copy)]
@@ -97,7 +82,12 @@ pub(crate) struct Setup {
     pub(crate) witness: bool,
 }
 
-/// Every event with its name, and its weight in the draw among those that are possible.
+/// A scenario that is short and restarts nothing may be drawn like any other event.
+fn drawn(name: &'static str, run: Run) -> Event {
+    Event::Scenario(Scenario { name, restarts: Restarts::Nothing }, run)
+}
+
+/// Every event that is drawn with its name, and its weight among those that are possible.
 fn table() -> Vec<(Event, String, u64)> {
     let mut rows = Vec::new();
     for at in At::BOTH {
@@ -145,25 +135,34 @@ fn table() -> Vec<(Event, String, u64)> {
         let commands =
             [(Event::Update(run), "update"), (Event::Shutdown(run), "shutdown"), (Event::PoolGrow(run), "pool-grow")];
         rows.extend(commands.map(|(event, name)| (event, format!("{name}{suffix}"), 1)));
-        rows.extend(SCRIPTS.map(|name| (Event::Script(name, run), format!("{name}{suffix}"), 1)));
+        rows.extend(["backup", "alerts"].map(|name| (drawn(name, run), format!("{name}{suffix}"), 1)));
     }
-    rows.extend(PROOFS.map(|name| (Event::Script(name, Run::Straight), name.to_owned(), 0)));
     rows
 }
 
 impl fmt::Display for Event {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Event::Scenario(scenario, Run::Straight) = self {
+            return out.pad(scenario.name);
+        }
         out.pad(&table().into_iter().find(|row| row.0 == *self).ok_or(fmt::Error)?.1)
     }
 }
 
 /// Reads a sequence as [`line`] writes it.
 pub(crate) fn parse(text: &str) -> Result<Vec<Event>> {
-    let rows = table();
-    let names: Vec<&str> = rows.iter().map(|row| row.1.as_str()).collect();
-    let event = |word: &str| {
-        let row = rows.iter().find(|row| row.1 == word);
-        row.map(|row| row.0).with_context(|| format!("there is no event {word}; there are: {}", names.join(" ")))
+    let (rows, scenarios) = (table(), Scenario::names()?);
+    let event = |word: &str| match rows.iter().find(|row| row.1 == word) {
+        Some(row) => Ok(row.0),
+        None if scenarios.iter().any(|name| name == word) => Ok(Event::Scenario(Scenario::load(word)?, Run::Straight)),
+        None => {
+            let events: Vec<&str> = rows.iter().map(|row| row.1.as_str()).collect();
+            bail!(
+                "there is no event {word}; there are: {}\nand the scenarios: {}",
+                events.join(" "),
+                scenarios.join(" ")
+            )
+        }
     };
     text.split_whitespace().map(event).collect()
 }
@@ -281,7 +280,7 @@ impl Faults {
             | Event::GuestBusy
             | Event::Update(_)
             | Event::Shutdown(_)
-            | Event::Script(..)
+            | Event::Scenario(..)
             | Event::Install => self.is_empty(),
             Event::SplitBrain | Event::PoolGrow(_) => per_vm && self.is_empty(),
             Event::Grow | Event::Snapshot => per_vm && At::BOTH.into_iter().all(member),
@@ -338,6 +337,6 @@ fn every_seed_keeps_a_good_copy_ends_repaired_and_can_be_replayed() {
         }
         assert!(faults.is_empty() && events.len() >= 30, "{}", line(&events));
     }
-    assert_eq!(drawn.len(), table().len() - PROOFS.len(), "{drawn:?}");
+    assert_eq!(drawn.len(), table().len(), "{drawn:?}");
     assert!(parse("move standby:3").unwrap_err().to_string().starts_with("there is no event standby:3;"));
 }

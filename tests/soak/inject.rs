@@ -53,7 +53,7 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
         Event::Update(run) => maintenance::update(lab, run),
         Event::Shutdown(run) => maintenance::shutdown(lab, run),
         Event::PoolGrow(run) => maintenance::grow_pool(lab, run),
-        Event::Script(name, run) => maintenance::script(name, run),
+        Event::Scenario(scenario, run) => scenario.run(run),
         Event::Blackout(lost) => {
             for at in At::BOTH {
                 lab.machine("power-off", at)?;

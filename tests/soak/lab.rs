@@ -1,8 +1,8 @@
-//! The running pair, as `hapair rehearse --machines` describes it: logins, hapair's options, and the switches.
+//! The running pair, as `tests/lab/run` describes it: logins, hapair's options, and the switches.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::net::UnixStream;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail, ensure};
 use hapair::node::At;
@@ -17,38 +17,33 @@ pub(crate) const VM: &str = "vm01";
 const LIMIT: &str = "1200";
 
 pub(crate) struct Lab {
-    program: String,
+    pub(crate) program: String,
     /// The arguments of `ssh` for each node.
     logins: [Vec<String>; 2],
     pub(crate) options: Vec<String>,
+    answers: PathBuf,
     switches: PathBuf,
     sockets: tempfile::TempDir,
 }
 
 impl Lab {
-    /// `description` is the output of the rehearsal, in whose network this process runs.
-    pub(crate) fn attach(program: String, description: &str) -> Result<Self> {
-        let words = |key: &str, after: &str| -> Result<Vec<String>> {
-            let line = description.lines().find_map(|line| line.strip_prefix(&format!("  {key}:")));
-            let (_, rest) =
-                line.and_then(|line| line.split_once(after)).with_context(|| format!("no line for {key}"))?;
-            Ok(rest.split_whitespace().map(str::to_owned).collect())
-        };
+    /// From the variables of `tests/lab/run`, which has started this process in the network of the machines.
+    pub(crate) fn attach() -> Result<Self> {
+        let variable =
+            |name: &str| std::env::var(name).with_context(|| format!("{name} is not set: use tests/lab/run"));
+        let words = |name: &str| variable(name).map(|text| text.split_whitespace().map(str::to_owned).collect());
         Ok(Self {
-            program,
-            logins: [words(NODES[0], " ssh ")?, words(NODES[1], " ssh ")?],
-            options: words("the pair", " hapair status ")?,
-            switches: words("the switches", " ")?.join(" ").into(),
+            program: variable("PROGRAM")?,
+            logins: [words("LAB_SSH_1")?, words("LAB_SSH_2")?],
+            options: words("LAB_OPTIONS")?,
+            answers: variable("LAB_ANSWERS")?.into(),
+            switches: variable("LAB_SWITCHES")?.into(),
             sockets: tempfile::tempdir()?,
         })
     }
 
-    fn answers(&self) -> &Path {
-        Path::new(&self.options[1])
-    }
-
     pub(crate) fn per_vm(&self) -> Result<bool> {
-        Ok(std::fs::read_to_string(self.answers())?.contains("drbd-per-vm"))
+        Ok(std::fs::read_to_string(&self.answers)?.contains("drbd-per-vm"))
     }
 
     pub(crate) fn switch(&self, request: &str) -> Result<String> {

@@ -1,5 +1,5 @@
 //! Ordinary events in any order on a real pair with a real guest, with four rules checked throughout: docs/soak.md.
-//! `tests/soak/run` starts the pair, and this inside its network.
+//! `tests/lab/run` starts the pair, and this inside its network.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 mod advice;
@@ -10,6 +10,7 @@ mod lab;
 mod maintenance;
 mod observe;
 mod rules;
+mod scenario;
 mod witness;
 
 use std::time::Instant;
@@ -49,7 +50,7 @@ fn the_sequence() -> Result<()> {
 #[test]
 #[ignore = "needs a running pair; `make soak` starts one"]
 fn no_event_breaks_a_rule() -> Result<()> {
-    let lab = Lab::attach(variable("PROGRAM")?, &std::fs::read_to_string(variable("MACHINES")?)?)?;
+    let lab = Lab::attach()?;
     let mut events = sequence()?;
     // Steps or templates have changed since the pair was saved.
     if variable("INSTALL_FIRST").is_ok() {
@@ -64,7 +65,7 @@ fn no_event_breaks_a_rule() -> Result<()> {
                 .map(|name| format!("{name}={}", variable(name).unwrap_or_default()))
                 .join(" ");
             format!(
-                "{:#?}\n{:#}\nevent {} ({event}) failed; to replay it:\n  make soak {pair} REPLAY='{}'",
+                "{:#?}\n{:#}\nevent {} ({event}) failed; to replay it:\n  make scenario {pair} NAME='{}'",
                 soak.now.pair,
                 soak.now.status["troubles"],
                 index + 1,

@@ -39,7 +39,7 @@ pub(crate) fn replace(lab: &Lab, at: At, whole_machine: bool, run: Run) -> Resul
 
 pub(crate) fn update(lab: &Lab, run: Run) -> Result<()> {
     for at in At::BOTH {
-        lab.ssh(at, include_str!("publish.sh"))?;
+        lab.ssh(at, include_str!("../lab/publish.sh"))?;
     }
     let proofs = || Ok::<_, anyhow::Error>(lab.status()?["fencing"]["proved"].take());
     let before = proofs()?;
@@ -81,11 +81,4 @@ pub(crate) fn grow_pool(lab: &Lab, run: Run) -> Result<()> {
         ensure!(sectors(at)? > before + (100 << 11), "the pool of {} has not grown", NODES[at]);
     }
     Ok(())
-}
-
-/// It finds the pair by `PROGRAM` and `MACHINES`, and prints what it has shown.
-pub(crate) fn script(name: &str, run: Run) -> Result<()> {
-    let script = format!("tests/soak/scripts/{name}");
-    let how = if run == Run::Killed { "killed" } else { "straight" };
-    duct::cmd!("sh", &script, how).stdin_null().run().map(drop).context(script)
 }

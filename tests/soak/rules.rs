@@ -9,6 +9,7 @@ use crate::event::{Event, Fault, Faults, Link};
 use crate::guest::GuestState;
 use crate::lab::{NODES, VM};
 use crate::observe::PairState;
+use crate::scenario::{Restarts, Scenario};
 
 /// A settled pair.
 #[derive(Debug, Clone, Default)]
@@ -76,10 +77,10 @@ impl Checker {
             | Event::Blackout(_)
             | Event::StaleCopy(_)
             | Event::Cut(Link::Cluster)
-            | Event::Script("cuts" | "new-blocks", _)
+            | Event::Scenario(Scenario { restarts: Restarts::Anything, .. }, _)
             | Event::GuestReboot => {}
             Event::Cut(Link::Second) if before.faults.has(Fault::Cut(Link::Cluster)) => {}
-            Event::Shutdown(_) => {
+            Event::Shutdown(_) | Event::Scenario(Scenario { restarts: Restarts::ThePair, .. }, _) => {
                 let (old, new) = (before.guest.as_ref(), after.guest.as_ref());
                 let clean = old.is_none_or(|old| new.is_some_and(|new| new.shut_down.as_ref() == Some(&old.boot_id)));
                 ensure!(clean, "rule 2: the guest was not shut down cleanly, or has not started again");
@@ -109,16 +110,19 @@ impl Checker {
             | Event::ReplaceNode(at, _) => Some(at),
             _ => None,
         };
+        let restarts = match event {
+            Event::Update(_) => Restarts::BothNodes,
+            Event::Scenario(scenario, _) => scenario.restarts,
+            _ => Restarts::Nothing,
+        };
+        let mut resets = 0;
         for at in At::BOTH.into_iter().filter(|at| rebooted != Some(*at)) {
             if let (Some(old), Some(new)) = (&before.pair.0[at], &after.pair.0[at]) {
-                let (was, should) = (
-                    old.boot_id != new.boot_id,
-                    matches!(
-                        event,
-                        Event::Update(_) | Event::Script("update-faults" | "new-bmc" | "release" | "witness", _)
-                    ),
-                );
-                ensure!(was == should, "rule 2: {} was reset: {was}", NODES[at]);
+                let was = old.boot_id != new.boot_id;
+                resets += usize::from(was);
+                let expected =
+                    if restarts == Restarts::ANode { resets < 2 } else { was == (restarts == Restarts::BothNodes) };
+                ensure!(expected, "rule 2: {} was reset: {was}", NODES[at]);
             }
         }
         if let (Some(host), Some(guest)) = (before.pair.host(), &before.guest) {

@@ -1,4 +1,4 @@
-//! `make matrix PART=web`: Chromium against a pair of the lab with a real guest. `tests/soak/run` starts it in the pair's network.
+//! `make matrix PART=web`: Chromium against a pair of the lab with a real guest. `tests/lab/run` starts it in the pair's network.
 
 #[allow(dead_code, reason = "the soak uses the rest")]
 #[path = "../../soak/lab.rs"]
@@ -35,10 +35,8 @@ fn write(guest: &mut Recorder) -> String {
 #[test]
 #[ignore = "needs two machines: make matrix PART=web"]
 fn a_real_guest_is_managed_from_the_page() {
-    let program = std::env::var("PROGRAM").unwrap();
-    let lab =
-        Lab::attach(program.clone(), &std::fs::read_to_string(std::env::var("MACHINES").unwrap()).unwrap()).unwrap();
-    let mut web = Command::new(program);
+    let lab = Lab::attach().unwrap();
+    let mut web = Command::new(&lab.program);
     web.arg("web").args(&lab.options);
     let (server, mut browser, mut guest) = (Server::start(web), Browser::start(), Recorder::new(1));
     // On a busy host, these machines need more than five minutes for a new VM.

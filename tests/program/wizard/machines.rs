@@ -1,8 +1,7 @@
 //! The wizard on two real systems in User-Mode Linux: left at every question, misused at every question, then taken to a pair.
 
-use std::io::{BufRead as _, BufReader};
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use hapair::answers::load::{self, Secrets};
@@ -10,7 +9,6 @@ use hapair::answers::load::{self, Secrets};
 use super::questions::{NOTHING, ZZ, explain};
 use crate::screen::{CTRL_C, ENTER, ESC, Screen};
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_hapair");
 const FIRST: &str = "root@198.18.77.1";
 const SECOND: &str = "root@198.18.77.2";
 
@@ -71,65 +69,26 @@ fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
 /// The last menu.
 const LAST: &str = "Install now?";
 
-/// Two running machines, and how they are entered.
+/// Two fresh machines, in whose network `tests/lab/run` has started this test.
 struct Lab {
-    process: Child,
-    /// What runs the wizard there.
-    wizard: Vec<String>,
-    /// What runs a command on each machine.
-    ssh: Vec<Vec<String>>,
+    /// The arguments of `ssh` for each machine.
+    logins: [Vec<String>; 2],
     /// Address, user and password of each machine's BMC.
-    bmcs: Vec<[String; 3]>,
+    bmcs: [[String; 3]; 2],
+}
+
+fn variable(name: &str) -> String {
+    std::env::var(name).unwrap_or_else(|_| panic!("{name} is not set: run `make matrix PART=wizard`"))
 }
 
 impl Lab {
-    fn start() -> Self {
-        let mut process = Command::new(PROGRAM)
-            .args(["rehearse", "--engine", "uml", "--lab", "stand-in", "--preinstalled", "--machines"])
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .spawn()
-            .unwrap();
-        let (mut wizard, mut ssh, mut bmcs) = (Vec::new(), Vec::new(), Vec::new());
-        let words = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<String>>();
-        for line in BufReader::new(process.stdout.take().unwrap()).lines() {
-            let line = line.unwrap();
-            if let Some((_, text)) = line.split_once("the wizard: ") {
-                wizard = words(text);
-            } else if let Some((_, text)) = line.split_once("the BMC of ") {
-                // «the BMC of node1: 198.18.0.1, user hapair, password in /...»
-                let (_, text) = text.split_once(": ").unwrap();
-                let (address, text) = text.split_once(", user ").unwrap();
-                let (user, file) = text.split_once(", password in ").unwrap();
-                bmcs.push([address.to_owned(), user.to_owned(), std::fs::read_to_string(file).unwrap()]);
-                if bmcs.len() == 2 {
-                    break;
-                }
-            } else if let Some((_, text)) = line.split_once(": ").filter(|(_, text)| text.contains("ssh -p ")) {
-                ssh.push(words(text));
-            }
-        }
-        assert!(
-            !wizard.is_empty() && ssh.len() == 2 && bmcs.len() == 2,
-            "the machines did not start: {wizard:?} {ssh:?}"
-        );
-        Self { process, wizard, ssh, bmcs }
-    }
-
-    /// The wizard in a folder of its own, not started yet. `words`: the command and its options, if it is not the wizard alone.
-    fn wizard(&self, folder: &Path, words: &[&str]) -> Command {
-        let place = self.wizard.iter().position(|word| word == "env").unwrap();
-        let mut command = Command::new(&self.wizard[0]);
-        command.args(&self.wizard[1..place]).args(["sh", "-c", "cd \"$0\" && exec \"$@\""]).arg(folder);
-        for word in &self.wizard[place..] {
-            if word == "hapair" {
-                command.arg(PROGRAM).args(words);
-            } else {
-                command.arg(word);
-            }
-        }
-        command.arg("--state-dir").arg(folder.join("state"));
-        command
+    fn attach() -> Self {
+        let words = |name: &str| variable(name).split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+        let bmc = |name: &str| {
+            let [address, user, file] = words(name).try_into().unwrap();
+            [address, user, std::fs::read_to_string(file).unwrap()]
+        };
+        Self { logins: ["LAB_SSH_1", "LAB_SSH_2"].map(words), bmcs: ["LAB_BMC_1", "LAB_BMC_2"].map(bmc) }
     }
 
     /// What an install would change first on each machine, a line a thing: files, packages, partitions, file systems.
@@ -140,39 +99,34 @@ impl Lab {
             dpkg-query -W; lsblk -r -o NAME,SIZE,TYPE,MOUNTPOINTS; cat /proc/partitions; sfdisk -d /dev/ubdb 2>&1
             head -c 4194304 /dev/ubdb | cksum; tail -c 1048576 /dev/ubdb | cksum; ls -lR /var/lib/hapair 2>&1; uname -n";
         let of = |words: &Vec<String>| {
-            let output = Command::new(&words[0]).args(&words[1..]).arg(LOOK).stdin(Stdio::null()).output().unwrap();
+            let output = Command::new("ssh").args(words).arg(LOOK).stdin(Stdio::null()).output().unwrap();
             let text = String::from_utf8_lossy(&output.stdout).into_owned();
             assert!(text.contains("ubdb") && text.contains("/etc/fstab"), "{words:?}: {output:?}");
             text.lines().map(str::to_owned).collect()
         };
-        self.ssh.iter().map(of).collect()
-    }
-
-    /// The machines go with it; an interrupt would be for the terminal, which tells all of them.
-    fn end(&mut self) {
-        let pid = rustix::process::Pid::from_child(&self.process);
-        let _ = rustix::process::kill_process(pid, rustix::process::Signal::TERM);
-        let _ = self.process.wait();
+        self.logins.iter().map(of).collect()
     }
 }
 
-impl Drop for Lab {
-    fn drop(&mut self) {
-        self.end();
-    }
+/// The wizard in a folder of its own, not started yet. `words`: the command and its options, if it is not the wizard alone.
+fn wizard(folder: &Path, words: &[&str]) -> Command {
+    let mut command = Command::new(variable("PROGRAM"));
+    command.current_dir(folder).env("HAPAIR_LAB", variable("LAB_PROFILE")).args(words);
+    command.args(["--identity", &variable("LAB_IDENTITY"), "--state-dir"]).arg(folder.join("state"));
+    command
 }
 
 #[test]
-#[ignore = "takes minutes, and must not share the processors: cargo test --test program -- --ignored two_machines"]
+#[ignore = "needs two machines: make matrix PART=wizard"]
 fn two_machines_become_a_pair() {
-    let lab = Lab::start();
+    let lab = Lab::attach();
     let questions = questions(&lab.bmcs);
     let before = lab.state();
-    nobody_is_asked_without_a_terminal(&lab);
+    nobody_is_asked_without_a_terminal();
     for left_at in 0..=questions.len() {
-        ctrl_c(&lab, &questions, left_at);
+        ctrl_c(&questions, left_at);
     }
-    ctrl_c_while_the_machines_are_looked_at(&lab, &questions);
+    ctrl_c_while_the_machines_are_looked_at(&questions);
     for (machine, (before, after)) in before.iter().zip(&lab.state()).enumerate() {
         let only = |here: &[String], there: &[String]| -> Vec<String> {
             here.iter().filter(|line| !there.contains(line)).cloned().collect()
@@ -180,11 +134,11 @@ fn two_machines_become_a_pair() {
         let (gone, new) = (only(before, after), only(after, before));
         assert!(gone.is_empty() && new.is_empty(), "node{}: gone: {gone:#?}, new: {new:#?}", machine + 1);
     }
-    the_whole_way(&lab, &questions);
+    the_whole_way(&questions);
 }
 
 /// Off a terminal nobody is asked: exit 3, and all that is missing.
-fn nobody_is_asked_without_a_terminal(lab: &Lab) {
+fn nobody_is_asked_without_a_terminal() {
     let half = format!(
         "cluster: pair\nnodes:\n  - {{ name: node1, ssh: {FIRST}, address: 10.77.0.1 }}\n  \
          - {{ name: node2, ssh: {SECOND}, address: 10.77.0.2 }}\n"
@@ -198,7 +152,7 @@ fn nobody_is_asked_without_a_terminal(lab: &Lab) {
             std::fs::write(folder.path().join("half.yaml"), text).unwrap();
             words.extend(["ask", "--answers", "half.yaml"]);
         }
-        let mut command = lab.wizard(folder.path(), &words);
+        let mut command = wizard(folder.path(), &words);
         let output = command.stdin(Stdio::null()).output().unwrap();
         let text = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(3), "{text}");
@@ -219,10 +173,10 @@ fn until(screen: &mut Screen, questions: &[Asked], number: usize) {
 }
 
 /// Leaves the wizard at one question; at the device the window is resized before.
-fn ctrl_c(lab: &Lab, questions: &[Asked], left_at: usize) {
+fn ctrl_c(questions: &[Asked], left_at: usize) {
     let at = questions.get(left_at).map_or(LAST, |asked| &asked.question);
     let folder = tempfile::tempdir().unwrap();
-    let mut screen = Screen::start(lab.wizard(folder.path(), &[]), 24, 80);
+    let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
     until(&mut screen, questions, left_at);
     if at.starts_with("Which device of node1") {
         for (rows, columns) in [(40, 120), (12, 40), (24, 80)] {
@@ -234,9 +188,9 @@ fn ctrl_c(lab: &Lab, questions: &[Asked], left_at: usize) {
 }
 
 /// What no question protects: Ctrl-C is a signal there.
-fn ctrl_c_while_the_machines_are_looked_at(lab: &Lab, questions: &[Asked]) {
+fn ctrl_c_while_the_machines_are_looked_at(questions: &[Asked]) {
     let folder = tempfile::tempdir().unwrap();
-    let mut screen = Screen::start(lab.wizard(folder.path(), &[]), 24, 80);
+    let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
     until(&mut screen, questions, 3);
     screen.press(&questions[3].right);
     screen.wait(&format!("inspecting {FIRST}"));
@@ -254,9 +208,9 @@ fn left(screen: &mut Screen, folder: &Path, at: &str) {
 }
 
 /// From the first question to the finished pair: back and once more, `?` and wrong input at each; resized while it runs.
-fn the_whole_way(lab: &Lab, questions: &[Asked]) {
+fn the_whole_way(questions: &[Asked]) {
     let folder = tempfile::tempdir().unwrap();
-    let mut screen = Screen::start(lab.wizard(folder.path(), &[]), 24, 80);
+    let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
     // A key that was refused leads back to its machine; one that was accepted is not asked about again.
     let mut earlier: Option<&Asked> = None;
     for asked in questions {

@@ -1,0 +1,73 @@
+//! The named scenarios, which are shell scripts in `tests/scenarios`: docs/scenarios.md.
+
+use std::fs;
+
+use anyhow::{Context, Result, bail};
+
+use crate::event::Run;
+
+const FOLDER: &str = "tests/scenarios";
+
+/// What a scenario declares with a line `# restarts:`. Whatever else is restarted breaks rule 2.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Restarts {
+    Nothing,
+    /// One node may boot again; the guest keeps running.
+    ANode,
+    /// Both must; the guest keeps running.
+    BothNodes,
+    /// The guest is shut down cleanly, and starts again.
+    ThePair,
+    /// The guest may crash.
+    Anything,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Scenario {
+    pub(crate) name: &'static str,
+    pub(crate) restarts: Restarts,
+}
+
+impl Scenario {
+    /// All of them, sorted by name.
+    pub(crate) fn names() -> Result<Vec<String>> {
+        let name = |entry: std::io::Result<fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
+        let mut names = fs::read_dir(FOLDER).context(FOLDER)?.map(name).collect::<Result<Vec<_>>>()?;
+        names.sort();
+        Ok(names)
+    }
+
+    pub(crate) fn load(name: &str) -> Result<Self> {
+        let path = format!("{FOLDER}/{name}");
+        let script = fs::read_to_string(&path).with_context(|| path.clone())?;
+        let restarts = match script.lines().find_map(|line| line.strip_prefix("# restarts: ")) {
+            None => Restarts::Nothing,
+            Some("a node") => Restarts::ANode,
+            Some("both nodes") => Restarts::BothNodes,
+            Some("the pair") => Restarts::ThePair,
+            Some("anything") => Restarts::Anything,
+            Some(other) => bail!("{path} restarts {other:?}; write `a node`, `both nodes`, `the pair` or `anything`"),
+        };
+        // Events are copied freely, and a run names only a few scenarios.
+        Ok(Self { name: name.to_owned().leak(), restarts })
+    }
+
+    /// It finds the pair by the variables of `tests/lab/run`, and prints what it has shown.
+    pub(crate) fn run(self, run: Run) -> Result<()> {
+        let script = format!("{FOLDER}/{}", self.name);
+        let how = if run == Run::Killed { "killed" } else { "straight" };
+        duct::cmd!("sh", &script, how).stdin_null().run().map(drop).context(script)
+    }
+}
+
+#[test]
+fn every_scenario_can_be_named_and_is_in_the_manual() {
+    let manual = fs::read_to_string("docs/scenarios.md").unwrap();
+    for name in Scenario::names().unwrap() {
+        let events = crate::event::parse(&name).unwrap();
+        assert_eq!(events, [crate::event::Event::Scenario(Scenario::load(&name).unwrap(), Run::Straight)]);
+        assert_eq!(crate::event::line(&events), name);
+        assert!(manual.contains(&format!("\n| `{name}` |")), "docs/scenarios.md lacks {name}");
+    }
+    assert_eq!(Scenario::load("cuts").unwrap().restarts, Restarts::Anything);
+}
