@@ -60,7 +60,7 @@ STAND_INS = --engine uml --lab stand-in --preinstalled
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
-	everyday backups maintenance release new-blocks witness cuts saturation
+	everyday own-configuration backups maintenance release new-blocks witness cuts saturation
 
 .PHONY: soak scenario machines bench-list rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test tests test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
@@ -142,6 +142,8 @@ part-cuts part-saturation: part-%:
 	$(SCENARIO) NAME='$* power-cut:1 power-on:1'
 part-everyday:
 	$(SCENARIO) NAME=everyday LAYOUT=ocfs2
+part-own-configuration:
+	$(SCENARIO) NAME='own-configuration shutdown-during-backup'
 part-backups:
 	$(SCENARIO) NAME='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
 part-maintenance:
@@ -151,6 +153,7 @@ part-release:
 part-upgrade:
 	$(SCENARIO) NAME=upgrade FROM=fd1e3de
 	$(SCENARIO) NAME=upgrade FROM=8546e3b
+	$(SCENARIO) NAME=take-over FROM=9818e2a
 	$(SCENARIO) FROM=8546e3b LAYOUT=drbd-per-vm NAME='install poweroff:1 power-on:1'
 
 figures:

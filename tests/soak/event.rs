@@ -13,6 +13,7 @@ use crate::scenario::{Restarts, Scenario};
 const MOST_OPEN: usize = 3;
 /// Weight of a repair. With less, the guest would be off for most of a run, and then no rule can be broken.
 const REPAIR: u64 = 24;
+const SECOND_ADMIN: &str = "second-admin";
 
 /// `Cluster` carries DRBD, migrations and Corosync's first link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -129,6 +130,7 @@ fn table() -> Vec<(Event, String, u64)> {
         (Event::GuestPause, "guest-pause", 3),
         (Event::GuestBusy, "guest-busy", 2),
         (Event::Install, "install", 1),
+        (drawn(SECOND_ADMIN, Run::Straight), SECOND_ADMIN, 24),
     ];
     rows.extend(others.map(|(event, name, weight)| (event, name.to_owned(), weight)));
     for (run, suffix) in [(Run::Straight, ""), (Run::Killed, "-killed")] {
@@ -254,6 +256,8 @@ impl Faults {
             _ if self.loaded && !evacuates => false,
             // Whether the peer's watchdog runs out meanwhile depends on how fast the node boots.
             Event::Reboot(_) | Event::ReplaceDisk(..) | Event::ReplaceNode(..) if self.has(Fault::Witness) => false,
+            // A pair with a witness needs its events for the quorum.
+            Event::Scenario(Scenario { name: SECOND_ADMIN, .. }, _) if witness => false,
             Event::WitnessOff => witness && can_open(Fault::Witness),
             Event::WitnessOn => self.has(Fault::Witness),
             Event::Unplug(at) => witness && can_open(Fault::Off(at)),

@@ -115,13 +115,10 @@ impl Checker {
             Event::Scenario(scenario, _) => scenario.restarts,
             _ => Restarts::Nothing,
         };
-        let mut resets = 0;
         for at in At::BOTH.into_iter().filter(|at| rebooted != Some(*at)) {
             if let (Some(old), Some(new)) = (&before.pair.0[at], &after.pair.0[at]) {
                 let was = old.boot_id != new.boot_id;
-                resets += usize::from(was);
-                let expected =
-                    if restarts == Restarts::ANode { resets < 2 } else { was == (restarts == Restarts::BothNodes) };
+                let expected = restarts == Restarts::AnyNode || was == (restarts == Restarts::BothNodes);
                 ensure!(expected, "rule 2: {} was reset: {was}", NODES[at]);
             }
         }

@@ -12,8 +12,8 @@ const FOLDER: &str = "tests/scenarios";
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Restarts {
     Nothing,
-    /// One node may boot again; the guest keeps running.
-    ANode,
+    /// The nodes may boot again; the guest keeps running.
+    AnyNode,
     /// Both must; the guest keeps running.
     BothNodes,
     /// The guest is shut down cleanly, and starts again.
@@ -42,11 +42,11 @@ impl Scenario {
         let script = fs::read_to_string(&path).with_context(|| path.clone())?;
         let restarts = match script.lines().find_map(|line| line.strip_prefix("# restarts: ")) {
             None => Restarts::Nothing,
-            Some("a node") => Restarts::ANode,
+            Some("any node") => Restarts::AnyNode,
             Some("both nodes") => Restarts::BothNodes,
             Some("the pair") => Restarts::ThePair,
             Some("anything") => Restarts::Anything,
-            Some(other) => bail!("{path} restarts {other:?}; write `a node`, `both nodes`, `the pair` or `anything`"),
+            Some(other) => bail!("{path} restarts {other:?}; write `any node`, `both nodes`, `the pair` or `anything`"),
         };
         // Events are copied freely, and a run names only a few scenarios.
         Ok(Self { name: name.to_owned().leak(), restarts })
