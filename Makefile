@@ -178,7 +178,7 @@ matrix-xen: xen-guest
 soak:
 	tests/tools soak
 	$(CARGO) build
-	SEED="$(SEED)" EVENTS="$(EVENTS)" $(LAB)
+	SEED="$(SEED)" EVENTS="$(EVENTS)" $(LAB) $(REPLAY)
 
 scenario:
 	$(if $(NAME),,$(error say which, such as NAME=backup; there are: $(notdir $(wildcard tests/scenarios/*))))tests/tools soak
