@@ -277,6 +277,25 @@ fn no_prune_runs_while_a_restore_or_a_verify_reads() {
 }
 
 #[test]
+fn a_restore_waits_while_another_pair_has_the_repository_to_itself() {
+    let node = Node::with_repository();
+    node.back_up(OWN, 1);
+    let (job, other) = (node.job("restore", 1), node.neighbour(OTHER));
+    // This locks the repository as a prune does, and then waits for the new password.
+    duct::cmd!("mkfifo", other.path("password")).run().unwrap();
+    let words = format!("restic key passwd --new-password-file {}", other.path("password").display());
+    let holder = other.command(&words).stdin_null().stdout_null().start().unwrap();
+    let mut password = fs::OpenOptions::new().write(true).open(other.path("password")).unwrap();
+    let restore = node.command(&job).stdin_null();
+    let restore = restore.stdout_path(node.path("said")).start().unwrap();
+    wait_until("it does not wait", || fs::read_to_string(node.path("said")).unwrap().contains("waiting: "));
+    password.write_all(b"$(it's) \"text\"\\").unwrap();
+    drop(password);
+    holder.wait().unwrap();
+    assert!(restore.wait().unwrap().status.success() && node.has_disk(1));
+}
+
+#[test]
 fn a_repository_that_takes_no_lock_is_restored_from() {
     let node = Node::with_repository();
     node.back_up("", 1);

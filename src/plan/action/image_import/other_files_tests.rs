@@ -6,7 +6,7 @@ use super::*;
 use crate::node::Output;
 use crate::plan::action::says;
 
-const IMAGES: &str = r##"
+const IMAGES: &str = r#"
 set -e
 cd "$1"
 mkdir bin notes notes/import
@@ -41,7 +41,7 @@ for image in backing version2 qcow1 qed chain json data parent extent embedded w
 done
 # What a guest has made of its raw disk.
 cp backing guest; truncate -s 1M guest
-"##;
+"#;
 
 const NAMING: [&str; 10] =
     ["backing", "version2", "qcow1", "qed", "chain", "json", "data", "parent", "extent", "embedded"];
