@@ -23,6 +23,7 @@ use crate::judge::status::trouble::{PAIR_OPTIONS, Trouble};
 use crate::node::{At, Cmd, Pair};
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
+use crate::run::record::{self, DEAD_AFTER, Held};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
@@ -115,7 +116,12 @@ pub fn check(setup: &Setup) -> Result<()> {
         return Ok(());
     }
     let mut record = latest(At::both(|at| reachable[at].then(|| read(&pair, at)).flatten()));
-    let status = ClusterStatus::look(&setup.answers, &pair);
+    let lock =
+        || pair.at(at).exec(&record::read(&setup.answers.storage.resource)).ok().and_then(|it| record::parse(&it).held);
+    let (before, mut status) = (lock(), ClusterStatus::look(&setup.answers, &pair));
+    for held in before.into_iter().chain(lock()) {
+        status.troubles.retain(|trouble| !is_expected(trouble, &held));
+    }
     let (here, mut errors) = (pair.at(at), Vec::new());
     for channel in Channel::all(alerts) {
         let reported = record.reported.entry(channel).or_default();
@@ -139,6 +145,17 @@ pub fn check(setup: &Setup) -> Result<()> {
     // If this fails, the turn runs out by itself.
     let _ = takes_turns.then(|| pair.at(At::First).exec(&turn("end")));
     fail_with(&errors)
+}
+
+/// Whether a trouble only says that a VM is half there, while the run that holds the lock adds or removes it.
+fn is_expected(trouble: &Trouble, lock: &Held) -> bool {
+    let vm = [": hapair vm add ", ": hapair vm remove "]
+        .into_iter()
+        .find_map(|command| Some(lock.who.split_once(command)?.1));
+    vm.filter(|_| lock.age < DEAD_AFTER).is_some_and(|vm| {
+        trouble.resource.as_deref() == Some(vm)
+            || (["vm-missing", "vm-stopped"].contains(&trouble.name) && trouble.what.split(' ').next() == Some(vm))
+    })
 }
 
 fn latest(records: [Option<Record>; 2]) -> Record {
@@ -215,6 +232,20 @@ mod tests {
         let turn = |words: &str| Local::new().exec(&Cmd::write_sh(&script, words.split(' '))).expect("an output").ok();
         let asked = ["a 150", "b 150", "b end", "b 150", "a 150", "a end", "b 150", "a 150", "a 0"];
         assert_eq!(asked.map(turn), [true, false, true, false, true, true, true, false, true]);
+    }
+
+    #[test]
+    fn a_vm_that_is_being_added_or_removed_is_no_news_unless_that_run_has_died() {
+        let missing = Trouble::new("vm-missing", None, "web is in the answers file but not in the CIB".to_owned());
+        let lock = |command: &str, age: u64| Held { owner: String::new(), who: crate::run::lock::who(command), age };
+        let locks = [
+            lock("vm remove web", 5),
+            lock("vm add web", 5),
+            lock("vm add web", 900),
+            lock("vm add web2", 5),
+            lock("update", 5),
+        ];
+        assert_eq!(locks.map(|lock| is_expected(&missing, &lock)), [true, true, false, false, false]);
     }
 
     #[test]
