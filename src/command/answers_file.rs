@@ -48,8 +48,8 @@ pub fn find(
         return Ok(Source::ThisNode);
     }
     Err(WrongUsage(format!(
-        "{command} needs an answers file: --answers FILE, ${VARIABLE} or ./{USUAL}; to create one with the wizard: hapair ask\n\
-         A pair that is installed keeps its answers: run this on a node, or add --host root@NODE"
+        "{command} needs an answers file: --answers FILE, ${VARIABLE} or ./{USUAL}; or a pair that is installed: --host root@NODE; \
+         to create a file with the wizard: hapair ask"
     )))
 }
 

@@ -10,6 +10,7 @@ use crate::exit;
 use crate::node::{At, Lost, Pair};
 use crate::pair::facts::Depth;
 use crate::plan::action::Memory;
+use crate::plan::secrets::Secrets;
 use crate::plan::{Plan, PlannedAction};
 use crate::run::cancel::Cancel;
 use crate::run::continuation;
@@ -109,7 +110,12 @@ impl<'a> Session<'a> {
     /// # Errors
     /// As [`Setup::plan`].
     pub fn plan(&self) -> Result<Plan> {
-        let secrets = self.setup.keys_to_compare(&self.pair, &self.survey.platform)?;
+        let secrets = if self.survey.records.iter().any(|record| record.belongs.is_some()) {
+            self.setup.keys_to_compare(&self.pair, &self.survey.platform)?
+        } else {
+            // Fresh machines have none to ask for.
+            self.setup.keys()?.unwrap_or_else(Secrets::placeholders)
+        };
         self.setup.plan(&self.survey.platform, &self.survey.found, &secrets)
     }
 }

@@ -1789,6 +1789,10 @@ on 2 sh -c "$(program host-names)" sh /root/.ssh/known_hosts %2Froot%2F.ssh%2Fkn
 # skipped: only with witness: set or removed
 
 
+# === program: Put hapair on both nodes
+# skipped: only with init: systemd
+
+
 # === messaging: Form the cluster
 #
 # Each node must know at all times whether the other one is alive, and both must agree on who decides. On Debian

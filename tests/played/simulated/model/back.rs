@@ -81,7 +81,7 @@ pub fn apply(world: &mut World, at: At, words: &[&str]) -> Option<Output> {
     }
     let ["sh", "-c", script, "sh", args @ ..] = words else { return None };
     match *script {
-        script if script.starts_with("rm -f /var/lib/hapair/record") => machine.left = true,
+        script if script.contains("rm -f /var/lib/hapair/record") => machine.left = true,
         script if script.starts_with("# Puts back what stood at a path") => {
             let shared = args.get(2).is_some_and(|guard| !guard.is_empty());
             if shared && !machine.mounted {
