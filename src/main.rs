@@ -363,8 +363,8 @@ fn install(
     step: Option<(String, bool)>,
 ) -> anyhow::Result<u8> {
     may_ignore(&args.ignore)?;
-    let mut setup = open(source, places, Secrets::Resolve, Purpose::Propose)?;
-    setup.ignore = args.ignore;
+    // No node is asked before the command line has been accepted.
+    let mut setup = Setup::open(source, places, Secrets::Resolve, Purpose::Offline)?;
     if let Some(name) = &args.skip_fencing_proof {
         setup.skip_fencing_proof(name)?;
         if !args.dry_run && !command::consent::without_proof(&setup.answers.cluster)? {
@@ -379,6 +379,9 @@ fn install(
         );
         return Err(WrongUsage(why).into());
     }
+    let mut setup = Setup { ignore: args.ignore, ..setup.compared(Purpose::Propose)? };
+    setup.answers.fencing.skip_proof = args.skip_fencing_proof.is_some();
+    setup.config()?.notes.iter().for_each(|note| say(note));
     let (step, with_needs) = step.unzip();
     let run = install::Run {
         command: step.as_ref().map_or_else(|| "install".to_owned(), |id| format!("step {id}")),

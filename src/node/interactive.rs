@@ -51,6 +51,11 @@ pub fn here(program: &str, args: &[String]) -> io::Result<Output> {
 pub fn edit(file: &std::path::Path) -> Result<()> {
     // These variables hold a command line, such as `code --wait`.
     const EDIT: &str = r#"eval "${VISUAL:-${EDITOR:-$(command -v editor || echo vi)}} \"\$1\"""#;
+    let is_chosen = ["VISUAL", "EDITOR"].iter().any(|name| std::env::var_os(name).is_some_and(|it| !it.is_empty()));
+    anyhow::ensure!(
+        is_chosen || io::IsTerminal::is_terminal(&io::stdin()),
+        "there is no terminal for an editor; with ssh, add -t"
+    );
     let status = Command::new("sh").args(["-c", EDIT, "sh"]).arg(file).status().context("starting the editor")?;
     anyhow::ensure!(status.success(), "the editor has failed, so nothing was changed; $EDITOR chooses another one");
     Ok(())

@@ -243,6 +243,20 @@ fn a_run_that_slept_while_another_came_and_went_does_not_take_the_node_back() {
     assert!(!nodes[0].record("lock").exists());
 }
 
+#[test]
+fn a_shutdown_takes_the_lock_of_a_run_that_is_alive() {
+    let (pair, nodes) = pair();
+    let (answers, install) = (mapping::tutorial(), Install::new(None).unwrap());
+    let [update, shutdown] =
+        ["desk", "ups"].map(|owner| Claim::new(&pair, &answers, &install, owner.to_owned(), owner));
+    update.take().unwrap();
+    shutdown.seize();
+    assert!(records(&pair).iter().all(|record| record.held.as_ref().unwrap().owner == "ups"));
+    assert_eq!(renewed(&nodes[1], "desk"), Some(7));
+    shutdown.release();
+    assert!(records(&pair).iter().all(|record| record.held.is_none()));
+}
+
 /// Two that find the same dead lock: one of them gets it.
 #[test]
 fn a_dead_lock_is_taken_over_by_one() {

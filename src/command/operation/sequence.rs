@@ -191,3 +191,54 @@ pub(in crate::command) fn set_mark(title: String, name: &str, text: &str) -> Com
 pub(in crate::command) fn remove_mark(title: String, name: &str) -> Command {
     script(title, r#"rm -f "/var/lib/hapair/$1" && sync /var/lib/hapair"#, r#"[ ! -e "/var/lib/hapair/$1" ]"#, [name])
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::answers::Reach;
+    use crate::judge::status::tests::{GOOD, MOUNTS, answers, node, view};
+    use crate::plan::operation::Invocation;
+    use crate::run::setup::GlobalOptions;
+
+    fn setup(here: Option<At>) -> Setup {
+        let mut answers = answers();
+        here.into_iter().for_each(|at| answers.nodes[at].ssh = Reach::Local);
+        Setup::new(answers, GlobalOptions { state_dir: Some("/nowhere".into()), ..GlobalOptions::default() }).unwrap()
+    }
+
+    /// The VM runs on the first node, which may be in standby and have the mark of some work.
+    fn status(mark: Option<&str>, standby: bool) -> ClusterStatus {
+        let (mut node, mut view) = (node(GOOD, MOUNTS), view());
+        view.nodes[0].standby = standby;
+        view.resources.iter_mut().filter(|it| it.id == "vm01").for_each(|it| it.nodes = vec!["node1".to_owned()]);
+        node.cluster = Ok(view);
+        let mut peer = node.clone();
+        peer.notes.extend(mark.map(|work| (format!("turn-{work}"), "node1".to_owned())));
+        ClusterStatus::judge(&answers(), [Ok(node), Ok(peer)])
+    }
+
+    #[test]
+    fn an_interrupted_node_comes_first_and_the_one_that_hapair_runs_on_last() {
+        let order = |here, mark, open| Turns::new(&setup(here), &status(mark, false), "update", open, [false; 2]).nodes;
+        assert_eq!(order(None, None, [true; 2]), [At::Second, At::First]);
+        assert_eq!(order(Some(At::Second), None, [true; 2]), [At::First, At::Second]);
+        assert_eq!(order(Some(At::First), Some("update"), [false, true]), [At::First, At::Second]);
+        assert_eq!(order(None, Some("prove"), [false, true]), [At::Second]);
+    }
+
+    #[test]
+    fn only_its_own_standby_is_ended_and_a_turn_is_marked_from_start_to_end() {
+        let setup = setup(None);
+        let plan = |mark: Option<&str>| {
+            let status = status(mark, true);
+            let drain = Invocation::new("node-drain", serde_json::json!({"node": "node1", "peer": "node2", "vms": ""}));
+            let turns = Turns::new(&setup, &status, "update", [true; 2], [false; 2]);
+            turns.plan(At::First, &status, &|_| Operation::load(&setup, &drain)).map(|operation| operation.plan)
+        };
+        for foreign in [None, Some("prove")] {
+            assert!(plan(foreign).unwrap_err().to_string().contains("node1 is in standby"));
+        }
+        let actions = plan(Some("update")).unwrap().steps.remove(0).actions;
+        assert_eq!([actions[0].id.as_str(), &actions[actions.len() - 1].id], ["begin-turn", "end-turn"]);
+    }
+}

@@ -96,6 +96,15 @@ impl Setup {
         if purpose == Purpose::Offline { Ok(first) } else { first.consult(places, purpose, amend) }
     }
 
+    /// Makes up for the comparison with the pair that [`Purpose::Offline`] has left out.
+    ///
+    /// # Errors
+    /// As [`Setup::open`].
+    pub fn compared(self, purpose: Purpose) -> Result<Self> {
+        let places = self.places.clone();
+        self.consult(places, purpose, &|text| Ok(text.to_owned()))
+    }
+
     /// Compares the answers with the last revision of the nodes.
     fn consult(mut self, places: GlobalOptions, purpose: Purpose, amend: Amend<'_>) -> Result<Self> {
         let mut config = self.config()?.clone();
