@@ -247,12 +247,15 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
 
 fn config(args: &OperationArgs, places: GlobalOptions, order: ConfigCommand) -> anyhow::Result<u8> {
     use command::config;
-    // A file that is to be brought up to date also says where the pair is, unless something else does.
-    let source = match (needed(args.answers.clone(), &places, "config"), &order) {
-        (Err(_), ConfigCommand::Export { file }) if args.answers.is_none() && file.is_file() => {
+    let is_named = args.answers.is_some() || !places.hosts.is_empty();
+    let source = match (command::answers_file::find(args.answers.clone(), &places.hosts, "config", |_| ()), &order) {
+        // A file that is to be brought up to date also says where its pair is.
+        (found, ConfigCommand::Export { file })
+            if !is_named && !matches!(found, Ok(Source::ThisNode)) && file.metadata().is_ok_and(|it| it.len() > 0) =>
+        {
             Source::File(file.clone())
         }
-        (source, _) => source?,
+        _ => needed(args.answers.clone(), &places, "config")?,
     };
     match order {
         ConfigCommand::Show { revision, secrets } => {

@@ -236,7 +236,8 @@ mod tests {
 
     #[test]
     fn a_vm_that_is_being_added_or_removed_is_no_news_unless_that_run_has_died() {
-        let missing = Trouble::new("vm-missing", None, "web is in the answers file but not in the CIB".to_owned());
+        let what = "web is in the answers file but not in the CIB".to_owned();
+        let missing = Trouble { name: "vm-missing", what, ..status(true).troubles.remove(0) };
         let lock = |command: &str, age: u64| Held { owner: String::new(), who: crate::run::lock::who(command), age };
         let locks = [
             lock("vm remove web", 5),

@@ -99,9 +99,9 @@ pub fn history(setup: &Setup, format: Format) -> Result<u8> {
         before = Some((revision, settings));
     }
     if format == Format::Json {
-        print_json(&format!("{:#}\n", json!({"revisions": rows})))?
+        print_json(&format!("{:#}\n", json!({"revisions": rows})))?;
     } else {
-        print(&text)?
+        print(&text)?;
     }
     Ok(exit::DONE)
 }

@@ -69,9 +69,9 @@ pub(in crate::command) fn run(setup: &Setup, words: &[&str], options: &Options<'
             shown += line.len();
             let line = String::from_utf8_lossy(line);
             if options.format == Format::Json && line.starts_with('{') {
-                print_json(&line)?
+                print_json(&line)?;
             } else {
-                say(line.trim_end())
+                say(line.trim_end());
             }
         }
         if let Some(code) = state.strip_prefix("ended") {

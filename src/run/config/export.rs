@@ -27,7 +27,7 @@ pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<(
             continue;
         }
         let wanted = name.rsplit(['/', ':']).next().unwrap_or(name).trim_start_matches(['~', '.']);
-        let names = (1..).map(|number| if number == 1 { wanted.to_owned() } else { format!("{wanted}-{number}") });
+        let names = (1..1000).map(|number| if number == 1 { wanted.to_owned() } else { format!("{wanted}-{number}") });
         let is_free = |name: &String| {
             base.join(name) != base.join(path.file_name().unwrap_or_default())
                 && base.join(name).symlink_metadata().is_err()
@@ -75,7 +75,7 @@ pub fn keep_old(path: &Path) -> Result<PathBuf> {
         format!("{}.old{}", path.display(), if number == 1 { String::new() } else { format!("-{number}") })
     };
     let fits = |old: &PathBuf| old.symlink_metadata().is_err() || std::fs::read(old).is_ok_and(|there| there == bytes);
-    let old = (1..).map(|number| PathBuf::from(name(number))).find(fits).context("no file name is free")?;
+    let old = (1..1000).map(|number| PathBuf::from(name(number))).find(fits).context("no file name is free")?;
     atomic::write(&old, &bytes, 0o600).with_context(|| format!("writing {}", old.display()))?;
     Ok(old)
 }

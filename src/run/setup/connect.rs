@@ -41,7 +41,7 @@ impl Setup {
         for (node, way) in self.answers.nodes.iter().zip(&ways) {
             way.as_ref().map_err(|lost| unreachable(&node.name, lost))?;
         }
-        Ok(self.pair(ways, may_write))
+        Ok(self.pair(&ways, may_write))
     }
 
     /// Read-only connections, one of which may be dead: if a node is gone or its host key is not the expected one, every command on it
@@ -58,7 +58,7 @@ impl Setup {
     /// # Errors
     /// When the state folder can't be created.
     pub fn connect_even_one(&self, may_write: bool) -> Result<Pair> {
-        Ok(self.pair(self.ways()?, may_write))
+        Ok(self.pair(&self.ways()?, may_write))
     }
 
     fn ways(&self) -> Result<[Attempt; 2]> {
@@ -67,7 +67,7 @@ impl Setup {
         Ok(At::both(|at| self.way(at)))
     }
 
-    fn pair(&self, ways: [Attempt; 2], may_write: bool) -> Pair {
+    fn pair(&self, ways: &[Attempt; 2], may_write: bool) -> Pair {
         let mut pair = Pair(At::BOTH.map(|at| {
             let transport = ways[at].clone().map_or_else(|lost| Arc::new(lost) as _, |way| guarded(way, may_write));
             Node { name: self.answers.nodes[at].name.clone(), transport }
@@ -106,7 +106,7 @@ impl Setup {
     /// `look` also returns why a node did not answer.
     pub(super) fn look_first<T>(&self, look: impl FnOnce(&Pair) -> (T, [Option<Lost>; 2])) -> Result<T> {
         let ways = self.ways()?;
-        let (found, lost) = look(&self.pair(ways.clone(), false));
+        let (found, lost) = look(&self.pair(&ways, false));
         for (at, (way, lost)) in At::BOTH.into_iter().zip(ways.into_iter().zip(lost)) {
             self.reuse(at, lost.map_or(way, Err));
         }

@@ -11,7 +11,7 @@ use crate::answers::document::{Document, read_named};
 use crate::answers::load::{self, Secrets};
 use crate::answers::settings::Named;
 use crate::answers::{Reach, Secret};
-use crate::node::{At, quote};
+use crate::node::At;
 use crate::run::config::proposal::Stale;
 use crate::run::config::revision::{FileVersion, Revision};
 use crate::run::config::store::Store;
@@ -208,9 +208,11 @@ impl Setup {
         Ok(next)
     }
 
+    /// The command that brings the answers file up to date. The file itself says where the pair is.
     fn export_command(&self) -> String {
-        let file = self.file().map(|file| quote::word(&file.display().to_string()).to_string()).unwrap_or_default();
-        format!("{} {file}", self.command("config export"))
+        // After `--answers`.
+        let options = self.config.iter().flat_map(|config| config.options.iter().skip(1).cloned());
+        super::command_line("config export", &options.collect::<Vec<_>>())
     }
 
     fn refuse_stale(&self, stale: &Stale) -> Failure {
