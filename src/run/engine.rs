@@ -46,6 +46,9 @@ pub trait Locks: Sync {
 
     /// Takes the locks back, and waits for that.
     fn resume(&self) -> Result<(), Failure>;
+
+    /// Instead of that, for a run that ends: gets its last events into the journal, unless it would have to wait.
+    fn resume_journal(&self);
 }
 
 /// Runs plans on a pair.

@@ -205,7 +205,7 @@ fn a_node_that_lacks_revisions_gets_them_and_two_histories_are_never_merged() {
     let last = |node: usize| revisions(&pair, node).pop().unwrap();
     let damages: [&dyn Fn(); 3] =
         [&|| fs::remove_file(last(2)).unwrap(), &|| fs::write(last(1), "{\"format\":1,").unwrap(), &|| {
-            fs::remove_dir_all(pair.root(1).join("etc/hapair/config")).unwrap()
+            fs::remove_dir_all(pair.root(1).join("etc/hapair/config")).unwrap();
         }];
     for damage in damages {
         damage();
@@ -215,7 +215,9 @@ fn a_node_that_lacks_revisions_gets_them_and_two_histories_are_never_merged() {
     }
     // The first node was away with a revision that the second has never got.
     let away = (last(1), fs::read(last(1)).unwrap());
-    [1, 2].into_iter().for_each(|node| fs::remove_file(last(node)).unwrap());
+    for node in [1, 2] {
+        fs::remove_file(last(node)).unwrap();
+    }
     desk.edit("vms: []", MAIL);
     desk.install();
     fs::remove_file(last(1)).unwrap();

@@ -123,6 +123,13 @@ impl Locks for RunLocks<'_> {
         }
         Ok(())
     }
+
+    fn resume_journal(&self) {
+        if !self.log.has_journal() {
+            // The screen has them in any case.
+            let _ = self.log.resume(self.setup);
+        }
+    }
 }
 
 fn failure(error: anyhow::Error) -> Failure {

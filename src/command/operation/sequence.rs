@@ -202,7 +202,9 @@ mod tests {
 
     fn setup(here: Option<At>) -> Setup {
         let mut answers = answers();
-        here.into_iter().for_each(|at| answers.nodes[at].ssh = Reach::Local);
+        if let Some(at) = here {
+            answers.nodes[at].ssh = Reach::Local;
+        }
         Setup::new(answers, GlobalOptions { state_dir: Some("/nowhere".into()), ..GlobalOptions::default() }).unwrap()
     }
 

@@ -80,7 +80,7 @@ impl Engine<'_> {
                 return self.until_satisfied(step, action, at, settle.as_ref());
             };
             locks.pause();
-            self.until_satisfied(step, action, at, settle.as_ref())?;
+            self.until_satisfied(step, action, at, settle.as_ref()).inspect_err(|_| locks.resume_journal())?;
             Ok(locks.resume().map_err(|failure| Failure { resume: Some(self.resume.clone()), ..failure })?)
         };
         match (self.local, instance.reboots()) {
