@@ -1,12 +1,13 @@
 //! The answers as their author wrote them, together with the secrets and small files that they name. Unlike a file, this is complete
 //! on any machine.
 
+use std::ops::Range;
 use std::path::Path;
 
 use anyhow::Result;
 
 use super::load::{self, secret::ENV};
-use super::settings::{Change, Named, Settings};
+use super::settings::{Change, Named, Setting, Settings};
 use super::{MASK, Secret, edit, tree};
 
 /// A text of answers, and what it names.
@@ -47,22 +48,10 @@ impl Document {
 
     /// The text with a mask in place of each secret.
     pub fn masked(&self) -> String {
-        let source = self.text.trim_start_matches('\u{feff}');
-        let Some(root) = tree::parse(source).root else { return String::new() };
-        let mut chars: Vec<char> = source.chars().collect();
-        let mut ranges: Vec<(usize, usize)> = Vec::new();
-        for node in self.settings().iter().filter(|it| it.is_secret).filter_map(|it| edit::at(&root, &it.path)) {
-            // The secret of an alias is at its anchor.
-            let written = tree::Node { at: node.origin.unwrap_or(node.at), ..node.clone() };
-            ranges.push((written.at.start, edit::end(&chars, &written)));
-        }
-        ranges.sort_unstable();
-        ranges.dedup();
-        for (start, end) in ranges.into_iter().rev() {
-            // Without quotes it would be an alias.
-            chars.splice(start..end, format!("'{MASK}'").chars());
-        }
-        chars.into_iter().collect()
+        let settings = self.settings();
+        let places = places(&self.text, settings.iter().filter(|setting| setting.is_secret));
+        // Without quotes it would be an alias.
+        splice(&self.text, places.into_iter().map(|(_, range)| (range, format!("'{MASK}'"))).collect())
     }
 
     /// An edited copy of [`Document::masked`], with the secrets back where the masks are left.
@@ -70,21 +59,20 @@ impl Document {
     /// # Errors
     /// When a mask has moved to a key that had no secret.
     pub fn unmask(&self, edited: &str) -> Result<String> {
-        let (own, mut text) = (self.settings(), edited.to_owned());
-        for masked in Settings::of(edited, &Named::new()).iter().filter(|setting| setting.written == MASK) {
-            // An alias follows its anchor.
-            if edit::find(&text, &masked.path).is_some_and(|node| node.origin.is_some()) {
-                continue;
+        let (own, settings) = (self.settings(), Settings::of(edited, &Named::new()));
+        let (chars, old): (Vec<char>, _) = (self.text.chars().collect(), places(&self.text, own.iter()));
+        let mut secrets = Vec::new();
+        for (key, range) in places(edited, settings.iter().filter(|setting| setting.written == MASK)) {
+            match old.iter().find(|(known, _)| *known == key) {
+                Some((_, written)) => secrets.push((range, chars[written.clone()].iter().collect())),
+                // A new alias of a secret.
+                None if secrets.iter().any(|(anchor, _)| *anchor == range) => {}
+                None => {
+                    anyhow::bail!("`{key}` is {MASK}, which only stands for a secret that is unchanged; give its value")
+                }
             }
-            let Some(secret) = own.get(&masked.key) else {
-                anyhow::bail!(
-                    "`{}` is {MASK}, which only stands for a secret that is unchanged; give its value",
-                    masked.key
-                );
-            };
-            text = edit::set(&text, &masked.path, &secret.written)?;
         }
-        Ok(text)
+        Ok(splice(edited, secrets))
     }
 
     /// The same with the logins of `own`, which are a matter of the machine that hapair runs on. A host key that the pair knows stays: the
@@ -125,6 +113,32 @@ impl Document {
     }
 }
 
+/// The keys of these settings, with the characters that hold their values. That of an alias is after its anchor.
+fn places<'a>(text: &str, settings: impl Iterator<Item = &'a Setting>) -> Vec<(&'a str, Range<usize>)> {
+    let (root, chars): (_, Vec<char>) = (tree::parse(text).root, text.chars().collect());
+    let place = |setting: &'a Setting| {
+        let mut node = edit::at(root.as_ref()?, &setting.path)?.clone();
+        node.at = node.origin.unwrap_or(node.at);
+        if chars.get(node.at.start) == Some(&'&') {
+            let mut rest = (node.at.start..node.at.end).skip_while(|at| !chars[*at].is_whitespace());
+            node.at.start = rest.find(|at| !chars[*at].is_whitespace())?;
+        }
+        Some((setting.key.as_str(), node.at.start..edit::end(&chars, &node)))
+    };
+    settings.filter_map(place).collect()
+}
+
+/// The text with other words in these places.
+fn splice(text: &str, mut words: Vec<(Range<usize>, String)>) -> String {
+    words.sort_by_key(|(range, _)| std::cmp::Reverse(range.start));
+    words.dedup_by_key(|(range, _)| range.start);
+    let mut chars: Vec<char> = text.chars().collect();
+    for (range, word) in words {
+        chars.splice(range, word.chars());
+    }
+    chars.into_iter().collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -149,6 +163,7 @@ mod tests {
         let (before, after) = (own.settings(), back.settings());
         let changed: Vec<String> = before.changes(&after).iter().map(ToString::to_string).collect();
         assert_eq!(changed, ["fencing.node1.user: a -> b"]);
+        assert_eq!(own.unmask(&masked).expect("a text"), TEXT);
         let moved = own.unmask(&masked.replace("webhook", "heartbeat")).expect_err("no such secret");
         assert!(moved.to_string().contains("alerts.heartbeat"), "{moved}");
     }

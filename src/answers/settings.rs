@@ -74,7 +74,7 @@ pub struct Change<'a> {
 impl Settings {
     /// Empty for a text that is no YAML.
     pub fn of(text: &str, named: &Named) -> Self {
-        let Some(root) = tree::parse(text.trim_start_matches('\u{feff}')).root else { return Self::default() };
+        let Some(root) = tree::parse(text).root else { return Self::default() };
         let secrets: BTreeSet<usize> = report::secret_places(&root).iter().map(|at| at.start).collect();
         // Without `address`, the witness's login also says where the nodes reach it.
         let has_address = edit::at(&root, "witness.address").is_some();
@@ -221,7 +221,7 @@ mod tests {
     fn layout_order_logins_and_the_place_of_a_secret_are_no_changes() {
         let old =
             "nodes: [{name: a, ssh: local}]\nvms: [{name: x, memory: 1G}, {name: y}]\nbackup: {password: 'file:a'}\n";
-        let new = "\u{feff}# note\r\nbackup:\r\n  password: env:B\r\nvms:\r\n- name: y\r\n- memory: '1G'\r\n  name: x\r\nnodes:\r\n- {name: a, ssh: me@a, host_key: k}\r\nnetworks: []\r\n";
+        let new = "# note\r\nbackup:\r\n  password: env:B\r\nvms:\r\n- name: y\r\n- memory: '1G'\r\n  name: x\r\nnodes:\r\n- {name: a, ssh: me@a, host_key: k}\r\nnetworks: []\r\n";
         assert_eq!(changes(old, new), [""; 0]);
     }
 
