@@ -143,7 +143,7 @@ part-cuts part-saturation: part-%:
 part-everyday:
 	$(SCENARIO) NAME=everyday LAYOUT=ocfs2
 part-own-configuration:
-	$(SCENARIO) NAME='own-configuration shutdown-during-backup'
+	$(SCENARIO) NAME='own-configuration shutdown-during-backup shutdown-direct'
 part-backups:
 	$(SCENARIO) NAME='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
 part-maintenance:
