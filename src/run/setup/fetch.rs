@@ -1,6 +1,6 @@
 //! Gets the configuration without a file: from this machine, or from the nodes that `--host` names.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Result;
@@ -14,7 +14,7 @@ use crate::node::{At, Cmd, Lost, Output, Transport, host_key};
 use crate::run::config::revision::Revision;
 use crate::run::config::store::{FOLDER, Replica};
 use crate::run::failure::{Failure, refused, unreachable};
-use crate::run::state;
+use crate::run::{atomic, state};
 
 /// A node vouches for the host keys of its peer.
 const PEER_KEYS: &str = r#"ssh-keygen -F "$(sed -n 's/^peer=//p' /var/lib/hapair/record)" -f /root/.ssh/known_hosts"#;
@@ -26,6 +26,8 @@ const NO_CLUSTER: &str = ".hosts";
 pub(super) struct Fetched {
     pub(super) head: Revision,
     replies: Vec<Reply>,
+    /// From the login that the peer of the one `--host` had the last time. Only its connection is used.
+    early: Option<Reply>,
 }
 
 struct Reply {
@@ -49,14 +51,21 @@ impl Fetched {
         }
         let known_hosts = if reaches.is_empty() {
             reaches.push(Reach::Local);
-            std::path::PathBuf::new()
+            PathBuf::new()
         } else {
             all_known_hosts(places)?
         };
+        let named = reaches.len();
+        // A login takes most of a short command's time, so both are made at once.
+        if let [only @ Reach::Ssh { .. }] = &reaches[..] {
+            let last_peer = std::fs::read_to_string(peer_note(places, only)?).ok();
+            reaches.extend(last_peer.and_then(|login| parse(&login).ok()));
+        }
         let replies = At::both(|at| Some(Reply::ask(reaches.get(at.index())?, places, &known_hosts)));
-        let replies: Vec<Reply> = replies.into_iter().flatten().collect();
+        let mut replies: Vec<Reply> = replies.into_iter().flatten().collect();
+        let early = replies.split_off(named).pop();
         match replies.iter().filter_map(|reply| reply.replica.head()).max_by_key(|head| head.number()).cloned() {
-            Some(head) => Ok(Self { head, replies }),
+            Some(head) => Ok(Self { head, replies, early }),
             None => Err(replies.iter().map(Reply::failure).min_by_key(|it| it.exit).expect("one was asked").into()),
         }
     }
@@ -98,6 +107,7 @@ impl Fetched {
 
     /// Passes the connections and the host keys on to the setup.
     pub(super) fn hand_to(self, setup: &Setup) -> Result<()> {
+        let mut early = self.early;
         for reply in self.replies {
             let Some(at) = At::BOTH.into_iter().find(|at| setup.answers.nodes[*at].ssh == reply.reach) else {
                 continue;
@@ -108,6 +118,15 @@ impl Fetched {
                 let all = state::folder(setup.places.state_dir.as_deref(), NO_CLUSTER)?.join("known_hosts");
                 host_key::merge(&all, &peer.known_hosts).map_err(lost)?;
                 host_key::vouch(&peer, &reply.peer_keys).map_err(lost)?;
+                let login = &setup.answers.nodes[at.peer()].ssh;
+                match early.take().filter(|early| early.reach == *login).map(|early| early.attempt) {
+                    // The key of a node that was replaced is known only now.
+                    Some(Err(Lost::HostKey(_))) => {}
+                    Some(attempt) => setup.reuse(at.peer(), attempt),
+                    None => {
+                        atomic::write(&peer_note(&setup.places, &reply.reach)?, login.to_string().as_bytes(), 0o600)?
+                    }
+                }
             }
             setup.reuse(at, reply.attempt);
         }
@@ -163,7 +182,7 @@ impl Reply {
 }
 
 /// One list with the host keys of all pairs that were ever reached from here.
-fn all_known_hosts(places: &GlobalOptions) -> Result<std::path::PathBuf> {
+fn all_known_hosts(places: &GlobalOptions) -> Result<PathBuf> {
     let folder = state::folder(places.state_dir.as_deref(), NO_CLUSTER)?;
     state::make(&folder)?;
     let all = folder.join("known_hosts");
@@ -171,4 +190,9 @@ fn all_known_hosts(places: &GlobalOptions) -> Result<std::path::PathBuf> {
         host_key::merge(&cluster.path().join("known_hosts"), &all)?;
     }
     Ok(all)
+}
+
+/// The file with the login that the peer of this node had the last time.
+fn peer_note(places: &GlobalOptions, node: &Reach) -> Result<PathBuf> {
+    Ok(state::folder(places.state_dir.as_deref(), NO_CLUSTER)?.join(format!("peer-of-{node}")))
 }
