@@ -93,6 +93,8 @@ pub(super) fn prepare(
         "node": name,
         "peer": peer,
         "vms": vms.join(" "),
+        // Only hapair's own agent can move a guest without the cluster.
+        "movable": if setup.answers.storage.layout == Layout::DrbdPerVm { vms.join(" ") } else { String::new() },
         "resync": minors.is_some(),
         "resync_first": minors.is_some() && first,
         "resync_last": minors.is_some() && !first,

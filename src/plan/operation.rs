@@ -99,6 +99,9 @@ struct Script {
     /// The files also define `progress`: see [`super::action::command::Command::progress`].
     #[serde(default)]
     progress: bool,
+    /// The files also define `cancel`: see [`super::action::command::Command::cancel`].
+    #[serde(default)]
+    cancel: bool,
 }
 
 /// An operation's file with its values filled in.
@@ -235,9 +238,12 @@ impl Renderer<'_> {
         if let Some(name) = &given.more_args {
             args.extend(Vec::<String>::deserialize(self.invocation.variable(name)?).context("more_args")?);
         }
-        let [apply, check, progress] =
-            ["apply", "check", "progress"].map(|function| format!("{source}\n{function} \"$@\""));
+        let [apply, check, progress, cancel] =
+            ["apply", "check", "progress", "cancel"].map(|function| format!("{source}\n{function} \"$@\""));
         let mut command = script(self.text(&given.title)?, &apply, &check, &args);
+        if given.cancel {
+            command.cancel = Cmd::write_sh(&cancel, &args).argv;
+        }
         if given.progress {
             command.progress = Cmd::read_sh(&progress, args).argv;
         }

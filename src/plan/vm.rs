@@ -174,7 +174,7 @@ impl VmState<'_> {
         let Some(host) = self.runs_on() else {
             return refuse(format!("{name} is not running"), format!("hapair vm start {name}"));
         };
-        // A move that fails halfway costs the guest a restart.
+        // With OCFS2, a move that fails halfway costs the guest a restart.
         self.refuse_unavailable(to)?;
         self.refuse_full_pool("moved")?;
         self.refuse_unreachable_storage(to)?;

@@ -1,7 +1,8 @@
 usage: hapair node drain NODE
 title: "Drain {{ node }}"
 why: |
-  Puts the node into standby, and waits until its VMs run on the other node. The standby outlasts reboots.
+  Moves the node's VMs to the other node, and puts it into standby, which outlasts reboots. With one mirror
+  per VM, a move that fails or is cancelled ends the drain, and no guest is stopped.
 refused:
   - the other node is down, takes no VMs, or lacks a good copy of a mirror
   - the cluster has no quorum or is in maintenance mode, or a pool is full
@@ -9,6 +10,15 @@ refused:
   - the other node has too little memory for all VMs (--ignore memory-short)
   - the pair has a witness, and the other node lacks its vote (--ignore witness, if the node stays up)
 actions:
+  - on: "{{ node }}"
+    if: movable
+    script:
+      title: "move the VMs to {{ peer }}"
+      files: [locate.sh, migrate.sh, standby.sh, evacuate.sh]
+      args: ["{{ node }}", "{{ peer }}", "{{ movable }}"]
+      timeout: 172800
+      progress: true
+      cancel: true
   - on: "{{ peer }}"
     script:
       title: "put {{ node }} into standby"
@@ -16,7 +26,7 @@ actions:
       args: ["{{ node }}"]
   - on: "{{ peer }}"
     action:
-      node-wait: { for: drained, node: "{{ node }}", limit: 43200 }
+      node-wait: { for: drained, node: "{{ node }}", limit: 172800 }
   - on: "{{ peer }}"
     if: vms
     action:

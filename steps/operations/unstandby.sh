@@ -3,6 +3,7 @@ apply() {
 	for lifetime in forever reboot; do
 		crm_attribute --node "$1" --name standby --lifetime $lifetime --delete || exit 1
 	done
+	crm_attribute --node "$1" --name hapair-drained --lifetime forever --delete
 }
 
 check() {

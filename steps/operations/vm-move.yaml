@@ -1,9 +1,9 @@
 usage: hapair vm move VM NODE
 title: "Move {{ vm }} to {{ node }}"
 why: |
-  Migrates the running VM. It is banned from its node for the time of the move, once Pacemaker's
-  scheduler has confirmed that this would not stop it. With `prefer` and a stickiness below
-  100, the cluster then moves it back to the node that it prefers.
+  Migrates the running VM, once Pacemaker's scheduler has confirmed that it may run there. With one mirror
+  per VM, the guest runs on where it was if that fails, or if you press Ctrl-C. With `prefer` and a stickiness
+  below 100, the cluster then moves it back to the node that it prefers.
 example: { run: "1" }
 refused:
   - the VM is not running
@@ -14,7 +14,8 @@ actions:
   - on: "{{ host }}"
     script:
       title: "move {{ vm }} to {{ node }}"
-      files: [locate.sh, move.sh]
+      files: [locate.sh, migrate.sh, move.sh]
       args: ["{{ vm }}", "{{ node }}", "{{ peer }}", "{{ run }}"]
       timeout: 43200
       progress: true
+      cancel: true

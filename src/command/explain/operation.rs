@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde_json::json;
 
 use super::list;
-use crate::answers::HypervisorKind;
+use crate::answers::{HypervisorKind, Layout};
 use crate::command::node::mirrors_in_standby;
 use crate::pair::lvm::GROUP;
 use crate::plan::PlannedAction;
@@ -19,6 +19,7 @@ pub(super) fn page(setup: &Setup, library: &Library, name: &str) -> Result<Strin
     let variables = json!({
         "vm": vm,
         "vms": vm,
+        "movable": if answers.storage.layout == Layout::DrbdPerVm { vm } else { "" },
         "mirror": mirror(vm),
         "group": GROUP,
         "nodes": names,

@@ -43,6 +43,9 @@ pub struct Command {
     /// Program and arguments of a read that is repeated while `run` runs. It prints the bytes that are done, left, and done per second.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub progress: Vec<String>,
+    /// Program and arguments that make `run` give up without harm; for Ctrl-C.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cancel: Vec<String>,
 }
 
 fn timeout() -> u64 {
@@ -66,6 +69,7 @@ impl Command {
             undo: Vec::new(),
             scope: Scope::Node,
             progress: Vec::new(),
+            cancel: Vec::new(),
         }
     }
 

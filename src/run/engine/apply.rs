@@ -168,6 +168,9 @@ impl Engine<'_> {
         if output.ok() {
             return Ok(());
         }
+        if self.cancel.requested() && matches!(action.on(order.at), Some(Action::Command(it)) if !it.cancel.is_empty()) {
+            return self.interrupted(step);
+        }
         let what = match output.code {
             Output::LATE => format!("the command took longer than {} s and was stopped", order.cmd.timeout.as_secs()),
             127 => "this command does not exist on the node".to_owned(),
@@ -191,15 +194,23 @@ impl Engine<'_> {
         Err(failure.into())
     }
 
-    /// Runs an order, and reports its progress meanwhile if the action can tell.
+    /// Runs an order, and reports its progress meanwhile if the action can tell. Ctrl-C cancels it if the action can do that.
     fn exec_with_progress(&self, step: &PlannedStep, action: &PlannedAction, order: &Order) -> Result<Output, Lost> {
         let node = self.pair.at(order.at);
         let command = match action.on(order.at) {
-            Some(Action::Command(command)) if !command.progress.is_empty() => command,
+            Some(Action::Command(command)) if !(command.progress.is_empty() && command.cancel.is_empty()) => command,
             _ => return node.exec(&order.cmd),
         };
         let (read, next) = (Cmd::read(command.progress.clone()), Mutex::new(Instant::now()));
         let report = |so_far: Duration| {
+            if self.cancel.requested() && !command.cancel.is_empty() {
+                // If this fails, the order goes on to its end.
+                let _ = node.exec(&Cmd::write(command.cancel.clone()));
+                return;
+            }
+            if command.progress.is_empty() {
+                return;
+            }
             let began = Instant::now();
             let Some(mut next) = next.lock().ok().filter(|next| **next <= began) else { return };
             // The order goes on whether or not this works.
