@@ -4,7 +4,7 @@ section: Setting up STONITH device
 why: |
   When a node goes silent, the other one can't know whether it is dead or only cut off. Before it takes over what ran
   there, it must be sure: so it switches the silent node off ("shoot the other node in the head"). Without that both
-  might run the same VM and write to the same disk. One of the two nodes is shot 10 s later than the other, so that they
+  might run the same VM and write to the same disk. The node that runs more VMs is shot later than the other, so that they
   don't shoot each other.
 tutorial: |
   The page uses SSH for fencing. A dead or unplugged node does not answer SSH, as its readers found out (comments 8 and
@@ -257,6 +257,11 @@ actions:
       template: cib/fencing-sbd.xml.tera
     when: { fencing: sbd, messaging: corosync }
 
+  - fencing-delay:
+      device: "{{ fencing.delayed }}"
+      fast: "{{ timing.fast }}"
+      witness: "{{ witness != '' }}"
+    when: { messaging: corosync }
   - fencing-device:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       objects: "{{ fencing.objects }}"

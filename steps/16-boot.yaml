@@ -236,13 +236,13 @@ actions:
       mount: "{{ storage.shared_mount }}"
       skip: "{{ fencing.skip_proof }}"
     when: { messaging: corosync }
-  # Before the cut, which so proves it too.
+  # With what the first proof has measured. Before the cut, which so proves it too.
   - fencing-delay: &delay
       device: "{{ fencing.delayed }}"
       fast: "{{ timing.fast }}"
       witness: "{{ witness != '' }}"
-    when: { messaging: corosync, layout: drbd-per-vm }
-  # When both nodes try to switch each other off, the second goes down: the device of the first waits (templates/cib/fencing-*).
+    when: { timing: fast }
+  # When both nodes try to switch each other off and no VM runs, the second goes down.
   # What the cluster has then done by itself needs no command.
   - fencing-cut:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]

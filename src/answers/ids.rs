@@ -243,6 +243,7 @@ fn of_vm(names: &Names<'_>, vm: &Vm) -> Vec<String> {
     if names.storage.start == Start::Cluster {
         ids.add([format!("fs-before-{name}"), format!("{name}-with-fs")]);
     }
+    ids.add([format!("{name}-meta-priority")]);
     if prefers {
         ids.add([format!("loc-{name}")]);
     }

@@ -58,8 +58,8 @@ impl Answers {
         if self.emulated() { 2 } else { 1 }
     }
 
-    /// Head start of the first node when both try to switch each other off, in seconds (`pcmk_delay_base` of its fencing
-    /// device). It has to cover an election, the start of a fence agent and the switching itself. On a rehearsal's machines
+    /// Head start of one node when both try to switch each other off, in seconds.
+    /// It has to cover an election, the start of a fence agent and the switching itself. On a rehearsal's machines
     /// processes start so slowly that this can take ten seconds, and then both nodes are switched off.
     pub fn fencing_delay(&self) -> u64 {
         match self.lab {

@@ -172,7 +172,7 @@ kinds! {
     "disk-image" => disk_image::DiskImage on Pair;
     /// A fencing device that runs.
     "fencing-device" => fencing_device::FencingDevice on Pair;
-    /// The head start of the first node when both fence.
+    /// The head start of one node when both fence.
     "fencing-delay" => fencing_delay::FencingDelay on Pair;
     /// A watchdog that has reset its node.
     "watchdog-reset" => watchdog_reset::WatchdogReset on Node;

@@ -40,7 +40,7 @@ pub fn hash(xml: &str, salt: &str) -> Result<String, String> {
         match node.tag_name().name() {
             "crm_config" => facts.extend(
                 node.children()
-                    .flat_map(pairs)
+                    .flat_map(|set| set.children().filter(|pair| !is_own(*pair)).filter_map(pair))
                     .filter(|(name, _)| PROPERTIES.contains(name))
                     .map(|(name, value)| format!("property {name}={value}")),
             ),
@@ -138,7 +138,8 @@ pub fn is_of(kept: &str, cib: &str) -> bool {
 /// Whether it is a retry, timeout or delay parameter that comes from hapair's templates and not from the answers. These parameters were
 /// added after the first proofs, and have no influence on which node is switched off.
 fn is_own(pair: Node<'_, '_>) -> bool {
-    const NAMES: [&str; 6] = [
+    const NAMES: [&str; 7] = [
+        "priority-fencing-delay",
         "pcmk_delay_base",
         "pcmk_reboot_retries",
         "pcmk_reboot_timeout",
@@ -153,10 +154,6 @@ fn is_own(pair: Node<'_, '_>) -> bool {
 fn pair<'a>(node: Node<'a, 'a>) -> Option<(&'a str, &'a str)> {
     node.has_tag_name("nvpair")
         .then(|| (node.attribute("name").unwrap_or_default(), node.attribute("value").unwrap_or_default()))
-}
-
-fn pairs<'a>(set: Node<'a, 'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
-    set.children().filter_map(pair)
 }
 
 fn attributes(node: Node<'_, '_>) -> String {
@@ -232,6 +229,8 @@ mod tests {
         let limit =
             "<nvpair id=\"fence-node2-disable_timeout-own\" name=\"disable_timeout\" value=\"false\"/><nvpair id=\"d\"";
         assert!(!changed("<nvpair id=\"d\"", limit), "a proof that was made without it holds");
+        let head_start = |id: &str| format!("<nvpair id=\"{id}\" name=\"priority-fencing-delay\" value=\"9s\"/><nvpair id=\"b\"");
+        assert!(!changed("<nvpair id=\"b\"", &head_start("hapair-head-start-own")) && changed("<nvpair id=\"b\"", &head_start("c")));
         assert!(!changed("<primitive id=\"vm01\" class=\"ocf\" type=\"Xen\"/>", ""));
         assert_ne!(hash(CIB, "i1"), hash(CIB, "i2"));
         assert!(hash("none", "i1").is_err());

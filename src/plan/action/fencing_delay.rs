@@ -1,32 +1,43 @@
-//! With `timing: fast`, the head start of the first node follows from the time that the fencing devices have taken in their proofs.
+//! The head start of the node that runs more VMs, for when both nodes try to switch each other off (`priority-fencing-delay`).
 //!
-//! The value is in a set of its own, which outranks the device's usual one. It says nothing about who is switched off, so a proof holds
-//! with it and without.
+//! Pacemaker adds up the priorities of what runs on each node. A VM counts 10. Where each node has a fencing device of its own, those
+//! count 2 on the first node and 1 on the second: so there is no tie, and a node in standby has nothing. Otherwise the device's own delay
+//! breaks a tie, and the head start has to outlast that.
+//!
+//! The values are in sets of their own. They say nothing about how a node is switched off, so a proof holds with them and without.
 
 use anyhow::{Context as _, Result};
-use roxmltree::Document;
+use roxmltree::{Document, Node};
 use serde::{Deserialize, Serialize};
 
 use super::given::flag;
-use super::{Act, ByHand, Order, ProbeOutputs, State};
+use super::{Act, ByHand, Order, ProbeOutputs, State, says};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::{look, parse};
 
-/// The id of that set.
+/// The id of the set that overrides the device's own delay.
 pub const SET: &str = "hapair-fencing-delay";
+/// The id of the set with the head start.
+const HEAD_START: &str = "hapair-head-start";
 /// Seconds on top of the device's time: the node with the head start may first have to elect itself controller, and to wait for the
 /// device's monitor.
 const MARGIN: u64 = 4;
 /// By how many seconds the delay may be longer than it need be. Each update measures again, and never gets quite the same.
 const SLACK: u64 = 5;
 
-/// The delay of the device that switches the first node off.
+/// Who shoots first.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FencingDelay {
-    /// Its id; empty if the method has no such device.
+    /// The id of the device that switches the first node off; empty if the method has no such device.
     pub device: String,
-    /// `false`: the usual delay.
+    /// The same for the second node.
+    #[serde(default = "second_device")]
+    pub second_device: String,
+    /// Seconds of head start, unless they are measured.
+    #[serde(default = "usual")]
+    pub usual: String,
+    /// The head start follows from the time that the devices have taken in their proofs.
     #[serde(deserialize_with = "flag")]
     pub fast: bool,
     /// With a witness only one node has quorum, and only that one fences.
@@ -34,32 +45,68 @@ pub struct FencingDelay {
     pub witness: bool,
 }
 
+fn second_device() -> String {
+    "{{ fencing.second_device }}".to_owned()
+}
+
+fn usual() -> String {
+    "{{ fencing_delay }}".to_owned()
+}
+
+fn by_id<'a, 'input>(cib: &'a Document<'input>, id: &str) -> Option<Node<'a, 'input>> {
+    cib.descendants().find(|node| node.attribute("id") == Some(id))
+}
+
+fn value(cib: &Document<'_>, id: &str) -> Option<u64> {
+    by_id(cib, id)?.attribute("value")?.trim_end_matches('s').parse().ok()
+}
+
+/// The device whose delay is overridden.
+fn overridden<'a>(cib: &'a Document<'_>) -> Option<&'a str> {
+    by_id(cib, SET)?.parent()?.attribute("id")
+}
+
 impl FencingDelay {
-    /// The delay that it should have, and the shortest one that will do; `None`: the usual one.
-    fn wanted(&self, seen: &ProbeOutputs<'_>) -> Option<(u64, u64)> {
-        if !self.fast || self.device.is_empty() {
-            return None;
-        }
-        if self.witness {
-            return Some((0, 0));
-        }
+    /// The head start that it should have, and those that will do.
+    fn wanted(&self, seen: &ProbeOutputs<'_>) -> (u64, std::ops::RangeInclusive<u64>) {
+        let usual: u64 = self.usual.parse().unwrap_or_default();
         let proofs = At::BOTH.into_iter().flat_map(|at| parse(seen.get(at, 1)).proofs.into_values());
         // A device whose proof has no time may be the slower one.
         let times: Option<Vec<u64>> = proofs.map(|proof| proof.device_seconds).collect();
-        let slowest = times?.into_iter().max()?;
-        Some((slowest + MARGIN, slowest + MARGIN / 2))
+        let exactly = |seconds: u64| (seconds, seconds..=seconds);
+        match times.and_then(|times| times.into_iter().max()).filter(|_| self.fast) {
+            _ if self.witness => exactly(0),
+            _ if self.device.is_empty() => exactly(2 * usual),
+            Some(slowest) => (slowest + MARGIN, slowest + MARGIN / 2..=slowest + MARGIN + SLACK),
+            None => exactly(usual),
+        }
     }
-}
 
-fn current(cib: &str) -> Option<u64> {
-    let document = Document::parse(cib).ok()?;
-    let set = document.descendants().find(|node| node.attribute("id") == Some(SET))?;
-    set.first_element_child()?.attribute("value")?.trim_end_matches('s').parse().ok()
+    /// Each device with its priority. It runs on the peer of the node that it switches off.
+    fn priorities(&self) -> impl Iterator<Item = (&str, u64)> {
+        [(self.device.as_str(), 1), (self.second_device.as_str(), 2)].into_iter().filter(|(id, _)| !id.is_empty())
+    }
+
+    fn objects(&self, seconds: u64) -> String {
+        let device = |(id, priority): (&str, u64)| {
+            let no_delay = format!(
+                r#"<instance_attributes id="{SET}" score="1"><nvpair id="{SET}-own" name="pcmk_delay_base" value="0s"/></instance_attributes>"#
+            );
+            format!(
+                r#"<primitive id="{id}">{}<meta_attributes id="{id}-tie"><nvpair id="{id}-tie-priority" name="priority" value="{priority}"/></meta_attributes></primitive>"#,
+                if id == self.device { no_delay.as_str() } else { "" }
+            )
+        };
+        format!(
+            r#"<configuration><crm_config><cluster_property_set id="{HEAD_START}"><nvpair id="{HEAD_START}-own" name="priority-fencing-delay" value="{seconds}s"/></cluster_property_set></crm_config><resources>{}</resources></configuration>"#,
+            self.priorities().map(device).collect::<String>()
+        )
+    }
 }
 
 impl Act for FencingDelay {
     fn title(&self) -> String {
-        "set the head start of the first node when both fence".to_owned()
+        "give the node with more VMs a head start when both fence".to_owned()
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
@@ -67,72 +114,87 @@ impl Act for FencingDelay {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let Some((_, cib)) = seen.first_ok(0) else {
-            return if self.fast {
-                State::Unknown("the cluster is not running yet".to_owned())
-            } else {
-                State::Satisfied
-            };
+        let text = seen.first_ok(0).map(|(_, cib)| cib.text()).unwrap_or_default();
+        let Ok(cib) = Document::parse(&text) else {
+            return State::Unknown("the cluster is not running yet".to_owned());
         };
-        match (current(&cib.text()), self.wanted(seen)) {
-            (None, None) | (Some(0), Some((0, _))) => State::Satisfied,
-            (Some(now), Some((best @ 1.., least))) if (least..=best + SLACK).contains(&now) => State::Satisfied,
-            (_, None) => State::drift(format!("{}: the usual one", self.title())),
-            (_, Some((best, _))) => State::drift(format!("{}: {best} s", self.title())),
+        let (best, enough) = self.wanted(seen);
+        let has_head_start = value(&cib, &format!("{HEAD_START}-own")).is_some_and(|now| enough.contains(&now));
+        let has_no_tie = self.priorities().all(|(id, priority)| value(&cib, &format!("{id}-tie-priority")) == Some(priority));
+        let has_no_delay = overridden(&cib).unwrap_or_default() == self.device
+            && value(&cib, &format!("{SET}-own")).unwrap_or_default() == 0;
+        if has_head_start && has_no_tie && has_no_delay {
+            State::Satisfied
+        } else {
+            State::drift(format!("{}: {best} s", self.title()))
         }
     }
 
-    /// By hand nothing is measured, and the usual delay stays.
-    fn by_hand(&self, _at: At) -> Result<ByHand> {
-        Ok(ByHand::default())
+    /// By hand nothing is measured.
+    fn by_hand(&self, at: At) -> Result<ByHand> {
+        ByHand::when(self, at, [vec![says("<configuration/>"), says("")], vec![says(""), says("")]], Vec::new())
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let (at, _) = seen.first_ok(0).context("the cluster does not answer")?;
-        let Some((seconds, _)) = self.wanted(seen) else {
-            let set = format!("//instance_attributes[@id='{SET}']");
-            return Ok(vec![Order::new(at, Cmd::write(["cibadmin", "-D", "--xpath", &set]))]);
-        };
-        let xml = format!(
-            r#"<primitive id="{}"><instance_attributes id="{SET}" score="1"><nvpair id="{SET}-own" name="pcmk_delay_base" value="{seconds}s"/></instance_attributes></primitive>"#,
-            self.device
-        );
-        Ok(vec![Order::new(at, Cmd::write(["cibadmin", "-M", "-o", "resources", "--xml-text", &xml]))])
+        let (at, cib) = seen.first_ok(0).context("the cluster does not answer")?;
+        let text = cib.text();
+        let mut commands = Vec::new();
+        // The device of an earlier method.
+        if overridden(&Document::parse(&text)?).is_some_and(|device| device != self.device) {
+            commands.push(Cmd::write(["cibadmin", "-D", "--xpath", &format!("//instance_attributes[@id='{SET}']")]));
+        }
+        let load = Cmd::write(["cibadmin", "-M", "-c", "-o", "configuration", "--xml-pipe"]);
+        commands.push(load.stdin(self.objects(self.wanted(seen).0)));
+        Ok(commands.into_iter().map(|cmd| Order::new(at, cmd)).collect())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::action::says;
 
-    fn judge(fast: bool, witness: bool, set: Option<u64>, proofs: &[&str]) -> String {
-        let set = set.map(|seconds| format!(r#"<s id="{SET}"><nvpair value="{seconds}s"/></s>"#)).unwrap_or_default();
+    fn delay(fast: bool, witness: bool) -> FencingDelay {
+        let [device, second_device, usual] = ["fence-node1", "fence-node2", "10"].map(str::to_owned);
+        FencingDelay { device, second_device, usual, fast, witness }
+    }
+
+    fn judge(delay: &FencingDelay, cib: &str, proofs: &[&str]) -> String {
         let record = |(number, seconds): (usize, &&str)| {
             let fields = format!(
                 "victim= by= method= date= old-boot= new-boot= configuration= seconds=23 device-seconds={seconds}"
             );
             fields.split(' ').map(|field| format!("fencing-node{number}.proved {field}\n")).collect::<String>()
         };
-        let outputs = [says(format!("<c>{set}</c>")), says(proofs.iter().enumerate().map(record).collect::<String>())];
+        let outputs = [says(cib), says(proofs.iter().enumerate().map(record).collect::<String>())];
         let seen = ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING };
-        match (FencingDelay { device: "fence-node1".to_owned(), fast, witness }).judge(At::First, &seen) {
+        match delay.judge(At::First, &seen) {
             State::Drift(change) => change.summary.rsplit(": ").next().unwrap_or_default().to_owned(),
             state => format!("{state:?}"),
         }
     }
 
     #[test]
-    fn the_delay_outlasts_the_slowest_device_and_ignores_small_differences() {
-        assert_eq!(judge(true, false, None, &["2"]), "6 s");
-        assert_eq!(judge(true, false, Some(6), &["2", ""]), "the usual one");
-        assert_eq!(judge(true, false, Some(6), &["2", "12"]), "16 s");
-        assert_eq!(judge(true, false, Some(6), &["4", "1"]), "Satisfied");
-        assert_eq!(judge(true, false, None, &["", ""]), "Satisfied");
-        assert_eq!(judge(true, true, Some(6), &["2"]), "0 s");
+    fn the_head_start_outlasts_the_slowest_device_and_ignores_small_differences() {
+        let (fast, six) = (delay(true, false), delay(true, false).objects(6));
+        assert_eq!(judge(&fast, "<c/>", &["2"]), "6 s");
+        assert_eq!(judge(&fast, &six, &["2", ""]), "10 s");
+        assert_eq!(judge(&fast, &six, &["2", "12"]), "16 s");
+        assert_eq!(judge(&fast, &six, &["4", "1"]), "Satisfied");
+        assert_eq!(judge(&delay(true, true), &six, &["2"]), "0 s");
         // The witness is gone, or the pair is patient again.
-        assert_eq!(judge(true, false, Some(0), &["2"]), "6 s");
-        assert_eq!(judge(true, false, Some(0), &[]), "the usual one");
-        assert_eq!(judge(false, false, Some(6), &["2"]), "the usual one");
+        assert_eq!(judge(&fast, &fast.objects(0), &["2"]), "6 s");
+        assert_eq!(judge(&delay(false, false), &six, &["2"]), "10 s");
+    }
+
+    #[test]
+    fn a_tie_is_always_broken() {
+        let (patient, ten) = (delay(false, false), delay(false, false).objects(10));
+        assert_eq!(judge(&patient, &ten, &[]), "Satisfied");
+        // A device that was replaced, the delay of an earlier release, and another method.
+        for (from, to) in [("fence-node2-tie-priority", "x"), ("\"0s\"", "\"6s\""), ("\"fence-node1\"", "\"fence-1-node1\"")] {
+            assert_eq!(judge(&patient, &ten.replace(from, to), &[]), "10 s", "{from}");
+        }
+        let sbd = FencingDelay { device: String::new(), second_device: String::new(), ..patient };
+        assert_eq!([judge(&sbd, &ten, &[]), judge(&sbd, &sbd.objects(20), &[])], ["20 s", "Satisfied"]);
     }
 }

@@ -18,6 +18,7 @@ pub(super) fn variables(answers: &Answers) -> Value {
     variables["replace"] = json!(fencing.replace);
     variables["self_reset"] = json!(fencing.method.watchdog().unwrap_or_default());
     variables["delayed"] = json!(object::delayed(&fencing.method, nodes[0]).unwrap_or_default());
+    variables["second_device"] = json!(object::delayed(&fencing.method, nodes[1]).unwrap_or_default());
     let all = At::BOTH.map(|at| bmcs(&fencing.method, at));
     let addresses = all.iter().filter_map(Value::as_array).flatten().filter_map(|bmc| bmc["address"].as_str());
     variables["bmc_addresses"] = json!(addresses.collect::<Vec<_>>().join(" "));

@@ -44,7 +44,7 @@ impl Trial {
             }
             return wrong(format!(
                 "with the cluster link cut both nodes were switched off: {shooter} and {name} have shot each other. Either the \
-                 delay of one of their fencing devices (pcmk_delay_base) is missing or too short for these machines, or the \
+                 head start of one of them (priority-fencing-delay) is missing or too short for these machines, or the \
                  devices are mixed up"
             ));
         }
