@@ -46,6 +46,11 @@ actions:
   - witness-certificate: *witness
     when: *set
   - file:
+      path: &heuristics /usr/local/sbin/hapair-runs-vms
+      template: corosync/heuristics.tera
+      mode: "0755"
+    when: *set
+  - file:
       path: &unit /etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf
       template: boot/witness.conf.tera
     when: *set
@@ -64,6 +69,7 @@ actions:
         - -c
         - 'systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice/net/* "$@" && systemctl daemon-reload'
         - sh
+        - *heuristics
         - *wait
         - *unit
       unless: [test, "!", -e, *unit]

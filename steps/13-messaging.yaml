@@ -72,16 +72,17 @@ actions:
         - -c
         - |
           pidof corosync >/dev/null || exit 0
-          live=$(corosync-cmapctl totem.cluster_name nodelist. totem.token quorum.device.net.host) || exit 0
+          live=$(corosync-cmapctl totem.cluster_name nodelist. totem.token quorum.device.net.host quorum.device.heuristics.mode) || exit 0
           words() { live=" $* "; }
           set -f
           words $live
-          token= host=
+          token= host= heuristics=
           while read -r key value _; do
-              case $key in token:) token=$value ;; host:) host=$value ;; esac
+              case $key in token:) token=$value ;; host:) host=$value ;; heuristics) heuristics=yes ;; esac
           done <"$1"
           case $live in *" totem.token (u32) = $token "*) ;; *) [ -z "$token" ] || exit 1 ;; esac
           case $live in *" quorum.device.net.host (str) = $host "*) ;; *" quorum.device."*) exit 1 ;; *) [ -z "$host" ] || exit 1 ;; esac
+          case $live in *" quorum.device.heuristics.mode "*) ;; *) [ -z "$heuristics" ] || exit 1 ;; esac
           shift
           for address; do
               case $live in *" = $address "*) ;; *) [ -z "$address" ] || exit 1 ;; esac
