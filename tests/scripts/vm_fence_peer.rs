@@ -25,6 +25,7 @@ here=${0%/*}/..
 case "$*" in
 *--node=node2*) [ -e "$here/answers" ] ;;
 *node_state*) cat "$here/state" ;;
+*resources) cat "$here/resources" ;;
 -Q*) cat "$here/constraints" ;;
 -C*) [ ! -s "$here/constraints" ] || exit 108; printf '%s\n' "$5" >"$here/constraints" ;;
 -D*) : >"$here/constraints" ;;
@@ -74,10 +75,14 @@ impl Node {
 
     /// `None`: it was waiting still when it had looked three times.
     fn handler(&self, verb: &str) -> Option<i32> {
+        self.handler_of("web", "1", verb)
+    }
+
+    fn handler_of(&self, vm: &str, minor: &str, verb: &str) -> Option<i32> {
         let status = Command::new(self.0.path().join("fence-peer"))
             .args(verb.split_whitespace())
             .env("PATH", format!("{}:/usr/bin:/bin", self.0.path().join("bin").display()))
-            .envs([("DRBD_RESOURCE", "vm-web"), ("DRBD_MINOR", "1")])
+            .envs([("DRBD_RESOURCE", format!("vm-{vm}").as_str()), ("DRBD_MINOR", minor)])
             .stdin(Stdio::null())
             .status()
             .unwrap();
@@ -165,4 +170,35 @@ fn an_old_copy_is_never_written() {
     fs::write(node.0.path().join("constraints"), barred).unwrap();
     assert_eq!(node.peer(away, "down", false).handler(""), NO);
     assert_eq!((node.handler("unfence"), node.constraints().as_str()), (Some(0), barred));
+}
+
+#[test]
+fn one_verdict_serves_every_mirror_that_would_ask() {
+    let [there, away] = GENERATIONS[0];
+    for (peer, expected, code, banned) in [(away, "down", OFF, "db mail web"), (there, "member", OUTDATED, "db web")] {
+        let node = Node::new("UpToDate");
+        let write = |name: &str, text: &str| fs::write(node.0.path().join(name), text).unwrap();
+        let mirrors = [
+            ("web", "WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown"),
+            ("db", "WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown"),
+            ("mail", "WFConnection ro:Secondary/Unknown ds:UpToDate/DUnknown"),
+            ("doubtful", "WFConnection ro:Secondary/Unknown ds:Consistent/DUnknown"),
+            ("linked", "Connected ro:Primary/Secondary ds:UpToDate/UpToDate"),
+            ("undefined", "WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown"),
+        ];
+        let mut proc = String::new();
+        for (minor, (name, state)) in (1..).zip(mirrors) {
+            write(&format!("vm-{name}.res"), &format!("device /dev/drbd{minor} minor {minor};\n"));
+            proc.push_str(&format!(" {minor}: cs:{state} C r-----\n"));
+        }
+        write("drbd", &proc);
+        write("resources", &mirrors[..5].iter().map(|(name, _)| format!("<primitive id=\"{name}\">")).collect::<String>());
+        assert_eq!(node.peer(peer, expected, code == OUTDATED).handler(""), code);
+        let constraints = node.constraints();
+        let vms: Vec<&str> = constraints.split("rsc=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
+        assert_eq!(vms.join(" "), banned);
+        // Without a word from the cluster, but only once.
+        executable::write(&node.0.path().join("bin/cibadmin"), "#!/bin/sh\nexit 102\n");
+        assert_eq!([node.handler_of("db", "2", ""), node.handler_of("db", "2", "")], [code, None]);
+    }
 }
