@@ -1,6 +1,7 @@
 //! A node's network configuration, and the same with a bridge in it. Whatever is not fully understood is refused: a wrong guess would cut
 //! the node off.
 
+mod hook;
 mod ifupdown;
 mod netplan;
 mod networkd;
@@ -55,6 +56,13 @@ pub struct Edit {
 
 /// Why hapair leaves it alone, and what to do instead.
 pub type Problem = (String, String);
+
+/// A VLAN that a node has, or has in its files.
+struct Vlan {
+    name: String,
+    id: u16,
+    parent: String,
+}
 
 /// What a node reports about one network.
 #[derive(Debug, Clone, Default)]
@@ -119,6 +127,7 @@ impl Configuration {
     /// When the node can't have this bridge, or hapair can't safely write it.
     pub fn edit(&self, network: &Network) -> Result<Edit, Problem> {
         self.refuse_links(network)?;
+        self.refuse_second_vlan(network)?;
         let Network { bridge, interface, .. } = network;
         if self.get("network-manager").is_some() {
             let what = format!("{interface} is managed by NetworkManager, which hapair does not configure");
@@ -171,6 +180,23 @@ impl Configuration {
             ),
             _ => Ok(()),
         }
+    }
+
+    /// The kernel allows one device for each VLAN of an interface.
+    fn refuse_second_vlan(&self, network: &Network) -> Result<(), Problem> {
+        let live = self.all("vlan").into_iter().filter_map(|line| match line.split(' ').collect::<Vec<_>>()[..] {
+            [name, id, parent] => Some(Vlan { name: name.to_owned(), id: id.parse().ok()?, parent: parent.to_owned() }),
+            _ => None,
+        });
+        let is_same = |vlan: &Vlan| Some(vlan.id) == network.vlan && vlan.parent == network.interface;
+        let mut all = live.chain(ifupdown::vlans(self)).chain(netplan::vlans(self));
+        let Some(Vlan { name, id, parent }) = all.find(|vlan| is_same(vlan) && vlan.name != network.port()) else {
+            return Ok(());
+        };
+        Err((
+            format!("VLAN {id} on {parent} is the interface {name} already"),
+            format!("write `interface: {name}` for this network, without `vlan`"),
+        ))
     }
 
     /// The manager that configures the interface, or else the one that the node uses for the others.

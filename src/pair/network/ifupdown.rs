@@ -1,6 +1,7 @@
 //! A bridge in interfaces(5). Comments and all other stanzas stay as they are.
 
-use super::{Configuration, Files, appended};
+use super::hook::Hook;
+use super::{Configuration, Files, Vlan, appended};
 use crate::answers::Network;
 
 const MAIN: &str = "/etc/network/interfaces";
@@ -22,8 +23,14 @@ const MOVED: &[&str] = &[
     "dad-interval",
 ];
 
-/// Options of the link itself, which stay with the port, beside `bond-*`.
-const KEPT: &[&str] = &["mtu", "hwaddress", "slaves", "vlan-raw-device", "vlan-id"];
+/// Options of the link itself, which stay with the port.
+const KEPT: &[&str] = &["mtu", "hwaddress", "slaves", "vlan-raw-device", "vlan-id", "driver-message-level"];
+
+/// The same by their start: those of ifenslave and ethtool.
+const KEPT_FAMILIES: &[&str] = &["bond-", "offload-", "ethernet-", "hardware-", "link-"];
+
+/// Options that are commands.
+const HOOKS: &[&str] = &["pre-up", "up", "post-up", "pre-down", "down", "post-down"];
 
 /// Words that end a stanza, beside `allow-*`.
 const KEYWORDS: &[&str] =
@@ -31,6 +38,7 @@ const KEYWORDS: &[&str] =
 
 /// A line with its continuations.
 struct Line<'a> {
+    number: usize,
     text: &'a str,
     words: Vec<&'a str>,
 }
@@ -46,6 +54,19 @@ impl Line<'_> {
         KEYWORDS.contains(&key.as_str()) || key.starts_with("allow-")
     }
 
+    /// What it does to `port`, if it is a command. `is_own`: it stands in that port's stanza.
+    fn hook(&self, port: &str, is_own: bool) -> Option<Hook> {
+        HOOKS.contains(&self.key().as_str()).then(|| Hook::of(&self.words[1..], port, is_own))
+    }
+
+    fn stranded(&self, port: &str, bridge: &str) -> String {
+        format!(
+            "line {}: this `{}` names {port}, whose addresses and traffic go to {bridge}; make it name {bridge} if it is about those",
+            self.number,
+            self.key()
+        )
+    }
+
     /// The interface, if this begins its stanza.
     fn iface(&self) -> Option<&str> {
         self.words.get(1).copied().filter(|_| self.key() == "iface")
@@ -54,12 +75,13 @@ impl Line<'_> {
 
 fn lines(text: &str) -> Vec<Line<'_>> {
     let (mut found, mut start, mut end) = (Vec::new(), 0, 0);
-    for line in text.split_inclusive('\n') {
+    let mut number = 1;
+    for (index, line) in text.split_inclusive('\n').enumerate() {
         end += line.len();
         if !line.trim_end().ends_with('\\') || line.trim_start().starts_with('#') || end == text.len() {
             let text = &text[start..end];
-            found.push(Line { text, words: text.split_whitespace().filter(|word| *word != "\\").collect() });
-            start = end;
+            found.push(Line { number, text, words: text.split_whitespace().filter(|word| *word != "\\").collect() });
+            (start, number) = (end, index + 2);
         }
     }
     found
@@ -69,6 +91,39 @@ fn lines(text: &str) -> Vec<Line<'_>> {
 pub(super) fn interfaces(node: &Configuration) -> Vec<String> {
     let all = node.files_of("ifupdown").into_iter().flat_map(|(_, text)| lines(text));
     all.filter_map(|line| line.iface().map(str::to_owned)).filter(|name| name != "lo").collect()
+}
+
+/// The VLANs whose parent is named by an option.
+pub(super) fn vlans(node: &Configuration) -> Vec<Vlan> {
+    let vlan = |stanza: &[Line<'_>]| {
+        let name = stanza[0].iface()?;
+        let option = |key: &str| stanza.iter().find(|line| line.key() == key)?.words.get(1).copied();
+        let id = option("vlan-id").or_else(|| name.rsplit(|c: char| !c.is_ascii_digit()).next())?.parse().ok()?;
+        Some(Vlan { name: name.to_owned(), id, parent: option("vlan-raw-device")?.to_owned() })
+    };
+    let of_file = |(_, text): (&str, &str)| {
+        lines(text).chunk_by(|_, next| !next.ends_stanza()).filter_map(vlan).collect::<Vec<_>>()
+    };
+    node.files_of("ifupdown").into_iter().flat_map(of_file).collect()
+}
+
+/// A command that stays where it is must not depend on what the port loses.
+fn refuse_stranded_hooks(node: &Configuration, network: &Network) -> Result<(), String> {
+    let port = network.port();
+    for (path, text) in node.files_of("ifupdown") {
+        for stanza in lines(text).chunk_by(|_, next| !next.ends_stanza()) {
+            let is_own = stanza[0].iface() == Some(&port);
+            let moves_routes = is_own && stanza[0].words.get(3) != Some(&"manual");
+            let is_stranded = |line: &&Line<'_>| match line.hook(&port, is_own) {
+                Some(Hook::Route { names_port: true }) => !moves_routes,
+                hook => hook == Some(Hook::Unknown),
+            };
+            if let Some(line) = stanza.iter().find(is_stranded) {
+                return Err(format!("in {path}, {}", line.stranded(&port, &network.bridge)));
+            }
+        }
+    }
+    Ok(())
 }
 
 fn bridge_options(network: &Network) -> String {
@@ -112,6 +167,7 @@ pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, Str
             files.insert(path.to_owned(), text);
         }
     }
+    refuse_stranded_hooks(node, network)?;
     if !files.is_empty() {
         return Ok(files);
     }
@@ -147,10 +203,24 @@ fn readdressed(lines: &[Line<'_>], network: &Network, mut first: bool) -> Result
         let (mut kept, mut moved) = (String::new(), String::new());
         for line in &stanza[1..] {
             let (key, own) = (line.key(), format!("{}\n", line.text.trim_end()));
-            let is_kept = KEPT.contains(&key.as_str()) || key.starts_with("bond-");
+            match line.hook(&port, true) {
+                Some(Hook::Route { .. }) => {
+                    moved.push_str(&super::hook::renamed(&own, &port, bridge));
+                    continue;
+                }
+                Some(_) => {
+                    kept.push_str(&own);
+                    continue;
+                }
+                None => {}
+            }
+            let is_kept = KEPT.contains(&key.as_str()) || KEPT_FAMILIES.iter().any(|start| key.starts_with(start));
             let is_moved = key.is_empty() || MOVED.contains(&key.as_str()) || key.starts_with("dns-");
             if !is_kept && !is_moved {
-                return Err(format!("hapair can't tell whether `{key}` belongs to {port} or to its address"));
+                return Err(format!(
+                    "line {}: hapair can't tell whether `{key}` belongs to {port} or to its address",
+                    line.number
+                ));
             }
             if is_kept {
                 kept.push_str(&own);

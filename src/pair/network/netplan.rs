@@ -3,7 +3,7 @@
 
 use serde_yaml::{Mapping, Value};
 
-use super::{Configuration, Files};
+use super::{Configuration, Files, Vlan};
 use crate::answers::Network;
 
 /// Keys that go to the bridge.
@@ -22,7 +22,7 @@ const MOVED: &[&str] = &[
     "dhcp6",
 ];
 
-/// Keys that stay with the port.
+/// Keys that stay with the port, beside `*-offload`.
 const KEPT: &[&str] = &[
     "match",
     "set-name",
@@ -64,18 +64,27 @@ pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, Str
         }
         documents.push((path.to_owned(), document));
     }
-    let (own, parent) = (find(&documents, &port)?, find(&documents, interface)?);
+    let parent = find(&documents, interface, Some(node.mac()))?;
+    let own = if vlan.is_some() { find(&documents, &port, None)? } else { parent.clone() };
     let mut moved = Mapping::new();
     let (index, id) = if let Some((index, group, id)) = own {
         let (path, document) = &mut documents[index];
         if let Some(keys) = document["network"][group][id.as_str()].as_mapping_mut() {
             moved = take_addresses(keys, &port).map_err(|why| format!("in {path}, {why}"))?;
+            // The bridge will have the same MAC address.
+            if !keys.contains_key("set-name")
+                && let Some(matched) = keys.get_mut("match").and_then(Value::as_mapping_mut)
+                && !matched.contains_key("name")
+            {
+                matched.insert("name".into(), port.as_str().into());
+            }
         }
         (index, id)
     } else if node.get("port-file").is_some() || node.get("interface-file").is_some() && parent.is_none() {
         return Err(format!("{interface} is configured by a `match` that does not name it"));
     } else {
-        documents.push((format!("/etc/netplan/90-hapair-{bridge}.yaml"), yaml("network: {version: 2}")));
+        let path = new_file(bridge, parent.as_ref().map_or("", |(index, ..)| &documents[*index].0));
+        documents.push((path, yaml("network: {version: 2}")));
         let index = documents.len() - 1;
         let network = &mut documents[index].1["network"];
         if parent.is_none() {
@@ -110,11 +119,39 @@ pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, Str
     Ok(Files::from([(path.clone(), head + &text)]))
 }
 
+/// netplan reads the files in the order of their names, and has to know a VLAN's parent by then.
+fn new_file(bridge: &str, parent_file: &str) -> String {
+    let (usual, parent) = (format!("90-hapair-{bridge}.yaml"), parent_file.rsplit('/').next().unwrap_or_default());
+    if parent < usual.as_str() {
+        return format!("/etc/netplan/{usual}");
+    }
+    format!("/etc/netplan/{}_hapair-{bridge}.yaml", parent.trim_end_matches(".yaml"))
+}
+
+/// Those of the files that can be read.
+pub(super) fn vlans(node: &Configuration) -> Vec<Vlan> {
+    let documents: Vec<Value> = node.files_of("netplan").into_iter().map(|(_, text)| yaml(text)).collect();
+    let vlan = |(name, keys): (&Value, &Value)| {
+        let link = keys["link"].as_str()?;
+        let cards = documents.iter().map(|document| &document["network"]["ethernets"][link]);
+        let parent = cards.flat_map(|card| [&card["set-name"], &card["match"]["name"]]).find_map(Value::as_str);
+        let id = keys["id"].as_u64()?.try_into().ok()?;
+        Some(Vlan { name: name.as_str()?.to_owned(), id, parent: parent.unwrap_or(link).to_owned() })
+    };
+    documents
+        .iter()
+        .filter_map(|document| document["network"]["vlans"].as_mapping())
+        .flatten()
+        .filter_map(vlan)
+        .collect()
+}
+
 fn yaml(literal: &str) -> Value {
     serde_yaml::from_str(literal).unwrap_or_default()
 }
 
-fn find(documents: &[(String, Value)], name: &str) -> Result<Option<Place>, String> {
+/// By its name, or by its MAC address if its `match` has no name.
+fn find(documents: &[(String, Value)], name: &str, mac: Option<&str>) -> Result<Option<Place>, String> {
     let mut found: Vec<Place> = Vec::new();
     for (index, (path, document)) in documents.iter().enumerate() {
         let bridges = &document["network"]["bridges"];
@@ -124,7 +161,10 @@ fn find(documents: &[(String, Value)], name: &str) -> Result<Option<Place>, Stri
         for group in GROUPS {
             for (id, keys) in document["network"][group].as_mapping().into_iter().flatten() {
                 let names = [&keys["set-name"], &keys["match"]["name"], id];
-                if names.into_iter().find_map(Value::as_str) == Some(name) {
+                let has_mac =
+                    mac.zip(keys["match"]["macaddress"].as_str()).is_some_and(|(a, b)| a.eq_ignore_ascii_case(b));
+                let is_unnamed = names[..2].iter().all(|name| name.is_null());
+                if has_mac && is_unnamed || names.into_iter().find_map(Value::as_str) == Some(name) {
                     found.push((index, group, id.as_str().unwrap_or_default().to_owned()));
                 }
             }
@@ -149,7 +189,8 @@ fn take_addresses(keys: &mut Mapping, port: &str) -> Result<Mapping, String> {
         if ["dhcp4", "dhcp6"].contains(&name.as_str()) && !off {
             return Err(format!("{port} gets its address by DHCP"));
         }
-        let (is_kept, is_moved) = (KEPT.contains(&name.as_str()), MOVED.contains(&name.as_str()));
+        let (is_kept, is_moved) =
+            (KEPT.contains(&name.as_str()) || name.ends_with("-offload"), MOVED.contains(&name.as_str()));
         if !is_kept && !is_moved {
             return Err(format!("hapair can't tell whether `{name}` belongs to {port} or to its address"));
         }

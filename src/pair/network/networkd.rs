@@ -32,6 +32,8 @@ const KEPT: &[&str] = &["Description", "VLAN", "LLDP", "EmitLLDP", "BindCarrier"
 /// Sections that go to the bridge as a whole.
 const MOVED_SECTIONS: &[&str] = &["[Address]", "[Route]", "[RoutingPolicyRule]", "[IPv6AcceptRA]"];
 
+const NO: [&str; 5] = ["no", "false", "none", "off", "0"];
+
 const NO_ADDRESS: &str = "[Network]\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n";
 
 /// The first file that matches an interface counts, so these come early.
@@ -89,7 +91,7 @@ pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, Str
     }
     let (path, text) = file_of(node, "port-file", &port)?;
     let (kept, moved) = split(&text, &port).map_err(|why| format!("in {path}, {why}"))?;
-    if let Some(address) = node.get("address").filter(|address| !moved.contains(&format!("{address}/"))) {
+    if let Some(address) = node.get("address").filter(|address| !gives(&moved, address)) {
         return Err(format!("{port} has the address {address}, which is not in {path}"));
     }
     files.insert(path, appended(&kept, &format!("[Network]\nBridge={bridge}\n")));
@@ -133,13 +135,18 @@ fn pair(line: &str) -> Option<(&str, &str)> {
     Some((key.trim(), value.trim()))
 }
 
+/// With a peer, an address has no prefix length.
+fn gives(text: &str, address: &str) -> bool {
+    text.lines().filter_map(pair).any(|(key, value)| key == "Address" && value.split('/').next() == Some(address))
+}
+
 /// What stays in the port's file, and what goes to that of the bridge.
 fn split(text: &str, port: &str) -> Result<(String, String), String> {
     let (mut kept, mut moved, mut link) = (String::new(), String::new(), String::new());
     for (section, line) in entries(text) {
         let (is_kept, is_moved) = match (section, pair(line)) {
             _ if line.ends_with('\\') => return Err("a line is continued with a backslash".to_owned()),
-            ("[Network]", Some(("DHCP", value))) if !["no", "false", "none", "off", "0"].contains(&value) => {
+            ("[Network]", Some(("DHCP", value))) if !NO.contains(&value) => {
                 return Err(format!("{port} gets its address by DHCP"));
             }
             ("[Network]", Some((key, _))) if KEPT.contains(&key) => (true, false),
@@ -149,8 +156,13 @@ fn split(text: &str, port: &str) -> Result<(String, String), String> {
             }
             ("[Network]", None) => (line.trim() == section, true),
             ("[Link]", Some(("MTUBytes", size))) => {
-                link = format!("[Link]\nMTUBytes={size}\n\n");
+                link.push_str(&format!("MTUBytes={size}\n"));
                 (true, false)
+            }
+            // A port never gets an address, so each boot would wait for one.
+            ("[Link]", Some((key @ ("RequiredForOnline" | "RequiredFamilyForOnline"), value))) => {
+                link.push_str(&format!("{key}={value}\n"));
+                (NO.contains(&value), false)
             }
             ("" | "[Match]" | "[Link]", _) => (true, false),
             _ if MOVED_SECTIONS.contains(&section) => (false, true),
@@ -163,5 +175,6 @@ fn split(text: &str, port: &str) -> Result<(String, String), String> {
         }
     }
     let kept = kept.trim_end().trim_end_matches("[Network]").to_owned();
+    let link = if link.is_empty() { link } else { format!("[Link]\n{link}\n") };
     Ok((kept, if moved.contains('=') { link + &moved } else { String::new() }))
 }

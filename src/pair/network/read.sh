@@ -23,6 +23,7 @@ elif [ -e "$net/$interface/phy80211" ]; then echo kind wireless
 else echo kind wired; fi
 echo "mac $(cat "$net/$interface/address")"
 ip -o -4 address show dev "$port" 2>/dev/null | awk '{ sub("/.*", "", $4); print "address", $4 } / dynamic / { print "dhcp", $4 }'
+[ ! -r /proc/net/vlan/config ] || awk 'NR > 2 { gsub(/[|]/, " "); print "vlan", $1, $2, $3 }' /proc/net/vlan/config
 ! pidof corosync >/dev/null || echo cluster
 [ ! -d /etc/cloud/cloud.cfg.d ] || echo cloud-init
 

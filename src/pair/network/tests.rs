@@ -58,7 +58,12 @@ fn a_vlan_leaves_its_interface_alone_even_with_dhcp() {
 fn what_ifupdown_has_and_hapair_does_not_know_is_refused_with_the_lines_to_add() {
     for (old, new, why) in [
         ("eth0 inet static", "eth0 inet dhcp", "by DHCP"),
-        ("mtu 9000", "post-up ip route add 10.0.0.0/8 dev eth0", "`post-up`"),
+        ("mtu 9000", "post-up ip address add 10.0.0.1/8 dev $IFACE", "line 7: this `post-up` names eth0"),
+        ("mtu 9000", "up ip route add 10.0.0.0/8 dev eth0 && tc qdisc add dev eth0 root fq", "line 7: this `up`"),
+        ("mtu 9000", "wpa-ssid office", "line 7: hapair can't tell whether `wpa-ssid`"),
+        ("inet dhcp", "inet dhcp\n up iptables -A FORWARD -i eth0 -j DROP", "line 17: this `up` names eth0"),
+        ("inet dhcp", "inet dhcp\n up sysctl net.ipv4.conf.eth0.proxy_arp=1", "line 17: this `up` names eth0"),
+        ("inet6 static", "inet6 manual\n up ip -6 route add default dev ${IFACE}", "line 13: this `up` names eth0"),
         ("auto eth1", "iface eth0:1 inet static", "alias eth0:1"),
         ("auto eth1", "mapping eth1", "`mapping`"),
         ("auto eth1", "iface br0 inet manual", "not up"),
@@ -143,6 +148,77 @@ fn with_netplan_the_file_of_the_port_is_written_anew() {
     let tagged = netplan("", UBUNTU, Some(20)).unwrap().files;
     assert_eq!(tagged.keys().collect::<Vec<_>>(), ["/etc/netplan/90-hapair-br0.yaml"]);
     assert!(tagged.values().all(|text| text.contains("link: lan") && text.contains("- eth0.20")), "{tagged:?}");
+}
+
+#[test]
+fn a_command_goes_where_it_still_works() {
+    let with = |line: &str| ifupdown(&DEBIAN.replace("mtu 9000", line)).unwrap().files.remove(MAIN).unwrap();
+    for (old, new) in [
+        ("up route add -net 10.0.0.0/8 gw 192.0.2.9 eth0", "up route add -net 10.0.0.0/8 gw 192.0.2.9 br0"),
+        ("up /sbin/ip -4 route add 10.0.0.0/8 dev eth0 || true", "up /sbin/ip -4 route add 10.0.0.0/8 dev br0 || true"),
+        ("post-up ip rule add from 192.0.2.1 table eth01", "post-up ip rule add from 192.0.2.1 table eth01"),
+    ] {
+        let text = with(old);
+        assert!(
+            text.split_once("iface br0").is_some_and(|(port, bridge)| !port.contains("up ") && bridge.contains(new)),
+            "{text}"
+        );
+    }
+    for line in [
+        "post-up sysctl -w vm.swappiness=1",
+        "pre-up ethtool -K $IFACE tso off",
+        "up tc qdisc add dev eth0.5 root fq",
+        "offload-gro off",
+    ] {
+        let text = with(line);
+        assert!(
+            text.split_once("iface br0").is_some_and(|(port, bridge)| port.contains(line) && !bridge.contains(line)),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_vlan_that_has_another_name_is_not_made_twice() {
+    let stanza = |lines: &str| node("", &[("ifupdown", MAIN, &format!("{DEBIAN}\n{lines}"))]);
+    let yaml = format!("{UBUNTU}  vlans:\n    dmz: {{ id: 7, link: lan }}\n");
+    for (node, name) in [
+        (stanza("iface vlan007 inet manual\n vlan_raw_device eth0"), "vlan007"),
+        (stanza("iface dmz inet manual\n vlan-raw-device eth0\n vlan-id 7"), "dmz"),
+        (node("networkd\nvlan guests 7 eth0", &[]), "guests"),
+        (node("networkd", &[("netplan", NETPLAN, &yaml)]), "dmz"),
+    ] {
+        let (_, next) = node.edit(&network("eth0", Some(7))).unwrap_err();
+        assert!(next.contains(&format!("`interface: {name}`")), "{next}");
+        assert!(node.edit(&network("eth0", Some(8))).is_ok(), "{name}");
+    }
+}
+
+#[test]
+fn with_networkd_the_boot_waits_for_the_bridge_and_an_address_may_have_a_peer() {
+    let with = |old: &str, new: &str| {
+        let files = networkd(&NETWORKD.replace(old, new)).unwrap().files;
+        [ETH0, "/etc/systemd/network/00-hapair-br0.network"].map(|path| files[path].contains(new))
+    };
+    assert_eq!(with("MTUBytes=9000", "RequiredForOnline=routable"), [false, true]);
+    assert_eq!(with("MTUBytes=9000", "RequiredForOnline=no"), [true, true]);
+    assert_eq!(with("Address=192.0.2.1/24\nVLAN=v5", "[Address]\nAddress=192.0.2.1\nPeer=192.0.2.9/32"), [false, true]);
+    assert!(networkd(&NETWORKD.replace("Address=192.0.2.1/24", "[Route]\nDestination=192.0.2.1/32")).is_err());
+}
+
+#[test]
+fn netplan_finds_a_card_by_its_mac_address_and_reads_the_new_file_last() {
+    let text = UBUNTU.replace("set-name: eth0", "large-receive-offload: false");
+    let new: serde_yaml::Value = serde_yaml::from_str(&netplan("", &text, None).unwrap().files[NETPLAN]).unwrap();
+    let port = &new["network"]["ethernets"]["lan"];
+    assert!(
+        port["match"]["name"] == "eth0" && port["large-receive-offload"] == false && port["addresses"].is_null(),
+        "{new:?}"
+    );
+    for path in ["/etc/netplan/90-z.yaml", "/etc/netplan/zz.yaml", "/lib/netplan/office.yaml"] {
+        let files = node("networkd", &[("netplan", path, UBUNTU)]).edit(&network("eth0", Some(20))).unwrap().files;
+        assert!(files.keys().all(|new| new.rsplit('/').next() > path.rsplit('/').next()), "{files:?}");
+    }
 }
 
 #[test]

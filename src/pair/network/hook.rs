@@ -1,0 +1,69 @@
+//! What a command in interfaces(5), such as `post-up`, has to do with a port that goes into a bridge.
+
+/// Commands that set up the card itself.
+const OF_LINK: [&[&str]; 4] = [&["ethtool"], &["mii-tool"], &["ip", "link", "set"], &["ip", "l", "set"]];
+/// Commands that need the address.
+const OF_ROUTE: [&[&str]; 6] =
+    [&["route"], &["ip", "route"], &["ip", "ro"], &["ip", "r"], &["ip", "rule"], &["ip", "ru"]];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Hook {
+    /// It works as before: it does not name the port, or only sets up the card.
+    Unaffected,
+    /// It sets a route, so it belongs where the address is.
+    Route { names_port: bool },
+    /// It does something else with the port.
+    Unknown,
+}
+
+impl Hook {
+    /// `is_own`: `$IFACE` is that port.
+    pub(super) fn of(words: &[&str], port: &str, is_own: bool) -> Self {
+        let text = words.join(" ");
+        let names_port = places(&text, port).next().is_some() || is_own && text.contains("IFACE");
+        let commands: Vec<Vec<&str>> = text.split([';', '&', '|']).map(program).collect();
+        let all = |test: &dyn Fn(&[&str]) -> bool| {
+            commands.iter().all(|command| matches!(command[..], [] | ["true" | ":"]) || test(command))
+        };
+        let is_among = |starts: &[&[&str]], command: &[&str]| starts.iter().any(|start| command.starts_with(start));
+        let is_of_link = |command: &[&str]| {
+            is_among(&OF_LINK, command) || matches!(command, ["ifconfig", _, "up" | "down" | "promisc" | "0.0.0.0", ..])
+        };
+        if all(&|command| is_among(&OF_ROUTE, command)) {
+            Self::Route { names_port }
+        } else if !names_port || all(&is_of_link) {
+            Self::Unaffected
+        } else {
+            Self::Unknown
+        }
+    }
+}
+
+/// Its words, without the folder of the program and without options.
+fn program(command: &str) -> Vec<&str> {
+    let mut words: Vec<&str> = command.split_whitespace().filter(|word| !word.starts_with('-')).collect();
+    if let Some(first) = words.first_mut() {
+        *first = first.rsplit('/').next().unwrap_or_default();
+    }
+    words
+}
+
+/// Where the text has this name, and not a longer one such as that of a VLAN.
+fn places<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = usize> + 'a {
+    let continues = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
+    text.match_indices(name).map(|(at, _)| at).filter(move |at| {
+        let rest = &text[at + name.len()..];
+        let is_vlan = rest.strip_prefix('.').is_some_and(|id| id.starts_with(|c: char| c.is_ascii_digit()));
+        !text[..*at].ends_with(continues) && !rest.starts_with(continues) && !is_vlan
+    })
+}
+
+/// The line with the bridge in the place of the port.
+pub(super) fn renamed(line: &str, port: &str, bridge: &str) -> String {
+    let (mut text, mut done) = (String::new(), 0);
+    for at in places(line, port) {
+        text.extend([&line[done..at], bridge]);
+        done = at + port.len();
+    }
+    text + &line[done..]
+}
