@@ -115,10 +115,9 @@ pub(super) fn target(disk: &str) -> &str {
     if first.contains('=') && !first.starts_with('/') {
         return "";
     }
-    match first.rsplit_once(':') {
-        Some((_, path)) => path.trim(),
-        None => first,
-    }
+    // After the prefixes, such as `tap:aio:`, a path may have colons of its own.
+    let prefixes = first.find('/').map_or(first, |path| &first[..path]);
+    first[prefixes.rfind(':').map_or(0, |colon| colon + 1)..].trim()
 }
 
 /// Every `key = value` in order, with the strings and numbers of the value, which may be a list over several lines.

@@ -165,6 +165,11 @@ impl VmState<'_> {
                 "`disks` in the answers lists its disks; the first is 1",
             );
         }
+        if disks.drbd.iter().flatten().flatten().any(|device| device.connection.starts_with("Verify")) {
+            let what =
+                format!("the two copies of {name} are being compared, and DRBD does not resize a disk meanwhile");
+            return refuse(what, "try again when /proc/drbd no longer says Verify");
+        }
         let volume = backing(name, number);
         let wanted = variables::volume_mib(mib);
         for at in At::BOTH {

@@ -13,6 +13,11 @@ fn is_disk(node: Node<'_, '_>) -> bool {
     node.has_tag_name("disk") && matches!(node.attribute("device"), None | Some("disk"))
 }
 
+/// The devices that add to its memory.
+fn modules<'a, 'input>(domain: Node<'a, 'input>) -> impl Iterator<Item = Node<'a, 'input>> {
+    devices(domain).filter(|device| device.has_tag_name("memory"))
+}
+
 /// Whether the disk at this path is raw; `None` if there is none.
 pub(super) fn is_raw(text: &str, path: &str) -> Option<bool> {
     let document = Document::parse(text).ok()?;
@@ -34,6 +39,9 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     let arch = child(domain, "os").and_then(|os| attribute(os, "type", "arch"));
     if let Some(arch) = arch.filter(|arch| !["x86_64", "i686"].contains(arch)) {
         obstacles.push(format!("it is a guest for {arch}, and the nodes are x86_64"));
+    }
+    if modules(domain).any(|module| matches!(module.attribute("model"), Some("nvdimm" | "virtio-pmem"))) {
+        obstacles.push("it has persistent memory, whose data would not be mirrored; move that to a disk".to_owned());
     }
     let mut disks = Vec::new();
     for disk in devices(domain) {
@@ -103,6 +111,11 @@ fn changes(domain: Node<'_, '_>) -> Vec<String> {
     let text = |name| child(domain, name).and_then(content);
     if text("currentMemory").is_some_and(|current| Some(current) != text("memory")) || text("maxMemory").is_some() {
         changes.push("it gets all its memory from the start, and none can be added while it runs".to_owned());
+    }
+    if modules(domain).next().is_some() {
+        changes.push("its memory devices and its NUMA layout are replaced by plain memory of the same size".to_owned());
+    } else if child(domain, "cpu").is_some_and(|cpu| child(cpu, "numa").is_some()) {
+        changes.push("it keeps its NUMA layout only as long as its memory and processors are not changed".to_owned());
     }
     if attribute(domain, "vcpu", "current").is_some() || child(domain, "vcpus").is_some() {
         changes.push("it gets all its processors from the start".to_owned());

@@ -1,5 +1,7 @@
 //! The descriptor of an OVA (DMTF DSP0243), with the extensions of VMware and VirtualBox for the firmware.
 
+use std::collections::HashSet;
+
 use roxmltree::{Document, Node};
 
 use super::Described;
@@ -48,22 +50,38 @@ pub enum Disk {
 pub fn disks(text: &str) -> Result<Vec<Disk>, String> {
     let document = Document::parse(text).map_err(|error| format!("its descriptor can't be read: {error}"))?;
     let named = |name: &'static str| document.descendants().filter(move |node| node.tag_name().name() == name);
-    let drives: Vec<&str> = named("HostResource").filter_map(|drive| drive.text()?.trim().rsplit('/').next()).collect();
-    let mut disks: Vec<Node<'_, '_>> = named("Disk").filter(|disk| attribute(*disk, "diskId").is_some()).collect();
-    disks.sort_by_key(|disk| drives.iter().position(|id| attribute(*disk, "diskId") == Some(id)).unwrap_or(usize::MAX));
-    let one = |disk: Node<'_, '_>| {
-        let Some(id) = attribute(disk, "fileRef") else {
-            let count = attribute(disk, "capacity").and_then(|count| count.parse::<u64>().ok());
-            let count = count.ok_or("its descriptor has an empty disk without a size")?;
-            return Ok(Disk::Empty(
-                count.saturating_mul(unit(attribute(disk, "capacityAllocationUnits").unwrap_or("byte"))?),
-            ));
-        };
-        let file =
+    let file = |id: &str| {
+        let name =
             named("File").find(|file| attribute(*file, "id") == Some(id)).and_then(|file| attribute(file, "href"));
-        file.map(|name| Disk::File(name.to_owned())).ok_or_else(|| format!("its descriptor lacks the file {id}"))
+        name.map(|name| Disk::File(name.to_owned())).ok_or_else(|| format!("its descriptor lacks the file {id}"))
     };
-    disks.into_iter().map(one).collect()
+    let listed = |disk: Node<'_, '_>| {
+        if let Some(id) = attribute(disk, "fileRef") {
+            return file(id);
+        }
+        let count = attribute(disk, "capacity").and_then(|count| count.parse::<u64>().ok());
+        let count = count.ok_or("its descriptor has an empty disk without a size")?;
+        Ok(Disk::Empty(count.saturating_mul(unit(attribute(disk, "capacityAllocationUnits").unwrap_or("byte"))?)))
+    };
+    let mut unused: Vec<Node<'_, '_>> = named("Disk").filter(|disk| attribute(*disk, "diskId").is_some()).collect();
+    let (mut disks, mut seen) = (Vec::new(), HashSet::new());
+    // Several configurations may have the same drive.
+    for drive in named("HostResource").filter(|drive| seen.insert(drive.text())) {
+        let target = drive.text().unwrap_or_default().trim();
+        let (kind, id) = target.rsplit_once('/').unwrap_or(("", target));
+        let (key, is_file) = if kind.ends_with("file") { ("fileRef", true) } else { ("diskId", false) };
+        let is_hard_disk =
+            drive.parent().into_iter().flat_map(|item| item.children()).any(|it| {
+                it.tag_name().name() == "ResourceType" && matches!(it.text().map(str::trim), Some("17" | "31"))
+            });
+        match unused.iter().position(|disk| attribute(*disk, key) == Some(id)) {
+            Some(index) => disks.push(listed(unused.remove(index))?),
+            None if is_hard_disk && is_file => disks.push(file(id)?),
+            None if is_hard_disk && !id.is_empty() => return Err(format!("its descriptor lacks the disk {id}")),
+            None => {}
+        }
+    }
+    disks.into_iter().map(Ok).chain(unused.into_iter().map(listed)).collect()
 }
 
 /// In any namespace.
@@ -95,6 +113,22 @@ mod tests {
         let file = |name: &str| Disk::File(name.to_owned());
         assert_eq!(disks(text), Ok(vec![file("root.vmdk"), file("data.vmdk"), Disk::Empty(2 << 30)]));
         assert!(disks(&text.replace("o:id='f2'", "o:id='f3'")).is_err_and(|why| why.contains("f2")));
+    }
+
+    #[test]
+    fn no_hard_disk_is_left_out_and_no_cd_is_taken_for_one() {
+        let with = |kind: u8, target: &str| {
+            disks(&format!(
+                "<Envelope><File id='f1' href='a'/><File id='f2' href='b'/><Disk diskId='d' fileRef='f1'/>
+                <Item><ResourceType>{kind}</ResourceType><HostResource>{target}</HostResource></Item></Envelope>"
+            ))
+        };
+        let files = |names: &str| Ok(names.chars().map(|name| Disk::File(name.into())).collect());
+        assert_eq!(
+            [with(17, "/file/f2"), with(17, "ovf:/file/f1"), with(15, "ovf:/file/f2")],
+            ["ba", "a", "a"].map(files)
+        );
+        assert!(with(17, "ovf:/disk/e").is_err() && with(31, "ovf:/file/f3").is_err());
     }
 
     #[test]

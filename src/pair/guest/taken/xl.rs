@@ -3,6 +3,52 @@
 use super::{Described, Place};
 use crate::pair::guest::xl::{Assignments, is_cd, option, target};
 
+/// What xl does when the guest ends.
+const ON_END: [&str; 5] = ["on_poweroff", "on_reboot", "on_watchdog", "on_crash", "on_soft_reset"];
+
+/// The settings that can't stay as they are: key, new value, and why.
+fn replaced(guest: &Assignments) -> Vec<(&'static str, String, &'static str)> {
+    let mut found = Vec::new();
+    for key in ON_END {
+        let new = match guest.one(key) {
+            Some("preserve") => "destroy",
+            Some("rename-restart") => "restart",
+            _ => continue,
+        };
+        found.push((key, new.to_owned(), "a dead guest that Xen still lists would keep its disk"));
+    }
+    if let Some(order) = guest.one("boot").filter(|order| order.contains('d')) {
+        let new = if order.contains('c') { order.replace('d', "") } else { order.replace('d', "c") };
+        found.push(("boot", new, "it has no CD drive"));
+    }
+    found
+}
+
+/// The words of a disk beside its path.
+fn parameters(disk: &str) -> impl Iterator<Item = &str> {
+    let has_path = disk.split(',').next().is_some_and(|first| !first.contains('=') || first.trim().starts_with('/'));
+    disk.split(',').map(str::trim).skip(has_path.into()).take_while(|word| !word.starts_with("target="))
+}
+
+fn is_read_only(disk: &str) -> bool {
+    parameters(disk).any(|word| ["r", "ro"].contains(&word.trim_start_matches("access=")))
+}
+
+/// Those that the pair's disk does not get.
+fn lost_options(disk: &str) -> Vec<&str> {
+    let is_lost = |word: &&str| match word.split_once('=') {
+        Some((key, _)) => !["format", "vdev", "access", "devtype"].contains(&key.trim()),
+        None => word.contains('-') || ["discard", "trusted", "untrusted"].contains(word),
+    };
+    parameters(disk).filter(is_lost).collect()
+}
+
+/// `hda`, `sda` and `xvda1` are all the guest's first disk.
+fn letters(device: &str) -> &str {
+    let rest = ["xvd", "hd", "sd"].iter().find_map(|kind| device.strip_prefix(kind));
+    rest.unwrap_or_default().trim_end_matches(|c: char| c.is_ascii_digit())
+}
+
 pub(super) fn describe(text: &str) -> Result<Described, String> {
     let guest = Assignments::read(text);
     let unreadable = |line| {
@@ -11,6 +57,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     let mut obstacles = Vec::from_iter(guest.unreadable_line().map(unreadable));
     let one = |key: &str| guest.one(key);
     let (cds, own): (Vec<&String>, Vec<&String>) = guest.all("disk").iter().partition(|disk| is_cd(disk));
+    let mut changes: Vec<String> = cds.iter().map(|cd| format!("its CD drive is removed: {cd}")).collect();
     for disk in own {
         if let Some(resource) = disk.trim().strip_prefix("drbd:").and_then(|rest| rest.split(',').next()) {
             return Err(format!(
@@ -20,9 +67,13 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         if device(disk).is_none() {
             obstacles.push(format!("the guest's name for its disk {disk:?} can't be read; use one like xvda or hda"));
         }
+        let lost = lost_options(disk);
+        if !lost.is_empty() {
+            changes.push(format!("its disk {} loses its own options ({})", target(disk), lost.join(", ")));
+        }
     }
     let hvm = [one("type"), one("builder")].contains(&Some("hvm"));
-    let mut changes: Vec<String> = cds.iter().map(|cd| format!("its CD drive is removed: {cd}")).collect();
+    changes.extend(replaced(&guest).iter().map(|(key, new, why)| format!("its {key} becomes \"{new}\": {why}")));
     if one("maxmem").is_some_and(|most| one("memory").is_some_and(|memory| memory != most)) {
         changes.push("its memory can't grow while it runs".to_owned());
     }
@@ -94,21 +145,18 @@ fn device(disk: &str) -> Option<&str> {
 pub(super) fn adapt(text: &str, place: &Place<'_>) -> String {
     let guest = Assignments::read(text);
     // The guest's own configuration refers to its disks by these names. Disks that were added get the next free ones.
-    let mut names: Vec<String> = guest
-        .all("disk")
-        .iter()
-        .filter(|disk| !is_cd(disk))
-        .filter_map(|disk| device(disk))
-        .map(str::to_owned)
-        .collect();
-    for letter in 'a'..='z' {
-        let name = format!("xvd{letter}");
-        if !names.iter().any(|known| known.starts_with(&name)) {
-            names.push(name);
+    let own = guest.all("disk").iter().filter(|disk| !is_cd(disk));
+    let mut drives: Vec<(String, bool)> =
+        own.filter_map(|disk| Some((device(disk)?.to_owned(), is_read_only(disk)))).collect();
+    for letter in ('a'..='z').map(String::from) {
+        if !drives.iter().any(|(name, _)| letters(name) == letter) {
+            drives.push((format!("xvd{letter}"), false));
         }
     }
-    let disks = place.disks.iter().zip(&names);
-    let disks = disks.map(|(path, name)| format!("\"format=raw,vdev={name},access=rw,target={path}\""));
+    let disks = place.disks.iter().zip(&drives).map(|(path, (name, is_read_only))| {
+        format!("\"format=raw,vdev={name},access={},target={path}\"", if *is_read_only { "ro" } else { "rw" })
+    });
+    let settings: String = replaced(&guest).iter().map(|(key, new, _)| format!("{key} = \"{new}\"\n")).collect();
     let cards = place.interfaces.iter().enumerate().map(|(number, (bridge, mac))| {
         let own = guest.all("vif").get(number).map(String::as_str).unwrap_or_default().split(',').map(str::trim);
         let own =
@@ -120,7 +168,7 @@ pub(super) fn adapt(text: &str, place: &Place<'_>) -> String {
     let lacks_uuid = guest.one("uuid").is_none() && !place.uuid.is_empty();
     let uuid = if lacks_uuid { format!("uuid = \"{}\"\n", place.uuid) } else { String::new() };
     format!(
-        "{}\n\n# From here on written by hapair: this replaces what is above.\nname = \"{}\"\n{uuid}memory = {}\nmaxmem = {}\nvcpus = {}\nmaxvcpus = {}\ndisk = [ {} ]\nvif = [ {} ]\n",
+        "{}\n\n# From here on written by hapair: this replaces what is above.\nname = \"{}\"\n{uuid}{settings}memory = {}\nmaxmem = {}\nvcpus = {}\nmaxvcpus = {}\ndisk = [ {} ]\nvif = [ {} ]\n",
         text.trim_end().replace('\r', ""),
         place.name,
         place.memory_mib,
@@ -141,6 +189,23 @@ mod tests {
         disk = [\n  'phy:/dev/vg0/mail-disk,xvda2,w',\n  'phy:/dev/vg0/mail-swap,xvda1,w',\n  '/srv/a.iso,raw,hdc,cdrom',\n]\n\
         name = 'mail'\nvif = [ 'ip=192.0.2.9 ,mac=00:16:3E:5A:6B:7C,bridge=br0' ]\nuuid = 'c0ffee00-0000-4000-8000-000000000001'\n";
 
+    fn place<'a>(disks: &'a [&'a str], interfaces: &'a [(&'a str, &'a str)]) -> Place<'a> {
+        let (uuid, machine_version) = ("", "");
+        Place {
+            name: "post",
+            memory_mib: 2048,
+            vcpus: 4,
+            disks,
+            block: true,
+            interfaces,
+            uuid,
+            machine_version,
+            tcg: false,
+            tpm: None,
+            uefi: None,
+        }
+    }
+
     #[test]
     fn a_guest_of_xen_is_described() {
         let found = describe(GUEST).expect("a guest");
@@ -153,19 +218,7 @@ mod tests {
 
     #[test]
     fn the_pair_gives_it_disks_and_network_and_keeps_the_rest() {
-        let place = Place {
-            uuid: "",
-            machine_version: "",
-            tcg: false,
-            tpm: None,
-            name: "post",
-            memory_mib: 2048,
-            vcpus: 4,
-            disks: &["/dev/drbd1", "/dev/drbd1001"],
-            block: true,
-            interfaces: &[("br1", "00:16:3e:5a:6b:7c")],
-            uefi: None,
-        };
+        let place = place(&["/dev/drbd1", "/dev/drbd1001"], &[("br1", "00:16:3e:5a:6b:7c")]);
         let text = adapt(GUEST, &place);
         let again = describe(&text).expect("a guest");
         assert_eq!((again.memory_mib, again.vcpus), (Some(2048), Some(4)));
@@ -177,6 +230,26 @@ mod tests {
     }
 
     #[test]
+    fn what_can_not_stay_is_replaced_and_reported() {
+        let old = "type = 'hvm'\nboot = 'ndc'\non_watchdog = 'preserve'\non_reboot = 'rename-restart'\n\
+            disk = [ 'tap:aio:/a:1,sda,w', '/b:2,,hdc,r', 'vdev=xvdd,no-discard,backendtype=qdisk,target=/c,r' ]\n";
+        let found = describe(old).expect("a guest");
+        assert_eq!(found.disks, ["/a:1", "/b:2", "/c,r"]);
+        for part in ["boot becomes \"nc\"", "on_watchdog", "on_reboot", "(no-discard, backendtype=qdisk)"] {
+            assert!(found.changes.iter().any(|change| change.contains(part)), "{part}: {:?}", found.changes);
+        }
+        let text = adapt(old, &place(&["/1", "/2", "/3", "/4", "/5"], &[]));
+        let new = Assignments::read(&text);
+        assert_eq!(
+            ["boot", "on_watchdog", "on_reboot"].map(|key| new.one(key)),
+            ["nc", "destroy", "restart"].map(Some)
+        );
+        let drives: Vec<_> =
+            new.all("disk").iter().flat_map(|disk| [option(disk, "vdev"), option(disk, "access")]).flatten().collect();
+        assert_eq!(drives.join(" "), "sda rw hdc ro xvdd rw xvdb rw xvde rw");
+    }
+
+    #[test]
     fn the_notations_of_xm_are_read_as_xl_reads_them_or_refused() {
         let old = "builder = 'hvm'\r\nmemory = 0x400\r\ndisk = [ 'phy:/dev/a,ioemu:hda,w' ]\r\ndisk += [ 'phy:/dev/b,hdb,w' ]\r\n";
         let found = describe(old).expect("a guest");
@@ -184,19 +257,7 @@ mod tests {
             (found.disks.join(" "), found.memory_mib, found.packages),
             ("/dev/a /dev/b".to_owned(), Some(1024), vec!["hvm"])
         );
-        let place = Place {
-            uuid: "",
-            machine_version: "",
-            tcg: false,
-            tpm: None,
-            name: "a",
-            memory_mib: 1,
-            vcpus: 1,
-            disks: &["/1", "/2"],
-            block: true,
-            interfaces: &[],
-            uefi: None,
-        };
+        let place = place(&["/1", "/2"], &[]);
         let text = adapt(old, &place);
         assert!(
             text.contains("vdev=hda,access=rw,target=/1") && text.contains("vdev=hdb,") && !text.contains('\r'),

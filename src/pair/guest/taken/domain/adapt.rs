@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use tera::{Context, Tera};
 use xot::Node;
 
+use crate::pair::guest::domain::{child, content, memory};
 use crate::pair::guest::taken::Place;
 use crate::pair::guest::tree::Tree;
 
@@ -19,7 +20,9 @@ pub(in crate::pair::guest) fn adapt(text: &str, place: &Place<'_>) -> Result<Str
 
 fn edited(text: &str, place: &Place<'_>) -> Result<String> {
     // Without the declaration, which may name another encoding.
-    let root = roxmltree::Document::parse(text)?.root_element().range();
+    let document = roxmltree::Document::parse(text)?;
+    let root = document.root_element().range();
+    let is_resized = size(document.root_element()) != (Some(place.memory_mib), Some(place.vcpus));
     let mut tree = Tree::default();
     let domain = tree.element(&text[root])?;
     let (memory, vcpus) = (place.memory_mib.to_string(), place.vcpus.to_string());
@@ -55,12 +58,32 @@ fn edited(text: &str, place: &Place<'_>) -> Result<String> {
     let devices = tree.child(domain, "devices").context("it has no <devices>")?;
     // Another distribution has its emulator elsewhere; libvirt knows where it is.
     tree.prune(devices, &["emulator"])?;
+    plain_memory(&mut tree, domain, devices, is_resized)?;
     disks(&mut tree, devices, place)?;
     let cards = place.interfaces.iter().map(|(bridge, mac)| json!({"card": {"bridge": bridge, "mac": mac}}));
     let old = tree.children(devices, &["interface"]);
     renew(&mut tree, devices, old, INTERFACE, cards.collect(), &["mac", "source", "target", "alias"], "model")?;
     tpm(&mut tree, devices, place)?;
     Ok(format!("{}\n", tree.text(domain)?.trim_end()))
+}
+
+/// Its memory in MiB, and its processors.
+fn size(domain: roxmltree::Node<'_, '_>) -> (Option<u64>, Option<u32>) {
+    (memory(domain), child(domain, "vcpu").and_then(content).and_then(|number| number.parse().ok()))
+}
+
+/// Memory devices need `<maxMemory>`. And libvirt takes the size from the NUMA cells, whatever `<memory>` says.
+fn plain_memory(tree: &mut Tree, domain: Node, devices: Node, is_resized: bool) -> Result<()> {
+    let modules = tree.children(devices, &["memory"]);
+    let numa = tree.child(domain, "cpu").and_then(|cpu| tree.child(cpu, "numa"));
+    if let Some(numa) = numa.filter(|_| is_resized || !modules.is_empty()) {
+        let inside = |parent: Option<Node>, name: &str| parent.map(|it| tree.children(it, &[name])).unwrap_or_default();
+        let huge = tree.child(domain, "memoryBacking").and_then(|backing| tree.child(backing, "hugepages"));
+        let pages = inside(huge, "page").into_iter().filter(|page| tree.get(*page, "nodeset").is_some());
+        let of_cells: Vec<Node> = pages.chain(inside(tree.child(domain, "numatune"), "memnode")).collect();
+        tree.remove(of_cells.into_iter().chain([numa]))?;
+    }
+    Ok(tree.remove(modules)?)
 }
 
 fn tpm(tree: &mut Tree, devices: Node, place: &Place<'_>) -> Result<()> {
@@ -358,6 +381,23 @@ mod tests {
         for part in ["all its memory", "all its processors", "SELinux", "pc-q35-rhel9.2.0", "drive sdb is emptied"] {
             assert!(changes.contains(part), "{part}\n{changes}");
         }
+    }
+
+    #[test]
+    fn memory_devices_and_numa_cells_never_contradict_its_size() {
+        let numa = "<cpu><numa><cell id='0' cpus='0-1' memory='4194304'/></numa></cpu><numatune><memnode cellid='0'/></numatune><clock ";
+        let cells = GUEST.replace("<clock ", numa);
+        let dimm = cells.replace("<video>", "<memory model='dimm'><target><node>0</node></target></memory><video>");
+        let left = |guest: &str, memory_mib| {
+            let text = adapt(guest, &Place { memory_mib, vcpus: 2, ..place(&["/dev/drbd1"], &[]) }).expect("a domain");
+            ["<cell ", "<memnode ", "dimm"].map(|part| text.contains(part))
+        };
+        assert_eq!(
+            [left(&cells, 4096), left(&cells, 8192), left(&dimm, 4096)],
+            [[true, true, false], [false; 3], [false; 3]]
+        );
+        assert!(describe(&dimm).expect("a guest").changes.join("").contains("memory devices"));
+        assert!(taken::describe(Language::Libvirt, &dimm.replace("dimm", "nvdimm")).is_err());
     }
 
     #[test]
