@@ -26,8 +26,16 @@ const HEALTH: &str = "health";
 pub const CHECKS: &[&str] = &[HEALTH, LIVE_MIGRATION, MEMORY_SHORT];
 
 /// Troubles that a pair may live with, or that the drain judges itself.
-const TOLERATED: &[&str] =
-    &["vm-stopped", "fencing-not-proved", "pool-filling", "backup-overdue", "backup-not-pruned", MEMORY_SHORT];
+const TOLERATED: &[&str] = &[
+    "vm-stopped",
+    "fencing-not-proved",
+    "pool-filling",
+    "backup-overdue",
+    "backup-not-pruned",
+    "disk-worn",
+    "vm-hung",
+    MEMORY_SHORT,
+];
 const NEEDS: Needs = Needs::Both("an update needs both nodes");
 
 /// Runs it, and returns the exit code.

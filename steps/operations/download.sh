@@ -1,6 +1,6 @@
-# Comes after apt.sh. Fetches the packages, so that no node waits for a mirror while it is drained. $1 tells this run from others.
+# Comes after apt.sh and room.sh. Fetches the packages, so that no node waits for a mirror while it is drained. $1 tells this run from others.
 apply() {
-	apt-get -q -o APT::Update::Error-Mode=any update >&2 && upgrade --download-only >&2 || exit 1
+	apt-get -q -o APT::Update::Error-Mode=any update >&2 && upgrade --download-only >&2 && has_room || exit 1
 	mkdir -p /run/hapair && echo "$1" >/run/hapair/downloaded
 }
 

@@ -9,6 +9,8 @@ refused:
 example: { minors: "0", resync: true }
 actions:
   - include: node-drain
+  - on: "{{ peer }}"
+    script: { title: "check that {{ peer }} can go on alone", files: [may_go_down.sh], args: ["{{ node }}"] }
   - on: "{{ node }}"
     action:
       node-reboot: { limit: 1800 }

@@ -37,7 +37,7 @@ actions:
   - on: "{{ node }}"
     if: resync
     action:
-      node-wait: { for: ready, node: "{{ node }}", limit: 900 }
+      node-wait: { for: ready, node: "{{ node }}", limit: "{{ evacuation }}" }
 summary: >-
   {{ node }} is out of standby{% if resync %}, and its copies are up to date{% else %}. Its copies may be out of
   date: see `hapair status`{% endif %}.

@@ -20,5 +20,5 @@ actions:
       wait: 30
   - on: "{{ nodes[0] }}"
     action:
-      node-wait: { for: started, node: "{{ nodes[0] }}", limit: 1800 }
+      node-wait: { for: started, node: "{{ nodes[0] }}", limit: "{{ evacuation + 600 }}" }
 summary: Both nodes are up, and the VMs run.

@@ -29,6 +29,9 @@ actions:
   - on: "{{ node }}"
     if: drains
     script: { title: note that the node is drained, files: [update_note.sh], args: [release, drained] }
+  - on: "{{ peer }}"
+    if: upgrades
+    script: { title: "check that {{ peer }} can go on alone", files: [may_go_down.sh], args: ["{{ node }}"] }
   - on: "{{ node }}"
     if: upgrades
     script: { title: stop the cluster on this node, files: [cluster_off.sh], timeout: 3600 }
@@ -39,7 +42,7 @@ actions:
     if: upgrades
     script:
       title: "switch the package sources to {{ suites[1] }}"
-      files: [switch_sources.sh]
+      files: [next_release.sh, switch_sources.sh]
       args: ["{{ suites[0] }}", "{{ suites[1] }}"]
       timeout: 1800
   - on: "{{ node }}"

@@ -13,6 +13,6 @@ example: { run: "1" }
 actions:
   - script:
       title: download the packages
-      files: [apt.sh, download.sh]
+      files: [apt.sh, room.sh, download.sh]
       args: ["{{ run }}"]
       timeout: 7200

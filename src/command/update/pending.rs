@@ -23,6 +23,8 @@ pub(super) struct Pending {
     pub(super) release: Option<String>,
     /// Packages that would be removed.
     removed: Vec<String>,
+    /// Packages that a pin or a hold keeps at the old release.
+    kept: Vec<String>,
     /// dpkg has work left.
     broken: bool,
 }
@@ -55,6 +57,7 @@ impl Pending {
                 .lines()
                 .filter_map(|line| Some(line.strip_prefix("Remv ")?.split(' ').next()?.to_owned()))
                 .collect(),
+            kept: text.lines().filter_map(|line| line.strip_prefix("Kept ")).map(str::to_owned).collect(),
             broken: text.lines().any(|line| line == "broken"),
         }
     }
@@ -74,8 +77,11 @@ impl Pending {
         let row = |[name, old, new]: &[String; 3]| {
             [format!("  {name}"), if old.is_empty() { "(new)".to_owned() } else { old.clone() }, format!("-> {new}")]
         };
-        let removed = self.removed.iter().map(|name| [format!("  {name}"), "(removed)".to_owned(), String::new()]);
-        format!("{name}: {state}\n{}", columns(&self.packages.iter().map(row).chain(removed).collect::<Vec<_>>()))
+        let others =
+            [(&self.removed, "(removed)"), (&self.kept, "(kept back by a pin or a hold)")].into_iter().flat_map(
+                |(names, what)| names.iter().map(move |name| [format!("  {name}"), what.to_owned(), String::new()]),
+            );
+        format!("{name}: {state}\n{}", columns(&self.packages.iter().map(row).chain(others).collect::<Vec<_>>()))
     }
 }
 

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Comes after steps/operations/apt.sh and next_release.sh. What an update would do here: "begun NOTE" if one is unfinished, "release STAGE"
-# during an upgrade to the next release, "broken" if dpkg has work left, and apt's lines "Inst ..." and "Remv ...". With arguments, it is
+# during an upgrade to the next release, "broken" if dpkg has work left, and apt's lines "Inst ...", "Remv ..." and "Kept ...". With arguments, it is
 # about that upgrade: the old suite, the new one, and further packages.
 # Current package lists are fetched into a folder that is thrown away, so nothing changes.
 [ ! -s /var/lib/hapair/update ] || sed 's/^/begun /' /var/lib/hapair/update

@@ -162,8 +162,10 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
 
     let arguments: Vec<String> =
         suites.iter().map(|suite| (*suite).to_owned()).chain(upgrade.packages.iter().cloned()).collect();
-    let advice =
-        format!("its sources must name the release as {}, and each of them must offer {}", suites[0], suites[1]);
+    let advice = format!(
+        "its sources must name the release as {}, each of them must offer {}, and no setting of apt may hold it back",
+        suites[0], suites[1]
+    );
     let pending = read(&arguments).map_err(|failure| match failure.exit {
         exit::PREFLIGHT => Failure { next: advice.clone(), ..failure },
         _ => failure,
