@@ -13,14 +13,45 @@ use super::{Answers, Disk, Image, MASK, Provisioning, Reach, Secret, VmSource};
 pub struct Alerts {
     /// The recipient of mails.
     pub mail: Option<String>,
+    /// Their sender; `None`: the recipient.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from: Option<String>,
     /// The mail server; `None`: the nodes' own `sendmail`.
     pub smtp: Option<Secret>,
-    /// Gets each alert as JSON.
+    /// Gets each alert.
     pub webhook: Option<Secret>,
+    /// In which form.
+    #[serde(skip_serializing_if = "WebhookFormat::is_default")]
+    pub format: WebhookFormat,
     /// Is fetched after each check.
     pub heartbeat: Option<Secret>,
     /// How often both copies are compared.
     pub verify: Verify,
+}
+
+/// What a webhook gets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum WebhookFormat {
+    /// What the URL's host stands for.
+    Auto,
+    /// hapair's own object.
+    Json,
+    /// An incoming webhook of Slack.
+    Slack,
+    /// An Adaptive Card, for a workflow of Microsoft Teams.
+    Teams,
+    /// A webhook of Discord.
+    Discord,
+    /// A topic of ntfy.
+    Ntfy,
+}
+
+impl WebhookFormat {
+    #[allow(clippy::trivially_copy_pass_by_ref, reason = "serde calls it")]
+    fn is_default(&self) -> bool {
+        *self == Self::Auto
+    }
 }
 
 /// How often both copies of each mirror are compared.
@@ -39,20 +70,23 @@ impl Reader<'_> {
         file.entry("alerts")?;
         let section = self.section(file, "alerts");
         let mut refuse = |key: &str, message: &str| self.problem(section.place(key), section.path_of(key), message);
-        if section.has("smtp") && !section.has("mail") {
-            refuse("smtp", "needs a recipient; add `mail`");
+        if let Some(key) = ["smtp", "from"].into_iter().find(|key| section.has(key) && !section.has("mail")) {
+            refuse(key, "needs a recipient; add `mail`");
         } else if !section.broken && !["mail", "webhook", "heartbeat"].iter().any(|key| section.has(key)) {
             refuse("mail", "nobody would be told; give `mail`, `webhook` or `heartbeat`, or delete `alerts`");
         }
         if self.legacy {
             self.problem(file.place("alerts"), "alerts", "alerts need systemd, which ubuntu-7.10 lacks; delete them");
         }
+        let format = self.one_of(&section, "format", &form::WEBHOOK_FORMAT);
         Some(Alerts {
             mail: self.take(&section, "mail", net::mail_address),
+            from: self.take(&section, "from", net::mail_address),
             smtp: self.url(&section, "smtp", "smtp"),
             webhook: self.url(&section, "webhook", "http"),
             heartbeat: self.url(&section, "heartbeat", "http"),
             verify: self.one_of(&section, "verify", &form::VERIFY)?,
+            format: format?,
         })
     }
 
@@ -76,6 +110,10 @@ impl Reader<'_> {
 impl Alerts {
     pub(super) fn write(&self, file: &mut File) -> Result<()> {
         file.optional("alerts.mail", self.mail.as_deref())?;
+        file.optional("alerts.from", self.from.as_deref())?;
+        if !self.format.is_default() {
+            file.keyword("alerts.format", self.format)?;
+        }
         for (key, url) in [("smtp", &self.smtp), ("webhook", &self.webhook), ("heartbeat", &self.heartbeat)] {
             file.optional(&format!("alerts.{key}"), url.as_ref().map(Secret::reveal))?;
         }

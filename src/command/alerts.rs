@@ -4,7 +4,10 @@
 //! keep a record of what has been reported, so that one cause makes one message whoever sends it. They take turns, or each
 //! would overwrite what the other has recorded meanwhile.
 
+mod chat;
 mod deliver;
+mod message;
+mod planned;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -14,7 +17,8 @@ use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use self::deliver::{Channel, Message};
+use self::deliver::Channel;
+use self::message::{Message, Problem};
 use super::operation::{Operation, Options, Runner};
 use crate::answers::Alerts;
 use crate::exit::WrongUsage;
@@ -23,7 +27,7 @@ use crate::judge::status::trouble::{PAIR_OPTIONS, Trouble};
 use crate::node::{At, Cmd, Pair};
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
-use crate::run::record::{self, DEAD_AFTER, Held};
+use crate::run::record::{self, Held};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
@@ -31,22 +35,9 @@ const TURN: &str = include_str!("alerts/turn.sh");
 const RECORD: &str = "/var/lib/hapair/alerts";
 /// After this many seconds without a check of the first node, the second takes over.
 const OVERDUE: i64 = 150;
-
-/// A trouble that is not the consequence of another one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Problem {
-    name: String,
-    node: Option<String>,
-    resource: Option<String>,
-    what: String,
-}
-
-impl Problem {
-    /// Its text changes with a percentage or an error message, while it stays the same problem.
-    fn is_among(&self, others: &[Self]) -> bool {
-        others.iter().any(|it| (&it.name, &it.node, &it.resource) == (&self.name, &self.node, &self.resource))
-    }
-}
+/// Troubles that also come and go in good times, such as a VM that moves back to its node, and the seconds that they must last.
+const PASSING: [&str; 5] = ["resource-down", "resync", "ban-left", "drbd-fence-left", "no-quorum"];
+const LASTING: i64 = 120;
 
 /// What has been reported.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -58,6 +49,26 @@ struct Record {
     first_node_worked: i64,
     /// By channel, so that one that is down does not make the other repeat itself.
     reported: BTreeMap<Channel, Vec<Problem>>,
+    /// The [`PASSING`] problems, each with the time at which it was first seen.
+    passing: Vec<(Problem, i64)>,
+}
+
+impl Record {
+    /// The causes that somebody has to hear of.
+    fn due<'a>(&mut self, status: &'a ClusterStatus, locks: &[Held], now: i64) -> Vec<&'a Trouble> {
+        let before = std::mem::take(&mut self.passing);
+        let unplanned = status.causes().filter(|trouble| !planned::is_planned(status, locks, trouble));
+        let has_lasted = |trouble: &&Trouble| {
+            let problem = Problem::of(trouble);
+            let known = before.iter().find(|(known, _)| problem.is_among(std::slice::from_ref(known)));
+            let since = known.map_or(now, |(_, since)| *since);
+            !PASSING.contains(&trouble.name) || {
+                self.passing.push((problem, since));
+                now - since >= LASTING
+            }
+        };
+        unplanned.filter(has_lasted).collect()
+    }
 }
 
 fn configured(setup: &Setup) -> Result<&Alerts> {
@@ -118,15 +129,13 @@ pub fn check(setup: &Setup) -> Result<()> {
     let mut record = latest(At::both(|at| reachable[at].then(|| read(&pair, at)).flatten()));
     let lock =
         || pair.at(at).exec(&record::read(&setup.answers.storage.resource)).ok().and_then(|it| record::parse(&it).held);
-    let (before, mut status) = (lock(), ClusterStatus::look(&setup.answers, &pair));
-    for held in before.into_iter().chain(lock()) {
-        status.troubles.retain(|trouble| !is_expected(trouble, &held));
-    }
+    let (before, status) = (lock(), ClusterStatus::look(&setup.answers, &pair));
+    let due = record.due(&status, &before.into_iter().chain(lock()).collect::<Vec<_>>(), now);
     let (here, mut errors) = (pair.at(at), Vec::new());
     for channel in Channel::all(alerts) {
         let reported = record.reported.entry(channel).or_default();
-        let Some((message, current)) = changes(&setup.answers.cluster, &here.name, &status, reported) else { continue };
-        match channel.send(alerts, &message) {
+        let (message, current) = changes(&setup.answers.cluster, &here.name, &status, &due, reported);
+        match message.map_or(Ok(()), |message| channel.send(alerts, &message)) {
             Ok(()) => *reported = current,
             Err(why) => errors.push(why),
         }
@@ -147,17 +156,6 @@ pub fn check(setup: &Setup) -> Result<()> {
     fail_with(&errors)
 }
 
-/// Whether a trouble only says that a VM is half there, while the run that holds the lock adds or removes it.
-fn is_expected(trouble: &Trouble, lock: &Held) -> bool {
-    let vm = [": hapair vm add ", ": hapair vm remove "]
-        .into_iter()
-        .find_map(|command| Some(lock.who.split_once(command)?.1));
-    vm.filter(|_| lock.age < DEAD_AFTER).is_some_and(|vm| {
-        trouble.resource.as_deref() == Some(vm)
-            || (["vm-missing", "vm-stopped"].contains(&trouble.name) && trouble.what.split(' ').next() == Some(vm))
-    })
-}
-
 fn latest(records: [Option<Record>; 2]) -> Record {
     records.into_iter().flatten().max_by_key(|record| record.written).unwrap_or_default()
 }
@@ -175,23 +173,30 @@ fn fail_with(errors: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// The message about what differs from the `reported` problems, and the problems that count as reported after it.
-fn changes(cluster: &str, from: &str, status: &ClusterStatus, reported: &[Problem]) -> Option<(Message, Vec<Problem>)> {
-    let problem = |it: &Trouble| Problem {
-        name: it.name.to_owned(),
-        node: it.node.clone(),
-        resource: it.resource.clone(),
-        what: it.what.clone(),
-    };
-    let all: Vec<Problem> = status.troubles.iter().map(problem).collect();
-    let causes: Vec<_> = status.causes().filter(|it| !problem(it).is_among(reported)).collect();
+/// The message about what differs from the `reported` problems, if that is news, and the problems that count as reported after it.
+fn changes(
+    cluster: &str,
+    from: &str,
+    status: &ClusterStatus,
+    due: &[&Trouble],
+    reported: &[Problem],
+) -> (Option<Message>, Vec<Problem>) {
+    // An earlier release has reported stopped VMs.
+    let all: Vec<Problem> = status.troubles.iter().filter(|it| it.name != "vm-stopped").map(Problem::of).collect();
+    let causes: Vec<_> = due.iter().filter(|it| !Problem::of(it).is_among(reported)).collect();
     // A problem that has become the consequence of another one is not over.
     let (mut current, resolved): (Vec<Problem>, Vec<Problem>) =
         reported.iter().cloned().partition(|it| it.is_among(&all));
-    let new: Vec<Problem> = causes.iter().map(|it| problem(it)).collect();
-    // That one problem has ended is no news while the pair is still degraded.
-    if new.is_empty() && (resolved.is_empty() || !all.is_empty()) {
-        return None;
+    let new: Vec<Problem> = causes.iter().map(|it| Problem::of(it)).collect();
+    if new.is_empty() {
+        // That one problem has ended is no news while another lasts. If it returns, that is.
+        if resolved.is_empty() || !current.is_empty() {
+            return (None, current);
+        }
+        // Something is still under way, so the good news has to wait.
+        if !all.is_empty() {
+            return (None, reported.to_vec());
+        }
     }
     let subject = format!("{cluster}: {}", new.first().map_or("healthy again", |first| &first.what));
     let mut text = format!("{cluster} is {}.\n", if all.is_empty() { "healthy again" } else { "degraded" });
@@ -208,7 +213,7 @@ fn changes(cluster: &str, from: &str, status: &ClusterStatus, reported: &[Proble
     }
     current.extend(new.iter().cloned());
     let (cluster, from) = (cluster.to_owned(), from.to_owned());
-    Some((Message { cluster, from, healthy: all.is_empty(), subject, text, new, resolved }, current))
+    (Some(Message { cluster, from, healthy: all.is_empty(), subject, text, new, resolved }), current)
 }
 
 #[cfg(test)]
@@ -216,10 +221,12 @@ mod tests {
     use super::*;
     use crate::judge::status::tests::{GOOD, MOUNTS, answers, node, view};
 
-    fn status(standby: bool) -> ClusterStatus {
+    fn status(words: &str) -> ClusterStatus {
         let mut node = node(GOOD, MOUNTS);
         let mut view = view();
-        view.nodes[1].standby = standby;
+        (view.nodes[1].standby, view.fencing_enabled) = (words.contains("standby"), !words.contains("unfenced"));
+        view.resources[0].target = words.contains("stopped").then(|| "Stopped".to_owned());
+        view.resources[0].role = if words.contains("starting") { "Starting" } else { "Started" }.to_owned();
         node.cluster = Ok(view);
         ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)])
     }
@@ -234,31 +241,42 @@ mod tests {
         assert_eq!(asked.map(turn), [true, false, true, false, true, true, true, false, true]);
     }
 
-    #[test]
-    fn a_vm_that_is_being_added_or_removed_is_no_news_unless_that_run_has_died() {
-        let what = "web is in the answers file but not in the CIB".to_owned();
-        let missing = Trouble { name: "vm-missing", what, ..status(true).troubles.remove(0) };
-        let lock = |command: &str, age: u64| Held { owner: String::new(), who: crate::run::lock::who(command), age };
-        let locks = [
-            lock("vm remove web", 5),
-            lock("vm add web", 5),
-            lock("vm add web", 900),
-            lock("vm add web2", 5),
-            lock("update", 5),
-        ];
-        assert_eq!(locks.map(|lock| is_expected(&missing, &lock)), [true, true, false, false, false]);
+    /// The subject of the message after each of these states, which are a minute apart.
+    fn subjects(states: &[&str]) -> Vec<String> {
+        let (mut record, mut reported) = (Record::default(), Vec::new());
+        let check = |(minute, state): (i64, &&str)| {
+            let status = status(state);
+            let (message, current) = changes("pair", "a", &status, &record.due(&status, &[], 60 * minute), &reported);
+            reported = current;
+            message.map_or_else(String::new, |message| message.subject["pair: ".len()..].split(':').take(1).collect())
+        };
+        (0..).zip(states).map(check).collect()
     }
 
     #[test]
     fn one_cause_makes_one_message_and_its_end_another() {
-        assert!(changes("pair", "a", &status(false), &[]).is_none());
-        let (message, reported) = changes("pair", "a", &status(true), &[]).expect("an alert");
-        assert!(
-            message.subject.starts_with("pair: node2 is in standby") && message.text.contains("crm_standby"),
-            "{message:?}"
+        assert_eq!(subjects(&["", "standby", "standby", ""]), ["", "node2 is in standby", "", "healthy again"]);
+    }
+
+    #[test]
+    fn a_problem_that_returns_beside_a_lasting_one_is_reported_again() {
+        let standby = "node2 is in standby";
+        assert_eq!(
+            subjects(&["unfenced", "unfenced standby", "unfenced", "unfenced standby"])[1..],
+            [standby, "", standby]
         );
-        assert!(changes("pair", "b", &status(true), &reported).is_none());
-        let (message, reported) = changes("pair", "b", &status(false), &reported).expect("the recovery");
-        assert!(message.healthy && message.resolved.len() == 1 && reported.is_empty(), "{message:?}");
+        assert_eq!(
+            subjects(&["stopped", "stopped standby", "stopped", "stopped standby"]),
+            ["", standby, "healthy again", standby]
+        );
+    }
+
+    #[test]
+    fn a_vm_that_starts_is_news_only_if_that_takes_long() {
+        assert_eq!(subjects(&["starting", "starting", "", "starting", ""]), [""; 5]);
+        assert_eq!(
+            subjects(&["starting", "starting", "starting", ""])[2..],
+            ["vm01 is starting on node1", "healthy again"]
+        );
     }
 }

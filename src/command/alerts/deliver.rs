@@ -5,23 +5,11 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::message::Message;
 use crate::answers::{Alerts, Secret};
 use crate::node::local::Local;
 use crate::node::{Cmd, Transport as _};
 use crate::ui::report::words::harmless;
-
-/// What a webhook gets. Chat services show the field `text`.
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Message {
-    pub(super) cluster: String,
-    /// The node that sends it.
-    pub(super) from: String,
-    pub(super) healthy: bool,
-    pub(super) subject: String,
-    pub(super) text: String,
-    pub(super) new: Vec<super::Problem>,
-    pub(super) resolved: Vec<super::Problem>,
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -40,22 +28,26 @@ impl Channel {
     }
 
     pub(super) fn send(self, alerts: &Alerts, message: &Message) -> Result<(), String> {
+        let sender = alerts.from.as_ref().or(alerts.mail.as_ref()).map_or("", String::as_str);
         let cmd = match (self, &alerts.mail, &alerts.smtp, &alerts.webhook) {
-            (Self::Mail, Some(to), None, _) => {
-                Cmd::write_sh(r#"PATH=$PATH:/usr/sbin; exec sendmail -i "$1""#, [to]).stdin(mail(to, message))
-            }
+            (Self::Mail, Some(to), None, _) => Cmd::write_sh(
+                r#"PATH=$PATH:/usr/sbin; exec sendmail -i ${2:+-f "$2"} "$1""#,
+                [to].into_iter().chain(&alerts.from),
+            )
+            .stdin(mail(sender, to, message)),
             (Self::Mail, Some(to), Some(url), _) => {
-                let options = config(&[("url", url.reveal()), ("mail-from", to), ("mail-rcpt", to)]);
+                let options =
+                    config(&[("url", &with_encoded_login(url.reveal())), ("mail-from", sender), ("mail-rcpt", to)]);
                 // A password must not travel in clear text.
                 let tls = if url.reveal().contains('@') { "ssl-reqd\n" } else { "" };
                 let is_plain = tls.is_empty() && url.reveal().to_ascii_lowercase().starts_with("smtp:");
-                Cmd::write_sh(include_str!("smtp.sh"), [mail(to, message), is_plain.to_string()])
+                Cmd::write_sh(include_str!("smtp.sh"), [mail(sender, to, message), is_plain.to_string()])
                     .stdin(format!("{options}{tls}"))
             }
             (Self::Webhook, _, _, Some(url)) => {
-                let json = serde_json::to_string(message).map_err(|error| error.to_string())?;
-                let options =
-                    [("url", url.reveal()), ("header", "Content-Type: application/json"), ("data-raw", &json)];
+                let (headers, body) = super::chat::request(alerts.format, url.reveal(), message);
+                let mut options = vec![("url", url.reveal()), ("data-raw", &body)];
+                options.extend(headers.iter().map(|header| ("header", header.as_str())));
                 return request(&options).map_err(|why| format!("webhook: {why}"));
             }
             _ => return Ok(()),
@@ -88,17 +80,32 @@ fn request(options: &[(&str, &str)]) -> Result<(), String> {
 /// Lines for `curl --config`.
 fn config(options: &[(&str, &str)]) -> String {
     options.iter().fold(String::new(), |mut text, (name, value)| {
-        let _ = writeln!(text, "{name} = \"{}\"", value.replace('\\', r"\\").replace('"', "\\\""));
+        let _ = writeln!(
+            text,
+            "{name} = \"{}\"",
+            value.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n").replace('\r', r"\r")
+        );
         text
     })
 }
 
-fn mail(to: &str, message: &Message) -> String {
-    let subject: String =
-        message.subject.chars().map(|c| if c.is_ascii_graphic() { c } else { ' ' }).take(200).collect();
+/// A login is often a mail address, and curl takes only one `@` in a URL.
+fn with_encoded_login(url: &str) -> String {
+    url.rsplit_once('@')
+        .map_or_else(|| url.to_owned(), |(login, server)| format!("{}@{server}", login.replace('@', "%40")))
+}
+
+fn mail(sender: &str, to: &str, message: &Message) -> String {
+    let subject = message.header();
+    let id = format!(
+        "{}.{}@{}",
+        jiff::Timestamp::now().as_nanosecond(),
+        message.from,
+        sender.rsplit('@').next().unwrap_or_default()
+    );
     let date = jiff::fmt::rfc2822::to_string(&jiff::Zoned::now()).unwrap_or_default();
     format!(
-        "From: \"hapair on {}\" <{to}>\nTo: {to}\nDate: {date}\nSubject: {subject}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\n\
+        "From: \"hapair on {}\" <{sender}>\nTo: {to}\nDate: {date}\nMessage-ID: <{id}>\nSubject: {subject}\nAuto-Submitted: auto-generated\nMIME-Version: 1.0\n\
          Content-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit\n\n{}\n",
         message.from,
         harmless(&message.text)

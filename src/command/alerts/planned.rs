@@ -1,0 +1,135 @@
+//! The troubles that wake nobody, because somebody has asked for them. They are reported if they outlast that work.
+
+use crate::judge::status::ClusterStatus;
+use crate::judge::status::trouble::Trouble;
+use crate::run::record::{DEAD_AFTER, Held};
+
+/// Seconds after which a node that is still drained counts as forgotten.
+const FORGOTTEN: i64 = 4 * 3600;
+
+/// What a node has while it is in standby, off or booting.
+const AWAY: [&str; 12] = [
+    "node-standby",
+    "node-offline",
+    "node-unreachable",
+    "node-unclean",
+    "hypervisor-down",
+    "not-mounted",
+    "drbd-down",
+    "bridge-missing",
+    "witness-lost",
+    "witness-stopped",
+    "sbd-stopped",
+    "sbd-unknown",
+];
+/// What its peer has meanwhile, too.
+const ALONE: [&str; 8] = [
+    "link-down",
+    "disconnected",
+    "standalone",
+    "resync",
+    "not-up-to-date",
+    "drbd-fence-left",
+    "fencing-untold",
+    "vm-no-failover",
+];
+/// What a VM has while it is added, moved, changed or removed.
+const CHANGING: [&str; 10] = [
+    "resource-down",
+    "vm-missing",
+    "ban-left",
+    "vm-no-failover",
+    "drbd-down",
+    "disconnected",
+    "standalone",
+    "resync",
+    "not-up-to-date",
+    "restore-unfinished",
+];
+/// What the pair has while it is set up, stopped or started.
+const REARRANGING: [&str; 5] = ["all-stopped", "maintenance", "no-quorum", "cluster-down", "fencing-not-proved"];
+
+/// Whether the command that holds the nodes' lock brings this about.
+fn is_caused_by(command: &str, trouble: &Trouble) -> bool {
+    let is_among = |names: &[&str]| names.contains(&trouble.name);
+    match command.split(' ').collect::<Vec<_>>()[..] {
+        ["vm", .., vm] => is_among(&CHANGING) && trouble.resource.as_deref() == Some(vm),
+        ["backup", "restore", ..] => is_among(&CHANGING),
+        ["backup" | "alerts" | "recover" | "pool", ..] => false,
+        _ => [&AWAY[..], &ALONE, &CHANGING, &REARRANGING].into_iter().any(is_among),
+    }
+}
+
+/// Whether it comes from work on a node that hapair has drained a short while ago.
+fn is_maintenance(status: &ClusterStatus, trouble: &Trouble) -> bool {
+    let Some(view) = &status.view else { return false };
+    let is_recent = |name: &str| {
+        status.nodes.iter().flatten().any(|node| node.drained_for(name).is_some_and(|age| age < FORGOTTEN))
+    };
+    let Some(drained) = view.nodes.iter().find(|node| node.standby && is_recent(&node.name)) else { return false };
+    let is_about_vm = status.vms.iter().any(|vm| trouble.resource.as_ref() == Some(&vm.name));
+    (AWAY.contains(&trouble.name) && trouble.node.as_ref() == Some(&drained.name))
+        || ALONE.contains(&trouble.name)
+        || (trouble.name == "resource-down" && !is_about_vm)
+}
+
+/// `locks`: what the nodes' lock was before and after the look at the pair.
+pub(super) fn is_planned(status: &ClusterStatus, locks: &[Held], trouble: &Trouble) -> bool {
+    let mut commands =
+        locks.iter().filter(|lock| lock.age < DEAD_AFTER).filter_map(|lock| lock.who.split_once(": hapair "));
+    let has_job = |vm: &String| status.nodes.iter().flatten().any(|node| node.notes.contains_key(&format!("job-{vm}")));
+    trouble.name == "vm-stopped"
+        || (trouble.name == "restore-unfinished" && trouble.resource.as_ref().is_some_and(has_job))
+        || is_maintenance(status, trouble)
+        || commands.any(|(_, command)| is_caused_by(command, trouble))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::status::node::NodeStatus;
+    use crate::judge::status::tests::{CIB, answers, node_with, view};
+    use crate::pair::cluster::ClusterView;
+
+    /// The causes that are reported, with node2 drained at the time 0.
+    fn reported(now: i64, lock: Option<(&str, u64)>, change: impl Fn(&mut ClusterView)) -> Vec<&'static str> {
+        let mark = r#"<configuration><node uname="node2"><a><nvpair name="hapair-drained" value="0"/></a></node>"#;
+        let mut view = view();
+        change(&mut view);
+        let outputs = [("cib", &CIB.replace("<configuration>", mark)[..]), ("notes", &format!("now {now}"))];
+        let node = NodeStatus { cluster: Ok(view), ..node_with(&answers(), &outputs) };
+        let status = ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)]);
+        let locks = Vec::from_iter(lock.map(|(command, age)| Held {
+            owner: String::new(),
+            who: crate::run::lock::who(command),
+            age,
+        }));
+        status.causes().filter(|it| !is_planned(&status, &locks, it)).map(|it| it.name).collect()
+    }
+
+    #[test]
+    fn work_on_a_vm_hides_only_that_vm_and_only_while_the_run_lives() {
+        let starting = |view: &mut ClusterView| view.resources[0].role = "Starting".to_owned();
+        for (command, age, is_quiet) in [
+            ("vm vm01", 5, true),
+            ("vm add vm01", 5, true),
+            ("update", 5, true),
+            ("vm vm01", 900, false),
+            ("vm add vm02", 5, false),
+            ("backup run", 5, false),
+        ] {
+            assert_eq!(reported(0, Some((command, age)), starting).is_empty(), is_quiet, "{command}, {age}");
+        }
+        assert_eq!(reported(0, Some(("update", 5)), |view| view.fencing_enabled = false), ["fencing-off"]);
+        assert_eq!(reported(0, None, |view| view.resources[0].target = Some("Stopped".to_owned())), [""; 0]);
+    }
+
+    #[test]
+    fn a_drain_is_quiet_until_it_is_forgotten_and_hides_no_vm() {
+        let drained = |view: &mut ClusterView| view.nodes[1].standby = true;
+        assert_eq!([reported(600, None, drained), reported(FORGOTTEN, None, drained)], [vec![], vec!["node-standby"]]);
+        assert_eq!(reported(600, None, |view| view.nodes[0].standby = true), ["node-standby"]);
+        let down = |view: &mut ClusterView| (view.nodes[1].standby, view.resources[0].failed) = (true, true);
+        assert_eq!(reported(600, None, down), ["resource-down"]);
+    }
+}
