@@ -4,6 +4,7 @@ mod build;
 pub(crate) mod form;
 mod mend;
 pub(crate) mod net;
+pub(crate) mod public_key;
 pub(super) mod read;
 mod release;
 pub(super) mod report;
@@ -143,12 +144,13 @@ pub fn small_text(path: &str, base: &Path) -> Result<String, String> {
 /// The file's name, and what it has instead.
 pub fn public_keys(path: &str) -> Result<Vec<String>, String> {
     let text = small_text(path, Path::new(".")).map_err(|why| format!("{path}: {why}"))?;
-    let mut lines: Vec<&str> =
-        text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')).collect();
+    let mut lines: Vec<(usize, &str)> =
+        (1..).zip(text.lines().map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#')).collect();
     if lines.is_empty() {
-        lines.push("");
+        lines.push((1, ""));
     }
-    lines.into_iter().map(|line| value::ssh_key(line).map_err(|why| format!("{path}: {why}"))).collect()
+    let key = |(number, line): (usize, &str)| public_key::parse(line).map_err(|why| format!("{path}:{number}: {why}"));
+    lines.into_iter().map(key).collect()
 }
 
 /// A file as the answers name it. A path without a machine is one on this machine.

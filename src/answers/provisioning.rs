@@ -7,12 +7,24 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::load::read::{Got, Reader, Section};
-use super::load::{form, net, value};
+use super::load::{form, net, public_key, value};
+use super::user_data;
 use super::written::File;
 use super::{Answers, HypervisorKind, Image, Layout, NodeAnswers, Origin, Reach, TextFile, Vm};
 
 /// The drives of a KVM guest. Xen emulates two beside two disks.
 const MOST_CDS: usize = 4;
+
+/// From this prefix length on, the gateway may be outside the network: providers hand out extra addresses that way.
+const ROUTED_PREFIX: u8 = 28;
+
+/// Users that the common cloud images have for their system. cloud-init leaves them without a shell.
+const SYSTEM_USERS: [&str; 12] =
+    ["backup", "bin", "daemon", "games", "list", "lp", "mail", "man", "news", "nobody", "proxy", "www-data"];
+
+fn is_in_network(address: Ipv4Addr, (own, prefix): (Ipv4Addr, u8)) -> bool {
+    (u32::from(own) ^ u32::from(address)).leading_zeros() >= prefix.into()
+}
 
 /// The keys `os`, `iso`, `tpm` and `cloud_init` of a VM.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -56,6 +68,13 @@ pub struct CloudInit {
     pub dns: Option<Ipv4Addr>,
     /// The user's own `user-data`.
     pub user_data: Option<TextFile>,
+}
+
+impl CloudInit {
+    /// The gateway, if it is outside the guest's network and so needs a route of its own.
+    pub fn distant_gateway(&self) -> Option<Ipv4Addr> {
+        self.gateway.filter(|gateway| self.address.is_some_and(|network| !is_in_network(*gateway, network)))
+    }
 }
 
 impl Provisioning {
@@ -107,7 +126,12 @@ impl Reader<'_> {
     }
 
     /// The valid items of a list, which may be absent.
-    fn texts<T>(&mut self, section: &Section<'_>, key: &str, parse: fn(&str) -> Result<T, String>) -> Vec<Got<T>> {
+    pub(super) fn texts<T>(
+        &mut self,
+        section: &Section<'_>,
+        key: &str,
+        parse: fn(&str) -> Result<T, String>,
+    ) -> Vec<Got<T>> {
         let mut found = Vec::new();
         for (index, item) in self.list(section, key).unwrap_or_default().iter().enumerate() {
             let path = format!("{}[{index}]", section.path_of(key));
@@ -123,7 +147,7 @@ impl Reader<'_> {
     fn cloud_init(&mut self, vm: &Section<'_>) -> Option<CloudInit> {
         let section = &self.section(vm, "cloud_init");
         let user = self.take(section, "user", value::user);
-        let ssh_keys = self.texts(section, "ssh_keys", value::ssh_key).into_iter().map(|got| got.value).collect();
+        let ssh_keys = self.texts(section, "ssh_keys", public_key::parse).into_iter().map(|got| got.value).collect();
         if !section.has("ssh_keys") && !section.has("user_data") {
             self.missing(section, "ssh_keys", "without a public SSH key or `user_data`, nobody could log in");
         }
@@ -132,11 +156,10 @@ impl Reader<'_> {
         for got in [&gateway, &dns].into_iter().flatten().filter(|_| !section.has("address")) {
             self.refuse(got, "has no effect without `address`, because DHCP provides it; delete this line");
         }
-        if let (Some((own, prefix)), Some(got)) = (address, &gateway) {
-            let differing = (u32::from(own) ^ u32::from(got.value)).leading_zeros();
-            if got.value == own || differing < prefix.into() {
-                self.refuse(got, format!("{} is not another address in the network of {own}/{prefix}", got.value));
-            }
+        if let (Some((own, prefix)), Some(got)) = (address, &gateway)
+            && (got.value == own || !is_in_network(got.value, (own, prefix)) && prefix < ROUTED_PREFIX)
+        {
+            self.refuse(got, format!("{} is not another address in the network of {own}/{prefix}", got.value));
         }
         let user_data = match self.read(section, "user_data", value::line) {
             Some(got) => Some(self.user_data(got)?),
@@ -146,23 +169,10 @@ impl Reader<'_> {
         Some(CloudInit { user: user?, ssh_keys, address, gateway, dns, user_data })
     }
 
-    /// cloud-init ignores a file that it does not recognise, and says so only inside the guest.
     fn user_data(&mut self, got: Got<String>) -> Option<TextFile> {
-        const STARTS: [&str; 6] = ["#cloud-", "#!", "#include", "## template:", "Content-Type:", "MIME-Version:"];
         let (at, path) = (got.at, got.path.clone());
         let file = self.text_file(got)?;
-        let yaml = || serde_yaml::from_str::<serde_yaml::Value>(&file.text).err();
-        let problem = match file.text.lines().next().unwrap_or_default().trim_end() {
-            // The parser's own message may quote a password.
-            "#cloud-config" => {
-                yaml().map(|error| format!("is not YAML, in line {}", error.location().map_or(1, |at| at.line())))
-            }
-            line if STARTS.iter().any(|start| line.starts_with(start)) => None,
-            _ => Some(
-                "would be ignored by cloud-init; its first line has to be #cloud-config, or #! for a script".to_owned(),
-            ),
-        };
-        if let Some(problem) = problem {
+        if let Err(problem) = user_data::keys(&file.text) {
             self.problem(at, path, format!("{} {problem}", value::quote(&file.path)));
         }
         Some(file)
@@ -176,6 +186,11 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
         let login = if let Reach::Ssh { host, .. } = &node.ssh { Some(host.clone()) } else { None };
         let own = [Some(node.address), node.second_address].map(|address| address.map(|it| it.to_string()));
         owners.extend(own.into_iter().chain([login]).flatten().map(|address| (address, node.name.clone())));
+    }
+    if let Some(witness) = &answers.witness {
+        let login = if let Reach::Ssh { host, .. } = &witness.ssh { Some(host.clone()) } else { None };
+        let name = "the witness, which has to be a machine outside the pair";
+        owners.extend(login.into_iter().chain([witness.address.clone()]).map(|address| (address, name.to_owned())));
     }
     let xen = answers.hypervisor.kind == HypervisorKind::Xen;
     let mut found = Vec::new();
@@ -205,6 +220,36 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
         }
         if let Some(owner) = owners.insert(address.to_string(), vm.name.clone()) {
             report("cloud_init.address", format!("{address} is the address of {owner}; choose a free one"));
+        }
+    }
+    found
+}
+
+/// What will probably not work as it is meant: the path of the key, and why.
+pub(super) fn warnings(answers: &Answers) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    for (index, vm) in answers.vms.iter().enumerate() {
+        let mut warn = |key: &str, message: String| found.push((format!("vms[{index}].{key}"), message));
+        if vm.provisioning.tpm && !answers.mirrors_tpm(vm) {
+            warn("tpm", UNMIRRORED_TPM.to_owned());
+        }
+        let Some(cloud) = &vm.provisioning.cloud_init else { continue };
+        if SYSTEM_USERS.contains(&cloud.user.as_str()) {
+            warn(
+                "cloud_init.user",
+                "most images have a system user of this name, who can't log in; choose another".to_owned(),
+            );
+        }
+        let wants_agent = answers.hypervisor.kind == HypervisorKind::Kvm && cloud.address.is_none();
+        let Some(own) = cloud.user_data.as_ref().filter(|_| wants_agent) else { continue };
+        let keys = user_data::keys(&own.text).unwrap_or_default();
+        for (key, item) in [("packages", "qemu-guest-agent"), ("runcmd", "systemctl start --no-block qemu-guest-agent")]
+        {
+            if keys.iter().any(|known| known == key) && !own.text.contains(item) {
+                let message =
+                    format!("its `{key}` replaces hapair's; add `{item}` to it, or `hapair vm list` shows no address");
+                warn("cloud_init.user_data", message);
+            }
         }
     }
     found

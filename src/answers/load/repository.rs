@@ -61,6 +61,12 @@ pub(crate) fn parse(text: &str) -> Result<Repository, String> {
         if folder.contains('@') && !login.contains('@') {
             return Err("contains a password, but the nodes log in with their SSH keys; leave it out".to_owned());
         }
+        let port = folder.split_once(':').or_else(|| folder.split_once("//")).map(|(port, _)| port);
+        if let Some(port) = port.filter(|port| !place.starts_with("//") && decimal(port, 1, u16::MAX).is_some()) {
+            return Err(format!(
+                "restic would take {port} for a folder; with a port, write sftp://USER@HOST:{port}//folder"
+            ));
+        }
         return match net::reach(login) {
             Ok(Reach::Ssh { user, host, port }) => {
                 Ok(Repository::Sftp { text: text.to_owned(), user, host, port: port.unwrap_or(22) })
@@ -111,6 +117,14 @@ mod tests {
         {
             assert!(parse(bad).is_err_and(|why| !why.contains("t0ken")), "{bad}");
         }
+    }
+
+    #[test]
+    fn a_port_is_not_taken_for_a_folder() {
+        for bad in ["sftp:me@nas:23:backups", "sftp:me@nas:2200//srv", "sftp:me@nas:22:/srv"] {
+            assert!(parse(bad).is_err_and(|why| why.contains("with a port")), "{bad}");
+        }
+        assert!(["sftp:me@nas:2026/pair", "sftp:me@nas:/srv/12:00"].map(parse).iter().all(Result::is_ok));
     }
 
     #[test]

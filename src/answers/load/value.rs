@@ -157,6 +157,10 @@ pub(crate) fn timeout(text: &str) -> Result<u64, String> {
     decimal(text, 10, 7200).map(u64::from).ok_or_else(wrong)
 }
 
+pub(crate) fn priority(text: &str) -> Result<u16, String> {
+    decimal(text, 0, 100).ok_or_else(|| format!("{} is not a priority; use 0 to 100", quote(text)))
+}
+
 pub(crate) fn mount(text: &str) -> Result<String, String> {
     const WHOLE: &[&str] =
         &["bin", "boot", "dev", "etc", "lib", "lib32", "lib64", "libx32", "proc", "run", "sbin", "sys", "tmp", "usr"];
@@ -276,24 +280,6 @@ pub(crate) fn user(text: &str) -> Result<String, String> {
         return Ok(text.to_owned());
     }
     Err(format!("{} is not a name for a new user; use up to 32 characters from a-z, 0-9, `_` and `-`", quote(text)))
-}
-
-/// A line of a `.pub` file. The error never quotes it: it may be a private key.
-pub(crate) fn ssh_key(text: &str) -> Result<String, String> {
-    use base64::Engine as _;
-    if text.contains("PRIVATE KEY") || text.starts_with("PuTTY-User-Key-File") {
-        return Err("this is a private key, which must stay with you; give the public one, whose name ends with .pub"
-            .to_owned());
-    }
-    // The key begins with the length and the name of its type (RFC 4253, 6.6).
-    let mut words = text.split_whitespace();
-    let kind = words.next().unwrap_or_default();
-    let key = words.next().and_then(|word| base64::engine::general_purpose::STANDARD.decode(word).ok());
-    let named = key.is_some_and(|key| key.len() > kind.len() + 32 && key[4..].starts_with(kind.as_bytes()));
-    if !named || text.trim().contains(char::is_control) {
-        return Err("this is not a public SSH key; give the line in a file such as ~/.ssh/id_ed25519.pub".to_owned());
-    }
-    Ok(text.trim().to_owned())
 }
 
 pub(crate) fn vm_name(text: &str) -> Result<String, String> {

@@ -8,6 +8,12 @@ use crate::answers::{Answers, CloudInit, HypervisorKind, Layout, Machine, Vm};
 /// On both nodes. Not below /var/lib/hapair, which QEMU's user can't enter, nor /etc, which libvirt's AppArmor profiles exclude.
 const FOLDER: &str = "/var/lib/hapair-media";
 
+/// Groups that cloud images have already, so that useradd can't make one for a user of that name.
+const SYSTEM_GROUPS: [&str; 16] = [
+    "adm", "admin", "audio", "cdrom", "dialout", "disk", "ftp", "lxd", "netdev", "operator", "src", "staff", "sudo",
+    "users", "video", "wheel",
+];
+
 /// Where a VM's agent starts swtpm: see `templates/vm/agent.tera`.
 pub(super) fn tpm_socket(answers: &Answers, vm: &Vm) -> Option<String> {
     answers.mirrors_tpm(vm).then(|| format!("/run/hapair-tpm/{}/socket", vm.name))
@@ -48,10 +54,16 @@ pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
 fn seed(cloud: &CloudInit, vm: &Value, kvm: bool) -> Value {
     let name = vm["name"].as_str().unwrap_or_default().replace('_', "-");
     let mut vendor = json!({"user": {"name": cloud.user}});
+    if SYSTEM_GROUPS.contains(&cloud.user.as_str()) {
+        vendor["user"]["primary_group"] = json!("users");
+    }
     let subnet = if let Some((address, prefix)) = cloud.address {
         let mut subnet = json!({"type": "static", "address": format!("{address}/{prefix}")});
         if let Some(gateway) = cloud.gateway {
             subnet["gateway"] = json!(gateway);
+        }
+        if let Some(gateway) = cloud.distant_gateway() {
+            subnet["routes"] = json!([{"network": gateway, "netmask": "255.255.255.255", "gateway": "0.0.0.0"}]);
         }
         subnet["dns_nameservers"] = json!(Vec::from_iter(cloud.dns.or(cloud.gateway)));
         subnet
@@ -72,4 +84,22 @@ fn seed(cloud: &CloudInit, vm: &Value, kvm: bool) -> Value {
         "network_config": format!("{:#}\n", json!({"version": 1, "config": cards})),
         "user_data": format!("{}\n", cloud.user_data.as_ref().map_or("#cloud-config\n{}", |own| &own.text)),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_user_whose_group_exists_and_a_distant_gateway_get_what_they_need() {
+        let has_extras = |user: &str, prefix: u8| {
+            let (address, gateway) = (Some(([192, 0, 2, 9].into(), prefix)), Some([192, 0, 2, 254].into()));
+            let cloud =
+                CloudInit { user: user.to_owned(), ssh_keys: Vec::new(), address, gateway, dns: None, user_data: None };
+            let files = seed(&cloud, &json!({"name": "web", "bridge": "br0"}), true);
+            [("vendor_data", "primary_group"), ("network_config", "255.255.255.255")]
+                .map(|(file, word)| files[file].to_string().contains(word))
+        };
+        assert_eq!([has_extras("staff", 24), has_extras("anna", 30)], [[true, false], [false, true]]);
+    }
 }

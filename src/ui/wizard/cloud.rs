@@ -56,7 +56,7 @@ pub(super) fn login(known: &Known<'_>, n: usize, name: &str) -> Option<Question>
         let default = usual.into_iter().find(|path| load::public_keys(path).is_ok());
         let list = of("ssh_keys");
         let check = move |typed: &str| {
-            let pasted = value::ssh_key(typed).map(|key| vec![key]);
+            let pasted = crate::answers::load::public_key::parse(typed).map(|key| vec![key]);
             let keys = if pasted.is_ok() || typed.contains("PRIVATE KEY") { pasted } else { load::public_keys(typed) }?;
             Ok(keys.into_iter().enumerate().map(|(index, key)| (format!("{list}[{index}]"), key)).collect())
         };

@@ -1,0 +1,93 @@
+//! A line of a `.pub` file. No error quotes it: it may be a private key.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+/// The types, each with the number of its fields (RFC 4253, 6.6; RFC 5656; OpenSSH's PROTOCOL.u2f).
+const TYPES: [(&str, usize); 6] =
+    [("ssh-ed25519", 2), ("ssh-rsa", 3), ("ssh-dss", 5), ("ecdsa-sha2-", 3), ("sk-ssh-ed25519", 3), ("sk-ecdsa-", 4)];
+
+fn fields_of_type(word: &str) -> Option<usize> {
+    TYPES.iter().find(|(start, _)| word.starts_with(start)).map(|(_, count)| *count)
+}
+
+/// Each has its length before it. `None` if the last one is incomplete.
+fn fields(mut key: &[u8]) -> Option<Vec<&[u8]>> {
+    let mut found = Vec::new();
+    while !key.is_empty() {
+        let (length, rest) = key.split_first_chunk()?;
+        let (field, rest) = rest.split_at_checked(u32::from_be_bytes(*length).try_into().ok()?)?;
+        found.push(field);
+        key = rest;
+    }
+    Some(found)
+}
+
+fn is_whole(kind: &str, key: &[u8]) -> bool {
+    match fields_of_type(kind).filter(|_| !kind.contains("-cert-")) {
+        Some(count) => fields(key).is_some_and(|all| all.len() == count && all[0] == kind.as_bytes()),
+        // A certificate, or a newer type.
+        None => key.len() > kind.len() + 32 && key[4..].starts_with(kind.as_bytes()),
+    }
+}
+
+pub(crate) fn parse(text: &str) -> Result<String, String> {
+    let line = text.trim().replace('\t', " ");
+    let words: Vec<&str> = line.split_whitespace().collect();
+    let begins_key = |pair: &&[&str]| fields_of_type(pair[0]).is_some() && pair[1].starts_with("AAAA");
+    let later_keys = words.windows(2).skip(1).filter(begins_key).count();
+    let is_key = matches!(words[..], [kind, key, ..] if STANDARD.decode(key).is_ok_and(|key| is_whole(kind, &key)));
+    let why = if line.contains("PRIVATE KEY") || line.starts_with("PuTTY-User-Key-File") {
+        "this is a private key, which must stay with you; give the public one, whose name ends with .pub"
+    } else if line.contains("BEGIN SSH2 PUBLIC KEY") {
+        "this key is in the form that PuTTY saves; `ssh-keygen -i -f FILE` prints the line that is needed"
+    } else if is_key && later_keys > 0 {
+        "this line has two keys; put each on a line of its own"
+    } else if is_key && !line.contains(char::is_control) {
+        return Ok(line);
+    } else if !is_key && words.windows(2).take(1).any(|pair| begins_key(&pair)) {
+        "this key is incomplete or damaged; copy its whole line again, without a line break"
+    } else if later_keys > 0 {
+        "this key has options of authorized_keys before it; remove them, or give the line in `user_data`"
+    } else {
+        "this is not a public SSH key; give the line in a file such as ~/.ssh/id_ed25519.pub"
+    };
+    Err(why.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key(kind: &str, lengths: &[u8]) -> String {
+        let field = |bytes: &[u8]| [&u32::try_from(bytes.len()).expect("short").to_be_bytes(), bytes].concat();
+        let rest = lengths.iter().flat_map(|length| field(&vec![7; usize::from(*length)]));
+        format!("{kind} {}", STANDARD.encode(field(kind.as_bytes()).into_iter().chain(rest).collect::<Vec<_>>()))
+    }
+
+    #[test]
+    fn a_key_is_accepted_whole_and_at_no_other_length() {
+        for line in [
+            key("ssh-ed25519", &[32]),
+            key("ssh-rsa", &[3, 255]),
+            key("sk-ecdsa-sha2-nistp256@openssh.com", &[8, 65, 4]),
+        ] {
+            assert_eq!(parse(&format!("{}\tme@desk", line.replace(' ', "\t"))), Ok(format!("{line} me@desk")));
+            assert!((0..line.len()).all(|end| parse(&line[..end]).is_err()), "{line}");
+        }
+    }
+
+    #[test]
+    fn another_form_is_named() {
+        let one = key("ssh-ed25519", &[32]);
+        for (line, why) in [
+            (format!("{one} me {one} you"), "two keys"),
+            (format!("no-pty,command=\"a b\" {one}"), "options"),
+            (key("ssh-rsa", &[3]), "incomplete"),
+            ("---- BEGIN SSH2 PUBLIC KEY ----".to_owned(), "ssh-keygen -i"),
+            ("me@desk".to_owned(), "not a public SSH key"),
+        ] {
+            assert!(parse(&line).is_err_and(|said| said.contains(why) && !said.contains("AAAA")), "{line}");
+        }
+    }
+}
