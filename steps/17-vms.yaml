@@ -24,8 +24,9 @@ verify: "`crm_mon -1` shows each VM Started on one node; `crm_resource --move --
 needs: [boot]
 takes: a minute for each VM, longer if an image is copied
 actions:
+  # smartmontools is for the step health.
   - packages:
-      names: "{{ platform.packages.tools }}"
+      names: "{{ platform.packages.tools }} smartmontools"
     when: { hypervisor: [xen, kvm], init: systemd }
     on_rejoin: messaging
 

@@ -206,6 +206,7 @@ fn of_pair(names: &Names<'_>) -> Vec<String> {
     }
     ids.add(["cib-bootstrap-options"]);
     ids.add(PROPERTIES.map(|name| format!("cib-bootstrap-options-{name}")));
+    ids.add(["hapair-shutdown", "hapair-shutdown-escalation", "hapair-head-start", "hapair-head-start-own"]);
     ids.add(["op-options", "op-options-timeout", "rsc-options"]);
     let defaults = ["resource-stickiness", "migration-threshold", "failure-timeout", "is-managed"];
     ids.add(defaults.map(|name| format!("rsc-options-{name}")));
@@ -316,6 +317,8 @@ mod tests {
             start: Start::Cluster,
         };
         let vm = |(name, prefers): &(&str, bool)| Vm {
+            order: crate::answers::StartOrder::default(),
+            check: None,
             shutdown_timeout: None,
             provisioning: crate::answers::Provisioning::default(),
             name: (*name).to_owned(),

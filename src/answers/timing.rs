@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Answers, FencingMethod};
+use super::{Answers, FencingMethod, Vm};
 
 /// Seconds for which SBD's watchdog may go unfed. It must exceed the quorum device's `sync_timeout`, or SBD resets the node. So that no
 /// change of `timing` can ever get in between the two, neither depends on it.
@@ -60,6 +60,19 @@ pub struct Timeouts {
 }
 
 impl Answers {
+    /// Seconds in which all VMs can leave a node, or be shut down or started one after the other. For each: its time to shut down, a
+    /// minute, and its memory twice over half a gigabit. In steps of 20 minutes, Pacemaker's own limit, so that it rarely changes.
+    pub fn evacuation_time(&self) -> u64 {
+        const MIB_PER_SECOND: u64 = 60;
+        /// For a VM with the user's own configuration.
+        const UNKNOWN_MIB: u64 = 8 << 10;
+        let of_vm = |vm: &Vm| {
+            let transfer = 2 * vm.memory_mib().unwrap_or(UNKNOWN_MIB) / MIB_PER_SECOND;
+            vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT) + 60 + transfer
+        };
+        (self.vms.iter().map(of_vm).sum::<u64>() * self.pace()).max(1).next_multiple_of(1200)
+    }
+
     /// The timeouts of this pair.
     pub fn timeouts(&self) -> Timeouts {
         let (pace, fast) = (self.pace(), self.timing == Timing::Fast);

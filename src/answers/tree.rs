@@ -12,8 +12,8 @@ use saphyr::{LoadableYamlNode, MarkedYaml, Scalar, YamlData};
 pub const LIMIT: usize = 1024 * 1024;
 
 /// Block nesting takes at least one column per level, and the parser allows 255 levels of brackets, so
-/// this limits the recursion depth of the destructors and hashes of the parser's tree.
-const LONGEST_LINE: usize = 1000;
+/// this limits the recursion depth of the destructors and hashes of the parser's tree. The longest SSH key fits.
+const LONGEST_LINE: usize = 3000;
 
 /// Many times what that depth needs; only the used part takes memory.
 const STACK: usize = 64 * 1024 * 1024;

@@ -10,7 +10,7 @@ use super::load::read::{Got, Reader, Section};
 use super::load::{form, net, size, value};
 use super::tree::Value;
 use super::written::{self, File};
-use super::{DiskFormat, NodeAnswers, Origin, Provisioning};
+use super::{DiskFormat, GuestCheck, NodeAnswers, Origin, Provisioning, StartOrder};
 
 /// Initial content of a VM's disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -48,6 +48,12 @@ pub struct Vm {
     /// Seconds that the guest gets to shut down; `None`: [`Vm::SHUTDOWN_TIMEOUT`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shutdown_timeout: Option<u64>,
+    /// Its place in the order of starts.
+    #[serde(flatten)]
+    pub order: StartOrder,
+    /// How the nodes tell that it works.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub check: Option<GuestCheck>,
     /// How it gets its system.
     #[serde(flatten)]
     pub provisioning: Provisioning,
@@ -139,9 +145,21 @@ impl Vm {
     /// The default of `shutdown_timeout`, in seconds.
     pub const SHUTDOWN_TIMEOUT: u64 = 200;
 
+    /// The keys that say how the cluster treats a VM. A change of them needs no restart.
+    pub const OF_THE_CLUSTER: [&str; 7] =
+        ["prefer", "shutdown_timeout", "after", "priority", "check", "check_timeout", "on_hang"];
+
     /// With the default for everything else.
     pub fn new(name: impl Into<String>, source: VmSource) -> Self {
-        Self { name: name.into(), source, prefer: None, shutdown_timeout: None, provisioning: Provisioning::default() }
+        Self {
+            name: name.into(),
+            source,
+            prefer: None,
+            shutdown_timeout: None,
+            order: StartOrder::default(),
+            check: None,
+            provisioning: Provisioning::default(),
+        }
     }
 
     /// The user's own configuration, as a path on the first node.
@@ -217,6 +235,8 @@ impl Vm {
         }
         self.provisioning.write(file, path, nodes)?;
         file.optional(&at("shutdown_timeout"), self.shutdown_timeout.map(|seconds| seconds.to_string()).as_deref())?;
+        self.order.write(file, path)?;
+        self.check.as_ref().map_or(Ok(()), |check| check.write(file, path))?;
         file.optional(&at("prefer"), self.prefer.as_deref())
     }
 }
@@ -246,25 +266,28 @@ impl Disk {
 pub(super) fn describing() -> impl Iterator<Item = &'static str> {
     fields::children("vms[]")
         .map(|(key, _)| key)
-        .filter(|key| !["name", "config", "prefer", "shutdown_timeout"].contains(key))
+        .filter(|key| !["name", "config"].contains(key) && !Vm::OF_THE_CLUSTER.contains(key))
 }
 
 /// More can't be named after a letter.
 const MOST_DISKS: usize = 16;
 
 impl Reader<'_> {
-    pub(super) fn vms(&mut self, file: &Section<'_>) -> Option<Vec<Vm>> {
+    pub(super) fn vms(&mut self, file: &Section<'_>, is_xen: bool) -> Option<Vec<Vm>> {
         let sections = if file.has("vms") { self.sections(file, "vms")? } else { Vec::new() };
         if sections.is_empty() {
             self.warn(file.place("vms"), "vms", "there are no VMs; the pair is set up without any");
         }
-        let mut vms = Vec::new();
+        let (mut vms, mut names) = (Vec::new(), Vec::new());
         let mut seen: HashMap<String, String> = HashMap::new();
         let mut macs: HashMap<String, String> = HashMap::new();
         for section in &sections {
             let name = self.read(section, "name", value::vm_name);
             self.one_mac(section, &mut macs);
-            vms.push(self.vm(section, name.as_ref().map(|got| got.value.clone()), &mut macs));
+            names.push(name.as_ref().map(|got| got.value.clone()));
+            let vm = self.vm(section, name.as_ref().map(|got| got.value.clone()), &mut macs);
+            let check = self.guest_check(section, !is_xen);
+            vms.push(vm.map(|vm| Vm { check, ..vm }));
             let Some(name) = name else { continue };
             if let Some(first) = seen.get(&name.value) {
                 self.refuse(&name, format!("is the same as {first}; give each VM its own name"));
@@ -274,7 +297,8 @@ impl Reader<'_> {
             }
             seen.entry(name.value).or_insert(name.path);
         }
-        vms.into_iter().collect()
+        let orders = self.start_orders(&sections, &names);
+        vms.into_iter().zip(orders).map(|(vm, order)| Some(Vm { order, ..vm? })).collect()
     }
 
     /// Two network cards with the same address take each other's packets.
@@ -353,7 +377,7 @@ impl Reader<'_> {
             disks: disks?,
             interfaces: interfaces?,
         };
-        Some(Vm { name: name?, source, prefer, shutdown_timeout, provisioning: provisioning? })
+        Some(Vm { prefer, shutdown_timeout, provisioning: provisioning?, ..Vm::new(name?, source) })
     }
 
     pub(super) fn text_file(&mut self, got: Got<String>) -> Option<TextFile> {

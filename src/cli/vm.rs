@@ -21,7 +21,7 @@ pub enum Order {
         name: String,
         /// Its properties
         #[command(flatten)]
-        keys: Keys,
+        keys: Box<Keys>,
         /// A cloud image, or the disk or configuration of an existing guest: a file here, NODE:/path, or a URL
         #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["config", "image"])]
         from: Option<String>,
@@ -56,7 +56,7 @@ pub enum Order {
         name: String,
         /// Its properties
         #[command(flatten)]
-        keys: Keys,
+        keys: Box<Keys>,
         /// Take its CDs out now, and delete their copies on the nodes
         #[arg(long)]
         eject: bool,
@@ -162,6 +162,21 @@ pub struct Keys {
     /// Time that the guest gets to shut down
     #[arg(long, value_name = "SECONDS")]
     shutdown_timeout: Option<String>,
+    /// VMs that start before it, separated by commas; or `none`
+    #[arg(long, value_name = "VMS")]
+    after: Option<String>,
+    /// 0 to 100; higher ones start earlier
+    #[arg(long, value_name = "NUMBER")]
+    priority: Option<String>,
+    /// What a working guest answers: `agent`, HOST:PORT, or `none`
+    #[arg(long, value_name = "WHAT")]
+    check: Option<String>,
+    /// Time for which it may not answer [default: 300]
+    #[arg(long, value_name = "SECONDS")]
+    check_timeout: Option<String>,
+    /// What is done then [default: report]
+    #[arg(long, value_parser = ["report", "restart"])]
+    on_hang: Option<String>,
 }
 
 /// What cloud-init is told.
@@ -205,6 +220,11 @@ impl Keys {
             ("tpm", self.tpm),
             ("prefer", self.prefer),
             ("shutdown_timeout", self.shutdown_timeout),
+            ("after", self.after),
+            ("priority", self.priority),
+            ("check", self.check),
+            ("check_timeout", self.check_timeout),
+            ("on_hang", self.on_hang),
         ])
     }
 }
@@ -237,7 +257,7 @@ impl Order {
                 let keys = keys.given();
                 if keys.is_empty() && !eject {
                     return Err(WrongUsage(format!(
-                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --os, --tpm, --prefer, --shutdown-timeout or --eject; to enlarge its disk, use hapair vm grow"
+                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --os, --tpm, --prefer, --shutdown-timeout, --after, --priority, --check or --eject; to enlarge its disk, use hapair vm grow"
                     )));
                 }
                 Some((name, described::VmEdit::Change { keys, eject }, None))

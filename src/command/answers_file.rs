@@ -71,10 +71,25 @@ pub fn with_disk(text: &str, vm: usize, disk: usize, bytes: u64) -> Result<Strin
     with_vm(text, vm, &[(&key, size(bytes))])
 }
 
-/// The text with these keys of a VM set to new values.
+/// The text with these keys of a VM set to new values. That of `after` is a list with commas, or `none`.
 ///
 /// # Errors
 /// When the text is not a valid answers file.
 pub fn with_vm(text: &str, number: usize, keys: &[(impl Display, String)]) -> Result<String> {
-    keys.iter().try_fold(text.to_owned(), |text, (key, value)| edit::set(&text, &format!("vms[{number}].{key}"), value))
+    keys.iter().try_fold(text.to_owned(), |text, (key, value)| match format!("vms[{number}].{key}") {
+        path if key.to_string() == "after" => with_list(text, &path, value),
+        path => edit::set(&text, &path, value),
+    })
+}
+
+fn with_list(mut text: String, path: &str, items: &str) -> Result<String> {
+    let items: Vec<&str> = items.split([',', ' ']).filter(|item| !item.is_empty() && items != "none").collect();
+    for (index, item) in items.iter().enumerate() {
+        text = edit::set(&text, &format!("{path}[{index}]"), item)?;
+    }
+    let surplus = format!("{path}[{}]", items.len());
+    while edit::find(&text, &surplus).is_some() {
+        text = edit::remove(&text, &surplus)?;
+    }
+    Ok(text)
 }

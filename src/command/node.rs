@@ -95,6 +95,7 @@ pub(super) fn prepare(
         "vms": vms.join(" "),
         // Only hapair's own agent can move a guest without the cluster.
         "movable": if setup.answers.storage.layout == Layout::DrbdPerVm { vms.join(" ") } else { String::new() },
+        "evacuation": setup.answers.evacuation_time(),
         "resync": minors.is_some(),
         "resync_first": minors.is_some() && first,
         "resync_last": minors.is_some() && !first,

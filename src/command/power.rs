@@ -86,7 +86,10 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
 pub fn startup(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let names = setup.answers.names();
     let runner = Runner::begin(setup, "startup", options)?;
-    let mut operation = Operation::load(setup, &Invocation::new("startup", json!({"nodes": names})))?;
+    let mut operation = Operation::load(
+        setup,
+        &Invocation::new("startup", json!({"nodes": names, "evacuation": setup.answers.evacuation_time()})),
+    )?;
     let pair = setup.connect_even_one(!options.dry_run)?;
     let off = silent(&pair)?;
     if options.dry_run && !off.is_empty() {

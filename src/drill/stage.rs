@@ -196,7 +196,7 @@ impl ScenarioContext<'_> {
             HypervisorKind::Kvm => (format!("/run/libvirt/qemu/{id}.pid"), KILL_QEMU),
             HypervisorKind::Xen => {
                 // By its domain id: xl takes a name that consists of digits for an id.
-                let script = "id=$(xl domid \"$1\") && xl destroy \"$id\"";
+                let script = "id=$(xl domid \"$1\") && { touch \"/run/hapair/killed-$1\" || :; } && xl destroy \"$id\"";
                 return Order::new(at, format!("xl destroy $(xl domid {id})"), Cmd::write_sh(script, [id]));
             }
         };

@@ -61,6 +61,7 @@ pub mod undoing;
 mod upload;
 pub mod verify;
 pub mod vm_config;
+pub mod vm_order;
 pub mod wait;
 pub mod watchdog_reset;
 pub mod witness;
@@ -202,6 +203,8 @@ kinds! {
     "cd" => cd::Cd on Pair;
     /// The user's own configuration of a VM.
     "vm-config" => vm_config::VmConfig on Pair;
+    /// The order in which the VMs start.
+    "vm-order" => vm_order::VmOrder on Pair;
     /// No ban of DRBD's fence handler on a copy that is up to date.
     "drbd-unfence" => drbd_unfence::DrbdUnfence on Pair;
     /// The bans that keep VMs off a replacement node.

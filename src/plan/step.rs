@@ -181,6 +181,8 @@ mod tests {
                 "vms",
                 "alerts",
                 "backups",
+                "order",
+                "health",
                 "verify"
             ]
         );

@@ -6,6 +6,7 @@ mod alerts;
 pub mod backup;
 mod fencing;
 mod media;
+mod supervision;
 mod vm;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,7 +75,7 @@ impl Source<'_> {
     /// The variables as seen from one node.
     pub fn at(&self, at: At) -> Value {
         let answers = self.answers;
-        let nodes = At::BOTH.map(|at| self.node(at));
+        let (nodes, numbers) = (At::BOTH.map(|at| self.node(at)), self.numbers());
         json!({
             "version": env!("CARGO_PKG_VERSION"),
             "cluster": answers.cluster,
@@ -112,6 +113,7 @@ impl Source<'_> {
             "cib": cib(&answers.cib),
             "networks": answers.networks.iter().map(network).collect::<Vec<_>>(),
             "vms": self.vms(),
+            "supervision": supervision::variables(answers, |vm| numbers.get(vm).copied().unwrap_or_default()),
             "alerts": alerts::variables(answers, at),
             "backup": backup::variables(answers),
             "platform": self.platform,

@@ -375,3 +375,65 @@ fn pacemakers_tools_know_the_orders_that_are_told() {
     assert_eq!(said.matches("> ").count(), told.len(), "{said}");
     assert!(!said.to_lowercase().contains("option"), "{said}");
 }
+
+/// What Pacemaker's scheduler does to the VMs at each event, an option of crm_simulate or a command before it.
+fn simulated(vms: &str, events: &[&str]) -> Vec<String> {
+    let folder = tempfile::tempdir().unwrap();
+    let answers = folder.path().join("answers.yaml");
+    let pair = "cluster: office\nnodes: [{ name: node1, ssh: root@a, address: 10.0.0.1 }, { name: node2, ssh: root@b, address: 10.0.0.2 }]\n\
+                storage: { device: /dev/sda3, layout: drbd-per-vm }\nhypervisor: { kind: kvm }\nfencing: { method: ssh, accept_unsafe: ssh }\n";
+    fs::write(&answers, format!("{pair}vms: [{vms}]\n")).unwrap();
+    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
+    let (platform, found) = setup.offline().unwrap();
+    let plan = setup.plan(&platform, &found, &Secrets::placeholders()).unwrap();
+    let order = plan.step("order").unwrap().actions[0].any().unwrap().by_hand(At::First).unwrap().orders.remove(0);
+    fs::write(folder.path().join("order.xml"), order.cmd.stdin).unwrap();
+    fs::write(folder.path().join("cib.xml"), whole(&setup)).unwrap();
+    let run = |line: &str| {
+        let (code, said) = Tree::get().run(
+            folder.path(),
+            "node1",
+            &[],
+            &format!("export CIB_file=/files/cib.xml CIB_shadow_dir=/tmp; {line}"),
+        );
+        assert!(code == 0 && !said.contains("Transition failed"), "{line}: {said}");
+        said
+    };
+    run("cibadmin -M -c -o constraints --xml-file /files/order.xml");
+    let event = |event: &&str| {
+        let (before, option) = if event.starts_with("--") { ("true", *event) } else { (*event, "") };
+        let said = run(&format!(
+            "{before} && crm_simulate -x /files/cib.xml --simulate {option} --save-output /tmp/new && cp /tmp/new /files/cib.xml"
+        ));
+        let actions = said.lines().filter_map(|line| match line.split_whitespace().collect::<Vec<_>>()[..] {
+            ["*", "Resource", "action:", vm, task @ ("start" | "stop" | "migrate_to"), ..]
+                if setup.answers.vm(vm).is_some() =>
+            {
+                Some(format!("{task}:{vm}"))
+            }
+            _ => None,
+        });
+        actions.collect::<Vec<_>>().join(" ")
+    };
+    events.iter().map(event).collect()
+}
+
+#[test]
+fn the_order_holds_at_start_takeover_and_shutdown_and_restarts_nothing() {
+    let vms = "{ name: test, prefer: node1 }, { name: web, after: [db], priority: 5, prefer: node2 }, \
+               { name: db, prefer: node1 }, { name: dns, priority: 9, prefer: node1 }";
+    let [started, taken_over, stopped] =
+        &simulated(vms, &["true", "--node-fail node1", "crm_attribute --name stop-all-resources --update true"])[..]
+    else {
+        panic!("not three results")
+    };
+    assert_eq!(started, "start:dns start:db start:web start:test");
+    assert_eq!(taken_over, "start:dns start:db start:test");
+    assert_eq!(stopped, "stop:test stop:web stop:db stop:dns");
+    let drained =
+        simulated(vms, &["true", "crm_attribute --node node1 --name standby --lifetime forever --update on"]).remove(1);
+    assert!(
+        drained.matches("migrate_to").count() == 3 && !drained.contains("start") && !drained.contains("web"),
+        "{drained}"
+    );
+}

@@ -2019,7 +2019,7 @@ wait_for 1 120 'sh /root/cluster/load.sh check crm_config /root/cluster/bootstra
 #
 # When a node goes silent, the other one can't know whether it is dead or only cut off. Before it takes over what ran
 # there, it must be sure: so it switches the silent node off ("shoot the other node in the head"). Without that both
-# might run the same VM and write to the same disk. One of the two nodes is shot 10 s later than the other, so that they
+# might run the same VM and write to the same disk. The node that runs more VMs is shot later than the other, so that they
 # don't shoot each other.
 #
 # Warning: From here on a node that is silent for about 20 seconds may be switched off by its peer.
@@ -2284,6 +2284,14 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 
 # === backups: Set up the backups of the VMs
 # skipped: only with `backup` in the answers
+
+
+# === order: Give the VMs their order, and time to leave a node
+# skipped: only with messaging: corosync
+
+
+# === health: Let the nodes watch their disks and guests
+# skipped: only with hypervisor: xen or kvm, init: systemd
 
 
 # === verify: Check the whole stack

@@ -17,8 +17,8 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "hypervisor": { "kind": "kvm" },
         "vm": { "name": "web", "media": "/var/lib/hapair-media/web" },
         "platform": { "paths": { "fence_peer": "/usr/local/sbin/hapair-fence-peer" } },
-        "node": { "name": "node1", "number": 0 },
-        "peer": { "name": "node2" },
+        "node": { "name": "node1", "number": 0, "id": 1 },
+        "peer": { "name": "node2", "id": 2 },
         "drbd": { "volumes": 1000 },
         "timing": { "fast": true },
     });
@@ -30,6 +30,9 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "vm/media.tera",
         "vm/apparmor.tera",
         "backup/program.tera",
+        "corosync/heuristics.tera",
+        "health/smart.tera",
+        "health/guest-check.tera",
         "alerts/run.tera",
         "alerts/verify.tera",
     ] {

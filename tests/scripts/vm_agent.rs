@@ -270,3 +270,46 @@ fn a_node_that_was_refused_after_it_died_in_a_move_is_connected_again() {
     nodes.does("a", "repair");
     assert!(connected() && !nodes.path("a", "run/moved-web").exists());
 }
+
+/// As `steps/operations/migrate.sh` holds it.
+fn sending(nodes: &Nodes) -> fs::File {
+    let lock = fs::File::create(nodes.path("a", "run/sent-web")).unwrap();
+    rustix::fs::flock(&lock, rustix::fs::FlockOperation::LockExclusive).unwrap();
+    lock
+}
+
+#[test]
+fn the_cluster_follows_a_guest_that_hapair_has_sent() {
+    let nodes = Nodes::new();
+    nodes.does("a", "start");
+    let (boot, _lock) = (nodes.tick().1, sending(&nodes));
+    assert_eq!(nodes.does("a", "send"), (Some(0), String::new()));
+    for (node, action) in
+        [("a", "monitor"), ("a", "migrate_to"), ("b", "migrate_from"), ("a", "stop"), ("b", "monitor")]
+    {
+        assert_eq!(nodes.does(node, action), (Some(0), String::new()), "{action}");
+    }
+    assert_eq!((nodes.writers(), nodes.tick().1), (writers("Secondary", "Primary", false), boot));
+}
+
+#[test]
+fn a_stop_reaches_a_guest_that_was_sent_and_not_followed() {
+    let nodes = Nodes::new();
+    nodes.does("a", "start");
+    let lock = sending(&nodes);
+    nodes.does("a", "send");
+    rustix::fs::flock(&lock, rustix::fs::FlockOperation::Unlock).unwrap();
+    assert_eq!([nodes.does("a", "monitor").0, nodes.does("a", "stop").0], [Some(7), Some(0)]);
+    assert_eq!((nodes.does("b", "monitor").0, nodes.writers()), (Some(7), writers("Secondary", "Secondary", false)));
+}
+
+#[test]
+fn a_move_of_the_cluster_is_tried_again() {
+    let nodes = Nodes::new();
+    nodes.does("a", "start");
+    fs::write(nodes.path("", "refuses"), "").unwrap();
+    let sleep = "#!/bin/sh\n[ \"$1\" != 30 ] || rm \"${0%/a/bin/*}/refuses\"\nexec /bin/sleep 0.2\n";
+    executable::write(&nodes.path("a", "bin/sleep"), sleep);
+    assert_eq!(nodes.does_with("a", "migrate_to", &[("OCF_RESKEY_CRM_meta_timeout", "600000")]).0, Some(0));
+    assert!(!nodes.path("", "refuses").exists() && nodes.does("b", "migrate_from").0 == Some(0));
+}

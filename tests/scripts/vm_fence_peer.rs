@@ -192,7 +192,10 @@ fn one_verdict_serves_every_mirror_that_would_ask() {
             proc.push_str(&format!(" {minor}: cs:{state} C r-----\n"));
         }
         write("drbd", &proc);
-        write("resources", &mirrors[..5].iter().map(|(name, _)| format!("<primitive id=\"{name}\">")).collect::<String>());
+        write(
+            "resources",
+            &mirrors[..5].iter().map(|(name, _)| format!("<primitive id=\"{name}\">")).collect::<String>(),
+        );
         assert_eq!(node.peer(peer, expected, code == OUTDATED).handler(""), code);
         let constraints = node.constraints();
         let vms: Vec<&str> = constraints.split("rsc=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();

@@ -135,3 +135,34 @@ fn a_migration_is_aborted_when_the_mirror_loses_its_link() {
     assert_eq!(node.agent("migrate_to", &[]), Some(1));
     assert!(node.read("calls").contains("domjobabort"));
 }
+
+#[test]
+fn a_guest_that_a_failed_migration_has_left_paused_is_resumed() {
+    let virsh = r#"case $* in *" migrate "*) echo "<domstatus state='paused' reason='migration' pid='1'>" >web.xml; exit 1 ;; esac"#;
+    let node = Node::new("kvm", virsh);
+    node.mirror("Connected ro:Primary/Secondary ds:UpToDate/UpToDate");
+    assert_eq!(node.agent("send", &[]), Some(1));
+    assert!(node.read("calls").contains("resume") && !node.read("calls").contains("destroy"), "{}", node.read("calls"));
+}
+
+#[test]
+fn after_every_third_crash_the_other_node_is_tried_if_it_takes_vms() {
+    for (standby, third) in [("false", 1), ("true", 0)] {
+        let node = Node::new("kvm", "");
+        let peer = format!("#!/bin/sh\necho '<node name=\"node2\" id=\"2\" online=\"true\" standby=\"{standby}\"/>'\n");
+        executable::write(&node.folder.path().join("crm_mon"), &peer);
+        executable::write(
+            &node.folder.path().join("drbdadm"),
+            "#!/bin/sh\n[ $1 != secondary ] || sed -i s/:Primary/:Secondary/ drbd\n",
+        );
+        node.write("web.pid", "");
+        // Long ago.
+        node.write("crashed-web", "1000 2000\n");
+        let crash = || {
+            node.mirror("Connected ro:Primary/Secondary ds:UpToDate/UpToDate");
+            assert_eq!(node.agent("stop", &[]), Some(0));
+            node.agent("start", &[]).unwrap()
+        };
+        assert_eq!([crash(), crash(), crash(), crash()], [0, 0, third, 0]);
+    }
+}

@@ -56,7 +56,7 @@ impl Reader<'_> {
         let timing = self.one_of(&file, "timing", &form::TIMING);
         let cib = self.cib(&file);
         let networks = self.networks(&file);
-        let vms = self.vms(&file);
+        let vms = self.vms(&file, hypervisor.as_ref().is_some_and(|it| it.kind == HypervisorKind::Xen));
         let alerts = self.alerts(&file);
         let backup = self.backup(&file);
         if let (Some(platform), Some(hypervisor), Some(fencing)) = (&platform, &hypervisor, &fencing) {
@@ -103,10 +103,9 @@ impl Reader<'_> {
                 problem.missing = missing;
             }
         }
-        for (index, vm) in answers.vms.iter().enumerate() {
-            let path = format!("vms[{index}].tpm");
-            if let Some(value) = edit::at(root, &path).filter(|_| vm.provisioning.tpm && !answers.mirrors_tpm(vm)) {
-                self.warn(value.at, &path, provisioning::UNMIRRORED_TPM);
+        for (path, message) in provisioning::warnings(&answers) {
+            if let Some(value) = edit::at(root, &path) {
+                self.warn(value.at, &path, &message);
             }
         }
         Some(answers)

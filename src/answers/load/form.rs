@@ -92,6 +92,9 @@ forms! {
     VM_MEMORY: "a size", Pattern(SIZE), size::vm_memory;
     VCPUS: "a number of CPUs", Integer(1, 512), value::vcpus;
     TIMEOUT: "a number of seconds", Integer(10, 7200), value::timeout;
+    PRIORITY: "a priority", Integer(0, 100), value::priority;
+    CHECK: "`agent`, HOST:PORT or `none`", Pattern("^([Aa][Gg][Ee][Nn][Tt]|[Nn][Oo][Nn][Ee]|[A-Za-z0-9.-]+:[0-9]+)$"), net::guest_check;
+    ON_HANG: "`report` or `restart`", OneOf(&["report", "restart"]), |text| ON_HANG.choice(text);
     DEFINITION: "the path of a file", Any, value::line;
     FIRMWARE: "`bios` or `uefi`", OneOf(&["bios", "uefi"]), |text| FIRMWARE.choice(text);
     DISK: "a size", Pattern(SIZE), size::disk;
@@ -104,7 +107,7 @@ forms! {
     OS: "`linux` or `windows`", OneOf(&["linux", "windows"]), |text| OS.choice(text);
     FLAG: "`true` or `false`", Flag, value::flag;
     USER: "a user name", Pattern("^[a-z][a-z0-9_-]{0,31}$"), value::user;
-    SSH_KEY: "a public SSH key", Pattern("^[a-z0-9@.-]+ +AAAA"), value::ssh_key;
+    SSH_KEY: "a public SSH key", Pattern("^[a-z0-9@.-]+ +AAAA"), super::public_key::parse;
     CIDR: "an IPv4 address with its prefix", Pattern("^[0-9]{1,3}(\\.[0-9]{1,3}){3}/[0-9]{1,2}$"), net::cidr;
     SERVER: "an IPv4 address", Pattern("^[0-9]{1,3}(\\.[0-9]{1,3}){3}$"), net::server;
     BRIDGE: "`none` or a bridge", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,14}$"), value::bridge;
@@ -113,6 +116,7 @@ forms! {
     VLAN: "a VLAN", Integer(1, 4094), net::vlan;
     MAC: "a MAC address", Pattern("^[0-9A-Fa-f]{2}([:-][0-9A-Fa-f]{2}){5}$"), value::mac;
     MAIL: "a mail address", Pattern("^[A-Za-z0-9._+=-]+@[A-Za-z0-9._+=-]+$"), net::mail_address;
+    WEBHOOK_FORMAT: "a format", OneOf(&["auto", "json", "slack", "teams", "discord", "ntfy"]), |text| WEBHOOK_FORMAT.choice(text);
     VERIFY: "`monthly` or `never`", OneOf(&["monthly", "never"]), |text| VERIFY.choice(text);
     REPOSITORY: "a folder, sftp:... or s3:...", Pattern("^(/|sftp:|s3:).+$"), repository::parse;
     SCHEDULE: "`hourly`, `daily`, `weekly` or `never`", OneOf(&["hourly", "daily", "weekly", "never"]), |text| SCHEDULE.choice(text);

@@ -224,6 +224,17 @@ pub(crate) fn cidr(text: &str) -> Result<(Ipv4Addr, u8), String> {
     Ok((address, prefix))
 }
 
+/// `agent` or HOST:PORT; `None` for `none`.
+pub(crate) fn guest_check(text: &str) -> Result<Option<String>, String> {
+    match (super::value::choice(text, &["agent", "none"]), text.rsplit_once(':')) {
+        (Ok(word), _) => Ok((word != "none").then(|| word.to_owned())),
+        (_, Some((name, number))) if !name.contains([':', '/']) => {
+            Ok(Some(format!("{}:{}", host(name)?, port(number)?)))
+        }
+        _ => Err(format!("{} is not a check; write `agent`, or a TCP port such as 192.0.2.7:22", quote(text))),
+    }
+}
+
 pub(crate) fn mail_address(text: &str) -> Result<String, String> {
     let plain = |part: &str| !part.is_empty() && part.chars().all(|c| c.is_ascii_alphanumeric() || "._+-=".contains(c));
     match text.split_once('@') {

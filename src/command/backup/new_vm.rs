@@ -28,10 +28,14 @@ pub(super) fn add(
     // A second computer with the first one's addresses would disturb it.
     let bridge = bridge.or((!is_same_computer).then_some("none"));
     let (mut keys, mut beside, mut macs) = (Vec::new(), None, description.macs.iter().filter(|_| is_same_computer));
+    let mut needs = Vec::new();
     for (key, value) in &description.keys {
         match key.rsplit('.').next().unwrap_or(key) {
             "name" | "mac" => {}
             "prefer" if !answers.names().contains(&value.as_str()) => {}
+            // A copy would be judged by the answers of the original.
+            "check" | "check_timeout" | "on_hang" if !is_same_computer => {}
+            after if after.starts_with("after[") => needs.extend(answers.vm(value).map(|_| value.as_str())),
             "bridge" | "address" | "gateway" | "dns" if bridge == Some("none") => {}
             "bridge" => {
                 keys.push((key.clone(), bridge.unwrap_or(value).to_owned()));
@@ -52,6 +56,7 @@ pub(super) fn add(
             _ => keys.push((key.clone(), value.clone())),
         }
     }
+    keys.extend(needs.iter().enumerate().map(|(index, vm)| (format!("after[{index}]"), (*vm).to_owned())));
     let mut text = with_vm(&edit::set(text, &format!("vms[{number}].name"), name)?, number, &keys)?;
     for volume in manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME) {
         // A mirror is a little larger than the answers say; this gives one of exactly the old size.
@@ -112,10 +117,10 @@ mod tests {
     fn only_the_same_computer_gets_its_addresses_back() {
         let keys = "disks: [{ size: 1G, from: 'a:/gone.img' }, { size: 1G }], interfaces: [{ bridge: br0 }, { bridge: br1 }], \
                     cloud_init: { user: me, address: 192.0.2.5/24, user_data: own }";
-        let same = restored(keys, "#cloud-config\nuuid = 1", 1 << 30, &SAME);
+        let same = restored(keys, "#!/bin/sh\nuuid = 1", 1 << 30, &SAME);
         assert_eq!(same.interfaces()[1].mac.as_deref(), Some("02:00:00:00:00:02"));
         assert!(same.disks().iter().all(|disk| disk.image.origin().is_none()));
-        let copy = restored(keys, "#cloud-config\nuuid = 1", 1 << 30, &COPY);
+        let copy = restored(keys, "#!/bin/sh\nuuid = 1", 1 << 30, &COPY);
         assert!(copy.interfaces().is_empty() && copy.own_file().is_some_and(|file| file.text.contains("uuid")));
         let connected = restored(keys, "#cloud-config", 1 << 30, &Naming { bridge: Some("test"), ..COPY });
         assert!(connected.interfaces().iter().all(|card| card.bridge == "test" && card.mac.is_none()));

@@ -8,7 +8,7 @@ use super::{Choice, configured, describe, jobs};
 use crate::answers::load::value;
 use crate::answers::{Layout, Vm};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
-use crate::command::vm::described::{alerts_step, refuse_other_file};
+use crate::command::vm::described::{refuse_other_file, steps_for_all_vms};
 use crate::command::{install, say, vm};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
@@ -291,7 +291,7 @@ impl Restore<'_> {
             &Invocation::new("backup-restored", json!({"vm": name, "cluster_node": cluster_node})),
         )?;
         let mut steps = whole.of_vm(name).steps;
-        steps.extend(alerts_step(next, &whole));
+        steps.extend(steps_for_all_vms(next, &whole));
         operation.plan.steps.splice(..0, steps);
         runner.execute(&session, operation)
     }

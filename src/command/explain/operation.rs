@@ -28,6 +28,7 @@ pub(super) fn page(setup: &Setup, library: &Library, name: &str) -> Result<Strin
         "host": peer,
         "cluster_node": peer,
         "kvm": answers.hypervisor.kind == HypervisorKind::Kvm,
+        "evacuation": answers.evacuation_time(),
         "resync_first": mirrors_in_standby(answers),
         "resync_last": !mirrors_in_standby(answers),
     });

@@ -233,7 +233,10 @@ mod tests {
         let setup = setup(None);
         let plan = |mark: Option<&str>| {
             let status = status(mark, true);
-            let drain = Invocation::new("node-drain", serde_json::json!({"node": "node1", "peer": "node2", "vms": "", "movable": ""}));
+            let drain = Invocation::new(
+                "node-drain",
+                serde_json::json!({"node": "node1", "peer": "node2", "vms": "", "movable": ""}),
+            );
             let turns = Turns::new(&setup, &status, "update", [true; 2], [false; 2]);
             turns.plan(At::First, &status, &|_| Operation::load(&setup, &drain)).map(|operation| operation.plan)
         };

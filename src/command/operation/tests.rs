@@ -205,10 +205,12 @@ fn a_dry_run_writes_nothing_on_the_nodes_or_here() {
 
 #[test]
 fn a_reboot_waits_for_the_resync_as_early_as_the_layout_allows() {
-    for (ocfs2, end) in [(false, "synced, node1 unstandby"), (true, "node1 unstandby, synced")] {
+    for (ocfs2, start, end) in
+        [(false, "node1 move, ", "synced, node1 unstandby"), (true, "", "node1 unstandby, synced")]
+    {
         let rig = Rig::new(Cluster { ocfs2, ..running() });
         assert_eq!(rig.node(Reboot).unwrap(), exit::DONE);
-        assert_eq!(rig.log(), format!("node2 standby, node1 reboot, {end}"));
+        assert_eq!(rig.log(), format!("{start}node2 standby, node1 reboot, {end}"));
     }
 }
 

@@ -6,13 +6,14 @@ use super::existing::{self, Existing};
 use super::keys::{self, Files, Keys};
 use super::query;
 use crate::answers::load::LoadError;
-use crate::answers::{Interface, UNMIRRORED_TPM, edit};
+use crate::answers::{Interface, UNMIRRORED_TPM, Vm, edit};
 use crate::command::answers_file::with_vm;
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::{first_login, install, say, undo};
 use crate::encoding;
 use crate::exit::{self, WrongUsage};
 use crate::plan::action::State;
+use crate::plan::secrets::Secrets;
 use crate::plan::vm::disk_is_gone;
 use crate::plan::{Plan, PlannedStep};
 use crate::run::config::Beside;
@@ -96,6 +97,10 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             apply(&request, &with_vm(&text, number, &keys.collect::<Result<Vec<_>>>()?)?, None)
         }
         (VmEdit::Remove { disk }, Some(number)) => {
+            if let Some(other) = vms.iter().find(|other| other.order.after.iter().any(|name| name == vm)) {
+                let next = format!("change that first: hapair vm change {} --after none", other.name);
+                return Err(refused(None, format!("{} comes after {vm}", other.name), &next).into());
+            }
             let left = edit::remove(&text, &format!("vms[{number}]"))?;
             remove(&request, *disk, &setup.edited(&left, None)?)
         }
@@ -182,8 +187,7 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
         )
         .into());
     }
-    // A change of the preferred node or of the timeout takes effect immediately.
-    let later = |(key, _): &(String, String)| !["prefer", "shutdown_timeout"].contains(&key.as_str());
+    let later = |(key, _): &(String, String)| !Vm::OF_THE_CLUSTER.contains(&key.as_str());
     let summary = match change {
         VmEdit::Change { keys, .. } => keys.iter().any(later).then(|| {
             format!("The change takes effect at the next start: hapair vm stop {vm}, then hapair vm start {vm}.")
@@ -191,7 +195,7 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
         _ => first_login::advice(&next, own),
     };
     let mut plan = whole.of_vm(vm);
-    plan.steps.extend(alerts_step(&next, &whole));
+    plan.steps.extend(steps_for_all_vms(&next, &whole));
     let code =
         runner.execute(&session, Operation { edit: Some(Edit::Before(&next)), ..Operation::new(plan, summary) })?;
     if code == exit::DONE && !options.dry_run {
@@ -200,9 +204,10 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     Ok(code)
 }
 
-/// The alerts of an earlier release check the pair against a list of VMs of their own, which this step replaces.
-pub(in crate::command) fn alerts_step(setup: &Setup, plan: &Plan) -> Option<PlannedStep> {
-    setup.answers.alerts.as_ref().and(plan.step("alerts")).cloned()
+/// The steps that depend on the list of VMs. The alerts of an earlier release have such a list too, which their step replaces.
+pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<PlannedStep> {
+    let ids = setup.answers.alerts.as_ref().map(|_| "alerts").into_iter().chain(["order", "health"]);
+    ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect()
 }
 
 /// The agent of an earlier release knows neither installers nor the TPM. Only an install replaces it, together with what it relies on.
@@ -227,7 +232,9 @@ fn remove(request: &Request<'_>, disk: bool, next: &Setup) -> Result<u8> {
     // With the whole plan, more would be undone than what belongs to the VM.
     let first = plan.steps.first().map(|step| step.step.id.clone()).unwrap_or_default();
     let mut back = undo::prepared(&session.pair, &plan, Some(&first), &runner.history()?)?.plan;
-    back.steps.splice(..0, alerts_step(setup, &whole));
+    // First, since the cluster keeps a VM that an order names. These steps use no key.
+    let without = next.plan(&session.survey.platform, &session.survey.found, &Secrets::placeholders())?;
+    back.steps.splice(..0, steps_for_all_vms(next, &without));
     if disk {
         back.steps.extend(disk_is_gone(&setup.answers, vm).steps);
     }

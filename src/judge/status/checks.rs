@@ -249,6 +249,7 @@ fn check_resources(view: &ClusterView, vms: &[VmStatus], found: &mut Vec<Trouble
         if vm.role == "not in the CIB" {
             found.push(
                 Trouble::new("vm-missing", None, format!("{} is in the answers file but not in the CIB", vm.name))
+                    .about(&vm.name)
                     .mend("here", "hapair install --answers FILE", "none: it adds what is missing"),
             );
         } else if vm.to_stop {
@@ -263,7 +264,7 @@ fn check_resources(view: &ClusterView, vms: &[VmStatus], found: &mut Vec<Trouble
             "{} is not allowed to run on {}: a constraint is left over from a manual move ({})",
             ban.resource, ban.node, ban.id
         );
-        found.push(Trouble::new("ban-left", None, what).mend(
+        found.push(Trouble::new("ban-left", None, what).about(&ban.resource).mend(
             "either node",
             format!("crm_resource --clear -r {}", ban.resource),
             "none, unless the resource prefers another node",

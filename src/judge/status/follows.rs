@@ -34,7 +34,9 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
         ("no-quorum" | "cluster-down" | "all-stopped", "drbd-down" | "not-mounted") => {
             cluster_runs_storage(seen.answers)
         }
-        ("standalone" | "drbd-down", "disconnected") | ("restore-unfinished", "vm-stopped") => same_resource,
+        ("standalone" | "drbd-down", "disconnected")
+        | ("restore-unfinished", "vm-stopped")
+        | ("vm-unstable", "action-failed" | "resource-down" | "vm-no-failover" | "vm-crashed") => same_resource,
         // Both ends of one broken link.
         ("disconnected", "disconnected") => same_resource && cause.node.as_deref() == Some(seen.names[0]),
         ("split-brain" | "copy-unconfirmed" | "not-up-to-date", "resource-down" | "action-failed" | "not-mounted") => {

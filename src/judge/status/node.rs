@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::corosync::{self, Link};
 use super::guest::{self, Guests};
 use super::handler::{self, Handler};
+use super::hardware::Hardware;
 use super::memory::{self, Memory};
 use super::pool::{self, Room};
 use super::replicas::{self, Replicas};
@@ -83,6 +84,10 @@ pub struct NodeStatus {
     pub forecast: Option<Result<Forecast, String>>,
     /// Its guests; `None` if the hypervisor was not asked.
     pub guests: Option<Guests>,
+    /// Its disks, file systems and bridges.
+    pub hardware: Hardware,
+    /// When `hapair node drain` has put a node into standby, by the node's name.
+    pub drained: BTreeMap<String, String>,
     /// What the VMs' agent, `hapair recover` and the backups have noted, by the name of the file.
     pub notes: BTreeMap<String, String>,
 }
@@ -96,6 +101,7 @@ impl NodeStatus {
         let mut all = reads(answers);
         all.push(("forecast", Forecast::read(answers.names()[at.peer()])));
         all.extend(guest::read(answers.hypervisor.kind).map(|read| ("guests", read)));
+        all.push(("hardware", Hardware::read()));
         // After the guests: a backup notes that it pauses one before it does.
         all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
         let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
@@ -112,8 +118,18 @@ impl NodeStatus {
 
     /// Whether a backup may have paused this guest for its snapshots, which lasts a minute at most.
     pub fn backup_pauses(&self, vm: &str) -> bool {
-        let time = |name: &str| self.notes.get(name)?.parse::<i64>().ok();
-        time("now").zip(time(&format!("backup-paused-{vm}"))).is_some_and(|(now, then)| (0..75).contains(&(now - then)))
+        let since = self.notes.get(&format!("backup-paused-{vm}")).and_then(|time| self.seconds_since(time));
+        since.is_some_and(|seconds| (0..75).contains(&seconds))
+    }
+
+    /// By this node's clock; `time` is in seconds since 1970.
+    pub(super) fn seconds_since(&self, time: &str) -> Option<i64> {
+        self.notes.get("now")?.parse::<i64>().ok()?.checked_sub(time.parse().ok()?)
+    }
+
+    /// Seconds since hapair has put a node into standby.
+    pub fn drained_for(&self, node: &str) -> Option<i64> {
+        self.seconds_since(self.drained.get(node)?)
     }
 
     /// The node whose data an unfinished `hapair recover split-brain` of this resource keeps.
@@ -133,6 +149,8 @@ impl NodeStatus {
             sbd: fencing::sbd::parse(&outputs["sbd"]),
             fencing_objects: fencing::object::objects(&cib).unwrap_or_default(),
             fencing: kept,
+            drained: drained(&cib),
+            hardware: Hardware::parse(&outputs["hardware"].text()),
             vm_devices: if answers.storage.layout == Layout::DrbdPerVm {
                 replicas::devices(&replicas)
             } else {
@@ -185,4 +203,17 @@ pub fn reads(answers: &Answers) -> Reads {
 /// Names from `systemctl list-units --plain --no-legend` (systemctl(1)): the first word of each line. Without systemd: none.
 fn failed_units(list: &str) -> Vec<String> {
     list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
+}
+
+/// The values of the node attribute that `steps/operations/standby.sh` sets.
+fn drained(cib: &str) -> BTreeMap<String, String> {
+    let Ok(document) = roxmltree::Document::parse(cib) else { return BTreeMap::new() };
+    let pairs = document.descendants().filter(|pair| pair.attribute("name") == Some("hapair-drained"));
+    let of_node = |pair: roxmltree::Node<'_, '_>| {
+        Some((
+            pair.ancestors().find_map(|node| node.attribute("uname"))?.to_owned(),
+            pair.attribute("value")?.to_owned(),
+        ))
+    };
+    pairs.filter_map(of_node).collect()
 }

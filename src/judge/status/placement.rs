@@ -2,6 +2,7 @@
 
 use super::CheckContext;
 use super::guest::GuestState;
+use super::hardware::missing_bridges;
 use super::trouble::Trouble;
 use super::vm::{VmStatus, ban};
 use crate::answers::HypervisorKind;
@@ -80,6 +81,9 @@ pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Optio
         Some(veto) => return Some(veto.words("it", name)),
         None => {}
     }
+    if let Some(bridge) = missing_bridges(seen, &vm.name, target).next() {
+        return Some(format!("{name} lacks the bridge {bridge}"));
+    }
     let mirror = seen.mirror_of(&vm.name)?;
     if !mirror.replicas.iter().flatten().all(|replica| replica.all(allows_migration)) {
         let state = if mirror.connected() { "is not usable on both nodes" } else { "is not connected" };
@@ -113,7 +117,11 @@ pub(super) fn failover_obstacles(seen: CheckContext<'_>, vm: &VmStatus, survivor
         };
         Some(format!("{name}'s copy of {data} is {state}"))
     });
-    copy.into_iter().chain(Veto::find(seen, &vm.name, survivor).map(|veto| veto.words(&vm.name, name))).collect()
+    let bridges = missing_bridges(seen, &vm.name, survivor).map(|bridge| format!("{name} lacks the bridge {bridge}"));
+    copy.into_iter()
+        .chain(bridges)
+        .chain(Veto::find(seen, &vm.name, survivor).map(|veto| veto.words(&vm.name, name)))
+        .collect()
 }
 
 /// Running VMs that the cluster would not take over, unless another check reports why.

@@ -229,8 +229,12 @@ mod tests {
         let limit =
             "<nvpair id=\"fence-node2-disable_timeout-own\" name=\"disable_timeout\" value=\"false\"/><nvpair id=\"d\"";
         assert!(!changed("<nvpair id=\"d\"", limit), "a proof that was made without it holds");
-        let head_start = |id: &str| format!("<nvpair id=\"{id}\" name=\"priority-fencing-delay\" value=\"9s\"/><nvpair id=\"b\"");
-        assert!(!changed("<nvpair id=\"b\"", &head_start("hapair-head-start-own")) && changed("<nvpair id=\"b\"", &head_start("c")));
+        let head_start =
+            |id: &str| format!("<nvpair id=\"{id}\" name=\"priority-fencing-delay\" value=\"9s\"/><nvpair id=\"b\"");
+        assert!(
+            !changed("<nvpair id=\"b\"", &head_start("hapair-head-start-own"))
+                && changed("<nvpair id=\"b\"", &head_start("c"))
+        );
         assert!(!changed("<primitive id=\"vm01\" class=\"ocf\" type=\"Xen\"/>", ""));
         assert_ne!(hash(CIB, "i1"), hash(CIB, "i2"));
         assert!(hash("none", "i1").is_err());

@@ -120,7 +120,8 @@ impl Act for FencingDelay {
         };
         let (best, enough) = self.wanted(seen);
         let has_head_start = value(&cib, &format!("{HEAD_START}-own")).is_some_and(|now| enough.contains(&now));
-        let has_no_tie = self.priorities().all(|(id, priority)| value(&cib, &format!("{id}-tie-priority")) == Some(priority));
+        let has_no_tie =
+            self.priorities().all(|(id, priority)| value(&cib, &format!("{id}-tie-priority")) == Some(priority));
         let has_no_delay = overridden(&cib).unwrap_or_default() == self.device
             && value(&cib, &format!("{SET}-own")).unwrap_or_default() == 0;
         if has_head_start && has_no_tie && has_no_delay {
@@ -191,7 +192,9 @@ mod tests {
         let (patient, ten) = (delay(false, false), delay(false, false).objects(10));
         assert_eq!(judge(&patient, &ten, &[]), "Satisfied");
         // A device that was replaced, the delay of an earlier release, and another method.
-        for (from, to) in [("fence-node2-tie-priority", "x"), ("\"0s\"", "\"6s\""), ("\"fence-node1\"", "\"fence-1-node1\"")] {
+        for (from, to) in
+            [("fence-node2-tie-priority", "x"), ("\"0s\"", "\"6s\""), ("\"fence-node1\"", "\"fence-1-node1\"")]
+        {
             assert_eq!(judge(&patient, &ten.replace(from, to), &[]), "10 s", "{from}");
         }
         let sbd = FencingDelay { device: String::new(), second_device: String::new(), ..patient };

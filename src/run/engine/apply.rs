@@ -168,7 +168,8 @@ impl Engine<'_> {
         if output.ok() {
             return Ok(());
         }
-        if self.cancel.requested() && matches!(action.on(order.at), Some(Action::Command(it)) if !it.cancel.is_empty()) {
+        if self.cancel.requested() && matches!(action.on(order.at), Some(Action::Command(it)) if !it.cancel.is_empty())
+        {
             return self.interrupted(step);
         }
         let what = match output.code {

@@ -124,7 +124,7 @@ impl Fetched {
                     Some(Err(Lost::HostKey(_))) => {}
                     Some(attempt) => setup.reuse(at.peer(), attempt),
                     None => {
-                        atomic::write(&peer_note(&setup.places, &reply.reach)?, login.to_string().as_bytes(), 0o600)?
+                        atomic::write(&peer_note(&setup.places, &reply.reach)?, login.to_string().as_bytes(), 0o600)?;
                     }
                 }
             }

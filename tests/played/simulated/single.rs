@@ -61,10 +61,14 @@ fn a_fencing_device_of_another_agent_is_replaced_with_the_vms_running() {
     let (journal, _) = Journal::open(state.path(), "xencluster").unwrap();
     let (pair, cancel, sink) = (model.pair(), Cancel::default(), Mutex::new(journal));
     let ended = Engine::new(&pair, &sink, &cancel, String::new()).run(&model.plan, Some(&["stonith"])).unwrap();
-    assert!(matches!(ended, Ended::Done { changed: 1 }), "{ended:?}");
+    // The device, and its share in the head start.
+    assert!(matches!(ended, Ended::Done { changed: 2 }), "{ended:?}");
     let text = |all: &std::collections::BTreeMap<String, Vec<String>>| {
-        let words = all.values().flatten().flat_map(|object| object.split_whitespace());
-        words.map(str::to_owned).collect::<Vec<_>>().join(" ")
+        // The order of an object's sets means nothing.
+        let mut tags: Vec<String> =
+            all.values().flatten().flat_map(|object| object.split('<')).map(str::to_owned).collect();
+        tags.sort();
+        tags
     };
     assert_eq!(text(&model.world().cib), text(&whole), "nothing of the other one is left");
 }

@@ -149,6 +149,9 @@ impl Whole {
         for (is, wanted) in is.machines.iter().zip(&self.end.machines) {
             assert_eq!(is.files.keys().collect::<Vec<_>>(), wanted.files.keys().collect::<Vec<_>>(), "{what}");
         }
+        for (is, wanted) in is.cib.values().flatten().zip(self.end.cib.values().flatten()) {
+            assert_eq!(is, wanted, "{what}");
+        }
         assert!(is == self.end, "{what}: another end state");
     }
 }

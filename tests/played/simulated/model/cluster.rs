@@ -58,21 +58,46 @@ pub fn change(world: &mut World, at: At, cmd: &Cmd) -> Output {
     for section in sections {
         let objects = world.cib.entry(section.tag_name().name().to_owned()).or_default();
         for object in section.children().filter(Node::is_element) {
-            let new = text[object.range()].to_owned();
+            let new = merged(object, object);
             match objects.iter_mut().find(|old| object_id(old) == object_id(&new)) {
-                Some(old) => {
-                    let agent = |object: &str| {
-                        let document = Document::parse(object).unwrap();
-                        document.root_element().attribute("type").unwrap_or_default().to_owned()
-                    };
-                    assert_eq!(agent(old), agent(&new), "an agent that is merged with another one");
-                    *old = new;
-                }
+                Some(old) => *old = merged(Document::parse(old).unwrap().root_element(), object),
                 None => objects.push(new),
             }
         }
     }
     says("")
+}
+
+/// As Pacemaker merges: what the change does not name stays. Equal objects come out as equal text.
+fn merged(old: Node<'_, '_>, change: Node<'_, '_>) -> String {
+    let tag = old.tag_name().name();
+    if tag == "primitive" && change.has_attribute("type") {
+        assert_eq!(old.attribute("type"), change.attribute("type"), "an agent that is merged with another one");
+    }
+    let mut text = format!("<{tag}");
+    for attribute in old.attributes().filter(|kept| !change.has_attribute(kept.name())).chain(change.attributes()) {
+        let _ = write!(
+            text,
+            " {}",
+            &source(if change.has_attribute(attribute.name()) { change } else { old })[attribute.range()]
+        );
+    }
+    let mut children = String::new();
+    for child in old.children().filter(Node::is_element) {
+        children.push_str(&merged(child, change.children().find(|new| is_same(child, *new)).unwrap_or(child)));
+    }
+    for new in change.children().filter(|new| new.is_element() && !old.children().any(|child| is_same(child, *new))) {
+        children.push_str(&merged(new, new));
+    }
+    if children.is_empty() { format!("{text}/>") } else { format!("{text}>{children}</{tag}>") }
+}
+
+fn source<'input>(node: Node<'_, 'input>) -> &'input str {
+    node.document().input_text()
+}
+
+fn is_same(one: Node<'_, '_>, other: Node<'_, '_>) -> bool {
+    one.tag_name() == other.tag_name() && one.attribute("id") == other.attribute("id")
 }
 
 pub fn object_id(object: &str) -> String {

@@ -176,7 +176,8 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
             says(if there { "1 fence device found\n" } else { "0 fence devices found\n" })
         }
         (Action::FencingLogin(_), _) => says(if machine.has("ipmitool") { "ok\n" } else { "missing\n" }),
-        (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_), 0) => {
+        (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_), 0)
+        | (Action::FencingDelay(_), 1) => {
             let mut text = format!("boot {}uptime 1000\nnow 2026-11-23T00:00:00Z\n", boot_id(world, at));
             for (name, kept) in &machine.records {
                 if name.starts_with("fencing") {

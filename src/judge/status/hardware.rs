@@ -1,0 +1,200 @@
+//! What lies below the pair: RAID arrays, the disks' own health, the system's file systems and the guests' bridges.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::CheckContext;
+use super::trouble::Trouble;
+use crate::answers::{HypervisorKind, Vm};
+use crate::node::{At, Cmd};
+use crate::pair::device::bytes;
+
+/// Percent of an SSD's rated writes, or of a file system, from which it is reported.
+const NEARLY_ALL: u64 = 90;
+/// So much free space is enough, however large the file system is.
+const PLENTY_KIB: u64 = 10 << 20;
+/// The attributes by which ATA disks tell the percentage of life that is left, as smartctl names them.
+const LIFE_LEFT: [&str; 4] =
+    ["Wear_Leveling_Count", "SSD_Life_Left", "Media_Wearout_Indicator", "Percent_Lifetime_Remain"];
+
+/// A disk that has told its SMART state. Nothing is known of the others.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Disk {
+    /// What follows `smartctl` to ask it.
+    arguments: String,
+    /// With model and serial number.
+    name: String,
+    has_failed: bool,
+    /// Percent of its rated writes.
+    wear: u64,
+}
+
+impl Disk {
+    fn parse(json: &str) -> Option<Self> {
+        let result: Value = serde_json::from_str(json).ok()?;
+        let text = |pointer: &str| result.pointer(pointer).and_then(Value::as_str);
+        let attributes = result["ata_smart_attributes"]["table"].as_array().into_iter().flatten();
+        let left = attributes
+            .filter(|it| LIFE_LEFT.iter().any(|name| it["name"] == *name))
+            .filter_map(|it| it["value"].as_u64());
+        let wear = (result["nvme_smart_health_information_log"]["percentage_used"].as_u64())
+            .or(result["scsi_percentage_used_endurance_indicator"].as_u64())
+            // Some have such an attribute and leave it at 0.
+            .or(left.max().filter(|left| *left > 0).map(|left| 100_u64.saturating_sub(left)));
+        let (device, labels) = (text("/device/name")?, ["/model_name", "/serial_number"].map(text));
+        Some(Self {
+            arguments: format!("-d {} {device}", text("/device/type")?),
+            name: [Some(device)].into_iter().chain(labels).flatten().collect::<Vec<_>>().join(", "),
+            has_failed: !result["smart_status"]["passed"].as_bool()?,
+            wear: wear.unwrap_or_default(),
+        })
+    }
+}
+
+/// What one node has.
+#[derive(Debug, Clone, Default)]
+pub struct Hardware {
+    degraded_arrays: Vec<String>,
+    disks: Vec<Disk>,
+    /// KiB that are used and free, by mount point.
+    space: BTreeMap<String, [u64; 2]>,
+    /// Its network interfaces; none if it was not asked.
+    links: Vec<String>,
+}
+
+impl Hardware {
+    pub(super) fn read() -> Cmd {
+        Cmd::read_sh(include_str!("hardware.sh"), [""; 0])
+    }
+
+    pub(super) fn parse(text: &str) -> Self {
+        let mut found = Self::default();
+        for (kind, rest) in text.lines().filter_map(|line| line.split_once(' ')) {
+            match (kind, &rest.split(' ').collect::<Vec<_>>()[..]) {
+                ("raid", [array, missing]) if *missing != "0" => found.degraded_arrays.push((*array).to_owned()),
+                ("smart", _) => found.disks.extend(Disk::parse(rest)),
+                ("links", names) => found.links = names.iter().map(|name| (*name).to_owned()).collect(),
+                ("space", [used, free, folder]) => {
+                    found
+                        .space
+                        .extend(used.parse().ok().zip(free.parse().ok()).map(|it| ((*folder).to_owned(), it.into())));
+                }
+                _ => {}
+            }
+        }
+        found
+    }
+
+    fn troubles(&self, node: &str) -> Vec<Trouble> {
+        let mut found = Vec::new();
+        for array in &self.degraded_arrays {
+            let what = format!("the RAID array {array} on {node} lacks a disk, or is still rebuilding one");
+            found.push(
+                Trouble::new("raid-degraded", Some(node), what)
+                    .about(array)
+                    .look(node, format!("mdadm --detail /dev/{array}")),
+            );
+        }
+        for disk in &self.disks {
+            let what = |state: &str| format!("a disk of {node} ({}) {state}: replace it", disk.name);
+            let trouble = if disk.has_failed {
+                Trouble::new("disk-failing", Some(node), what("says that it is failing"))
+            } else if disk.wear >= NEARLY_ALL {
+                Trouble::new("disk-worn", Some(node), what(&format!("has used {} % of its rated writes", disk.wear)))
+            } else {
+                continue;
+            };
+            found.push(trouble.about(&disk.name).look(node, format!("smartctl -a {}", disk.arguments)));
+        }
+        for (folder, [used, free]) in &self.space {
+            let percent = (100 * used).checked_div(used + free).unwrap_or_default();
+            if percent >= NEARLY_ALL && *free < PLENTY_KIB {
+                let what = format!("{folder} on {node} is {percent} % full, with {} left", bytes(free << 10));
+                let filling = Trouble::new("filesystem-filling", Some(node), what)
+                    .about(folder)
+                    .look(node, format!("du -xh --max-depth 3 {folder} | sort -h | tail"));
+                found.push(filling.mend(
+                    node,
+                    "apt-get clean; apt-get autoremove",
+                    "it lists what it would remove, such as old kernels, and asks",
+                ));
+            }
+        }
+        found
+    }
+}
+
+/// The bridges of a VM that a node lacks.
+pub(super) fn missing_bridges<'a>(seen: CheckContext<'a>, vm: &str, at: At) -> impl Iterator<Item = &'a str> {
+    let links = seen.node(at).map(|node| &node.hardware.links).filter(|links| !links.is_empty());
+    let cards =
+        seen.answers.vm(vm).filter(|_| seen.answers.hypervisor.kind != HypervisorKind::StandIn).map(Vm::interfaces);
+    let bridges = cards.into_iter().flatten().map(|card| &card.bridge);
+    bridges.filter(move |bridge| links.is_some_and(|links| !links.contains(bridge))).map(String::as_str)
+}
+
+pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
+    let mut found: Vec<Trouble> = seen.reached().flat_map(|(name, node)| node.hardware.troubles(name)).collect();
+    for at in At::BOTH {
+        let (node, mut users) = (seen.names[at], BTreeMap::<&str, Vec<&str>>::new());
+        for vm in seen.vms.iter().filter(|vm| vm.role != "not in the CIB") {
+            missing_bridges(seen, &vm.name, at).for_each(|bridge| users.entry(bridge).or_default().push(&vm.name));
+        }
+        for (bridge, vms) in users {
+            let what = format!("{node} lacks the bridge {bridge}, without which {} can't start there", vms.join(", "));
+            let trouble = Trouble::new("bridge-missing", Some(node), what).about(bridge);
+            found.push(if seen.answers.networks.iter().any(|network| network.bridge == bridge) {
+                trouble.hapair("install", "none: it creates the bridge again")
+            } else {
+                trouble.safe(node, format!("ifup {bridge} || networkctl reload"))
+            });
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn troubles(text: &str) -> String {
+        let found = Hardware::parse(text).troubles("node1");
+        found
+            .iter()
+            .map(|it| format!("{} {}", it.name, it.resource.clone().unwrap_or_default()))
+            .collect::<Vec<_>>()
+            .join("; ")
+    }
+
+    #[test]
+    fn only_a_disk_that_says_so_is_failing_or_worn() {
+        let ata = |left: u8| {
+            format!(r#","ata_smart_attributes":{{"table":[{{"name":"Wear_Leveling_Count","value":{left}}}]}}"#)
+        };
+        for (passed, more, expected) in [
+            (false, String::new(), "disk-failing /dev/sda, S1"),
+            (
+                true,
+                r#","nvme_smart_health_information_log":{"percentage_used":104}"#.to_owned(),
+                "disk-worn /dev/sda, S1",
+            ),
+            (true, r#","scsi_percentage_used_endurance_indicator":89"#.to_owned(), ""),
+            (true, ata(7), "disk-worn /dev/sda, S1"),
+            (true, ata(0), ""),
+            (true, ata(200), ""),
+        ] {
+            let line = format!(
+                r#"smart {{"device":{{"name":"/dev/sda","type":"sat"}},"serial_number":"S1","smart_status":{{"passed":{passed}}}{more}}}"#
+            );
+            assert_eq!(troubles(&line), expected, "{line}");
+        }
+        assert_eq!(troubles("smart {\"device\":{\"name\":\"/dev/sda\",\"type\":\"scsi\"}}\nsmart {\"dev"), "");
+    }
+
+    #[test]
+    fn arrays_and_file_systems_are_reported_once_each() {
+        let text = "raid md0 0\nraid md1 1\nspace Used Available Mounted on\nspace 95 5 /\nspace 95 5 /\nspace 80 20 /boot\nspace 950000000 50000000 /var\n";
+        assert_eq!(troubles(text), "raid-degraded md1; filesystem-filling /");
+    }
+}

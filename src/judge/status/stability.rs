@@ -1,0 +1,71 @@
+//! Guests that keep crashing, or have stopped answering. The nodes note both: `templates/vm/agent.tera`, `templates/health/`.
+
+use super::CheckContext;
+use super::node::NodeStatus;
+use super::trouble::Trouble;
+use super::vm::VmStatus;
+
+/// Seconds for which a crash counts.
+const MEMORY: i64 = 3600;
+
+/// How often a guest has lately ended unasked on a node.
+fn crashes(node: &NodeStatus, vm: &str) -> usize {
+    let times = node.notes.get(&format!("crashed-{vm}")).into_iter().flat_map(|times| times.split(' '));
+    times.filter_map(|time| node.seconds_since(time)).filter(|age| *age < MEMORY).count()
+}
+
+fn unstable(seen: CheckContext<'_>, vm: &str) -> Option<Trouble> {
+    let counts: Vec<(&str, usize)> =
+        seen.reached().map(|(name, node)| (name, crashes(node, vm))).filter(|(_, count)| *count > 0).collect();
+    let total = Some(counts.iter().map(|(_, count)| count).sum::<usize>()).filter(|total| *total > 1)?;
+    let nodes: Vec<&str> = counts.iter().map(|(name, _)| *name).collect();
+    let what =
+        format!("{vm} has crashed or powered itself off {total} times within an hour, on {}", nodes.join(" and "));
+    let trouble = Trouble::new("vm-unstable", None, what).about(vm);
+    Some(nodes.into_iter().fold(trouble, |trouble, node| {
+        let trouble = trouble
+            .look(node, format!("tail /var/log/libvirt/qemu/{vm}.log /var/log/xen/xl-{vm}.log; journalctl -k | tail"));
+        trouble.mend(node, format!("rm /var/lib/hapair/crashed-{vm}"), "none: it dismisses this report")
+    }))
+}
+
+fn hung(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Trouble> {
+    let (name, at) = (&vm.name, seen.host(vm)?);
+    let (check, node) = (seen.answers.vm(name)?.check.as_ref()?, seen.names[at]);
+    let seconds = seen.node(at)?.notes.get(&format!("hung-{name}"))?;
+    let silent = if check.target == "agent" { "its guest agent" } else { &check.target };
+    let what = format!("{name} runs on {node}, but {silent} has not answered for {seconds} s");
+    let trouble = Trouble::new("vm-hung", None, what).about(name);
+    Some(trouble.hapair(&format!("vm console {name}"), "none: read-only, unless you type something"))
+}
+
+pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
+    let wanted = seen.vms.iter().filter(|vm| !vm.to_stop);
+    wanted.flat_map(|vm| [unstable(seen, &vm.name), hung(seen, vm)]).flatten().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::answers::{GuestCheck, OnHang};
+    use crate::judge::status::ClusterStatus;
+    use crate::judge::status::tests::{answers, node_with};
+
+    fn troubles(notes: [&str; 2]) -> Vec<&'static str> {
+        let mut answers = answers();
+        answers.vms[0].check =
+            Some(GuestCheck { target: "192.0.2.7:22".to_owned(), timeout: 300, on_hang: OnHang::Report });
+        let nodes = notes.map(|notes| Ok(node_with(&answers, &[("notes", &format!("now 9000\n{notes}"))])));
+        ClusterStatus::judge(&answers, nodes).troubles.iter().map(|trouble| trouble.name).collect()
+    }
+
+    #[test]
+    fn a_guest_is_unstable_from_its_second_crash_in_an_hour_on_whichever_node() {
+        assert_eq!(troubles(["crashed-vm01 5000 8990", ""]), [""; 0]);
+        assert_eq!(troubles(["crashed-vm01 6000", "crashed-vm01 8990"]), ["vm-unstable"]);
+    }
+
+    #[test]
+    fn only_the_node_that_runs_a_guest_knows_whether_it_hangs() {
+        assert_eq!([troubles(["hung-vm01 320", ""]), troubles(["", "hung-vm01 320"])], [vec!["vm-hung"], vec![]]);
+    }
+}

@@ -1,0 +1,35 @@
+id: health
+title: Let the nodes watch their disks and guests
+section: Monitoring tool
+why: |
+  To the cluster, a guest that hangs still runs, and DRBD notices a failing disk only when it has failed. So each node
+  asks its disks for their SMART state once an hour, and each of its guests that has a `check` every 20 seconds.
+  `hapair status` and the alerts report what they find.
+tutorial: |
+  The page checks neither.
+trouble:
+  - "A guest that works is reported as hung: its node has no route to that port, or qemu-guest-agent is not installed in it."
+verify: "`systemctl list-timers 'hapair-*'`, and `ls /run/hapair/smart`"
+needs: [vms]
+when: { init: systemd, hypervisor: [xen, kvm] }
+takes: a few seconds
+actions:
+  - file: { path: /usr/local/sbin/hapair-smart, template: health/smart.tera, mode: "0755" }
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-smart.service, template: health/smart.service.tera }
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-smart.timer, template: health/smart.timer.tera }
+    on_rejoin: messaging
+  - service: { name: hapair-smart.timer, enabled: "true", active: "true" }
+  - file: { path: /etc/hapair/guest-checks, template: health/guest-checks.tera }
+    on_rejoin: messaging
+  - file: { path: /usr/local/sbin/hapair-guest-check, template: health/guest-check.tera, mode: "0755" }
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-guest-check.service, template: health/guest-check.service.tera }
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-guest-check.timer, template: health/guest-check.timer.tera }
+    on_rejoin: messaging
+  - service:
+      name: hapair-guest-check.timer
+      enabled: "{{ supervision.has_checks }}"
+      active: "{{ supervision.has_checks }}"
