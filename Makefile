@@ -60,7 +60,7 @@ STAND_INS = --engine uml --lab stand-in --preinstalled
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
-	everyday own-configuration backups maintenance release new-blocks witness cuts saturation
+	everyday own-configuration office backups maintenance release new-blocks witness cuts saturation
 
 .PHONY: soak scenario machines bench-list rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test tests test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
@@ -137,13 +137,15 @@ part-new-blocks:
 	$(SCENARIO) LAYOUT=ocfs2 NAME=new-blocks
 part-witness:
 	$(SCENARIO) NAME='witness power-cut:1 power-on:1'
-	$(SCENARIO) WITNESS=levels NAME='unplug:1 power-on:1 unplug:2 power-on:2 stale-copy:1'
+	$(SCENARIO) WITNESS=levels NAME='drained-split unplug:1 power-on:1 unplug:2 power-on:2 stale-copy:1'
 part-cuts part-saturation: part-%:
 	$(SCENARIO) NAME='$* power-cut:1 power-on:1'
 part-everyday:
 	$(SCENARIO) NAME=everyday LAYOUT=ocfs2
 part-own-configuration:
 	$(SCENARIO) NAME='own-configuration shutdown-during-backup shutdown-direct'
+part-office:
+	$(SCENARIO) NAME='failed-move drained-split several-vms'
 part-backups:
 	$(SCENARIO) NAME='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
 part-maintenance:
