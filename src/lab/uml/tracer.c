@@ -1,6 +1,6 @@
 /*
  * Preloaded into User-Mode Linux, which runs each program of its machine as a process of the host and traces it. This library
- * corrects five of its calls to the host, and lets a disk fail.
+ * corrects five of its calls to the host, saves some, and lets a disk fail.
  *
  * When the machine ends abruptly, as in a power cut, the host detaches the traced processes. They would keep running as programs of
  * the host, with the machine's open files and its user's rights, until someone ended them. With PTRACE_O_EXITKILL the host ends them
@@ -10,6 +10,9 @@
  * 11008 bytes. User-Mode Linux only knows the part before AMX, and the host refuses an incomplete state (EFAULT): the machine dies when
  * it starts its first program. This library adds the rest as zeros. Nothing is lost: the state's own header (XSTATE_BV) says that those
  * registers are not in use, and no program in the machine can ask the host for them.
+ *
+ * It reads those registers at each system call and page fault of a program, and writes them back, mostly unchanged. That costs the host a
+ * lot, so this library remembers what the program that has stopped last has in them, and leaves out the calls that would change nothing.
  *
  * A crashed kernel ends itself with SIGABRT, and repeats that until it works. Here it is process 1 of a process namespace, which its own
  * signals can't end: the machine would stay on forever, and its BMC would report it as on. So it exits instead.
@@ -65,6 +68,31 @@ static long set_registers(int pid, void *kind, const struct iovec *known)
 	return next(PTRACE_SETREGSET, pid, kind, &all);
 }
 
+/* The registers of one program, as long as it has not run again. */
+static struct {
+	int pid;
+	size_t size;
+	char bytes[sizeof(state)];
+} stopped;
+
+static long exchange_registers(enum __ptrace_request request, int pid, void *kind, struct iovec *known)
+{
+	int is_remembered = stopped.pid == pid && stopped.size == known->iov_len;
+
+	if (is_remembered && request == PTRACE_GETREGSET) {
+		memcpy(known->iov_base, stopped.bytes, stopped.size);
+		return 0;
+	}
+	if (is_remembered && !memcmp(known->iov_base, stopped.bytes, stopped.size))
+		return 0;
+	long result = request == PTRACE_GETREGSET ? next(request, pid, kind, known) : set_registers(pid, kind, known);
+
+	stopped.pid = result < 0 ? 0 : pid;
+	stopped.size = known->iov_len;
+	memcpy(stopped.bytes, known->iov_base, known->iov_len);
+	return result;
+}
+
 long ptrace(enum __ptrace_request request, ...)
 {
 	va_list words;
@@ -76,8 +104,10 @@ long ptrace(enum __ptrace_request request, ...)
 	va_end(words);
 	if (!next)
 		next = dlsym(RTLD_NEXT, "ptrace");
-	if (request == PTRACE_SETREGSET && (long)address == NT_X86_XSTATE)
-		return set_registers(pid, address, data);
+	if ((request == PTRACE_GETREGSET || request == PTRACE_SETREGSET) && (long)address == NT_X86_XSTATE)
+		return exchange_registers(request, pid, address, data);
+	if (request != PTRACE_GETREGS && request != PTRACE_SETREGS && request != PTRACE_GETSIGINFO)
+		stopped.pid = 0;
 	if (request == PTRACE_SETOPTIONS || (int)request == OLD_SETOPTIONS)
 		data = (void *)((long)data | PTRACE_O_EXITKILL);
 	return next(request, pid, address, data);
