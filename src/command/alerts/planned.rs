@@ -46,17 +46,40 @@ const CHANGING: [&str; 10] = [
     "not-up-to-date",
     "restore-unfinished",
 ];
-/// What the pair has while it is set up, stopped or started.
+/// What the nodes have while an install changes them.
+const SETTING_UP: [&str; 8] = [
+    "maintenance",
+    "fencing-not-proved",
+    "link-down",
+    "bridge-missing",
+    "witness-lost",
+    "witness-stopped",
+    "sbd-stopped",
+    "sbd-unknown",
+];
+/// What the pair has while it is stopped or started.
 const REARRANGING: [&str; 5] = ["all-stopped", "maintenance", "no-quorum", "cluster-down", "fencing-not-proved"];
 
-/// Whether the command that holds the nodes' lock brings this about.
-fn is_caused_by(command: &str, trouble: &Trouble) -> bool {
+/// Whether the command that holds the nodes' lock brings this about. A node's absence is planned only where the command takes that very
+/// node down, so a command that is not listed hides nothing.
+fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) -> bool {
     let is_among = |names: &[&str]| names.contains(&trouble.name);
+    let is_away = |node: &str| is_among(&AWAY) && trouble.node.as_deref() == Some(node);
     match command.split(' ').collect::<Vec<_>>()[..] {
+        ["shutdown" | "startup" | "undo" | "drill"] => {
+            [&AWAY[..], &ALONE, &CHANGING, &REARRANGING].into_iter().any(is_among)
+        }
         ["vm", .., vm] => is_among(&CHANGING) && trouble.resource.as_deref() == Some(vm),
         ["backup", "restore", ..] => is_among(&CHANGING),
-        ["backup" | "alerts" | "recover" | "pool", ..] => false,
-        _ => [&AWAY[..], &ALONE, &CHANGING, &REARRANGING].into_iter().any(is_among),
+        ["node", _, node] | ["update" | "upgrade" | "watchdog" | "prove", node] => {
+            is_away(node) || is_among(&ALONE) || is_among(&CHANGING)
+        }
+        ["install" | "step" | "witness" | "update", ..] | ["config", "edit"] => {
+            // To prove its fencing, each node is switched off once.
+            let is_proving = status.troubles.iter().any(|it| it.name == "fencing-not-proved");
+            is_among(&CHANGING) || is_among(&SETTING_UP) || (is_proving && (is_among(&AWAY) || is_among(&ALONE)))
+        }
+        _ => false,
     }
 }
 
@@ -81,7 +104,7 @@ pub(super) fn is_planned(status: &ClusterStatus, locks: &[Held], trouble: &Troub
     trouble.name == "vm-stopped"
         || (trouble.name == "restore-unfinished" && trouble.resource.as_ref().is_some_and(has_job))
         || is_maintenance(status, trouble)
-        || commands.any(|(_, command)| is_caused_by(command, trouble))
+        || commands.any(|(_, command)| is_caused_by(command, status, trouble))
 }
 
 #[cfg(test)]
@@ -122,6 +145,17 @@ mod tests {
         }
         assert_eq!(reported(0, Some(("update", 5)), |view| view.fencing_enabled = false), ["fencing-off"]);
         assert_eq!(reported(0, None, |view| view.resources[0].target = Some("Stopped".to_owned())), [""; 0]);
+    }
+
+    #[test]
+    fn a_lost_node_is_hidden_only_by_work_that_takes_it_down() {
+        let lost = |view: &mut ClusterView| view.nodes[1].online = false;
+        for command in ["node reboot node2", "node replace node2", "update node2", "shutdown"] {
+            assert_eq!(reported(0, Some((command, 5)), lost), [""; 0], "{command}");
+        }
+        for command in ["node reboot node1", "update node1", "update", "install", "config edit", "vm vm01", "unknown"] {
+            assert!(reported(0, Some((command, 5)), lost).contains(&"node-offline"), "{command}");
+        }
     }
 
     #[test]
