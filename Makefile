@@ -1,7 +1,7 @@
 # make rehearse      the main job, for real, on two throw-away machines (a quarter of an hour); ARGS=--with-apt installs every package with apt
 # make rehearse-xen  the same under real Xen in QEMU (minutes with KVM, about an hour emulated)
 # make rehearse-kvm  the same with KVM in place of Xen (minutes with KVM, half an hour emulated)
-# make test          all tests: `make check`, `make tests`, then the rehearsal on two machines (under 45 minutes from a warm build)
+# make test          all tests: `make check`, then `make tests` beside the rehearsals on two machines (under 45 minutes from a warm build)
 # make check         format, lints, generated pages (seconds from a warm build)
 # make tests         the unit and integration tests alone
 # make test-often    the same 20 times, several at a time, so that every core is busy (TIMES=N): none may fail
@@ -62,7 +62,7 @@ PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-di
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
 	everyday own-configuration office backups maintenance release new-blocks witness cuts saturation
 
-.PHONY: soak scenario machines bench-list rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test tests test-often check docs screenshots deny fresh \
+.PHONY: soak scenario machines bench-list rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
 	$(PARTS:%=part-%) $(PROGRAMS:%=tests-%)
 
@@ -220,20 +220,24 @@ guards:
 	tests/tools test
 	$(CARGO) test --quiet --test machines -- --ignored --nocapture nothing_is_overwritten
 
-test: check tests
-	$(CARGO) test --test rehearsal
+# The machines leave a third of the processors' time unused, which is enough for the other tests.
+test: check
+	$(MAKE) --no-print-directory test-programs
+	$(MAKE) --no-print-directory --jobs=2 --keep-going tests tests-rehearsal
+
+test-programs:
+	tests/tools test
+	$(CARGO) test --tests --no-run
 
 # Everything but the whole rehearsal. Most tests wait for something (a simulated pair, a silent link), so the test programs run side by side.
 PROGRAMS = lib scripts files program played machines soak
 
-tests:
-	tests/tools test
-	$(CARGO) test --tests --no-run
-	$(MAKE) --no-print-directory --jobs=$(words $(PROGRAMS)) --keep-going --output-sync=target $(PROGRAMS:%=tests-%)
+tests: test-programs
+	MAKEFLAGS= nice $(MAKE) --no-print-directory --jobs=$(words $(PROGRAMS)) --keep-going --output-sync=target $(PROGRAMS:%=tests-%)
 
 tests-lib:
 	$(CARGO) test --lib
-$(filter-out tests-lib,$(PROGRAMS:%=tests-%)): tests-%:
+$(filter-out tests-lib,$(PROGRAMS:%=tests-%)) tests-rehearsal: tests-%:
 	$(CARGO) test --test $*
 
 test-often:

@@ -84,7 +84,8 @@ fn a_fault_in_an_unknown_step_is_refused_before_any_machine_starts() {
 fn driver(options: &[&str]) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args(["--ignored", "--nocapture", "--exact", "matrix::driver"]).stdin(Stdio::null());
-    command.env(matrix::OPTIONS, [&["--engine", "uml"], options].concat().join("\n"));
+    // Debian 13, because its User-Mode Linux starts a process in half the time.
+    command.env(matrix::OPTIONS, [&["--engine", "uml", "--platform", "debian-13"], options].concat().join("\n"));
     command
 }
 
