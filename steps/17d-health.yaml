@@ -22,14 +22,27 @@ actions:
     on_rejoin: messaging
   - service: { name: hapair-smart.timer, enabled: "true", active: "true" }
   - file: { path: /etc/hapair/guest-checks, template: health/guest-checks.tera }
+    when: &set { checks: set }
     on_rejoin: messaging
   - file: { path: /usr/local/sbin/hapair-guest-check, template: health/guest-check.tera, mode: "0755" }
+    when: *set
     on_rejoin: messaging
   - file: { path: /etc/systemd/system/hapair-guest-check.service, template: health/guest-check.service.tera }
+    when: *set
     on_rejoin: messaging
   - file: { path: /etc/systemd/system/hapair-guest-check.timer, template: health/guest-check.timer.tera }
+    when: *set
     on_rejoin: messaging
-  - service:
-      name: hapair-guest-check.timer
-      enabled: "{{ supervision.has_checks }}"
-      active: "{{ supervision.has_checks }}"
+  - service: { name: hapair-guest-check.timer, enabled: "true", active: "true" }
+    when: *set
+  - command:
+      title: stop the checks of guests
+      run:
+        - sh
+        - -c
+        - |
+          systemctl disable --now hapair-guest-check.timer hapair-guest-check.service
+          rm -f /etc/hapair/guest-checks /usr/local/sbin/hapair-guest-check /run/hapair/check-* /run/hapair/hung-* \
+            /etc/systemd/system/hapair-guest-check.*
+      unless: [test, "!", -e, /etc/systemd/system/hapair-guest-check.timer]
+    when: { checks: removed }

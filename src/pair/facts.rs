@@ -61,12 +61,14 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/product_name",
     ALERTS_TIMER,
+    CHECKS_TIMER,
     BACKUP_PROGRAM,
     WITNESS_UNIT,
     WATCHDOG_TEST,
 ];
 
 const ALERTS_TIMER: &str = "/etc/systemd/system/hapair-alerts.timer";
+const CHECKS_TIMER: &str = "/etc/systemd/system/hapair-guest-check.timer";
 const WITNESS_UNIT: &str = "/etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf";
 const WATCHDOG_TEST: &str = "/var/lib/hapair/watchdog-test";
 const BACKUP_PROGRAM: &str = "/etc/hapair/backup/copy.pl";
@@ -110,6 +112,8 @@ pub struct Facts {
     pub presence: presence::Presence,
     /// An install has set up the alerts.
     pub has_alerts: bool,
+    /// An install has set up the checks of guests.
+    pub has_checks: bool,
     /// An install has set up the backups.
     pub has_backup: bool,
     /// It is set up for a witness.
@@ -322,6 +326,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         disks: blocks.disks,
         volumes: blocks.volumes,
         has_alerts: !file(ALERTS_TIMER).is_empty(),
+        has_checks: !file(CHECKS_TIMER).is_empty(),
         has_witness: !file(WITNESS_UNIT).is_empty(),
         has_watchdog: !file(WATCHDOG_TEST).is_empty(),
         has_backup: !file(BACKUP_PROGRAM).is_empty(),

@@ -50,6 +50,8 @@ pub struct Found {
     pub defined: BTreeSet<String>,
     /// An earlier install has set up the alerts.
     pub has_alerts: bool,
+    /// An earlier install has set up the checks of guests.
+    pub has_checks: bool,
     /// An earlier install has set up the backups.
     pub has_backup: bool,
     /// An earlier install has set up a witness.
@@ -257,6 +259,7 @@ impl Source<'_> {
                 ("ssh_port", if self.found.ssh_ports == [None; 2] { "usual" } else { "other" }.to_owned()),
                 ("networks", if answers.networks.is_empty() { "none" } else { "set" }.to_owned()),
                 ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
+                ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),
                 ("backup", presence(answers.backup.is_some(), self.found.has_backup)),
                 ("witness", presence(answers.witness.is_some(), self.found.has_witness)),
                 ("watchdog", presence(answers.fencing.method.watchdog().is_some(), self.found.has_watchdog)),

@@ -340,6 +340,7 @@ impl Setup {
             vm_identities: facts::vm_identity::of_pair(facts.each_ref().map(|facts| &facts.vm_identities)),
             defined: facts.iter().flat_map(|facts| facts.vm_identities.defined.iter().cloned()).collect(),
             has_alerts: facts.iter().any(|facts| facts.has_alerts),
+            has_checks: facts.iter().any(|facts| facts.has_checks),
             has_backup: facts.iter().any(|facts| facts.has_backup),
             has_witness: facts.iter().any(|facts| facts.has_witness),
             has_watchdog: facts.iter().any(|facts| facts.has_watchdog),

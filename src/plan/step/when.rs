@@ -56,6 +56,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("tpm", &["true", "false"]),
     ("networks", &["none", "set"]),
     ("alerts", &["none", "set", "removed"]),
+    ("checks", &["none", "set", "removed"]),
     ("backup", &["none", "set", "removed"]),
     ("witness", &["none", "set", "removed"]),
     ("watchdog", &["none", "set", "removed"]),

@@ -15,7 +15,6 @@ pub(super) fn variables(answers: &Answers, number: impl Fn(&str) -> u32) -> Valu
     json!({
         "orders": orders.collect::<Vec<_>>().join(" "),
         "evacuation": answers.evacuation_time(),
-        "has_checks": !checks.is_empty(),
         "checks": checks,
     })
 }
