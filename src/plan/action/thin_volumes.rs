@@ -94,9 +94,7 @@ impl ThinVolumes {
                     format!(
                         "{node}: the VMs' disks take {all}, but the pool on {node} has {size}, of which {PROMISED} % may be promised to disks: the rest is for snapshots, and a full pool stops all VMs"
                     ),
-                    format!(
-                        "give the VMs smaller disks, leave some out, or add a disk to {GROUP} (`vgextend`, `lvextend {GROUP}/{POOL}`)"
-                    ),
+                    "give the VMs smaller disks, leave some out, or add a disk with `hapair pool grow DEVICE`",
                 ));
             }
         }

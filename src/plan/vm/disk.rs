@@ -193,9 +193,7 @@ impl VmState<'_> {
                         bytes(all),
                         bytes(pool),
                     ),
-                    format!(
-                        "add a disk to the pool there (`vgextend {GROUP}`, `lvextend {GROUP}/{POOL}`), or choose a smaller size"
-                    ),
+                    "add a disk to the pool with `hapair pool grow DEVICE`, or choose a smaller size",
                 );
             }
         }
