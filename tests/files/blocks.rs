@@ -66,8 +66,8 @@ fn every_block_of_commands_names_its_test_or_says_why_there_is_none() {
     for path in pages() {
         for block in blocks(&fs::read_to_string(&path).unwrap()) {
             count += 1;
-            let why = block.before.strip_prefix("*Not run").and_then(|rest| rest.split_once(": "));
-            let said = block.test().map_or(why.is_some_and(|(_, why)| why.len() > 10), there);
+            let why = block.before.strip_prefix("<!-- not run: ").and_then(|rest| rest.strip_suffix(" -->"));
+            let said = block.test().map_or(why.is_some_and(|why| why.len() > 10), there);
             assert!(said, "{}: who runs this?\n{}\n{}", path.display(), block.before, block.commands);
         }
     }
