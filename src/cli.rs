@@ -397,6 +397,13 @@ pub enum Command {
     /// Print what tells this build from others
     #[command(hide = true)]
     Build,
+    /// On a node: ask the guests that have a check; a timer runs this
+    #[command(hide = true)]
+    GuestCheck {
+        /// Wait until this guest answers instead, if another VM comes after it
+        #[arg(long, value_name = "VM")]
+        wait: Option<String>,
+    },
     /// Print the completion script for a shell
     #[command(hide = true)]
     Completions {

@@ -10,6 +10,7 @@ pub mod consent;
 pub mod drill;
 pub mod explain;
 mod first_login;
+pub mod guest_check;
 pub mod install;
 pub mod manual;
 pub mod node;

@@ -237,6 +237,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Rehearse(args) => lab::run(&args, places, &args),
         Command::Schema => print(&format!("{:#}\n", hapair::answers::schema::schema())),
         Command::Build => print(&format!("{}\n", hapair::plan::action::own_program::BUILD)),
+        Command::GuestCheck { wait } => command::guest_check::run(wait.as_deref()).map(|()| exit::DONE),
         Command::Completions { shell } => print(&cli::completions::text(shell)),
         Command::Man { dir } => {
             cli::man::write(&dir)?;

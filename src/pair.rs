@@ -7,6 +7,7 @@ pub mod drbd;
 pub mod facts;
 pub mod fencing;
 pub mod guest;
+pub mod guest_check;
 pub mod health;
 pub mod image;
 pub mod lvm;

@@ -21,10 +21,9 @@ actions:
   - file: { path: /etc/systemd/system/hapair-smart.timer, template: health/smart.timer.tera }
     on_rejoin: messaging
   - service: { name: hapair-smart.timer, enabled: "true", active: "true" }
-  - file: { path: /etc/hapair/guest-checks, template: health/guest-checks.tera }
+  - own-program: { path: /usr/local/bin/hapair }
     when: &set { checks: set }
-    on_rejoin: messaging
-  - file: { path: /usr/local/sbin/hapair-guest-check, template: health/guest-check.tera, mode: "0755" }
+  - file: { path: /etc/hapair/guest-checks.json, content: "{{ supervision.checks }}" }
     when: *set
     on_rejoin: messaging
   - file: { path: /etc/systemd/system/hapair-guest-check.service, template: health/guest-check.service.tera }
@@ -42,7 +41,6 @@ actions:
         - -c
         - |
           systemctl disable --now hapair-guest-check.timer hapair-guest-check.service
-          rm -f /etc/hapair/guest-checks /usr/local/sbin/hapair-guest-check /run/hapair/check-* /run/hapair/hung-* \
-            /etc/systemd/system/hapair-guest-check.*
+          rm -f /etc/hapair/guest-checks.json /run/hapair/check-* /run/hapair/hung-* /etc/systemd/system/hapair-guest-check.*
       unless: [test, "!", -e, /etc/systemd/system/hapair-guest-check.timer]
     when: { checks: removed }

@@ -8,7 +8,7 @@ use super::load::{form, net, value};
 use super::written::File;
 
 /// What a guest has to answer.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GuestCheck {
     /// `agent`, or HOST:PORT.
     pub target: String,

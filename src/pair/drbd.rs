@@ -76,6 +76,10 @@ pub struct Device {
     pub sync: Option<Sync>,
     /// KiB that differ between the two sides; `None` if the module does not report it.
     pub out_of_sync_kib: Option<u64>,
+    /// Its I/O is frozen. Only `/proc/drbd` tells this and the next.
+    pub is_suspended: bool,
+    /// It has requests that are not finished.
+    pub is_busy: bool,
 }
 
 impl Device {
@@ -147,6 +151,8 @@ pub fn proc(text: &str) -> Proc {
             for (n, word) in rest.split_whitespace().enumerate() {
                 match word.split_once(':') {
                     None if n == 0 => word.clone_into(&mut device.connection),
+                    // The flags, after the protocol: `r-----` runs, `s-----` is suspended.
+                    None => device.is_suspended |= word.starts_with('s'),
                     Some(("st" | "ro", roles)) => (device.role, device.peer_role) = halves(roles),
                     Some(("ds", disks)) => (device.disk, device.peer_disk) = halves(disks),
                     _ => {}
@@ -160,6 +166,7 @@ pub fn proc(text: &str) -> Proc {
                 device.sync = Some(synced(rest));
             } else if let Some(kib) = value(line, "oos") {
                 device.out_of_sync_kib = kib.parse().ok();
+                device.is_busy = value(line, "ap").is_some_and(|requests| requests != "0");
             } else if let Some(sync) = &mut device.sync {
                 finish(line, sync);
             }

@@ -32,7 +32,6 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "backup/program.tera",
         "corosync/heuristics.tera",
         "health/smart.tera",
-        "health/guest-check.tera",
         "alerts/run.tera",
         "alerts/verify.tera",
     ] {

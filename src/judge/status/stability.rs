@@ -1,4 +1,4 @@
-//! Guests that keep crashing, or have stopped answering. The nodes note both: `templates/vm/agent.tera`, `templates/health/`.
+//! Guests that keep crashing, or have stopped answering. The nodes note both: `templates/vm/agent.tera`, `hapair guest-check`.
 
 use super::CheckContext;
 use super::node::NodeStatus;

@@ -4,17 +4,20 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use crate::answers::{Answers, start_orders};
+use crate::answers::{Answers, HypervisorKind, start_orders};
+use crate::pair::guest_check::{Guest, Table};
 
 pub(super) fn variables(answers: &Answers, number: impl Fn(&str) -> u32) -> Value {
     let orders = start_orders(&answers.vms).into_iter().map(|groups| groups.map(|group| group.join(",")).join(">"));
     let awaited: BTreeSet<&String> = answers.vms.iter().flat_map(|vm| &vm.order.after).collect();
-    let checks: Vec<Value> = (answers.vms.iter().filter_map(|vm| Some((&vm.name, vm.check.as_ref()?))))
-        .map(|(name, check)| json!({"vm": name, "check": check, "minor": number(name), "awaited": awaited.contains(name)}))
-        .collect();
+    let guests = answers.vms.iter().filter_map(|vm| {
+        let (check, is_awaited) = (vm.check.clone()?, awaited.contains(&vm.name));
+        Some(Guest { vm: vm.name.clone(), check, minor: number(&vm.name), is_awaited })
+    });
+    let checks = Table { is_xen: answers.hypervisor.kind == HypervisorKind::Xen, guests: guests.collect() };
     json!({
         "orders": orders.collect::<Vec<_>>().join(" "),
         "evacuation": answers.evacuation_time(),
-        "checks": checks,
+        "checks": format!("{:#}\n", json!(checks)),
     })
 }
