@@ -28,7 +28,14 @@ fail() {
 shown() { echo "      $(date +%T) $scenario: $*" >&2; }
 
 # stages DEFAULT...: runs the function stage_NAME for each of these, or of those in STAGES.
-stages() { for stage in ${STAGES:-$*}; do "stage_$(echo "$stage" | tr - _)"; done; }
+stages() {
+	for stage in ${STAGES:-$*}; do
+		"stage_$(echo "$stage" | tr - _)"
+		after_stage
+	done
+}
+# A scenario replaces this with what has to hold after each of them.
+after_stage() { :; }
 
 # --- The machines
 
