@@ -71,7 +71,7 @@ fn two_fresh_machines_become_a_pair_though_the_installer_is_killed() {
 #[test]
 fn the_tutorials_own_design_moves_a_guest_live() {
     let proofs = [&[FRESH][..], &ONE_MIRROR_FOR_ALL, &A_PAIR, &[MOVED_LIVE], &TO_THE_END[2..]];
-    rehearse(driver(&["--layout", "ocfs2", "--no-outage"]), &proofs.concat());
+    rehearse(driver(&["--layout", "ocfs2", "--platform", "debian-13", "--no-outage"]), &proofs.concat());
 }
 
 #[test]
@@ -84,8 +84,7 @@ fn a_fault_in_an_unknown_step_is_refused_before_any_machine_starts() {
 fn driver(options: &[&str]) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args(["--ignored", "--nocapture", "--exact", "matrix::driver"]).stdin(Stdio::null());
-    // Debian 13, because its User-Mode Linux starts a process in half the time.
-    command.env(matrix::OPTIONS, [&["--engine", "uml", "--platform", "debian-13"], options].concat().join("\n"));
+    command.env(matrix::OPTIONS, [&["--engine", "uml"], options].concat().join("\n"));
     command
 }
 
