@@ -1,7 +1,7 @@
 # make rehearse      the main job, for real, on two throw-away machines (a quarter of an hour); ARGS=--with-apt installs every package with apt
 # make rehearse-xen  the same under real Xen in QEMU (minutes with KVM, about an hour emulated)
 # make rehearse-kvm  the same with KVM in place of Xen (minutes with KVM, half an hour emulated)
-# make test          all tests: `make check`, then `make tests` beside the rehearsals on two machines (under 45 minutes from a warm build)
+# make test          all tests: `make check`, then `make tests` beside the rehearsals on two machines
 # make check         format, lints, generated pages (seconds from a warm build)
 # make tests         the unit and integration tests alone
 # make test-often    the same 20 times, several at a time, so that every core is busy (TIMES=N): none may fail
@@ -220,7 +220,7 @@ guards:
 	tests/tools test
 	$(CARGO) test --quiet --test machines -- --ignored --nocapture nothing_is_overwritten
 
-# The machines leave a third of the processors' time unused, which is enough for the other tests.
+# A rehearsal often waits for a boot or a timeout, so the other tests run beside it, at a lower priority.
 test: check
 	$(MAKE) --no-print-directory test-programs
 	$(MAKE) --no-print-directory --jobs=2 --keep-going tests tests-rehearsal
