@@ -23,6 +23,7 @@ actions:
   - service: { name: hapair-smart.timer, enabled: "true", active: "true" }
   - own-program: { path: /usr/local/bin/hapair }
     when: &set { checks: set }
+  # Written first and removed last: by it, an install knows that there is something to remove.
   - file: { path: /etc/hapair/guest-checks.json, content: "{{ supervision.checks }}" }
     when: *set
     on_rejoin: messaging
@@ -41,6 +42,6 @@ actions:
         - -c
         - |
           systemctl disable --now hapair-guest-check.timer hapair-guest-check.service
-          rm -f /etc/hapair/guest-checks.json /run/hapair/check-* /run/hapair/hung-* /etc/systemd/system/hapair-guest-check.*
-      unless: [test, "!", -e, /etc/systemd/system/hapair-guest-check.timer]
+          rm -f /run/hapair/check-* /run/hapair/hung-* /etc/systemd/system/hapair-guest-check.* /etc/hapair/guest-checks.json
+      unless: [test, "!", -e, /etc/hapair/guest-checks.json]
     when: { checks: removed }

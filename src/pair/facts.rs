@@ -36,6 +36,7 @@ use self::release::release_title;
 use crate::answers::{Create, Reach};
 use crate::node::{Cmd, Output};
 use crate::pair::device::split;
+use crate::pair::guest_check;
 
 /// Files whose first lines are read by one process; missing files are skipped.
 const FILES: &[&str] = &[
@@ -61,14 +62,13 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/product_name",
     ALERTS_TIMER,
-    CHECKS_TIMER,
+    guest_check::TABLE,
     BACKUP_PROGRAM,
     WITNESS_UNIT,
     WATCHDOG_TEST,
 ];
 
 const ALERTS_TIMER: &str = "/etc/systemd/system/hapair-alerts.timer";
-const CHECKS_TIMER: &str = "/etc/systemd/system/hapair-guest-check.timer";
 const WITNESS_UNIT: &str = "/etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf";
 const WATCHDOG_TEST: &str = "/var/lib/hapair/watchdog-test";
 const BACKUP_PROGRAM: &str = "/etc/hapair/backup/copy.pl";
@@ -326,7 +326,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         disks: blocks.disks,
         volumes: blocks.volumes,
         has_alerts: !file(ALERTS_TIMER).is_empty(),
-        has_checks: !file(CHECKS_TIMER).is_empty(),
+        has_checks: !file(guest_check::TABLE).is_empty(),
         has_witness: !file(WITNESS_UNIT).is_empty(),
         has_watchdog: !file(WATCHDOG_TEST).is_empty(),
         has_backup: !file(BACKUP_PROGRAM).is_empty(),

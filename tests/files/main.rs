@@ -6,6 +6,7 @@ mod blocks;
 mod cib;
 mod docs;
 mod drbd_words;
+mod guest_checks;
 mod imports;
 mod operate;
 mod parsers;
