@@ -253,6 +253,33 @@ fn a_backup_that_an_unfinished_restore_names_on_either_node_stays() {
 }
 
 #[test]
+fn a_leftover_on_the_shared_mount_stays_while_the_peer_has_a_job_for_that_vm() {
+    let node = Node::new();
+    let (peer, root) = (node.peer(), node.0.path().display());
+    let program = fs::read_to_string(node.path("program")).unwrap().replace("mount=''", &format!("mount={root}"));
+    node.write("program", &program.replace("/proc/mounts", &format!("{root}/proc/mounts")));
+    node.write("proc/mounts", &format!("/dev/drbd0 {root} ocfs2 rw 0 0\n"));
+    peer.write("var/lib/hapair/job-web", "1 backup\n");
+    fs::create_dir_all(peer.path("run/systemd/units")).unwrap();
+    let unit = peer.path("run/systemd/units/invocation:hapair-backup-job-web.service");
+    let stays = |name: &str| {
+        node.write(name, "");
+        node.write("var/lib/hapair/scratch-web", &format!("{root}/{name}\n"));
+        node.run("clean web").unwrap();
+        assert_eq!(node.path(name).exists(), node.path("var/lib/hapair/scratch-web").exists(), "{name}");
+        node.path(name).exists()
+    };
+    let names = [".backup.web.1", "web.img.restored", ".verify.web.0"];
+
+    std::os::unix::fs::symlink("running", &unit).unwrap();
+    assert_eq!(names.map(stays), [true; 3]);
+    fs::remove_file(unit).unwrap();
+    assert_eq!(names.map(stays), [false; 3]);
+    node.stand_in("ssh", "exit 255");
+    assert!(!stays(names[0]), "a peer that is down has no job");
+}
+
+#[test]
 fn no_prune_runs_while_a_restore_or_a_verify_reads() {
     let first = Node::with_repository();
     first.back_up(OWN, 1);
