@@ -12,7 +12,7 @@ use crate::exit;
 use crate::judge::status::ClusterStatus;
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Lost, Pair, Transport};
-use crate::plan::operation::Invocation;
+use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::{Failure, failed, unreachable};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
@@ -50,6 +50,8 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         "first_is_up": is_up[0],
         "second_is_up": is_up[1],
         "limit": limit + 900,
+        "has_backups": answers.backup.is_some(),
+        "run": run_id(),
     });
     let invocation = match obstacle {
         None => Invocation::new("shutdown", variables),

@@ -8,8 +8,10 @@ why: |
 consent: All VMs are shut down, and the nodes are powered off.
 refused:
   - no node answers
-example: { limit: 900, members: [], cluster_runs: true, first_is_up: true, second_is_up: true }
+example: { limit: 900, members: [], cluster_runs: true, first_is_up: true, second_is_up: true, has_backups: true, run: "1" }
 actions:
+  - if: has_backups
+    script: { title: end the backup jobs, files: [end_backup_jobs.sh], args: ["{{ run }}"] }
   - on: "{{ cluster_node }}"
     if: cluster_runs
     script:
