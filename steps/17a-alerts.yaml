@@ -53,7 +53,7 @@ actions:
         - -c
         - |
           systemctl disable --now hapair-alerts.timer hapair-verify.timer
-          rm -f /etc/systemd/system/hapair-verify.* /usr/local/sbin/hapair-alerts /usr/local/sbin/hapair-verify \
+          rm -f /etc/systemd/system/hapair-verify.* /usr/local/sbin/hapair-alerts /usr/local/sbin/hapair-verify /run/hapair/alerts-record \
             /usr/local/lib/hapair/hapair /var/lib/hapair/alerts /etc/hapair/alerts.yaml /etc/systemd/system/hapair-alerts.*
       unless: [test, "!", -e, /etc/systemd/system/hapair-alerts.timer]
     when: { alerts: removed }

@@ -32,7 +32,11 @@ use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
 const TURN: &str = include_str!("alerts/turn.sh");
-const RECORD: &str = "/var/lib/hapair/alerts";
+/// The one in memory counts, since it can be written on a full disk too. The other one outlasts a boot.
+const RECORDS: [&str; 2] = ["/run/hapair/alerts-record", "/var/lib/hapair/alerts"];
+const READ: &str = r#"cat "$1" 2>/dev/null || cat "$2""#;
+const WRITE: &str = r#"keep() { cat >"$1.$$" && mv -f "$1.$$" "$1" || rm -f "$1.$$"; }
+mkdir -p "${1%/*}" && keep "$1" && keep "$2" <"$1""#;
 /// After this many seconds without a check of the first node, the second takes over.
 const OVERDUE: i64 = 150;
 /// Troubles that also come and go in good times, such as a VM that moves back to its node, and the seconds that they must last.
@@ -148,7 +152,7 @@ pub fn check(setup: &Setup) -> Result<()> {
     if at == At::First && errors.is_empty() {
         record.first_node_worked = now;
     }
-    let write = Cmd::write_sh(r#"cat >"$1.$$" && mv -f "$1.$$" "$1""#, [RECORD]).stdin(serde_json::to_vec(&record)?);
+    let write = Cmd::write_sh(WRITE, RECORDS).stdin(serde_json::to_vec(&record)?);
     // A node that misses this gets the next one.
     At::both(|at| reachable[at].then(|| pair.at(at).exec(&write)));
     // If this fails, the turn runs out by itself.
@@ -162,7 +166,7 @@ fn latest(records: [Option<Record>; 2]) -> Record {
 
 /// `None` if the node can't be reached.
 fn read(pair: &Pair, at: At) -> Option<Record> {
-    let output = pair.at(at).exec(&Cmd::read(["cat", RECORD]).timeout(Duration::from_secs(15))).ok()?;
+    let output = pair.at(at).exec(&Cmd::read_sh(READ, RECORDS).timeout(Duration::from_secs(15))).ok()?;
     Some(serde_json::from_slice(&output.stdout).unwrap_or_default())
 }
 
@@ -239,6 +243,18 @@ mod tests {
         let turn = |words: &str| Local::new().exec(&Cmd::write_sh(&script, words.split(' '))).expect("an output").ok();
         let asked = ["a 150", "b 150", "b end", "b 150", "a 150", "a end", "b 150", "a 150", "a 0"];
         assert_eq!(asked.map(turn), [true, false, true, false, true, true, true, false, true]);
+    }
+
+    #[test]
+    fn what_was_reported_is_remembered_after_a_boot_and_without_a_disk() {
+        use crate::node::{Transport as _, local::Local};
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = |name: &str| folder.path().join(name).to_string_lossy().into_owned();
+        let run = |cmd: Cmd| Local::new().exec(&cmd).expect("an output").line();
+        run(Cmd::write_sh(WRITE, [path("run/record"), path("record")]).stdin("old"));
+        run(Cmd::write_sh(WRITE, [path("run/record"), path("can't/be/written")]).stdin("new"));
+        assert_eq!(run(Cmd::read_sh(READ, [path("run/record"), path("record")])), "new");
+        assert_eq!(run(Cmd::read_sh(READ, [path("next-boot/record"), path("record")])), "old");
     }
 
     /// The subject of the message after each of these states, which are a minute apart.

@@ -5,6 +5,8 @@ use std::io::{self, Read as _, Seek as _};
 use std::os::unix::process::CommandExt as _;
 use std::time::{Duration, Instant};
 
+use rustix::fs::{MemfdFlags, OFlags, fcntl_setfl, memfd_create};
+
 use super::wrap::Wrapped;
 use super::{Cmd, Lost, Output, Transport};
 
@@ -82,9 +84,12 @@ pub(super) fn run<S: Into<OsString> + Clone>(words: &[S], stdin: &[u8], limit: D
     Ok(Some(output))
 }
 
-/// Opened for appending, so that a program that reopens `/dev/stderr` leaves no hole in the file.
+/// In memory, or a node with a full disk would see no output at all. Opened for appending, so that a program that reopens
+/// `/dev/stderr` leaves no hole in the file.
 fn nameless() -> io::Result<std::fs::File> {
-    Ok(tempfile::Builder::new().append(true).tempfile()?.into_file())
+    let file = memfd_create("output", MemfdFlags::CLOEXEC)?;
+    fcntl_setfl(&file, OFlags::APPEND)?;
+    Ok(file.into())
 }
 
 fn code(status: std::process::ExitStatus) -> i32 {
@@ -107,6 +112,12 @@ mod tests {
         let out = Local::new().exec(&Cmd::read(["no-such-program"])).unwrap();
         assert_eq!(out.code, 127);
         assert!(out.errors().contains("no-such-program"));
+    }
+
+    #[test]
+    fn the_output_needs_no_room_on_a_disk() {
+        let out = run(&["stat", "-L", "-f", "-c", "%T", "/dev/stdout", "/dev/stderr"], b"", GRACE).unwrap().unwrap();
+        assert_eq!(out.stdout, b"tmpfs\ntmpfs\n");
     }
 
     #[test]

@@ -17,7 +17,8 @@ begin_moving() {
 
 # If anything keeps the VM $1 off the node $2, a ban from $3 would stop it. So the scheduler is asked first, with a copy of the CIB.
 require_target() {
-	copy=$(mktemp) || return
+	# In memory: a node whose disk is full is one that people want to drain.
+	copy=$(mktemp -p /dev/shm 2>/dev/null || mktemp) || return
 	actions=$(cibadmin -Q >"$copy" && CIB_file=$copy crm_resource --quiet --resource "$1" --ban --node "$3" && crm_simulate --xml-file "$copy" --run)
 	simulated=$?
 	rm -f "$copy"
