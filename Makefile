@@ -5,7 +5,7 @@
 # make check         format, lints, generated pages (seconds from a warm build)
 # make tests         the unit and integration tests alone
 # make test-often    the same 20 times, several at a time, so that every core is busy (TIMES=N): none may fail
-# make soak SEED=n   a drawn sequence of failures and planned work on a saved pair with a real guest; docs/soak.md has the options
+# make soak SEED=n   a drawn sequence of failures and planned work on a saved pair with four real guests; docs/soak.md has the options
 # make scenario NAME='a b'  scenarios of tests/scenarios and events of the soak, on such a pair; docs/scenarios.md has them and the options
 # make machines      starts such a pair and leaves it running, for `make scenario MACHINES=target/machines`
 # make matrix PART=name  one part of the proofs that take long (each under an hour); docs/proofs.md says what touches which.
@@ -180,7 +180,7 @@ matrix-xen: xen-guest
 soak:
 	tests/tools soak
 	$(CARGO) build
-	SEED="$(SEED)" EVENTS="$(EVENTS)" $(LAB) $(REPLAY)
+	GUESTS="$(or $(GUESTS),4)" SEED="$(SEED)" EVENTS="$(EVENTS)" $(LAB) $(REPLAY)
 
 scenario:
 	$(if $(NAME),,$(error say which, such as NAME=backup; there are: $(notdir $(wildcard tests/scenarios/*))))tests/tools soak

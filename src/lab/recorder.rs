@@ -45,6 +45,8 @@ impl Reply {
 #[derive(Debug, Clone)]
 pub struct Recorder {
     address: SocketAddr,
+    /// What follows the number in a request: nothing for the first disk.
+    disk: String,
     next: u32,
     acknowledged: BTreeSet<u32>,
 }
@@ -53,7 +55,14 @@ impl Recorder {
     /// For the guest with this number. Its disk must have no records yet: an old one would hide the loss of a new one.
     pub fn new(guest: u8) -> Self {
         let [a, b, c] = NETWORK;
-        Self { address: (Ipv4Addr::new(a, b, c, guest), PORT).into(), next: 0, acknowledged: BTreeSet::new() }
+        let address = (Ipv4Addr::new(a, b, c, guest), PORT).into();
+        Self { address, disk: String::new(), next: 0, acknowledged: BTreeSet::new() }
+    }
+
+    /// For another of its disks, such as `vdb`.
+    #[must_use]
+    pub fn on_disk(self, disk: &str) -> Self {
+        Self { disk: format!(" {disk}"), ..self }
     }
 
     /// Sends one of the requests that `uml/recorder.sh` lists.
@@ -71,7 +80,7 @@ impl Recorder {
     pub fn write(&mut self) -> Result<String> {
         let number = self.next;
         self.next += 1;
-        let reply = self.ask(&format!("write {number}"))?;
+        let reply = self.ask(&format!("write {number}{}", self.disk))?;
         self.acknowledged.insert(number);
         Ok(reply.boot_id)
     }
@@ -79,7 +88,7 @@ impl Recorder {
     /// Continues after the records that the disk has already.
     pub fn resume(&mut self) -> Result<()> {
         const SCANNED: u32 = 4096;
-        self.acknowledged = records(&self.ask(&format!("read {SCANNED}"))?);
+        self.acknowledged = records(&self.ask(&format!("read {SCANNED}{}", self.disk))?);
         self.next = self.acknowledged.last().map_or(0, |last| last + 1);
         Ok(())
     }
@@ -91,7 +100,7 @@ impl Recorder {
 
     /// The acknowledged records that the guest doesn't find on its disk.
     pub fn lost(&self) -> Result<Vec<u32>> {
-        let found = records(&self.ask(&format!("read {}", self.next))?);
+        let found = records(&self.ask(&format!("read {}{}", self.next, self.disk))?);
         Ok(self.acknowledged.difference(&found).copied().collect())
     }
 }

@@ -35,6 +35,29 @@ pub(crate) enum Run {
     Killed,
 }
 
+/// A command of hapair that a fault hits half way.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Work {
+    Move,
+    Backup,
+    Update,
+    Grow,
+    Add,
+}
+
+/// That fault.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Strike {
+    PowerCut(At),
+    Cut,
+}
+
+impl Strike {
+    pub(crate) fn event(self) -> Event {
+        if let Strike::PowerCut(at) = self { Event::PowerCut(at) } else { Event::Cut(Link::Cluster) }
+    }
+}
+
 /// docs/soak.md says what each one does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Event {
@@ -73,6 +96,18 @@ pub(crate) enum Event {
     Shutdown(Run),
     PoolGrow(Run),
     Scenario(Scenario, Run),
+    FillRoot(At),
+    FreeRoot(At),
+    During(Work, Strike),
+}
+
+impl Event {
+    /// The guests take turns at these.
+    pub(crate) fn is_aimed_at_a_guest(self) -> bool {
+        use Event::{During, Grow, GuestBusy, GuestPause, GuestReboot, Move, Resync, Snapshot, SplitBrain};
+        matches!(self, Move | Grow | Snapshot | GuestReboot | GuestPause | GuestBusy | Resync | SplitBrain)
+            || matches!(self, During(Work::Move | Work::Backup | Work::Grow, _))
+    }
 }
 
 /// What the pair of a soak has.
@@ -81,6 +116,8 @@ pub(crate) struct Setup {
     pub(crate) per_vm: bool,
     /// And watchdogs.
     pub(crate) witness: bool,
+    /// Four guests, and alerts.
+    pub(crate) office: bool,
 }
 
 /// A scenario that is short and restarts nothing may be drawn like any other event.
@@ -139,6 +176,25 @@ fn table() -> Vec<(Event, String, u64)> {
         rows.extend(commands.map(|(event, name)| (event, format!("{name}{suffix}"), 1)));
         rows.extend(["backup", "alerts"].map(|name| (drawn(name, run), format!("{name}{suffix}"), 1)));
     }
+    for at in At::BOTH {
+        rows.push((Event::FillRoot(at), format!("fill-root:{}", at.index() + 1), 8));
+        rows.push((Event::FreeRoot(at), format!("free-root:{}", at.index() + 1), REPAIR));
+    }
+    let strikes = [
+        (Strike::PowerCut(At::First), "power-cut:1"),
+        (Strike::PowerCut(At::Second), "power-cut:2"),
+        (Strike::Cut, "cut:cluster"),
+    ];
+    let works = [
+        (Work::Move, "move"),
+        (Work::Backup, "backup"),
+        (Work::Update, "update"),
+        (Work::Grow, "grow"),
+        (Work::Add, "add"),
+    ];
+    for (work, name) in works {
+        rows.extend(strikes.map(|(strike, fault)| (Event::During(work, strike), format!("{name}+{fault}"), 5)));
+    }
     rows
 }
 
@@ -176,6 +232,7 @@ pub(crate) fn line(events: &[Event]) -> String {
 /// In the order in which they are repaired at the end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fault {
+    FullRoot(At),
     Witness,
     Cut(Link),
     Off(At),
@@ -192,6 +249,8 @@ pub(crate) struct Faults {
     behind: BTreeSet<At>,
     /// The last event has left a resync or a busy guest for the next one.
     pub(crate) loaded: bool,
+    /// The last event has left a command unfinished, so the repair comes next.
+    interrupted: bool,
 }
 
 impl Faults {
@@ -208,7 +267,11 @@ impl Faults {
     }
 
     pub(crate) fn apply(&mut self, event: Event) {
+        self.interrupted = matches!(event, Event::During(..));
+        let event = if let Event::During(_, strike) = event { strike.event() } else { event };
         let (opened, closed) = match event {
+            Event::FillRoot(at) => (Some(Fault::FullRoot(at)), vec![]),
+            Event::FreeRoot(at) => (None, vec![Fault::FullRoot(at)]),
             Event::PowerCut(at) | Event::Unplug(at) | Event::Poweroff(at) | Event::Blackout(at) => {
                 (Some(Fault::Off(at)), vec![Fault::Stopped(at)])
             }
@@ -246,14 +309,27 @@ impl Faults {
     }
 
     /// No event takes the last good copy: no pair survives that.
-    fn allow(&self, event: Event, Setup { per_vm, witness }: Setup) -> bool {
+    fn allow(&self, event: Event, Setup { per_vm, witness, office }: Setup) -> bool {
         let on = |at: At| !self.has(Fault::Off(at));
         let member = |at: At| on(at) && !self.has(Fault::Stopped(at));
         let can_open = |fault: Fault| self.open.len() < MOST_OPEN && !self.has(fault);
         let only_of = |at: At| self.only(&[Fault::Off(at), Fault::Disk(at)]);
         let evacuates = matches!(event, Event::Move | Event::Standby(_) | Event::Poweroff(_) | Event::Reboot(_));
+        // A node with a full disk may have to take over and hand over, but is not booted.
+        let suits_full = |full: At| match event {
+            Event::PowerCut(at) => at != full && self.only(&[Fault::FullRoot(full)]),
+            Event::FreeRoot(_) | Event::PowerOn(_) | Event::Standby(_) | Event::Online(_) | Event::GuestReboot => true,
+            _ => false,
+        };
         match event {
+            _ if self.interrupted => Some(event) == self.next_repair(),
             _ if self.loaded && !evacuates => false,
+            _ if At::BOTH.into_iter().any(|at| self.has(Fault::FullRoot(at)) && !suits_full(at)) => false,
+            Event::FillRoot(_) => office && self.is_empty(),
+            Event::FreeRoot(at) => self.has(Fault::FullRoot(at)),
+            Event::During(work, _) => office && self.is_empty() && (per_vm || work != Work::Grow),
+            // It has its alerts all the time.
+            Event::Scenario(Scenario { name: "alerts", .. }, _) if office => false,
             // Whether the peer's watchdog runs out meanwhile depends on how fast the node boots.
             Event::Reboot(_) | Event::ReplaceDisk(..) | Event::ReplaceNode(..) if self.has(Fault::Witness) => false,
             // A pair with a witness needs its events for the quorum.
@@ -295,6 +371,7 @@ impl Faults {
 
     fn next_repair(&self) -> Option<Event> {
         let repair = self.open.first().map(|fault| match *fault {
+            Fault::FullRoot(at) => Event::FreeRoot(at),
             Fault::Witness => Event::WitnessOn,
             Fault::Cut(link) => Event::Restore(link),
             Fault::Off(at) => Event::PowerOn(at),
@@ -329,11 +406,12 @@ pub(crate) fn draw(seed: u64, count: usize, setup: Setup) -> Vec<Event> {
 #[test]
 fn every_seed_keeps_a_good_copy_ends_repaired_and_can_be_replayed() {
     let mut drawn = BTreeSet::new();
-    for seed in 0..200 {
-        let events = draw(seed, 30, Setup { per_vm: seed % 2 == 0, witness: seed % 4 == 0 });
+    for seed in 0..400 {
+        let events = draw(seed, 30, Setup { per_vm: seed % 2 == 0, witness: seed % 4 == 0, office: seed % 3 != 0 });
         assert_eq!(parse(&line(&events)).unwrap(), events);
         let mut faults = Faults::default();
         for event in &events {
+            assert!(!faults.interrupted || Some(*event) == faults.next_repair(), "{}", line(&events));
             faults.apply(*event);
             assert!(faults.open.len() <= MOST_OPEN, "{}", line(&events));
             assert!(!At::BOTH.into_iter().all(|at| faults.has(Fault::Disk(at))), "{}", line(&events));

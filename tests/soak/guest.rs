@@ -1,4 +1,4 @@
-//! The guest, which writes a synced record every second for as long as the soak runs.
+//! The guests, which write synced records to each of their disks for as long as the soak runs.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -6,9 +6,11 @@ use std::time::Duration;
 use anyhow::Result;
 use hapair::lab::recorder::{Recorder, Reply};
 
+use crate::lab::Vm;
 use crate::observe::until;
 
-pub(crate) struct Guest(Arc<Mutex<Recorder>>);
+/// A recorder for each disk.
+pub(crate) struct Guest(Arc<Mutex<Vec<Recorder>>>);
 
 /// What the guest says about itself.
 #[derive(Debug, Clone, Default)]
@@ -17,38 +19,42 @@ pub(crate) struct GuestState {
     /// The last boot that ended with a clean shutdown.
     pub(crate) shut_down: Option<String>,
     pub(crate) records: usize,
-    pub(crate) lost: Vec<u32>,
+    /// By the number of the disk and of the record.
+    pub(crate) lost: Vec<(usize, u32)>,
 }
 
 /// A request that has nothing to do with the records.
-pub(crate) fn ask(request: &str) -> Result<Reply> {
-    Recorder::new(1).ask(request)
+pub(crate) fn ask(vm: Vm, request: &str) -> Result<Reply> {
+    Recorder::new(vm.number).ask(request)
 }
 
 impl Guest {
-    pub(crate) fn start() -> Result<Self> {
-        let mut recorder = Recorder::new(1);
-        until("the guest", || recorder.resume())?;
-        let recorder = Arc::new(Mutex::new(recorder));
-        let writer = Arc::downgrade(&recorder);
+    /// All `guests` together write about once a second: an emulated guest is expensive, and a node has one processor.
+    pub(crate) fn start(vm: Vm, guests: u32) -> Result<Self> {
+        let others = vm.more_disks.iter().map(|disk| Recorder::new(vm.number).on_disk(disk));
+        let mut recorders: Vec<Recorder> = [Recorder::new(vm.number)].into_iter().chain(others).collect();
+        until(vm.name, || recorders.iter_mut().try_for_each(Recorder::resume))?;
+        let recorders = Arc::new(Mutex::new(recorders));
+        let writer = Arc::downgrade(&recorders);
         std::thread::spawn(move || {
-            while let Some(recorder) = writer.upgrade() {
+            while let Some(recorders) = writer.upgrade() {
                 // The guest is often away; only what it acknowledges counts.
-                let _ = recorder.lock().unwrap().write();
-                std::thread::sleep(Duration::from_secs(1));
+                let _ = recorders.lock().unwrap().iter_mut().try_for_each(|recorder| recorder.write().map(drop));
+                std::thread::sleep(guests * Duration::from_secs(1));
             }
         });
-        Ok(Self(recorder))
+        Ok(Self(recorders))
     }
 
     /// Fails unless the guest can write now.
     pub(crate) fn state(&self) -> Result<GuestState> {
-        let mut recorder = self.0.lock().unwrap();
-        Ok(GuestState {
-            boot_id: recorder.write()?,
-            shut_down: recorder.ask("shutdown")?.lines.pop(),
-            records: recorder.acknowledged(),
-            lost: recorder.lost()?,
-        })
+        let mut recorders = self.0.lock().unwrap();
+        let mut state = GuestState { shut_down: recorders[0].ask("shutdown")?.lines.pop(), ..GuestState::default() };
+        for (disk, recorder) in recorders.iter_mut().enumerate() {
+            state.boot_id = recorder.write()?;
+            state.records += recorder.acknowledged();
+            state.lost.extend(recorder.lost()?.into_iter().map(|record| (disk, record)));
+        }
+        Ok(state)
     }
 }

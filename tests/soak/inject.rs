@@ -1,19 +1,23 @@
 //! Makes an event happen: at the machines' switches, or with the commands that an administrator would type.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use hapair::node::At;
 
 use crate::event::{Event, Fault, Faults, Link};
-use crate::lab::{CLUSTER, Lab, NODES, VM};
+use crate::lab::{self, CLUSTER, Lab, NODES, Vm};
 use crate::observe::{PairState, until};
 use crate::rules::Snapshot;
 use crate::{advice, guest, maintenance, witness};
 
 const GROWTH_MIB: u64 = 4;
+/// Takes the blocks that are reserved for root too. The second file gets what `fallocate` has left.
+const FILL_ROOT: &str = r#"fallocate -l 1T /filler 2>/dev/null; cat /dev/zero >/filler.rest 2>/dev/null; sync
+    [ "$(stat -f -c %a /)" = 0 ] && ! head -c 1M /dev/zero 2>/dev/null >>/filler.rest"#;
 
-/// `faults` already includes the event.
+/// `before` is the view of the guest that the event is aimed at. `faults` already includes the event.
 pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults) -> Result<()> {
     let host = before.pair.host().unwrap_or(At::First);
+    let (vm, name) = (before.vm, before.vm.name);
     let ssh = |at: At, script: &str| lab.ssh(at, script).map(drop);
     match event {
         Event::PowerCut(at) => lab.machine("power-off", at).map(drop),
@@ -40,10 +44,13 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
             lab.machine("fail-disk", at)?;
             until("DRBD to notice", || {
                 let state = lab.ssh(at, "cat /proc/drbd")?;
-                ensure!(!state.contains("Primary") || state.contains("ds:Diskless"), "{state}");
+                ensure!(state.lines().all(|it| !it.contains("Primary") || it.contains("ds:Diskless")), "{state}");
                 Ok(())
             })
         }
+        Event::FillRoot(at) => ssh(at, FILL_ROOT),
+        Event::FreeRoot(at) => ssh(at, "rm /filler /filler.rest"),
+        Event::During(..) => bail!("{event} outlasts its injection: see overlap.rs"),
         Event::ReplaceDisk(at, run) | Event::ReplaceNode(at, run) => {
             if !before.faults.has(Fault::Off(at)) {
                 poweroff(lab, at)?;
@@ -59,7 +66,8 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
                 lab.machine("power-off", at)?;
             }
             lab.machine("power-on", lost.peer())?;
-            ensure!(PairState::settled(lab, faults)?.host().is_none(), "rule 1: the guest started unconfirmed");
+            let all_off = PairState::settled(lab, faults)?.iter().all(|pair| pair.host().is_none());
+            ensure!(all_off, "rule 1: a guest started unconfirmed");
             let command = format!("recover alone {}", NODES[lost.peer()]);
             advice::expect(lab, &command)?;
             lab.hapair(&format!("{command} --confirm {}", NODES[lost])).map(drop)
@@ -68,35 +76,35 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
         Event::Upgrade(at) => ssh(at, "dpkg-reconfigure -f noninteractive corosync pacemaker"),
         Event::Resync => {
             // Slow enough to outlast the next event's migration, for either size of mirror.
-            let rate = if lab.per_vm()? { "700k" } else { "4M" };
-            ssh(
-                host.peer(),
-                &format!("drbdadm disk-options --c-plan-ahead=0 --resync-rate={rate} all && drbdadm invalidate all"),
-            )
+            let (rate, mirror) = if lab.per_vm()? { ("700k", format!("vm-{name}")) } else { ("4M", "all".to_owned()) };
+            let slowly = format!("drbdadm disk-options --c-plan-ahead=0 --resync-rate={rate} {mirror}");
+            ssh(host.peer(), &format!("{slowly} && drbdadm invalidate {mirror}"))
         }
         Event::SplitBrain => {
-            ssh(host.peer(), include_str!("split_brain.sh"))?;
+            ssh(host.peer(), &format!("mirror=vm-{name}\n{}", include_str!("split_brain.sh")))?;
             PairState::settled(lab, faults)?;
-            let command = format!("recover split-brain {VM} --keep {}", NODES[host]);
+            let command = format!("recover split-brain {name} --keep {}", NODES[host]);
             advice::expect(lab, &command)?;
             lab.hapair(&format!("{command} --confirm {CLUSTER}")).map(drop)
         }
-        Event::Move => operate(lab, before, &format!("vm move {VM} {}", NODES[host.peer()])).map(drop),
+        Event::Move => operate(lab, before, &format!("vm move {name} {}", NODES[host.peer()])).map(drop),
         Event::Grow => grow(lab, before),
         Event::Snapshot => {
             let label = format!("soak{}", jiff::Timestamp::now().as_second());
-            operate(lab, before, &format!("vm snapshot {VM} {label}")).map(drop)
+            operate(lab, before, &format!("vm snapshot {name} {label}")).map(drop)
         }
         Event::GuestReboot => {
-            let old = until("the guest", || guest::ask("reboot"))?.boot_id;
-            until("the guest's reboot", || (guest::ask("size")?.boot_id != old).then_some(()).context("it is still up"))
+            let old = until("the guest", || guest::ask(vm, "reboot"))?.boot_id;
+            until("the guest's reboot", || {
+                (guest::ask(vm, "size")?.boot_id != old).then_some(()).context("it is still up")
+            })
         }
         Event::GuestPause => {
-            ssh(host, &format!("virsh suspend {VM}"))?;
+            ssh(host, &format!("virsh suspend {name}"))?;
             ensure!(lab.status()?["healthy"] == false, "rule 3: status says healthy while the guest is paused");
             advice::follow(lab)
         }
-        Event::GuestBusy => guest::ask("busy").map(drop),
+        Event::GuestBusy => guest::ask(vm, "busy").map(drop),
         Event::Install => lab.hapair("install").map(drop),
     }
 }
@@ -106,8 +114,10 @@ pub(crate) fn unload(lab: &Lab, faults: &Faults) -> Result<()> {
     for at in At::BOTH.into_iter().filter(|at| !faults.has(Fault::Off(*at))) {
         lab.ssh(at, "! grep -q ds: /proc/drbd || drbdadm adjust all")?;
     }
-    // If the guest is gone, the rules say so.
-    let _ = guest::ask("idle");
+    for vm in lab::vms() {
+        // If the guest is gone, the rules say so.
+        let _ = guest::ask(*vm, "idle");
+    }
     Ok(())
 }
 
@@ -145,13 +155,27 @@ fn operate(lab: &Lab, before: &Snapshot, command: &str) -> Result<bool> {
     }
 }
 
-fn grow(lab: &Lab, before: &Snapshot) -> Result<()> {
-    let mib = |sectors: &str| -> Result<u64> { Ok(sectors.trim().parse::<u64>()? >> 11) };
+/// The next size of the guest's first disk, in MiB.
+pub(crate) fn larger(lab: &Lab, before: &Snapshot) -> Result<u64> {
     let at = before.pair.host().unwrap_or(At::First);
-    let size = mib(&lab.ssh(at, "cat /sys/block/drbd1/size")?)? + GROWTH_MIB;
-    if operate(lab, before, &format!("vm grow {VM} {size}M"))? && before.guest.is_some() {
-        let seen = mib(&until("the guest", || guest::ask("size"))?.lines.concat())?;
-        ensure!(seen >= size, "the guest sees {seen} MiB of a disk that has grown to {size}");
+    let minor = before.pair.0[at].as_ref().context("the node is off")?.minor;
+    Ok(mib(&lab.ssh(at, &format!("cat /sys/block/drbd{minor}/size"))?)? + GROWTH_MIB)
+}
+
+fn mib(sectors: &str) -> Result<u64> {
+    Ok(sectors.trim().parse::<u64>()? >> 11)
+}
+
+pub(crate) fn check_size(vm: Vm, size: u64) -> Result<()> {
+    let seen = mib(&until("the guest", || guest::ask(vm, "size"))?.lines.concat())?;
+    ensure!(seen >= size, "the guest sees {seen} MiB of a disk that has grown to {size}");
+    Ok(())
+}
+
+fn grow(lab: &Lab, before: &Snapshot) -> Result<()> {
+    let size = larger(lab, before)?;
+    if operate(lab, before, &format!("vm grow {} {size}M", before.vm.name))? && before.guest.is_some() {
+        check_size(before.vm, size)?;
     }
     Ok(())
 }

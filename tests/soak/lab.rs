@@ -3,15 +3,36 @@
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use hapair::node::At;
 use serde_json::Value;
 
 /// Names in a rehearsal without answers.
 pub(crate) const CLUSTER: &str = "xencluster";
 pub(crate) const NODES: [&str; 2] = ["node1", "node2"];
-pub(crate) const VM: &str = "vm01";
+
+/// A guest of the saved pair.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Vm {
+    pub(crate) name: &'static str,
+    /// The last byte of its address.
+    pub(crate) number: u8,
+    pub(crate) more_disks: &'static [&'static str],
+}
+
+/// As `tests/lab/run` installs them.
+pub(crate) const VMS: [Vm; 4] = [
+    Vm { name: "vm01", number: 1, more_disks: &[] },
+    Vm { name: "vm02", number: 2, more_disks: &["vdb"] },
+    Vm { name: "vm03", number: 3, more_disks: &[] },
+    Vm { name: "vm04", number: 4, more_disks: &[] },
+];
+
+pub(crate) fn vms() -> &'static [Vm] {
+    if std::env::var("GUESTS").is_ok_and(|guests| guests == "4") { &VMS } else { &VMS[..1] }
+}
 
 /// No command of a soak takes that long, in seconds.
 const LIMIT: &str = "1200";
@@ -77,19 +98,32 @@ impl Lab {
         checked(&run(&words)?)
     }
 
-    /// Runs a command until one of its events has this text, and kills it.
-    pub(crate) fn kill_hapair(&self, command: &str, text: &str) -> Result<()> {
+    /// Runs a command, and calls `strike` when one of its events has this text. Kills it if it then takes longer than `patience`. Returns
+    /// whether it has succeeded.
+    pub(crate) fn interrupt_hapair(
+        &self,
+        command: &str,
+        text: &str,
+        patience: Duration,
+        strike: impl FnOnce() -> Result<()>,
+    ) -> Result<bool> {
         let words =
             command.split_whitespace().chain(self.options.iter().map(String::as_str)).chain(["--format", "json"]);
         let events = duct::cmd(&self.program, words).stdin_null().stderr_to_stdout().unchecked().reader()?;
-        let mut last = String::new();
-        for line in BufReader::new(&events).lines() {
-            last = line?;
-            if last.contains(text) && !last.contains("run-started") {
-                return Ok(events.kill()?);
-            }
+        let (mut lines, mut last) = (BufReader::new(&events).lines(), String::new());
+        while !last.contains(text) || last.contains("run-started") {
+            last = lines.next().with_context(|| format!("hapair {command} has ended before {text}: {last}"))??;
         }
-        bail!("hapair {command} has ended before {text}: {last}")
+        std::thread::scope(|scope| {
+            scope.spawn(|| lines.map_while(Result::ok).count());
+            let (struck, began) = (strike(), Instant::now());
+            while struck.is_ok() && began.elapsed() < patience && events.try_wait()?.is_none() {
+                std::thread::sleep(Duration::from_millis(500));
+            }
+            let has_succeeded = events.try_wait()?.is_some_and(|output| output.status.success());
+            events.kill()?;
+            struck.map(|()| has_succeeded)
+        })
     }
 
     fn run_hapair(&self, command: &str) -> Result<std::process::Output> {

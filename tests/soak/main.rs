@@ -1,26 +1,31 @@
-//! Ordinary events in any order on a real pair with a real guest, with four rules checked throughout: docs/soak.md.
+//! Ordinary events in any order on a real pair with real guests, with five rules checked throughout: docs/soak.md.
 //! `tests/lab/run` starts the pair, and this inside its network.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 mod advice;
+mod alerts;
 mod event;
 mod guest;
 mod inject;
 mod lab;
 mod maintenance;
 mod observe;
+mod overlap;
 mod rules;
 mod scenario;
+mod server;
 mod witness;
 
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 
-use event::{Event, Faults};
+use alerts::Inbox;
+use event::{Event, Faults, Work};
 use guest::Guest;
 use lab::{Lab, NODES};
 use observe::{PairState, until};
+use overlap::Interrupted;
 use rules::{Checker, Snapshot};
 
 fn variable(name: &str) -> Result<String> {
@@ -35,7 +40,8 @@ fn sequence() -> Result<Vec<Event>> {
     let seed = variable("SEED")?.parse().context("SEED must be a number")?;
     let count: u8 = variable("EVENTS")?.parse().context("EVENTS must be a number up to 255")?;
     let witness = variable("WITNESS").is_ok_and(|method| !method.is_empty());
-    Ok(event::draw(seed, count.into(), event::Setup { per_vm: variable("LAYOUT")? != "ocfs2", witness }))
+    let setup = event::Setup { per_vm: variable("LAYOUT")? != "ocfs2", witness, office: lab::vms().len() > 1 };
+    Ok(event::draw(seed, count.into(), setup))
 }
 
 #[test]
@@ -56,23 +62,25 @@ fn no_event_breaks_a_rule() -> Result<()> {
     if variable("INSTALL_FIRST").is_ok() {
         events.insert(0, Event::Install);
     }
-    let guest = Guest::start()?;
-    let mut soak = Soak { now: snapshot(&lab, &guest, &Faults::default())?, lab, guest, checker: Checker::default() };
+    let mut soak = Soak::start(lab)?;
     for (index, event) in events.iter().enumerate() {
         let began = Instant::now();
         soak.step(*event).with_context(|| {
-            let pair = ["LAYOUT", "PLATFORM", "FROM", "WITNESS"]
+            let pair = ["LAYOUT", "PLATFORM", "FROM", "WITNESS", "GUESTS"]
                 .map(|name| format!("{name}={}", variable(name).unwrap_or_default()))
                 .join(" ");
             format!(
                 "{:#?}\n{:#}\nevent {} ({event}) failed; to replay it:\n  make scenario {pair} NAME='{}'",
-                soak.now.pair,
-                soak.now.status["troubles"],
+                soak.now.iter().map(|now| &now.pair).collect::<Vec<_>>(),
+                soak.now[0].status["troubles"],
                 index + 1,
                 event::line(&events[..=index])
             )
         })?;
-        eprintln!("{:3} {event:16} {:3} s  {}", index + 1, began.elapsed().as_secs(), summary(&soak.now));
+        eprintln!("{:3} {event:20} {:3} s  {}", index + 1, began.elapsed().as_secs(), soak.summary());
+    }
+    if soak.now[0].faults.is_empty() {
+        soak.inbox.map_or(Ok(()), Inbox::close)?;
     }
     eprintln!("{} events broke no rule", events.len());
     Ok(())
@@ -80,27 +88,57 @@ fn no_event_breaks_a_rule() -> Result<()> {
 
 struct Soak {
     lab: Lab,
-    guest: Guest,
-    checker: Checker,
-    now: Snapshot,
+    /// These three have an item for each guest.
+    guests: Vec<Guest>,
+    checkers: Vec<Checker>,
+    now: Vec<Snapshot>,
+    /// The guest that the last event was aimed at.
+    subject: usize,
+    interrupted: Option<Interrupted>,
+    inbox: Option<Inbox>,
+    /// What the alerts of the last event have named.
+    alerts: Vec<String>,
 }
 
 impl Soak {
+    fn start(lab: Lab) -> Result<Self> {
+        let vms = lab::vms();
+        let guests = vms.iter().map(|vm| Guest::start(*vm, vms.len().try_into()?)).collect::<Result<Vec<_>>>()?;
+        let now = snapshots(&lab, &guests, &Faults::default())?;
+        let inbox = (vms.len() > 1).then(Inbox::open).transpose()?;
+        let checkers = vms.iter().map(|_| Checker::default()).collect();
+        Ok(Self { lab, guests, checkers, now, subject: 0, interrupted: None, inbox, alerts: Vec::new() })
+    }
+
     fn step(&mut self, event: Event) -> Result<()> {
-        let mut faults = self.now.faults.clone();
+        let mut faults = self.now[0].faults.clone();
+        let was_loaded = faults.loaded;
         faults.apply(event);
-        if event != Event::GuestReboot || self.now.guest.is_some() {
-            inject::inject(&self.lab, event, &self.now, &faults)?;
+        self.alerts.clear();
+        // A guest that is busy, or whose mirror is, is also the one to move.
+        if event.is_aimed_at_a_guest() && !was_loaded {
+            self.subject = (self.subject + 1) % self.guests.len();
         }
-        witness::await_resets(&self.lab, &self.now, &faults)?;
-        if self.now.faults.loaded {
+        if let Event::During(work, strike) = event {
+            let begun = Interrupted::begin(&self.lab, (work, strike), &mut self.now, self.subject, &faults)?;
+            self.interrupted = Some(begun);
+        } else if event != Event::GuestReboot || self.now[self.subject].guest.is_some() {
+            inject::inject(&self.lab, event, &self.now[self.subject], &faults)?;
+        }
+        witness::await_resets(&self.lab, &self.now[0], &faults)?;
+        if was_loaded {
             let mut loaded = faults.clone();
             loaded.loaded = true;
             PairState::settled(&self.lab, &loaded)?;
             inject::unload(&self.lab, &faults)?;
         }
-        self.check(event, &faults)?;
-        if faults.is_empty() && !faults.loaded && self.now.status["healthy"] != true {
+        if let Some(interrupted) = self.interrupted.take_if(|_| faults.is_empty()) {
+            interrupted.finish(&self.lab)?;
+            self.check(Event::Scenario(scenario::FINISH, event::Run::Straight), &faults)?;
+        } else {
+            self.check(event, &faults)?;
+        }
+        if faults.is_empty() && !faults.loaded && self.now[0].status["healthy"] != true {
             advice::follow(&self.lab)?;
             // Like an install, advice is planned work that moves nothing.
             self.check(Event::Install, &faults)?;
@@ -108,36 +146,69 @@ impl Soak {
         Ok(())
     }
 
+    /// What an event is to one of the guests.
+    fn seen_by(&self, guest: usize, event: Event) -> Result<Event> {
+        Ok(match event {
+            Event::During(Work::Update, _) => event,
+            // There the cluster answers a failed migration with a restart.
+            Event::During(Work::Move, _) if guest == self.subject && !self.lab.per_vm()? => event,
+            Event::During(_, strike) => strike.event(),
+            _ if event.is_aimed_at_a_guest() && guest != self.subject => Event::Install,
+            _ => event,
+        })
+    }
+
     fn check(&mut self, event: Event, faults: &Faults) -> Result<()> {
-        let before = std::mem::replace(&mut self.now, snapshot(&self.lab, &self.guest, faults)?);
-        if let Some(host) = self.now.pair.host().filter(|host| before.pair.host() != Some(*host))
-            && self.lab.per_vm()?
-        {
-            let options = self.lab.ssh(host, "drbdsetup show all")?;
-            ensure!(!options.contains("allow-two-primaries"), "rule 1: DRBD still allows a second Primary");
+        let before = std::mem::replace(&mut self.now, snapshots(&self.lab, &self.guests, faults)?);
+        for (guest, (before, now)) in before.iter().zip(&self.now).enumerate() {
+            if let Some(host) = now.pair.host().filter(|host| before.pair.host() != Some(*host))
+                && self.lab.per_vm()?
+            {
+                let options = self.lab.ssh(host, "drbdsetup show all")?;
+                ensure!(!options.contains("allow-two-primaries"), "rule 1: DRBD still allows a second Primary");
+            }
+            let event = self.seen_by(guest, event)?;
+            self.checkers[guest].check(before, event, now).context(now.vm.name)?;
         }
-        self.checker.check(&before, event, &self.now)
+        if let Some(inbox) = &mut self.inbox {
+            self.alerts.extend(inbox.check(&self.lab, &before, event, &self.now)?);
+        }
+        Ok(())
+    }
+
+    fn summary(&self) -> String {
+        let guest = |now: &Snapshot| match (now.pair.host(), &now.guest) {
+            (Some(at), Some(guest)) => {
+                format!("on {}, boot {:.8}, {} records", NODES[at], guest.boot_id, guest.records)
+            }
+            (Some(at), None) => format!("on {}, without a disk", NODES[at]),
+            (None, _) => "off".to_owned(),
+        };
+        let troubles = self.now[0].status["troubles"].as_array().into_iter().flatten();
+        let causes: Vec<&str> =
+            troubles.filter(|it| it["because"].is_null()).filter_map(|it| it["name"].as_str()).collect();
+        let mut parts = vec![if causes.is_empty() { "healthy".to_owned() } else { causes.join(", ") }];
+        parts.extend((!self.alerts.is_empty()).then(|| format!("alerts: {}", self.alerts.join(", "))));
+        parts.extend(self.now.iter().map(|now| format!("{} {}", now.vm.name, guest(now))));
+        parts.join(if self.now.len() > 1 { "\n        " } else { "; " })
     }
 }
 
-fn snapshot(lab: &Lab, guest: &Guest, faults: &Faults) -> Result<Snapshot> {
-    until("the guest to write", || {
-        let pair = PairState::settled(lab, faults)?;
-        let guest = pair.guest_can_work().then(|| guest.state()).transpose()?;
+fn snapshots(lab: &Lab, guests: &[Guest], faults: &Faults) -> Result<Vec<Snapshot>> {
+    until("the guests to write", || {
+        let pairs = PairState::settled(lab, faults)?;
+        let state = |(pair, guest): (&PairState, &Guest)| pair.guest_can_work().then(|| guest.state()).transpose();
+        let states = pairs.iter().zip(guests).map(state).collect::<Result<Vec<_>>>()?;
         let status = lab.status()?;
         // The cluster also acts by the clock, and status can only be compared with a pair that held still.
-        ensure!(PairState::read(lab, faults)? == pair, "the pair has changed meanwhile");
-        Ok(Snapshot { faults: faults.clone(), pair, guest, status })
+        ensure!(PairState::read(lab, faults)? == pairs, "the pair has changed meanwhile");
+        let snapshot = |((vm, pair), guest): ((&lab::Vm, PairState), _)| Snapshot {
+            vm: *vm,
+            faults: faults.clone(),
+            pair,
+            guest,
+            status: status.clone(),
+        };
+        Ok(lab::vms().iter().zip(pairs).zip(states).map(snapshot).collect())
     })
-}
-
-fn summary(now: &Snapshot) -> String {
-    let guest = match (now.pair.host(), &now.guest) {
-        (Some(at), Some(guest)) => format!("on {}, boot {:.8}, {} records", NODES[at], guest.boot_id, guest.records),
-        (Some(at), None) => format!("on {}, without a disk", NODES[at]),
-        (None, _) => "off".to_owned(),
-    };
-    let causes = now.status["troubles"].as_array().into_iter().flatten().filter(|trouble| trouble["because"].is_null());
-    let names: Vec<&str> = causes.filter_map(|trouble| trouble["name"].as_str()).collect();
-    format!("guest {guest}; {}", if names.is_empty() { "healthy".to_owned() } else { names.join(", ") })
 }

@@ -1,5 +1,7 @@
 //! The events that are a longer command of hapair, straight through or killed half way.
 
+use std::time::Duration;
+
 use anyhow::{Context, Result, ensure};
 use hapair::node::At;
 
@@ -12,7 +14,12 @@ fn command(lab: &Lab, command: &str, run: Run, half_way: &str) -> Result<()> {
     if run == Run::Straight {
         return lab.hapair(command).map(drop);
     }
-    lab.kill_hapair(command, half_way)?;
+    lab.interrupt_hapair(command, half_way, Duration::ZERO, || Ok(()))?;
+    resume(lab, command)
+}
+
+/// Runs a command again that was interrupted.
+pub(crate) fn resume(lab: &Lab, command: &str) -> Result<()> {
     // A node may be booting. Only a refusal is tried again: a step that fails must not pass at the second attempt.
     until("the command to continue", || match lab.hapair(command) {
         Err(error) if ["exit status: 4", "exit status: 5"].iter().any(|it| format!("{error:#}").contains(it)) => {
@@ -37,17 +44,27 @@ pub(crate) fn replace(lab: &Lab, at: At, whole_machine: bool, run: Run) -> Resul
     command(lab, &words, run, r#""step":"drbd-sync""#)
 }
 
-pub(crate) fn update(lab: &Lab, run: Run) -> Result<()> {
-    for at in At::BOTH {
-        lab.ssh(at, include_str!("../lab/publish.sh"))?;
-    }
-    let proofs = || Ok::<_, anyhow::Error>(lab.status()?["fencing"]["proved"].take());
-    let before = proofs()?;
-    command(lab, &format!("update --confirm {CLUSTER}"), run, "to come back as before")?;
-    let after = proofs()?;
+/// Gives `hapair update` something to install.
+pub(crate) fn publish_update(lab: &Lab) -> Result<()> {
+    At::BOTH.into_iter().try_for_each(|at| lab.ssh(at, include_str!("../lab/publish.sh")).map(drop))
+}
+
+pub(crate) fn check_updated(lab: &Lab) -> Result<()> {
     for at in At::BOTH {
         let version = lab.ssh(at, "dpkg-query -W -f '${Version}' soak")?;
         ensure!(version == "2", "{} has the version {version}", NODES[at]);
+    }
+    Ok(())
+}
+
+pub(crate) fn update(lab: &Lab, run: Run) -> Result<()> {
+    publish_update(lab)?;
+    let proofs = || Ok::<_, anyhow::Error>(lab.status()?["fencing"]["proved"].take());
+    let before = proofs()?;
+    command(lab, &format!("update --confirm {CLUSTER}"), run, "to come back as before")?;
+    check_updated(lab)?;
+    let after = proofs()?;
+    for at in At::BOTH {
         let (old, new) = (&before[at.index()], &after[at.index()]);
         ensure!(new["state"] == "proved" && new["last"] != old["last"], "the proof was not renewed: {new}");
     }

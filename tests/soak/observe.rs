@@ -4,9 +4,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 use hapair::node::At;
+use hapair::pair::drbd::VOLUMES;
 
 use crate::event::{Fault, Faults, Link};
-use crate::lab::{Lab, NODES};
+use crate::lab::{self, Lab, NODES, Vm};
 
 /// Fencing, a boot, and the time that OCFS2 holds a lost node's locks.
 const LIMIT: Duration = Duration::from_secs(480);
@@ -23,10 +24,13 @@ pub(crate) fn until<T>(what: &str, mut ask: impl FnMut() -> Result<T>) -> Result
     }
 }
 
+/// A node, and what it has of one guest.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct NodeState {
     pub(crate) boot_id: String,
-    /// Its line of /proc/drbd; empty if the mirror is down.
+    /// That of the guest's first disk, or 0 for the one mirror of all.
+    pub(crate) minor: u32,
+    /// Its line of /proc/drbd, of the disk that is worst off; empty if the mirror is down.
     pub(crate) drbd: String,
     pub(crate) qemu: bool,
     /// The UUID of the guest that runs here.
@@ -42,14 +46,20 @@ pub(crate) struct NodeState {
 }
 
 impl NodeState {
-    fn read(lab: &Lab, at: At) -> Result<Self> {
-        let text = lab.ssh(at, include_str!("probe.sh"))?;
+    /// `text` is from `probe.sh`.
+    fn parse(text: &str, vm: Vm) -> Result<Self> {
         let value = |key: &str| text.lines().find_map(|line| line.strip_prefix(key)).map(|rest| rest.trim().to_owned());
+        let minor = value(&format!("minor {} ", vm.name)).map_or(Ok(0), |minor| minor.parse())?;
+        let volumes = text.lines().filter_map(|line| line.strip_prefix("drbd ")?.split_once(' '));
+        let own = volumes.filter(|(number, _)| number.parse().is_ok_and(|it: u32| it % VOLUMES == minor));
+        let worst = own.map(|(_, line)| line).min_by_key(|line| line.matches("UpToDate").count());
+        let uuid = value(&format!("qemu {} ", vm.name));
         let mut state = Self {
             boot_id: value("boot ").unwrap_or_default(),
-            drbd: value("drbd ").unwrap_or_default().split(' ').take(3).collect::<Vec<_>>().join(" "),
-            qemu: value("qemu ").is_some(),
-            uuid: value("qemu "),
+            minor,
+            drbd: worst.unwrap_or_default().to_owned(),
+            qemu: uuid.is_some(),
+            uuid,
             pacemaker: value("pacemaker ").is_some(),
             controller: value("controller "),
             ..Self::default()
@@ -71,24 +81,25 @@ impl NodeState {
     }
 }
 
-/// Both nodes; `None` for one that is off.
+/// Both nodes, for one guest; `None` for one that is off.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct PairState(pub(crate) [Option<NodeState>; 2]);
 
 impl PairState {
-    pub(crate) fn read(lab: &Lab, faults: &Faults) -> Result<Self> {
-        let read = |at: At| (!faults.has(Fault::Off(at))).then(|| NodeState::read(lab, at)).transpose();
-        std::thread::scope(|scope| {
-            let second = scope.spawn(|| read(At::Second));
-            Ok(Self([read(At::First)?, second.join().unwrap()?]))
-        })
+    /// One for each guest.
+    pub(crate) fn read(lab: &Lab, faults: &Faults) -> Result<Vec<Self>> {
+        let probe = |at: At| (!faults.has(Fault::Off(at))).then(|| lab.ssh(at, include_str!("probe.sh"))).transpose();
+        let [first, second] = At::both(probe);
+        let (first, second) = (first?, second?);
+        let node = |text: &Option<String>, vm: &Vm| text.as_ref().map(|text| NodeState::parse(text, *vm)).transpose();
+        lab::vms().iter().map(|vm| Ok(Self([node(&first, vm)?, node(&second, vm)?]))).collect()
     }
 
     /// Waits until the cluster and DRBD have noticed all faults and have nothing left to do.
-    pub(crate) fn settled(lab: &Lab, faults: &Faults) -> Result<Self> {
+    pub(crate) fn settled(lab: &Lab, faults: &Faults) -> Result<Vec<Self>> {
         until("the pair to settle", || {
             let state = Self::read(lab, faults)?;
-            state.check_settled(faults)?;
+            state.iter().try_for_each(|pair| pair.check_settled(faults))?;
             // The controller is also idle for a moment between two transitions.
             ensure!(Self::read(lab, faults)? == state, "it is still changing");
             Ok(state)
@@ -140,4 +151,15 @@ impl PairState {
         let sound = |node: &NodeState| node.members == 2 && node.drbd.ends_with("ds:UpToDate/UpToDate");
         self.0.iter().all(|node| node.as_ref().is_some_and(sound))
     }
+}
+
+#[test]
+fn a_guest_has_its_own_mirror_with_the_state_of_its_worst_disk() {
+    let text = "drbd 1 cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate\n\
+                drbd 2 cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate\n\
+                drbd 1002 cs:SyncTarget ro:Secondary/Primary ds:Inconsistent/UpToDate\n\
+                minor vm01 1\nqemu vm01 <uuid>1</uuid>\nminor vm02 2\n";
+    let [first, second] = ["vm01", "vm02"].map(|name| NodeState::parse(text, Vm { name, ..Vm::default() }).unwrap());
+    assert!(first.qemu && first.has_good_copy(), "{first:?}");
+    assert!(!second.qemu && second.drbd.starts_with("cs:SyncTarget"), "{second:?}");
 }

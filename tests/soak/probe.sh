@@ -2,14 +2,19 @@
 # What a node is doing, as "KEY VALUE" lines, with few processes: each one takes time from the pair that is being watched.
 read -r boot_id </proc/sys/kernel/random/boot_id
 echo "boot $boot_id"
-[ ! -e /proc/drbd ] || while read -r _ connection rest; do
-    case $connection in cs:Unconfigured) ;; cs:*) echo "drbd $connection $rest" ;; esac
+[ ! -e /proc/drbd ] || while read -r minor connection roles disks _; do
+    case $connection in cs:Unconfigured) ;; cs:*) echo "drbd ${minor%:} $connection $roles $disks" ;; esac
 done </proc/drbd
-pid=
-read -r pid 2>/dev/null </run/libvirt/qemu/vm01.pid
-[ -z "$pid" ] || [ ! -d "/proc/$pid" ] || while read -r line; do
-    case $line in '<uuid>'*) echo "qemu $line" && break ;; esac
-done </run/libvirt/qemu/vm01.xml
+for vm in vm01 vm02 vm03 vm04; do
+    [ ! -e /etc/drbd.d/vm-$vm.res ] || while read -r key _ _ minor; do
+        [ "$key" != device ] || { echo "minor $vm ${minor%;}" && break; }
+    done </etc/drbd.d/vm-$vm.res
+    pid=
+    read -r pid 2>/dev/null </run/libvirt/qemu/$vm.pid
+    [ -z "$pid" ] || [ ! -d "/proc/$pid" ] || while read -r line; do
+        case $line in '<uuid>'*) echo "qemu $vm $line" && break ;; esac
+    done </run/libvirt/qemu/$vm.xml
+done
 # systemd has this link while a unit is starting, running or stopping.
 if [ -L /run/systemd/units/invocation:pacemaker.service ]; then
     echo "pacemaker yes"

@@ -1,19 +1,20 @@
 //! The checker: compares the pair before and after an event, and what `hapair status` said with what happened.
-//! Rule 4 is in `advice.rs`.
+//! Each guest has its own. Rule 4 is in `advice.rs`, and rule 5 in `alerts.rs`.
 
 use anyhow::{Result, ensure};
 use hapair::node::At;
 use serde_json::Value;
 
-use crate::event::{Event, Fault, Faults, Link};
+use crate::event::{Event, Fault, Faults, Link, Strike, Work};
 use crate::guest::GuestState;
-use crate::lab::{NODES, VM};
+use crate::lab::{NODES, Vm};
 use crate::observe::PairState;
 use crate::scenario::{Restarts, Scenario};
 
-/// A settled pair.
+/// A settled pair, as one guest sees it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Snapshot {
+    pub(crate) vm: Vm,
     pub(crate) faults: Faults,
     pub(crate) pair: PairState,
     /// `None` if it is off, or has no disk to work with.
@@ -22,13 +23,21 @@ pub(crate) struct Snapshot {
 }
 
 impl Snapshot {
+    /// What `status` says about the guest.
+    fn said(&self) -> &Value {
+        let mut vms = self.status["vms"].as_array().into_iter().flatten();
+        vms.find(|vm| vm["name"] == self.vm.name).unwrap_or(&Value::Null)
+    }
+
     pub(crate) fn says_can_move(&self) -> bool {
-        let vm = &self.status["vms"][0];
+        let vm = self.said();
         vm["node"].is_string() && vm["bound"].is_null()
     }
 
     fn says_would_start(&self, lost: At) -> bool {
-        self.status["losses"][lost.index()]["would_start"].as_array().is_some_and(|vms| vms.iter().any(|vm| vm == VM))
+        self.status["losses"][lost.index()]["would_start"]
+            .as_array()
+            .is_some_and(|vms| vms.iter().any(|vm| vm == self.vm.name))
     }
 
     /// Rules 1 and 3, as far as one moment shows them.
@@ -37,9 +46,10 @@ impl Snapshot {
             ensure!(guest.lost.is_empty(), "rule 1: the guest has lost synced records: {:?}", guest.lost);
         }
         let cut = [Link::Cluster, Link::Second].into_iter().any(|link| self.faults.has(Fault::Cut(link)));
-        let sound = self.pair.redundant() && self.guest.is_some() && !cut && !self.faults.has(Fault::Witness);
+        let full = At::BOTH.into_iter().any(|at| self.faults.has(Fault::FullRoot(at)));
+        let sound = self.pair.redundant() && self.guest.is_some() && !cut && !full && !self.faults.has(Fault::Witness);
         ensure!(sound || self.status["healthy"] != true, "rule 3: status says healthy");
-        let (said, host) = (self.status["vms"][0]["node"].as_str(), self.pair.host().map(|at| NODES[at]));
+        let (said, host) = (self.said()["node"].as_str(), self.pair.host().map(|at| NODES[at]));
         ensure!(said == host, "rule 3: status has the guest on {said:?}, but it is on {host:?}");
         Ok(())
     }
@@ -73,11 +83,13 @@ impl Checker {
             return Ok(());
         }
         match event {
+            Event::During(Work::Update, strike) => return check_interrupted_update(before, strike, after),
             Event::PowerCut(_)
             | Event::Blackout(_)
             | Event::StaleCopy(_)
             | Event::Cut(Link::Cluster)
             | Event::Scenario(Scenario { restarts: Restarts::Anything, .. }, _)
+            | Event::During(..)
             | Event::GuestReboot => {}
             Event::Cut(Link::Second) if before.faults.has(Fault::Cut(Link::Cluster)) => {}
             Event::Shutdown(_) | Event::Scenario(Scenario { restarts: Restarts::ThePair, .. }, _) => {
@@ -146,6 +158,16 @@ impl Checker {
         }
         Ok(())
     }
+}
+
+/// `before` has the guest where the drain has put it. What `status` said earlier no longer holds.
+fn check_interrupted_update(before: &Snapshot, strike: Strike, after: &Snapshot) -> Result<()> {
+    let (Some(host), Some(guest), Strike::PowerCut(lost)) = (before.pair.host(), &before.guest, strike) else {
+        return Ok(());
+    };
+    // The other node is in standby, and takes nothing over.
+    ensure!(lost == host || same_boot(guest, after), "rule 2: the loss of the drained node has stopped the guest");
+    Ok(())
 }
 
 fn same_boot(guest: &GuestState, after: &Snapshot) -> bool {

@@ -28,6 +28,9 @@ pub(crate) struct Scenario {
     pub(crate) restarts: Restarts,
 }
 
+/// What the rules allow to the second run of an interrupted command: an update boots the nodes.
+pub(crate) const FINISH: Scenario = Scenario { name: "finish", restarts: Restarts::AnyNode };
+
 impl Scenario {
     /// All of them, sorted by name.
     pub(crate) fn names() -> Result<Vec<String>> {
@@ -50,6 +53,11 @@ impl Scenario {
         };
         // Events are copied freely, and a run names only a few scenarios.
         Ok(Self { name: name.to_owned().leak(), restarts })
+    }
+
+    /// These only use hapair's commands, and cause no fault.
+    pub(crate) fn is_planned_work(self) -> bool {
+        ["backup", "second-admin"].contains(&self.name)
     }
 
     /// It finds the pair by the variables of `tests/lab/run`, and prints what it has shown.

@@ -6,7 +6,7 @@ use hapair::node::At;
 use crate::event::{Event, Fault, Faults, Link};
 use crate::guest;
 use crate::inject::inject;
-use crate::lab::{Lab, NODES, VM};
+use crate::lab::{Lab, NODES};
 use crate::observe::{PairState, until};
 use crate::rules::Snapshot;
 
@@ -43,22 +43,28 @@ pub(crate) fn await_resets(lab: &Lab, before: &Snapshot, faults: &Faults) -> Res
 pub(crate) fn stale_copy(lab: &Lab, stale: At, before: &Snapshot) -> Result<()> {
     let (mut faults, writer) = (Faults::default(), stale.peer());
     let mut now = before.clone();
-    let mut cause = |event: Event| -> Result<Option<At>> {
+    let mut cause = |event: Event| -> Result<Vec<Option<At>>> {
         faults.apply(event);
         inject(lab, event, &now, &faults)?;
-        now.pair = PairState::settled(lab, &faults)?;
-        Ok(now.pair.host())
+        let mut pairs = PairState::settled(lab, &faults)?;
+        let hosts = pairs.iter().map(PairState::host).collect();
+        now.pair = pairs.swap_remove(0);
+        Ok(hosts)
     };
     cause(Event::ClusterStop(stale))?;
-    ensure!(cause(Event::Cut(Link::Cluster))? == Some(writer), "{VM} does not run on {}", NODES[writer]);
+    let hosts = cause(Event::Cut(Link::Cluster))?;
+    ensure!(hosts.iter().all(|host| *host == Some(writer)), "a guest does not run on {}", NODES[writer]);
     until("the guest to write alone", || {
-        guest::ask("size")?;
+        guest::ask(before.vm, "size")?;
         let state = lab.ssh(writer, "cat /proc/drbd")?;
         ensure!(state.contains("Primary/Unknown") && !state.contains("oos:0\n"), "{state}");
         Ok(())
     })?;
     cause(Event::Unplug(writer))?;
-    ensure!(cause(Event::ClusterStart(stale))?.is_none(), "rule 1: the guest has started on an old copy");
+    ensure!(
+        cause(Event::ClusterStart(stale))?.iter().all(Option::is_none),
+        "rule 1: a guest has started on an old copy"
+    );
     ensure!(
         lab.ssh(stale, "corosync-quorumtool -s")?.contains("Quorate:          Yes"),
         "{} has no quorum",

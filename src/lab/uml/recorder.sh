@@ -8,18 +8,21 @@
 #     size         sectors of the disk
 #     busy, idle   starts and ends rewriting memory without a pause
 #     reboot
+#
+# `write` and `read` take the name of another disk after the number.
 disk=/dev/vda
 # The demo guest's own tick is at the start of the disk.
 shutdown_sector=2040
 first_record=2048
 read -r boot_id </proc/sys/kernel/random/boot_id
 
-put() { echo "$2" | dd of=$disk bs=512 seek="$1" conv=sync,fsync status=none; }
-get() { dd if=$disk bs=4096 skip=$(($1 / 8)) count=$((($2 + 7) / 8)) iflag=direct status=none | tr -d '\0'; }
+put() { echo "$2" | dd of="$disk" bs=512 seek="$1" conv=sync,fsync status=none; }
+get() { dd if="$disk" bs=4096 skip=$(($1 / 8)) count=$((($2 + 7) / 8)) iflag=direct status=none | tr -d '\0'; }
 
 case ${1-} in
 serve)
-    read -r request number
+    read -r request number other
+    disk=/dev/${other:-vda}
     echo "$boot_id"
     case $request in
     write) put $((first_record + number)) "record $number" ;;

@@ -10,10 +10,12 @@ use std::time::{Duration, Instant};
 use hapair::lab::recorder::Recorder;
 use hapair::node::At;
 
-use self::lab::{CLUSTER, Lab, NODES, VM};
+use self::lab::{CLUSTER, Lab, NODES, VMS};
 use super::browser::{Browser, CONTROL, ENTER, TAB};
 use super::server::Server;
 use crate::sshd::until;
+
+const VM: &str = VMS[0].name;
 
 /// True once noVNC's canvas has more than one colour.
 const HAS_PICTURE: &str = "[...document.querySelectorAll('#console canvas')].some((it) => it.width > 0 && \

@@ -1,0 +1,12 @@
+# The saved pair without a witness. tests/lab/run may add more VMs at the end.
+cluster: xencluster
+nodes:
+  - { name: node1, ssh: root@node1, address: 10.77.0.1 }
+  - { name: node2, ssh: root@node2, address: 10.77.0.2 }
+storage: { layout: drbd-per-vm, device: /dev/sda3, create: rest }
+fencing:
+  method: ipmi
+  node1: { address: bmc1, user: fence, password: replaced }
+  node2: { address: bmc2, user: fence, password: replaced }
+vms:
+  - { name: vm01, memory: 128M, disk: 32M, prefer: node1 }
