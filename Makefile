@@ -17,8 +17,9 @@
 # make drill         the drill, all its parts, on two throw-away machines; its page is drill.html (an hour and a half)
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
 #                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
-#                    takeovers beside a pair that is configured by hand, and the disks beside plain DRBD (two hours)
+#                    takeovers beside a pair that is configured by hand, a dozen VMs, and the disks beside plain DRBD (four hours)
 # make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
+# make bench-dozen   another: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install
@@ -62,7 +63,7 @@ PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-di
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
 	everyday own-configuration office backups maintenance release new-blocks witness cuts saturation
 
-.PHONY: soak scenario machines bench-list rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
+.PHONY: soak scenario machines bench-list bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
 	$(PARTS:%=part-%) $(PROGRAMS:%=tests-%)
 
@@ -197,6 +198,7 @@ drill:
 	$(EITHER) --preinstalled --drill --drill-report drill.html
 
 BENCH = CARGO="$(CARGO)" PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/lab/run --command
+DOZEN = FRESH="--engine uml --answers tests/bench/dozen.yaml" $(BENCH) tests/bench/dozen
 
 bench:
 	tests/tools test
@@ -208,8 +210,14 @@ bench:
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/list
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/backup
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
+	$(DOZEN)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/disks
 	LAYOUT=ocfs2 $(BENCH) tests/bench/disks
+
+bench-dozen:
+	tests/tools soak
+	$(CARGO) build --release
+	$(DOZEN)
 
 bench-list:
 	tests/tools soak

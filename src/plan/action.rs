@@ -418,6 +418,17 @@ pub trait Act {
         false
     }
 
+    /// Repeated for several VMs, it neither needs nor disturbs what it does for another one, and its orders are soon over. So the orders
+    /// for all are given after one check, and are followed by one.
+    fn can_be_batched(&self) -> bool {
+        false
+    }
+
+    /// For an action on both nodes: the orders of one need not wait for those of the other.
+    fn nodes_in_parallel(&self) -> bool {
+        false
+    }
+
     /// What it waits for may take hours and needs no lock on the pair, so other runs may work meanwhile.
     fn goes_on_alone(&self) -> bool {
         false

@@ -5,6 +5,7 @@
 //! refused before anything is changed.
 
 mod apply;
+mod batch;
 mod look;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -85,6 +86,24 @@ impl From<Failure> for Stop {
     fn from(failure: Failure) -> Self {
         Stop::Failed(Box::new(failure))
     }
+}
+
+/// Calls `work` once for an action on the pair, or else for both nodes at the same time. Adds up what it has changed.
+fn wherever_it_runs(action: &PlannedAction, work: impl Fn(At) -> Result<usize, Stop> + Sync) -> Result<usize, Stop> {
+    if action.is_pair() {
+        return work(At::First);
+    }
+    let mut changed = 0;
+    let mut stop = None;
+    for result in At::both(work) {
+        match result {
+            Ok(count) => changed += count,
+            // A failure says more than an interruption.
+            Err(failed @ Stop::Failed(_)) => stop = Some(failed),
+            Err(other) => stop = stop.or(Some(other)),
+        }
+    }
+    stop.map_or(Ok(changed), Err)
 }
 
 impl<'a> Engine<'a> {
@@ -182,10 +201,13 @@ impl<'a> Engine<'a> {
         let mut changed = 0;
         match step.step.on {
             Target::Both => {
-                for (index, action) in step.actions.iter().enumerate() {
+                let mut first = 0;
+                for series in batch::series(&step.actions) {
                     // The check of the whole step is valid until something is changed.
-                    let one = if changed == 0 { seen.slice(index, 1) } else { self.look(Some(step), &[action])? };
-                    changed += self.on_both(step, action, &one)?;
+                    let seen =
+                        if changed == 0 { seen.slice(first, series.len()) } else { self.look(Some(step), &series)? };
+                    first += series.len();
+                    changed += self.series(step, &series, &seen)?;
                 }
             }
             Target::InTurn => {
@@ -215,20 +237,7 @@ impl<'a> Engine<'a> {
     }
 
     fn on_both(&self, step: &PlannedStep, action: &PlannedAction, seen: &Looked) -> Result<usize, Stop> {
-        if action.is_pair() {
-            return self.instance(step, action, At::First, seen);
-        }
-        let mut changed = 0;
-        let mut stop = None;
-        for result in At::both(|at| self.instance(step, action, at, seen)) {
-            match result {
-                Ok(count) => changed += count,
-                // A failure says more than an interruption.
-                Err(failed @ Stop::Failed(_)) => stop = Some(failed),
-                Err(other) => stop = stop.or(Some(other)),
-            }
-        }
-        stop.map_or(Ok(changed), Err)
+        wherever_it_runs(action, |at| self.instance(step, action, at, seen))
     }
 
     /// Refuses what can't be done before the first change, and names all of it at once. Returns whether there is nothing to do.

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Makes the pair of tests/bench/takeover one that is configured by hand: DRBD's and Corosync's defaults, LINBIT's agent and fence handler,
-# VirtualDomain, and the same fencing devices. `files` on each node, then `cluster` on one.
+# Makes the pair of a bench one that is configured by hand: DRBD's and Corosync's defaults, LINBIT's agent and fence handler,
+# VirtualDomain, and the same fencing devices. `files` on each node, then `cluster VM...` on one.
 set -eu
 
 if [ "$1" = files ]; then
@@ -16,17 +16,20 @@ if [ "$1" = files ]; then
 	exit
 fi
 
+shift
 corosync-cfgtool -R >/dev/null
-for vm in vm01 vm02; do
-	crm_resource -r $vm --get-parameter config >/run/config-$vm
-	crm_resource -r $vm --meta --set-parameter target-role --parameter-value Stopped >/dev/null
+for vm; do
+	crm_resource -r "$vm" --get-parameter config >"/run/config-$vm"
+	crm_resource -r "$vm" --meta --set-parameter target-role --parameter-value Stopped >/dev/null
 done
 crm_resource --wait
-for vm in vm01 vm02; do
+cibadmin --delete-all --force --xpath '//rsc_order' 2>/dev/null || :
+for vm; do
+	home=$(cibadmin -Q --xpath "//rsc_location[@id='loc-$vm']" | sed 's/.* node="\([^"]*\)".*/\1/')
 	cibadmin -D --xpath "//rsc_location[@id='loc-$vm']"
-	crm_resource -r $vm --delete --resource-type primitive
+	crm_resource -r "$vm" --delete --resource-type primitive
 	crm_resource --wait
-	crm_resource -r $vm --refresh >/dev/null 2>&1 || :
+	crm_resource -r "$vm" --refresh >/dev/null 2>&1 || :
 	cibadmin -M -c -o configuration --xml-pipe <<END
 <configuration>
   <resources>
@@ -49,7 +52,7 @@ for vm in vm01 vm02; do
     </clone>
     <primitive id="$vm" class="ocf" provider="heartbeat" type="VirtualDomain">
       <instance_attributes id="$vm-params">
-        <nvpair id="$vm-config" name="config" value="$(cat /run/config-$vm)"/>
+        <nvpair id="$vm-config" name="config" value="$(cat "/run/config-$vm")"/>
         <nvpair id="$vm-hypervisor" name="hypervisor" value="qemu:///system"/>
       </instance_attributes>
       <operations>
@@ -60,6 +63,7 @@ for vm in vm01 vm02; do
     </primitive>
   </resources>
   <constraints>
+    <rsc_location id="loc-$vm" rsc="$vm" node="$home" score="100"/>
     <rsc_colocation id="$vm-on-drbd" rsc="$vm" with-rsc="ms-$vm" with-rsc-role="Promoted" score="INFINITY"/>
     <rsc_order id="$vm-after-drbd" first="ms-$vm" first-action="promote" then="$vm" then-action="start"/>
   </constraints>

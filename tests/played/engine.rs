@@ -14,7 +14,7 @@ use hapair::run::engine::{Ended, Engine};
 use hapair::run::event::{Event, Sink};
 use hapair::run::journal::{self, Journal};
 
-/// A machine that knows files by name only: `test -e X`, `touch X`.
+/// A machine that knows files by name only: `test -e X`, `touch X`. What is loaded into its CIB counts as such a name.
 #[derive(Clone, Default)]
 struct World {
     files: Arc<Mutex<BTreeSet<String>>>,
@@ -39,7 +39,12 @@ impl World {
                 }
                 Ok(if self.files.lock().unwrap().contains(*path) { says("") } else { fails(1, "") })
             }
-            ["touch", path] => {
+            ["cibadmin", "-Q", ..] => {
+                let objects: String = self.files.lock().unwrap().iter().cloned().collect();
+                Ok(says(format!("<configuration>{}</configuration>", objects.replace("</resources><resources>", ""))))
+            }
+            ["touch", ..] | ["cibadmin", "-M", ..] => {
+                let path = if words[0] == "touch" { words[1].into() } else { String::from_utf8_lossy(&cmd.stdin) };
                 let mut writes = self.writes.lock().unwrap();
                 let number = *writes;
                 *writes += 1;
@@ -47,7 +52,7 @@ impl World {
                 if cut == Some(2 * number) {
                     return Err(Lost::Dropped("cut before".to_owned()));
                 }
-                self.files.lock().unwrap().insert((*path).to_owned());
+                self.files.lock().unwrap().insert(path.into_owned());
                 if cut == Some(2 * number + 1) {
                     return Err(Lost::Dropped("cut after".to_owned()));
                 }
@@ -291,4 +296,82 @@ fn a_journal_that_cannot_be_written_stops_everything() {
     assert!(failure.what.contains("no space left"), "{}", failure.what);
     assert_eq!(rig.files(), [Vec::<String>::new(), Vec::new()]);
     assert_eq!(At::First.peer(), At::Second);
+}
+
+/// One step that does `action` for each of so many VMs, whose name stands in it as `VM`.
+fn for_vms(count: usize, action: &str) -> Plan {
+    let names: Vec<String> = (1..=count).map(|number| format!("vm{number:02}")).collect();
+    let lines: Vec<String> = names.iter().map(|name| format!("  - {}\n", action.replace("VM", name))).collect();
+    let mut step = planned(&format!("id: vms\ntitle: T\nsection: s\nwhy: w\nactions:\n{}", lines.concat()));
+    for (action, name) in step.actions.iter_mut().zip(names) {
+        action.vm = Some(name);
+        action.instances[1].take_if(|instance| instance.scope() == hapair::plan::action::Scope::Pair);
+    }
+    Plan { steps: vec![step], hash: String::new() }
+}
+
+const LOAD: &str = r#"cib: { title: VM, section: resources, content: '<resources><primitive id="VM"/></resources>' }"#;
+const TOUCH: &str = "command: { title: make VM, run: [touch, /VM], unless: [test, -e, /VM] }";
+
+#[test]
+fn twelve_vms_are_checked_as_often_as_two() {
+    let checks = |count: usize| {
+        let rig = Rig::new();
+        assert_eq!(rig.run(&for_vms(count, LOAD)).unwrap(), Ended::Done { changed: count });
+        assert_eq!(journal::unfinished(&Journal::read(rig.state.path(), "test").unwrap()), None);
+        rig.transports[0].trips() - count
+    };
+    assert_eq!(checks(12), checks(2));
+}
+
+#[test]
+fn the_vms_that_are_there_cost_a_new_one_no_check() {
+    let trips = |count: usize| {
+        let rig = Rig::new();
+        rig.run(&for_vms(count, TOUCH)).unwrap();
+        for world in &rig.worlds {
+            world.files.lock().unwrap().remove("/vm01");
+        }
+        let before = rig.transports[0].trips();
+        assert_eq!(rig.run(&for_vms(count, TOUCH)).unwrap(), Ended::Done { changed: 2 });
+        rig.transports[0].trips() - before
+    };
+    assert_eq!(trips(12), trips(1));
+}
+
+#[test]
+fn a_batch_that_is_cut_anywhere_is_finished_by_the_next_run_with_nothing_done_twice() {
+    for cut in 0..6 {
+        let (rig, plan) = (Rig::new(), for_vms(3, LOAD));
+        *rig.worlds[0].cut.lock().unwrap() = Some(cut);
+        assert_eq!(rig.run(&plan).unwrap_err().exit, exit::UNREACHABLE);
+        let left = 3 - rig.files()[0].len();
+        *rig.worlds[0].cut.lock().unwrap() = None;
+        assert_eq!((left, rig.run(&plan).unwrap()), (3 - cut.div_ceil(2), Ended::Done { changed: left }));
+    }
+}
+
+#[test]
+fn each_action_of_a_batch_has_to_reach_its_result() {
+    let mut rig = Rig::new();
+    let world = rig.worlds[0].clone();
+    let drops_one = move |cmd: &Cmd| {
+        if String::from_utf8_lossy(&cmd.stdin).contains("vm02") { Ok(says("")) } else { world.answer(cmd) }
+    };
+    rig.transports[0] = Arc::new(Scripted::new(drops_one));
+    assert_eq!(rig.run(&for_vms(3, LOAD)).unwrap_err().action.as_deref(), Some("load vm02 into the CIB"));
+}
+
+#[test]
+fn ctrl_c_in_a_batch_finishes_what_was_begun_and_begins_no_more() {
+    let mut rig = Rig::new();
+    let (world, cancel) = (rig.worlds[0].clone(), rig.cancel.clone());
+    rig.transports[0] = Arc::new(Scripted::new(move |cmd| {
+        if String::from_utf8_lossy(&cmd.stdin).contains("vm02") {
+            cancel.request();
+        }
+        world.answer(cmd)
+    }));
+    assert_eq!((rig.run(&for_vms(4, LOAD)).unwrap(), rig.files()[0].len()), (Ended::Interrupted, 2));
+    assert_eq!(journal::unfinished(&Journal::read(rig.state.path(), "test").unwrap()), None);
 }

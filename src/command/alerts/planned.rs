@@ -1,6 +1,7 @@
 //! The troubles that wake nobody, because somebody has asked for them. They are reported if they outlast that work.
 
 use crate::judge::status::ClusterStatus;
+use crate::judge::status::proof::State;
 use crate::judge::status::trouble::Trouble;
 use crate::run::record::{DEAD_AFTER, Held};
 
@@ -76,8 +77,9 @@ fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) -> boo
         }
         ["install" | "step" | "witness" | "update", ..] | ["config", "edit"] => {
             // To prove its fencing, each node is switched off once.
-            let is_proving = status.troubles.iter().any(|it| it.name == "fencing-not-proved");
-            is_among(&CHANGING) || is_among(&SETTING_UP) || (is_proving && (is_among(&AWAY) || is_among(&ALONE)))
+            let mut open =
+                status.fencing.proved.iter().filter(|it| !matches!(it.state, State::Proved | State::Skipped));
+            is_among(&CHANGING) || is_among(&SETTING_UP) || open.any(|it| is_away(&it.node) || is_among(&ALONE))
         }
         _ => false,
     }
@@ -155,6 +157,22 @@ mod tests {
         }
         for command in ["node reboot node1", "update node1", "update", "install", "config edit", "vm vm01", "unknown"] {
             assert!(reported(0, Some((command, 5)), lost).contains(&"node-offline"), "{command}");
+        }
+    }
+
+    #[test]
+    fn an_install_hides_only_the_loss_of_a_node_whose_fencing_it_proves() {
+        let mut node = node_with(&answers(), &[]);
+        node.cluster.as_mut().expect("a view").nodes[1].online = false;
+        let mut status = ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)]);
+        let lost = Trouble::new("node-offline", Some("node2"), String::new());
+        for (states, is_quiet) in [
+            ([State::Proved, State::Never], true),
+            ([State::Void, State::Proved], false),
+            ([State::Skipped, State::Skipped], false),
+        ] {
+            status.fencing.proved.iter_mut().zip(states).for_each(|(proved, state)| proved.state = state);
+            assert_eq!(is_caused_by("install", &status, &lost), is_quiet, "{states:?}");
         }
     }
 

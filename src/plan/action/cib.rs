@@ -156,6 +156,10 @@ impl Act for Cib {
         State::Drift(if self.secret { change } else { change.diff(found.diff) })
     }
 
+    fn can_be_batched(&self) -> bool {
+        !self.takeover
+    }
+
     fn undo(&self, _at: At, undoing: &Undoing<'_>) -> Vec<Command> {
         // Nothing is running in a cluster that is stopped; its state is removed as a whole after this.
         const GOES: &str = "exit 0";

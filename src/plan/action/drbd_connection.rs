@@ -161,6 +161,10 @@ impl Act for DrbdConnection {
         Ok(Order::both(&Cmd::write_sh(&format!("{MANAGED}{ADJUST}"), args)).to_vec())
     }
 
+    fn can_be_batched(&self) -> bool {
+        true
+    }
+
     fn settle(&self) -> Option<Settle> {
         // A cluster that is still booting takes a while to bring DRBD up.
         Some(Settle::within(

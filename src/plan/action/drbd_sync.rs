@@ -215,6 +215,11 @@ impl Act for DrbdSync {
         Ok(orders)
     }
 
+    /// A full copy takes the whole link.
+    fn can_be_batched(&self) -> bool {
+        self.mode == "skip"
+    }
+
     fn settle(&self) -> Option<Settle> {
         // A terabyte over a link of 10 MB/s takes 29 hours.
         Some(Settle::within(

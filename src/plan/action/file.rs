@@ -98,6 +98,10 @@ impl Act for File {
         }
     }
 
+    fn can_be_batched(&self) -> bool {
+        true
+    }
+
     fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
         vec![put_back(&self.path)]
     }

@@ -139,6 +139,10 @@ impl Act for ThinVolumes {
         }
     }
 
+    fn nodes_in_parallel(&self) -> bool {
+        true
+    }
+
     fn by_hand(&self, at: At) -> Result<ByHand> {
         let pool = format!("installed=yes\nvolume={POOL}|{}|twi-aotz--||0|0", u64::MAX / 2);
         ByHand::when(self, at, [vec![says(pool.as_str())], vec![says(pool)]], Vec::new())

@@ -36,29 +36,9 @@ impl Engine<'_> {
         at: At,
         seen: &Looked,
     ) -> Result<usize, Stop> {
-        let change = match seen.state(0, action, at, &self.memory()) {
-            State::Satisfied => return Ok(0),
-            // Something that failed earlier may succeed now.
-            State::Refused(refusal) if refusal.kind == RefusalKind::Failed => Change::new(refusal.what),
-            State::Refused(refusal) => return Err(self.refused(step, action, at, refusal).into()),
-            State::Unknown(why) => {
-                let next = "run the earlier steps first, or try again if the node was busy: hapair install";
-                return Err(self.failure(step, action, at, format!("its state is unknown: {why}"), next).into());
-            }
-            State::Drift(change) => change,
+        let (Some(began), Some(instance)) = (self.announce(step, action, at, seen)?, action.on(at)) else {
+            return Ok(0);
         };
-        if self.cancel.requested() {
-            return self.interrupted(step);
-        }
-        let Some(instance) = action.on(at) else { return Ok(0) };
-        let began = Instant::now();
-        self.say(&Event::ActionStarting {
-            step: step.step.id.clone(),
-            action: action.id.clone(),
-            node: self.name(action, at),
-            title: instance.title(),
-            change: Change { progress: None, ..change },
-        })?;
         let settle = instance.settle();
         let reboots = settle.as_ref().is_some_and(|settle| settle.reboots);
         // An action on both nodes does not always reboot the first one.
@@ -72,9 +52,15 @@ impl Engine<'_> {
             return Err(self.reboot_here(step, action, down, &orders));
         }
         let carry_out = || {
-            for (number, order) in orders.iter().enumerate() {
-                // Only the last order can end its own connection.
-                self.order(step, action, order, reboots && number + 1 == orders.len())?;
+            if instance.nodes_in_parallel() {
+                let own = |at: At| orders.iter().filter(move |order| order.at == at);
+                let results = At::both(|at| own(at).try_for_each(|order| self.order(step, action, order, false)));
+                results.into_iter().collect::<Result<(), Stop>>()?;
+            } else {
+                for (number, order) in orders.iter().enumerate() {
+                    // Only the last order can end its own connection.
+                    self.order(step, action, order, reboots && number + 1 == orders.len())?;
+                }
             }
             let Some(locks) = self.locks.filter(|_| instance.goes_on_alone()) else {
                 return self.until_satisfied(step, action, at, settle.as_ref());
@@ -89,18 +75,69 @@ impl Engine<'_> {
             }
             _ => carry_out()?,
         }
-        self.say(&Event::ActionDone {
+        self.confirm(step, action, at, began)?;
+        Ok(1)
+    }
+
+    /// Records the intent, unless the action is satisfied. Returns when that was.
+    pub(super) fn announce(
+        &self,
+        step: &PlannedStep,
+        action: &PlannedAction,
+        at: At,
+        seen: &Looked,
+    ) -> Result<Option<Instant>, Stop> {
+        let change = match seen.state(0, action, at, &self.memory()) {
+            State::Satisfied => return Ok(None),
+            // Something that failed earlier may succeed now.
+            State::Refused(refusal) if refusal.kind == RefusalKind::Failed => Change::new(refusal.what),
+            State::Refused(refusal) => return Err(self.refused(step, action, at, refusal).into()),
+            State::Unknown(why) => {
+                let next = "run the earlier steps first, or try again if the node was busy: hapair install";
+                return Err(self.failure(step, action, at, format!("its state is unknown: {why}"), next).into());
+            }
+            State::Drift(change) => change,
+        };
+        if self.cancel.requested() {
+            return self.interrupted(step);
+        }
+        let Some(instance) = action.on(at) else { return Ok(None) };
+        let began = Instant::now();
+        self.say(&Event::ActionStarting {
             step: step.step.id.clone(),
             action: action.id.clone(),
             node: self.name(action, at),
             title: instance.title(),
-            seconds: began.elapsed().as_secs_f64(),
+            change: Change { progress: None, ..change },
         })?;
-        Ok(1)
+        Ok(Some(began))
+    }
+
+    /// Records the result.
+    pub(super) fn confirm(
+        &self,
+        step: &PlannedStep,
+        action: &PlannedAction,
+        at: At,
+        began: Instant,
+    ) -> Result<(), Stop> {
+        self.say(&Event::ActionDone {
+            step: step.step.id.clone(),
+            action: action.id.clone(),
+            node: self.name(action, at),
+            title: action.on(at).map(|instance| instance.title()).unwrap_or_default(),
+            seconds: began.elapsed().as_secs_f64(),
+        })
     }
 
     /// The commands that are still missing on a node in this state.
-    fn orders(&self, step: &PlannedStep, action: &PlannedAction, at: At, seen: &Looked) -> Result<Vec<Order>, Stop> {
+    pub(super) fn orders(
+        &self,
+        step: &PlannedStep,
+        action: &PlannedAction,
+        at: At,
+        seen: &Looked,
+    ) -> Result<Vec<Order>, Stop> {
         let Some(instance) = action.on(at) else { return Ok(Vec::new()) };
         let orders = seen.with(0, &self.memory(), |seen| instance.orders(at, seen));
         Ok(orders.map_err(|error| self.failure(step, action, at, format!("{error:#}"), ""))?)
@@ -148,7 +185,13 @@ impl Engine<'_> {
         }
     }
 
-    fn order(&self, step: &PlannedStep, action: &PlannedAction, order: &Order, reboots: bool) -> Result<(), Stop> {
+    pub(super) fn order(
+        &self,
+        step: &PlannedStep,
+        action: &PlannedAction,
+        order: &Order,
+        reboots: bool,
+    ) -> Result<(), Stop> {
         let node = self.pair.at(order.at);
         let name = if order.cmd.is_for_witness() { "the witness" } else { &node.name };
         self.say(&Event::Command { node: name.to_owned(), command: order.cmd.shown() })?;
@@ -231,7 +274,7 @@ impl Engine<'_> {
         ticker::during(PROGRESS, report, || node.exec(&order.cmd))
     }
 
-    fn until_satisfied(
+    pub(super) fn until_satisfied(
         &self,
         step: &PlannedStep,
         action: &PlannedAction,
