@@ -218,6 +218,20 @@ pub enum Command {
         #[arg(long)]
         health: bool,
     },
+    /// Show what has happened to the nodes and the VMs, and why
+    Events {
+        /// Leave out the other VMs
+        vm: Option<String>,
+        /// The answers file
+        #[command(flatten)]
+        answers: AnswersArg,
+        /// How far to look back
+        #[arg(long, value_name = "COUNT", default_value_t = 7, value_parser = clap::value_parser!(u16).range(1..=3650))]
+        days: u16,
+        /// Output format
+        #[arg(long, value_enum, default_value = "text")]
+        format: Format,
+    },
     /// Watch and manage the pair in a browser
     ///
     /// Listens on 127.0.0.1 until Ctrl-C, and prints an address with a token. Whoever has that address is root on both nodes.

@@ -8,6 +8,7 @@ pub mod check;
 pub mod config;
 pub mod consent;
 pub mod drill;
+pub mod events;
 pub mod explain;
 mod first_login;
 pub mod guest_check;

@@ -2,3 +2,4 @@
 
 pub mod preflight;
 pub mod status;
+pub mod timeline;

@@ -127,6 +127,10 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let options = command::status::Options { format, watch, health_only: health };
             command::status::run(&setup, options)
         }
+        Command::Events { vm, answers, days, format } => {
+            let setup = load_live(&needed(answers.answers, &places, "events")?, places, Vec::new(), &[])?;
+            command::events::run(&setup, vm.as_deref(), days, format).map(|()| exit::DONE)
+        }
         Command::Web { answers, options } => {
             hapair::web::run(&needed(answers.answers, &places, "web")?, places, options)
         }
@@ -145,6 +149,9 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                 return command::vm::list::run(&as_it_is(&source, places)?, args.format).map(|()| exit::DONE);
             }
             let setup = load_live(&source, places, ignore, &checks)?;
+            if let cli::vm::Order::Show { name } = &order {
+                return command::vm::show::run(&setup, name, args.format).map(|()| exit::DONE);
+            }
             if let cli::vm::Order::Console { name, vnc, port } = &order {
                 if args.dry_run || args.format != Format::Text {
                     return Err(WrongUsage("a console has neither --dry-run nor --format".to_owned()).into());

@@ -307,7 +307,7 @@ fn strings(value: &mut Value, render: &mut dyn FnMut(&str) -> Result<String>) ->
 }
 
 /// The same without repetitions, in the same order.
-fn unique<T: PartialEq>(all: impl IntoIterator<Item = T>) -> Vec<T> {
+pub(crate) fn unique<T: PartialEq>(all: impl IntoIterator<Item = T>) -> Vec<T> {
     let mut found = Vec::new();
     for one in all {
         if !found.contains(&one) {

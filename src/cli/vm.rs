@@ -15,6 +15,11 @@ use crate::plan::vm::{VmOperation, is_label};
 pub enum Order {
     /// Show where each VM runs, its snapshots and its addresses
     List,
+    /// Show all about one VM, with the changes that wait for a restart
+    Show {
+        /// Name of the VM
+        name: String,
+    },
     /// Create a VM, and add it to the answers file
     Add {
         /// Name of the VM
@@ -81,6 +86,17 @@ pub enum Order {
     Stop {
         /// Name of the VM
         name: String,
+        /// Cut its power instead; what it has not synced is lost
+        #[arg(long)]
+        force: bool,
+    },
+    /// Shut a VM down and start it again, with the changes that wait for that
+    Restart {
+        /// Name of the VM
+        name: String,
+        /// Cut its power instead of shutting it down; what it has not synced is lost
+        #[arg(long)]
+        force: bool,
     },
     /// Open its serial console, on whichever node it runs; Ctrl-] leaves it
     Console {
@@ -269,17 +285,23 @@ impl Order {
         })
     }
 
-    /// For all other commands: the VM's name, what to do with it, and the confirmation. `None` for `list` and `console`.
+    /// For all other commands: the VM's name, what to do with it, and the confirmation. `None` for `list`, `show` and `console`.
     ///
     /// # Errors
     /// A node, snapshot name or size that is not valid.
     pub fn operation(self, answers: &Answers) -> Result<Option<(String, VmOperation, Option<String>)>, WrongUsage> {
         let operation = match self {
-            Self::List | Self::Console { .. } | Self::Add { .. } | Self::Change { .. } | Self::Remove { .. } => {
+            Self::List
+            | Self::Show { .. }
+            | Self::Console { .. }
+            | Self::Add { .. }
+            | Self::Change { .. }
+            | Self::Remove { .. } => {
                 return Ok(None);
             }
             Self::Start { name } => (name, VmOperation::Start, None),
-            Self::Stop { name } => (name, VmOperation::Stop, None),
+            Self::Stop { name, force } => (name, if force { VmOperation::PowerOff } else { VmOperation::Stop }, None),
+            Self::Restart { name, force } => (name, VmOperation::Restart { force }, None),
             Self::Move { name, node } => {
                 let nodes @ [one, other] = answers.names();
                 let Some(to) = At::BOTH.into_iter().find(|at| nodes[*at] == node) else {
@@ -346,6 +368,8 @@ mod tests {
     #[test]
     fn each_subcommand_is_understood() {
         assert_eq!(operation("list"), Ok(None));
+        assert_eq!(operation("stop web --force"), Ok(Some(VmOperation::PowerOff)));
+        assert_eq!(operation("restart web"), Ok(Some(VmOperation::Restart { force: false })));
         assert_eq!(operation("move web node2"), Ok(Some(VmOperation::Move(At::Second))));
         assert_eq!(operation("grow web 20G"), Ok(Some(VmOperation::Grow(0, 20 << 10))));
         assert_eq!(operation("grow web 20G --disk 2"), Ok(Some(VmOperation::Grow(1, 20 << 10))));

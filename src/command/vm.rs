@@ -5,7 +5,9 @@ pub mod described;
 mod existing;
 pub mod keys;
 pub mod list;
+mod network;
 pub mod screen;
+pub mod show;
 
 use anyhow::Result;
 
@@ -54,7 +56,7 @@ pub(super) fn run_on(
     };
     let runner = Runner::begin(setup, &format!("vm {name}"), options)?;
     let session = runner.live(connect, request.needs_both().map_or(Needs::Either, Needs::Both))?;
-    if *request != VmOperation::Stop {
+    if !matches!(request, VmOperation::Stop | VmOperation::PowerOff) {
         session.refuse_restoring(name)?;
     }
     let prepare = |vm: &VmState<'_>| {
@@ -72,7 +74,8 @@ pub(super) fn run_on(
     }
     // Only now: the preconditions say better what is wrong with a size.
     let grown = grown.transpose()?;
-    let operation = Operation { edit: grown.as_ref().map(Edit::After), ..operation };
+    let sequential = operation.sequential || matches!(request, VmOperation::Restart { .. });
+    let operation = Operation { edit: grown.as_ref().map(Edit::After), sequential, ..operation };
     runner.execute(&session, operation)
 }
 

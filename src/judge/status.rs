@@ -13,6 +13,7 @@ mod member;
 pub mod memory;
 mod mirror;
 pub mod node;
+pub mod pending;
 mod placement;
 mod pool;
 pub mod proof;

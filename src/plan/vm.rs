@@ -28,6 +28,13 @@ pub enum VmOperation {
     Start,
     /// Shut it down and keep it down.
     Stop,
+    /// The same by cutting its power.
+    PowerOff,
+    /// Stop it if it runs, and start it.
+    Restart {
+        /// By cutting its power.
+        force: bool,
+    },
     /// Move it to this node while it runs.
     Move(At),
     /// Take a snapshot of its disk with this name.
@@ -44,7 +51,7 @@ impl VmOperation {
     /// Why it needs both nodes; `None` if one is enough.
     pub fn needs_both(&self) -> Option<&'static str> {
         match self {
-            Self::Start | Self::Stop | Self::RemoveSnapshot(_) => None,
+            Self::Start | Self::Stop | Self::PowerOff | Self::Restart { .. } | Self::RemoveSnapshot(_) => None,
             Self::Move(_) => Some("a move needs both nodes"),
             Self::Snapshot(_) => Some("a snapshot needs two equal copies"),
             Self::Rollback(_) => Some("a rollback writes to both copies"),
@@ -121,6 +128,8 @@ impl VmState<'_> {
         let invocation = match operation {
             VmOperation::Start => self.start(),
             VmOperation::Stop => self.stop(),
+            VmOperation::PowerOff => self.power_off(),
+            VmOperation::Restart { force } => self.restart(*force),
             VmOperation::Move(to) => self.move_to(*to),
             VmOperation::Snapshot(label) => self.snapshot(label),
             VmOperation::RemoveSnapshot(label) => self.remove_snapshot(label),
@@ -158,6 +167,37 @@ impl VmState<'_> {
             self.refuse_unfenced(host)?;
         }
         Ok(Invocation::new("vm-stop", json!({"limit": self.shutdown_timeout + 700})))
+    }
+
+    fn power_off(&self) -> Result<Invocation, Refusal> {
+        let (mut invocation, host) = (self.stop()?, self.runs_on());
+        self.refuse_unmanaged()?;
+        if let Some(host) = host.filter(|host| self.absent == Some(*host)) {
+            let what = format!("{} runs on {}, which can't be reached", self.name, self.nodes[host]);
+            return refuse(
+                what,
+                format!("run this there, or let the cluster shut it down: hapair vm stop {}", self.name),
+            );
+        }
+        "vm-power-off".clone_into(&mut invocation.name);
+        Ok(invocation.with(json!({"host": host.map_or("", |host| self.nodes[host])})))
+    }
+
+    fn restart(&self, force: bool) -> Result<Invocation, Refusal> {
+        self.refuse_unmanaged()?;
+        self.start()?;
+        let mut invocation = if force { self.power_off() } else { self.stop() }?;
+        let runs = self.runs_on().is_some();
+        "vm-restart".clone_into(&mut invocation.name);
+        Ok(invocation.with(json!({"shuts_down": runs && !force, "cuts_power": runs && force})))
+    }
+
+    fn refuse_unmanaged(&self) -> Result<(), Refusal> {
+        if self.view.resources.iter().any(|resource| resource.id == self.name && !resource.managed) {
+            let what = format!("the cluster does not manage {} now, so it would neither stop nor start it", self.name);
+            return refuse(what, "`hapair status` says what to do");
+        }
+        Ok(())
     }
 
     fn refuse_unfenced(&self, at: At) -> Result<(), Refusal> {

@@ -112,6 +112,8 @@ const fn form(id: &'static str, verb: &'static str, command: &'static [&'static 
 const FORMS: &[Form] = &[
     form("vm-start", "Start", &["vm", "start"]),
     form("vm-stop", "Shut down", &["vm", "stop"]),
+    form("vm-power-off", "Cut power", &["vm", "stop", "--force"]),
+    form("vm-restart", "Restart", &["vm", "restart"]),
     Form { given: &["name", "node"], ..form("vm-move", "Move", &["vm", "move"]) },
     Form {
         fields: &[argument("label", "Name of the snapshot", "")],

@@ -165,7 +165,7 @@ mod tests {
         let mut node = node_with(&answers(), &[]);
         node.cluster.as_mut().expect("a view").nodes[1].online = false;
         let mut status = ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)]);
-        let lost = Trouble::new("node-offline", Some("node2"), String::new());
+        let lost = status.troubles.iter().find(|it| it.name == "node-offline").expect("a trouble").clone();
         for (states, is_quiet) in [
             ([State::Proved, State::Never], true),
             ([State::Void, State::Proved], false),

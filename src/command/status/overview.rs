@@ -102,19 +102,20 @@ struct NodeOverview {
 }
 
 #[derive(Debug, Serialize)]
-struct VmOverview {
+pub(in crate::command) struct VmOverview {
     name: String,
-    state: Graded,
+    pub(in crate::command) state: Graded,
     node: Option<String>,
     /// Where a move would take it.
     peer: Option<String>,
     since: Option<String>,
-    mobility: Graded,
-    mirror: Graded,
+    pub(in crate::command) mobility: Graded,
+    pub(in crate::command) mirror: Graded,
     memory: Option<String>,
     disks: Vec<String>,
     /// `None` without `backup` in the answers.
-    backup: Option<Graded>,
+    pub(in crate::command) backup: Option<Graded>,
+    pending: Vec<String>,
 }
 
 impl Overview {
@@ -268,7 +269,12 @@ fn fencing(status: &ClusterStatus) -> Graded {
     }
 }
 
-fn of_vm(status: &ClusterStatus, names: [&str; 2], own: Option<&Vm>, vm: &VmStatus) -> VmOverview {
+pub(in crate::command) fn of_vm(
+    status: &ClusterStatus,
+    names: [&str; 2],
+    own: Option<&Vm>,
+    vm: &VmStatus,
+) -> VmOverview {
     let host = At::BOTH.into_iter().find(|at| vm.node.as_deref() == Some(names[*at]));
     // Until a lost node is fenced, Pacemaker goes on calling its VMs started.
     let is_silent = |at: At| status.nodes[at].is_err() || member(status, names[at]).is_some_and(|node| node.unclean);
@@ -302,6 +308,7 @@ fn of_vm(status: &ClusterStatus, names: [&str; 2], own: Option<&Vm>, vm: &VmStat
             let is_good = it.last.is_some() && it.failed.is_none() && !it.overdue;
             Grade::good_if(is_good, Grade::Warning).with(it.words())
         }),
+        pending: vm.pending.clone(),
         memory: vm.memory_mib.map(size),
         disks: own.into_iter().flat_map(Vm::disks).map(|disk| size(disk.bytes >> 20)).collect(),
     }

@@ -25,6 +25,9 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
         text.push_str("\nVMs\n");
         for vm in &status.vms {
             let _ = writeln!(text, "  {:14} {}", vm.name, of_vm(vm));
+            if !vm.pending.is_empty() {
+                let _ = writeln!(text, "  {:14} waits for a restart: {}", "", vm.pending.join("; "));
+            }
         }
     }
     if !status.backups.is_empty() {

@@ -4,7 +4,7 @@ use anyhow::{Context as _, Result};
 
 use super::existing::{self, Existing};
 use super::keys::{self, Files, Keys};
-use super::query;
+use super::{network, query};
 use crate::answers::load::LoadError;
 use crate::answers::{Interface, UNMIRRORED_TPM, Vm, edit};
 use crate::command::answers_file::with_vm;
@@ -71,9 +71,15 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             if !options.dry_run {
                 measure::download_images(next.answers.vms[number].disks())?;
             }
-            let Some(Existing { keys: own, file: definition }) =
-                existing::read(&next, &next.answers.vms[number], &keys)?
-            else {
+            let existing = existing::read(&next, &next.answers.vms[number], &keys)?;
+            // A guest's own configuration says which cards it has.
+            let is_decided = ["bridge", "config"].iter().any(|key| keys::get(&keys, key).is_some())
+                || existing.as_ref().is_some_and(|it| it.file.is_some());
+            if !is_decided && let Some(bridge) = network::ask(&setup.answers, vm, options)? {
+                let given = [given.clone(), vec![("bridge".to_owned(), bridge)]].concat();
+                return run(setup, vm, &VmEdit::Add(given, files.clone()), options);
+            }
+            let Some(Existing { keys: own, file: definition }) = existing else {
                 return apply(&request, &written, user_data.as_ref());
             };
             let given: Vec<_> = keys.iter().filter(|(key, _)| !existing::replaced(key)).cloned().collect();
@@ -189,9 +195,13 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     }
     let later = |(key, _): &(String, String)| !Vm::OF_THE_CLUSTER.contains(&key.as_str());
     let summary = match change {
-        VmEdit::Change { keys, .. } => keys.iter().any(later).then(|| {
-            format!("The change takes effect at the next start: hapair vm stop {vm}, then hapair vm start {vm}.")
-        }),
+        VmEdit::Change { keys, .. } => {
+            keys.iter().any(later).then(|| format!("The change takes effect at the next start: hapair vm restart {vm}"))
+        }
+        VmEdit::Add(keys, _) if keys::get(keys, "bridge").is_none() => {
+            let lines = first_login::advice(&next, own).into_iter().chain(network::warning(&next.answers, own));
+            lines.reduce(|advice, warning| format!("{advice}\n{warning}"))
+        }
         _ => first_login::advice(&next, own),
     };
     let mut plan = whole.of_vm(vm);

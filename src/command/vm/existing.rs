@@ -75,8 +75,8 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         // Its networks are only names. Without --bridge it has no cards, and with it at least one.
         if given.iter().any(|(key, _)| *key == "bridge") {
             described.interfaces.resize(described.interfaces.len().max(1), (None, None));
-        } else if !std::mem::take(&mut described.interfaces).is_empty() {
-            say(&format!("warning: {} gets no network card; to give it one: --bridge NAME", vm.name));
+        } else {
+            described.interfaces.clear();
         }
         let keys = [disks_of_ova(setup, origin, &disks), keys(vm, &described, machine, None, given)?].concat();
         return Ok(Some(Existing { keys, file: None }));

@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::Result;
 
 use crate::answers::load::{self, value};
-use crate::answers::{Answers, HypervisorKind, Layout, Vm};
+use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::exit::WrongUsage;
 use crate::run::config::Beside;
 
@@ -76,7 +76,9 @@ pub(super) fn complete(
     }
     if installer || cloud {
         defaults.push(("memory", "2G"));
-        defaults.extend(only_bridge(answers).map(|bridge| ("bridge", bridge)));
+        if let [only] = super::network::bridges(answers)[..] {
+            defaults.push(("bridge", only));
+        }
     }
     for (key, value) in defaults {
         if get(&keys, key).is_none() {
@@ -88,13 +90,6 @@ pub(super) fn complete(
         return Err(WrongUsage(format!("{vm} needs a bridge, or nobody can log in; {next}")));
     }
     Ok((keys, user_data))
-}
-
-/// The pair's bridge, if the answers know exactly one.
-fn only_bridge(answers: &Answers) -> Option<&str> {
-    let used = answers.vms.iter().flat_map(Vm::interfaces).map(|card| card.bridge.as_str());
-    let mut bridges = answers.networks.iter().map(|network| network.bridge.as_str()).chain(used);
-    bridges.next().filter(|first| bridges.all(|other| other == *first))
 }
 
 #[cfg(test)]

@@ -26,25 +26,38 @@ pub struct Listing<'a> {
 }
 
 impl Listing<'_> {
+    pub(super) fn row(&self, name: &str) -> Option<&Row<'_>> {
+        self.vms.iter().find(|vm| vm.name == name)
+    }
+
     /// The state and the node of a VM, as they are listed.
     pub(super) fn state_of(&self, name: &str) -> (&str, Option<&str>) {
-        let vm = self.vms.iter().find(|vm| vm.name == name);
-        vm.map_or(("not defined", None), |vm| (vm.state.as_str(), vm.node.as_deref()))
+        self.row(name).map_or(("not defined", None), |vm| (vm.state.as_str(), vm.node.as_deref()))
     }
 }
 
 #[derive(Debug, Serialize)]
-struct Row<'a> {
+pub(super) struct Row<'a> {
     name: String,
     state: String,
     node: Option<String>,
-    snapshots: Vec<Snapshot<'a>>,
+    pub(super) snapshots: Vec<Snapshot<'a>>,
     /// As the guest's agent reports them.
-    addresses: Vec<IpAddr>,
+    pub(super) addresses: Vec<IpAddr>,
+}
+
+impl Row<'_> {
+    pub(super) fn snapshots_text(&self) -> String {
+        self.snapshots.iter().map(|it| format!("{} (on {})", it.name, it.node)).collect::<Vec<_>>().join(", ")
+    }
+
+    pub(super) fn addresses_text(&self) -> String {
+        self.addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(", ")
+    }
 }
 
 #[derive(Debug, Serialize)]
-struct Snapshot<'a> {
+pub(super) struct Snapshot<'a> {
     name: String,
     node: &'a str,
 }
@@ -65,9 +78,8 @@ pub fn run(setup: &Setup, format: Format) -> Result<()> {
     let mut rows =
         vec![["VM", "STATE", "NODE", "SNAPSHOTS", if any_address { "ADDRESSES" } else { "" }].map(str::to_owned)];
     for vm in listing.vms {
-        let snapshots: Vec<String> = vm.snapshots.iter().map(|it| format!("{} (on {})", it.name, it.node)).collect();
-        let addresses: Vec<String> = vm.addresses.iter().map(IpAddr::to_string).collect();
-        rows.push([vm.name, vm.state, vm.node.unwrap_or_default(), snapshots.join(", "), addresses.join(", ")]);
+        let (snapshots, addresses) = (vm.snapshots_text(), vm.addresses_text());
+        rows.push([vm.name, vm.state, vm.node.unwrap_or_default(), snapshots, addresses]);
     }
     print(&columns(&rows))
 }

@@ -7,10 +7,11 @@ use super::guest::{self, Guests};
 use super::handler::{self, Handler};
 use super::hardware::Hardware;
 use super::memory::{self, Memory};
+use super::pending::{self, Domain};
 use super::pool::{self, Room};
 use super::replicas::{self, Replicas};
 use super::witness::Connection;
-use crate::answers::{Answers, Layout};
+use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::pair::cluster::ClusterView;
@@ -84,6 +85,8 @@ pub struct NodeStatus {
     pub forecast: Option<Result<Forecast, String>>,
     /// Its guests; `None` if the hypervisor was not asked.
     pub guests: Option<Guests>,
+    /// The hardware of its KVM guests, by name.
+    pub domains: BTreeMap<String, Domain>,
     /// Its disks, file systems and bridges.
     pub hardware: Hardware,
     /// When `hapair node drain` has put a node into standby, by the node's name.
@@ -101,6 +104,7 @@ impl NodeStatus {
         let mut all = reads(answers);
         all.push(("forecast", Forecast::read(answers.names()[at.peer()])));
         all.extend(guest::read(answers.hypervisor.kind).map(|read| ("guests", read)));
+        all.extend((answers.hypervisor.kind == HypervisorKind::Kvm).then(|| ("domains", pending::read())));
         all.push(("hardware", Hardware::read()));
         // After the guests: a backup notes that it pauses one before it does.
         all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
@@ -150,6 +154,7 @@ impl NodeStatus {
             fencing_objects: fencing::object::objects(&cib).unwrap_or_default(),
             fencing: kept,
             drained: drained(&cib),
+            domains: pending::parse(&outputs["domains"].text()),
             hardware: Hardware::parse(&outputs["hardware"].text()),
             vm_devices: if answers.storage.layout == Layout::DrbdPerVm {
                 replicas::devices(&replicas)

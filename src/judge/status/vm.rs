@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::guest::GuestState;
 use super::node::NodeStatus;
+use super::pending;
 use crate::answers::{Answers, Vm};
 use crate::node::Lost;
 use crate::pair::cluster::{BanView, ClusterView, ResourceView};
@@ -27,6 +28,8 @@ pub struct VmStatus {
     pub to_stop: bool,
     /// What the hypervisor says about it, if it is started and the hypervisor answers.
     pub guest: Option<GuestState>,
+    /// The changes that wait for its restart; known under KVM only.
+    pub pending: Vec<String>,
 }
 
 /// The names of the VMs in the answers, and then those of the cluster's other VMs.
@@ -50,9 +53,11 @@ pub(super) fn all(
                 view?.operation(vm, Some(node), &["start", "migrate_from"]).map(|operation| operation.changed.clone())
             });
             let host = answers.names().into_iter().zip(nodes).find(|(name, _)| node.as_deref() == Some(name));
-            let guest = host
+            let host = host
                 .filter(|_| resource.is_some_and(|resource| resource.role == "Started"))
-                .and_then(|(_, host)| host.as_ref().ok()?.guests.as_ref()?.as_ref().ok()?.get(vm).copied());
+                .and_then(|(_, host)| host.as_ref().ok());
+            let guest = host.and_then(|host| host.guests.as_ref()?.as_ref().ok()?.get(vm).copied());
+            let pending = host.and_then(|host| Some(pending::changes(answers, answers.vm(vm)?, host.domains.get(vm)?)));
             VmStatus {
                 name: vm.to_owned(),
                 role: match (view, resource) {
@@ -66,6 +71,7 @@ pub(super) fn all(
                 memory_mib: answers.vm(vm).and_then(Vm::memory_mib),
                 bound: None,
                 guest,
+                pending: pending.unwrap_or_default(),
             }
         })
         .collect()

@@ -58,6 +58,26 @@ fn plan(found: &VmState<'_>, operation: &VmOperation) -> Result<Vec<String>, Str
 }
 
 #[test]
+fn power_is_cut_where_the_guest_runs_and_only_while_the_cluster_follows() {
+    let [running, off] = ["node2", "off"].map(|state| found(None, state));
+    let (reset, start) = (VmOperation::Restart { force: true }, plan(&off, &VmOperation::Start).expect("a plan"));
+    let cut =
+        ["[1] tell the cluster to keep web off", "[2] cut the power of web", "[1] shut web down"].map(String::from);
+    assert_eq!(plan(&running, &VmOperation::PowerOff), Ok(cut.to_vec()));
+    assert_eq!(plan(&running, &reset), Ok([&cut[..], &start].concat()));
+    assert_eq!(plan(&running, &VmOperation::Restart { force: false }), Ok([&cut[2..], &start].concat()));
+    assert_eq!(plan(&off, &reset), Ok(start));
+    assert!(plan(&off, &VmOperation::PowerOff).is_ok_and(|steps| !steps.contains(&cut[1])));
+    let away = VmState { absent: Some(At::Second), ..found(None, "node2") };
+    assert!(plan(&away, &VmOperation::PowerOff).is_err_and(|why| why.contains("can't be reached")));
+    let mut unmanaged = running;
+    unmanaged.view.resources[0].managed = false;
+    for operation in [VmOperation::PowerOff, VmOperation::Restart { force: false }] {
+        assert!(plan(&unmanaged, &operation).is_err_and(|why| why.contains("does not manage")));
+    }
+}
+
+#[test]
 fn a_snapshot_is_taken_where_the_vm_does_not_run() {
     let on_first = found(Some(disk("Primary/Secondary", "")), "node1");
     let operation = VmOperation::Snapshot("old".to_owned());

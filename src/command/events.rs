@@ -1,0 +1,80 @@
+//! `hapair events`: what has happened to the nodes and the VMs.
+
+use anyhow::Result;
+use jiff::{SignedDuration, Timestamp, tz::TimeZone};
+use serde_json::json;
+
+use super::{print, print_json, say};
+use crate::exit::WrongUsage;
+use crate::judge::timeline::{self, Cause, Event, Outage, journal};
+use crate::node::{At, Cmd, Lost};
+use crate::pair::cluster::CRM_MON;
+use crate::pair::health::cluster_view;
+use crate::run::failure::{refused, unreachable};
+use crate::run::setup::Setup;
+use crate::ui::report::{Format, words};
+
+/// Prints the events of the last `days`; with `vm`, without those of the other VMs. One node is enough.
+///
+/// # Errors
+/// A VM that neither the pair nor the journals know (2), a node without systemd's journal (4), neither node answers (5).
+pub fn run(setup: &Setup, vm: Option<&str>, days: u16, format: Format) -> Result<()> {
+    let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
+    let reads = [journal::reads(), vec![("cluster", Cmd::read(CRM_MON))]].concat();
+    let replies = At::both(|at| pair.at(at).read_named(reads.clone()));
+    let mut away = Vec::new();
+    for (node, reply) in answers.names().into_iter().zip(&replies) {
+        match reply {
+            // Without a matching line, journalctl ends with 1 too.
+            Ok(outputs)
+                if outputs["lines"].ok() || outputs["lines"].code == 1 && outputs["lines"].stderr.is_empty() => {}
+            Ok(outputs) => {
+                let what = format!("its journal can't be read: {}", outputs["lines"].errors().trim());
+                return Err(refused(Some(node), what, "check there that `journalctl` works, and try again").into());
+            }
+            Err(Lost::Unreachable(_) | Lost::Dropped(_)) if away.is_empty() => away.push(node),
+            Err(lost) => return Err(unreachable(node, lost).into()),
+        }
+    }
+    let view = replies.iter().flatten().find_map(|outputs| cluster_view(&outputs["cluster"]).ok());
+    let others: Vec<&str> =
+        view.iter().flat_map(|it| &it.resources).filter(|it| !it.is_vm()).map(|it| it.id.as_str()).collect();
+    // A VM that was removed since is still one.
+    let is_vm =
+        |id: &str| answers.vm(id).is_some() || view.is_some() && !others.contains(&id) && !id.starts_with("fence-");
+    let mut events = timeline::events(answers.names(), replies.each_ref().map(|it| it.as_ref().ok()), is_vm);
+    if let Some(name) = vm {
+        if answers.vm(name).is_none() && !events.iter().any(|event| event.vm.as_deref() == vm) {
+            return Err(WrongUsage(format!("there is no VM {name}; hapair vm list shows them")).into());
+        }
+        events.retain(|event| event.vm.is_none() || event.vm.as_deref() == vm);
+    }
+    let since = Timestamp::now() - SignedDuration::from_hours(24 * i64::from(days));
+    events.retain(|event| event.time >= since);
+    if format == Format::Json {
+        return print_json(&format!("{:#}\n", json!({"events": events, "unreachable": away})));
+    }
+    for node in away {
+        say(&format!("warning: {node} can't be reached; what only its journal has is missing"));
+    }
+    if events.is_empty() {
+        say("The nodes' journals have no event in that time; --days looks further back.");
+    }
+    print(&events.iter().map(line).collect::<String>())
+}
+
+fn line(event: &Event) -> String {
+    let time = event.time.to_zoned(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S %Z");
+    let outage = event.outage.map(|Outage { cause, seconds }| {
+        let length = words::seconds(seconds);
+        match cause {
+            Cause::Stopped => format!(", {length} after it was stopped"),
+            Cause::Crashed => format!(", {length} after its crash was noticed"),
+            Cause::Hung => format!(", {length} after its power was cut because it hung"),
+            Cause::Failure => format!(", {length} after it was stopped because of a failure"),
+            Cause::NodeLost => format!(", {length} after its node was lost"),
+            Cause::NodeDown => format!(", at most {length} after its node went down"),
+        }
+    });
+    format!("{time}  {}{}\n", event.text, outage.unwrap_or_default())
+}

@@ -1,0 +1,66 @@
+//! A new VM for which no bridge was named: the question on a terminal, and the warning otherwise.
+
+use std::io::{IsTerminal as _, stderr, stdin};
+
+use anyhow::{Context as _, Result};
+use console::Term;
+use dialoguer::Input;
+
+use crate::answers::{Answers, Vm};
+use crate::command::operation::Options;
+use crate::command::say;
+use crate::ui::report::{Format, style::Style};
+use crate::ui::theme::Theme;
+
+/// The bridges that the answers know, each once.
+pub(super) fn bridges(answers: &Answers) -> Vec<&str> {
+    let used = answers.vms.iter().flat_map(Vm::interfaces).map(|card| card.bridge.as_str());
+    crate::plan::unique(answers.networks.iter().map(|network| network.bridge.as_str()).chain(used))
+}
+
+/// The bridge that the user chooses, or `none`. `None` if there is nobody to ask, or nothing to offer.
+///
+/// # Errors
+/// When the terminal can't be read.
+pub(super) fn ask(answers: &Answers, vm: &str, options: &Options<'_>) -> Result<Option<String>> {
+    let (known, has_user) = (bridges(answers), stdin().is_terminal() && stderr().is_terminal());
+    let Some(first) = known.first().filter(|_| has_user && options.format == Format::Text && !options.dry_run) else {
+        return Ok(None);
+    };
+    say(&format!("Which bridge does {vm} get: {}, or none? Enter takes {first}.", known.join(", ")));
+    let typed: String = Input::with_theme(&Theme::new(Style::here()))
+        .allow_empty(true)
+        .interact_on(&Term::stderr())
+        .context("reading the answer")?;
+    Ok(Some(if typed.trim().is_empty() { *first } else { typed.trim() }.to_owned()))
+}
+
+/// For the end of the run, if it has no card.
+pub(super) fn warning(answers: &Answers, vm: &Vm) -> Option<String> {
+    let (name, bridge) = (&vm.name, bridges(answers).first().copied().unwrap_or("NAME"));
+    (vm.interfaces().is_empty() && vm.config().is_none()).then(|| {
+        format!(
+            "warning: {name} has no network card, since no --bridge was given. To give it one:\n  \
+             hapair vm change {name} --bridge {bridge}\n  hapair vm restart {name}"
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::answers::{Disk, Image, Interface, VmSource};
+
+    #[test]
+    fn the_warning_names_a_bridge_that_another_vm_has() {
+        let mut answers = crate::judge::preflight::samples::answers();
+        let lonely = Vm::new("web", VmSource::plain(128, 1, Disk { bytes: 1 << 30, image: Image::Blank }));
+        let mut connected = lonely.clone();
+        if let VmSource::Made { interfaces, .. } = &mut connected.source {
+            interfaces.push(Interface { bridge: "lan".to_owned(), mac: None });
+        }
+        (answers.networks, answers.vms) = (Vec::new(), vec![connected.clone(), connected.clone()]);
+        assert_eq!((bridges(&answers), warning(&answers, &connected)), (vec!["lan"], None));
+        assert!(warning(&answers, &lonely).is_some_and(|text| text.contains("vm change web --bridge lan")));
+    }
+}

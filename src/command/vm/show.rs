@@ -1,0 +1,102 @@
+//! `hapair vm show`: all about one VM, with the changes that wait for its restart.
+
+use anyhow::Result;
+use serde_json::{Value, json};
+
+use super::list;
+use crate::answers::{Answers, Firmware, OnHang, Os, Vm, VmSource, written};
+use crate::command::status::overview::of_vm;
+use crate::command::steps::columns;
+use crate::command::{print, print_json};
+use crate::judge::status::ClusterStatus;
+use crate::plan::variables::vm_macs;
+use crate::run::setup::Setup;
+use crate::ui::report::Format;
+
+/// One line of the text, which is left out if it is empty, and one field of the JSON.
+struct Property {
+    label: &'static str,
+    text: String,
+    key: &'static str,
+    value: Value,
+}
+
+fn property(label: &'static str, text: impl Into<String>, key: &'static str, value: impl serde::Serialize) -> Property {
+    Property { label, text: text.into(), key, value: json!(value) }
+}
+
+/// Prints it.
+///
+/// # Errors
+/// An unknown VM (2), and those of [`list::run`].
+pub fn run(setup: &Setup, name: &str, format: Format) -> Result<()> {
+    let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
+    let listing = list::query(answers, &pair)?;
+    let row = listing.row(name).ok_or_else(|| super::unknown(setup, name))?;
+    let status = ClusterStatus::look(answers, &pair);
+    let vm = status.vms.iter().find(|vm| vm.name == name).ok_or_else(|| super::unknown(setup, name))?;
+    let seen = of_vm(&status, answers.names(), answers.vm(name), vm);
+    let mut all = vec![
+        property("name", name, "name", name),
+        property("state", &seen.state.text, "state", &seen.state.text),
+        property("node", vm.node.clone().unwrap_or_default(), "node", &vm.node),
+        property("there since", vm.since.clone().unwrap_or_default(), "since", &vm.since),
+        property("live migration", seen.mobility.text, "bound", &vm.bound),
+        property("mirror", &seen.mirror.text, "mirror", &seen.mirror.text),
+    ];
+    all.extend(answers.vm(name).into_iter().flat_map(|own| [hardware(answers, own), policy(own)]).flatten());
+    let backup = status.backups.iter().find(|it| it.vm == name);
+    all.extend([
+        property("addresses", row.addresses_text(), "addresses", &row.addresses),
+        property("snapshots", row.snapshots_text(), "snapshots", &row.snapshots),
+        property("latest backup", seen.backup.map(|it| it.text).unwrap_or_default(), "backup", backup),
+        property("waits for a restart", vm.pending.join("; "), "pending", &vm.pending),
+    ]);
+    if format == Format::Json {
+        let fields: Value = all.into_iter().map(|it| (it.key, it.value)).collect();
+        return print_json(&format!("{fields:#}\n"));
+    }
+    let rows: Vec<_> = all.into_iter().filter(|it| !it.text.is_empty()).map(|it| [it.label.into(), it.text]).collect();
+    print(&columns(&rows))
+}
+
+fn hardware(answers: &Answers, vm: &Vm) -> Vec<Property> {
+    let VmSource::Made { memory_mib, vcpus, firmware, disks, interfaces, .. } = &vm.source else {
+        return vec![property("configuration", vm.config().unwrap_or_default(), "config", vm.config())];
+    };
+    let own = &vm.provisioning;
+    let sizes: Vec<u64> = disks.iter().map(|disk| disk.bytes).collect();
+    // A size that the answers leave to the image is 0 there.
+    let size = |bytes: &u64| if *bytes == 0 { "as large as its image".to_owned() } else { written::size(*bytes) };
+    let cards: Vec<_> = interfaces.iter().map(|card| &card.bridge).zip(vm_macs(answers, vm)).collect();
+    let network: Vec<String> = cards.iter().map(|(bridge, mac)| format!("{bridge} ({mac})")).collect();
+    let network = if network.is_empty() { "none".to_owned() } else { network.join(", ") };
+    let cards: Vec<Value> = cards.iter().map(|(bridge, mac)| json!({"bridge": bridge, "mac": mac})).collect();
+    let cds: Vec<String> = own.iso.iter().map(|cd| cd.written(&answers.nodes)).collect();
+    vec![
+        property("memory", written::size(memory_mib << 20), "memory_mib", memory_mib),
+        property("processors", vcpus.to_string(), "vcpus", vcpus),
+        property("firmware", if *firmware == Firmware::Uefi { "uefi" } else { "bios" }, "firmware", firmware),
+        property("os", if own.os == Some(Os::Windows) { "windows" } else { "" }, "os", own.os),
+        property("TPM", if own.tpm { "yes" } else { "" }, "tpm", own.tpm),
+        property("disks", sizes.iter().map(size).collect::<Vec<_>>().join(", "), "disk_bytes", &sizes),
+        property("CDs", cds.join(", "), "cds", &cds),
+        property("network", network, "interfaces", cards),
+    ]
+}
+
+/// How the cluster treats it.
+fn policy(vm: &Vm) -> Vec<Property> {
+    let (order, timeout) = (&vm.order, vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT));
+    let check = vm.check.as_ref().map(|check| {
+        let then = if check.on_hang == OnHang::Restart { "restarted" } else { "reported" };
+        format!("{}; {then} after {} s without an answer", check.target, check.timeout)
+    });
+    vec![
+        property("prefers", vm.prefer.clone().unwrap_or_default(), "prefer", &vm.prefer),
+        property("starts after", order.after.join(", "), "after", &order.after),
+        property("priority", order.priority.map(|it| it.to_string()).unwrap_or_default(), "priority", order.priority),
+        property("check", check.unwrap_or_default(), "check", &vm.check),
+        property("time to shut down", format!("{timeout} s"), "shutdown_timeout", timeout),
+    ]
+}

@@ -1,0 +1,114 @@
+//! The changes that wait for a guest's restart: where the answers differ from what libvirt runs.
+
+use std::collections::BTreeMap;
+
+use crate::answers::{Answers, Firmware, Os, Vm, VmSource, written};
+use crate::node::Cmd;
+use crate::plan::variables::vm_macs;
+
+/// From libvirt's own files, which move with a guest. Only these parts: the whole may hold the password of a screen.
+const READ: &str = r#"cd /run/libvirt/qemu 2>/dev/null && grep -sHoE -e "<memory unit='KiB'>[0-9]+" -e '<vcpu [^>]*>[0-9]+' \
+	-e "<(mac address|source bridge|clock offset)='[^']*" -e '<(loader|tpm) ' -- *.xml"#;
+
+/// The hardware of a running guest.
+#[derive(Debug, Clone, Default)]
+pub struct Domain {
+    memory_kib: u64,
+    vcpus: u32,
+    has_uefi: bool,
+    has_tpm: bool,
+    has_local_clock: bool,
+    /// Bridge and MAC address.
+    cards: Vec<(String, String)>,
+}
+
+pub(super) fn read() -> Cmd {
+    Cmd::read_sh(READ, [""; 0])
+}
+
+/// The guests in the output of [`read`], by name.
+pub(super) fn parse(text: &str) -> BTreeMap<String, Domain> {
+    let (mut all, mut mac) = (BTreeMap::<String, Domain>::new(), "");
+    for (name, tag) in text.lines().filter_map(|line| line.split_once(".xml:<")) {
+        let domain = all.entry(name.to_owned()).or_default();
+        let value = tag.rsplit(['>', '\'']).next().unwrap_or_default();
+        match tag.split(' ').next().unwrap_or_default() {
+            "memory" => domain.memory_kib = value.parse().unwrap_or(0),
+            "vcpu" => domain.vcpus = value.parse().unwrap_or(0),
+            "loader" => domain.has_uefi = true,
+            "tpm" => domain.has_tpm = true,
+            "clock" => domain.has_local_clock = value == "localtime",
+            "mac" => mac = value,
+            _ => domain.cards.push((value.to_owned(), mac.to_owned())),
+        }
+    }
+    // A file that libvirt was just writing.
+    all.retain(|_, domain| domain.memory_kib > 0 && domain.vcpus > 0);
+    all
+}
+
+/// Each as `memory: 1G, then 2G`.
+pub(super) fn changes(answers: &Answers, vm: &Vm, live: &Domain) -> Vec<String> {
+    let VmSource::Made { memory_mib, vcpus, firmware, definition, interfaces, .. } = &vm.source else {
+        return Vec::new();
+    };
+    let either = |both: [bool; 2], words: [&str; 2]| both.map(|is| words[usize::from(is)].to_owned());
+    let cards = |cards: &[(String, String)]| match cards {
+        [] => "none".to_owned(),
+        _ => cards.iter().map(|(bridge, mac)| format!("{bridge} ({mac})")).collect::<Vec<_>>().join(" and "),
+    };
+    let wanted: Vec<_> = interfaces.iter().map(|card| card.bridge.clone()).zip(vm_macs(answers, vm)).collect();
+    let mut all = vec![
+        ("memory", [live.memory_kib << 10, memory_mib << 20].map(written::size)),
+        ("processors", [live.vcpus, *vcpus].map(|count| count.to_string())),
+        ("network", [cards(&live.cards), cards(&wanted)]),
+    ];
+    // A guest that was taken over may have these without a key that says so.
+    if definition.is_none() {
+        all.extend([
+            ("firmware", either([live.has_uefi, *firmware == Firmware::Uefi], ["bios", "uefi"])),
+            ("TPM", either([live.has_tpm, vm.provisioning.tpm], ["no", "yes"])),
+            ("os", either([live.has_local_clock, vm.provisioning.os == Some(Os::Windows)], ["linux", "windows"])),
+        ]);
+    }
+    let differs = all.into_iter().filter(|(_, [now, then])| now != then);
+    differs.map(|(what, [now, then])| format!("{what}: {now}, then {then}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::answers::{Disk, Image, Interface};
+    use crate::node::{Transport as _, local::Local};
+
+    const RUNNING: &str = "<domstatus state='running' reason='booted' pid='7'>\n<vcpus>\n<vcpu id='0' pid='8'/>\n</vcpus>\n\
+        <domain type='kvm' id='1'>\n<memory unit='KiB'>1048576</memory>\n<currentMemory unit='KiB'>524288</currentMemory>\n\
+        <vcpu placement='static'>1</vcpu>\n<clock offset='utc'/>\n<interface type='bridge'>\n<mac address='52:54:00:00:00:01'/>\n\
+        <source bridge='br0'/>\n</interface>\n<graphics type='vnc' passwd='secret'/>\n</domain>\n</domstatus>\n";
+
+    fn pending(change: impl Fn(&mut Vm)) -> Vec<String> {
+        let folder = tempfile::tempdir().expect("a folder");
+        std::fs::write(folder.path().join("web.xml"), RUNNING).expect("written");
+        let script = READ.replace("/run/libvirt/qemu", &folder.path().to_string_lossy());
+        let text = Local::new().exec(&Cmd::read_sh(&script, [""; 0])).expect("an output").text().to_string();
+        assert!(!text.contains("secret"));
+        let mut vm = Vm::new("web", VmSource::plain(1024, 1, Disk { bytes: 1 << 30, image: Image::Blank }));
+        if let VmSource::Made { interfaces, .. } = &mut vm.source {
+            interfaces.push(Interface { bridge: "br0".to_owned(), mac: Some("52:54:00:00:00:01".to_owned()) });
+        }
+        change(&mut vm);
+        changes(&crate::judge::status::tests::answers(), &vm, &parse(&text)["web"])
+    }
+
+    #[test]
+    fn only_what_differs_from_the_running_guest_waits() {
+        assert_eq!(pending(|vm| vm.prefer = Some("node2".to_owned())), [""; 0]);
+        let other = |vm: &mut Vm| {
+            vm.source = VmSource::plain(1536, 2, vm.disks()[0].clone());
+            vm.provisioning.tpm = true;
+        };
+        let network = "network: br0 (52:54:00:00:00:01), then none";
+        assert_eq!(pending(other), ["memory: 1G, then 1536M", "processors: 1, then 2", network, "TPM: no, then yes"]);
+        assert_eq!(pending(|vm| vm.source = VmSource::Config { path: "/web.xml".to_owned() }), [""; 0]);
+    }
+}

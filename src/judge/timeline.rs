@@ -1,0 +1,213 @@
+//! One timeline from the journals of both nodes: what happened to them and to the VMs, with the cause and length of each outage.
+
+pub mod journal;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use serde::Serialize;
+
+use self::journal::Sign;
+use crate::node::At;
+use crate::node::named::Outputs;
+
+/// Microseconds.
+const SECOND: i64 = 1_000_000;
+/// Both nodes are asked at once, so a smaller difference of their clocks is only that of their answers.
+const SKEW: i64 = 5 * SECOND;
+/// What both nodes note within this time has happened once.
+const ECHO: i64 = 15 * SECOND;
+
+/// Why a guest was off.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Cause {
+    /// The cluster has stopped it: on request, or because it could not move.
+    Stopped,
+    /// It has ended unasked.
+    Crashed,
+    /// It did not answer its check.
+    Hung,
+    /// A move or a monitor has failed.
+    Failure,
+    /// Its node has left the cluster.
+    NodeLost,
+    /// Its node has gone down, and nobody saw when.
+    NodeDown,
+}
+
+/// The time for which a guest was off, without its own boot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Outage {
+    /// Why.
+    pub cause: Cause,
+    /// From when the cluster noticed; with [`Cause::NodeDown`], from the node's last line.
+    pub seconds: u64,
+}
+
+/// Something that has happened.
+#[derive(Debug, Clone, Serialize)]
+pub struct Event {
+    /// By the clock of the first node that answers.
+    pub time: Timestamp,
+    /// For programs, such as `vm-started`.
+    pub kind: &'static str,
+    /// The node that it is about, if it is about one.
+    pub node: Option<String>,
+    /// The same for a VM.
+    pub vm: Option<String>,
+    /// As a sentence.
+    pub text: String,
+    /// The one that a start has ended.
+    pub outage: Option<Outage>,
+}
+
+#[derive(Debug, Default)]
+struct Guest {
+    host: Option<At>,
+    /// What the next stop is for.
+    failing: Option<Cause>,
+    off: Option<(i64, Cause)>,
+}
+
+struct Timeline<'a> {
+    names: [&'a str; 2],
+    guests: BTreeMap<String, Guest>,
+    /// When each node has left the cluster, as long as its guests may still have been running.
+    left: [Option<i64>; 2],
+    events: Vec<Event>,
+}
+
+/// The oldest first. `outputs`: of [`journal::reads`], from each node that answers. `is_vm` tells the VMs from other resources.
+pub fn events(names: [&str; 2], outputs: [Option<&Outputs>; 2], is_vm: impl Fn(&str) -> bool) -> Vec<Event> {
+    let clocks = outputs.map(|outputs| outputs?["now"].line().parse::<i64>().ok());
+    let ahead = clocks[1].zip(clocks[0]).map(|(second, first)| second - first).filter(|it| it.abs() > SKEW);
+    let mut signs = Vec::new();
+    for (at, ahead) in At::BOTH.into_iter().zip([0, ahead.unwrap_or(0)]) {
+        signs.extend(outputs[at].into_iter().flat_map(journal::signs).map(|(time, sign)| (time - ahead, at, sign)));
+    }
+    signs.retain(|(.., sign)| !matches!(sign, Sign::Result { resource, .. } if !is_vm(resource)));
+    signs.sort_by_key(|(time, ..)| *time);
+    let mut timeline = Timeline { names, guests: BTreeMap::new(), left: [None; 2], events: Vec::new() };
+    for (time, at, sign) in signs {
+        timeline.read(time, at, sign);
+    }
+    timeline.events
+}
+
+impl Timeline<'_> {
+    fn read(&mut self, time: i64, at: At, sign: Sign) {
+        let (names, name) = (self.names, self.names[at]);
+        let named = |node: &str| At::BOTH.into_iter().find(|at| names[*at] == node);
+        match sign {
+            Sign::Booted => {
+                self.left[at] = None;
+                self.add(time, "node-booted", Some(at), None, format!("{name} has booted"));
+            }
+            Sign::Ended { is_clean } => {
+                self.lose(at, time, Cause::NodeDown);
+                let (kind, text) = if is_clean {
+                    ("node-shut-down", format!("{name} has shut down"))
+                } else {
+                    ("node-down", format!("the journal of {name} breaks off: it lost power or was reset after this"))
+                };
+                self.add(time, kind, Some(at), None, text);
+            }
+            Sign::Left(node) if named(&node) == Some(at.peer()) => {
+                self.left[at.peer()] = Some(time);
+                self.add(time, "node-left", Some(at.peer()), None, format!("{name} no longer sees {node}"));
+            }
+            Sign::Left(_) => {}
+            Sign::Fenced { victim, failure: Some(why) } => {
+                let text = format!("{victim} could not be fenced, so nothing is taken over: {why}");
+                self.add(time, "fencing-failed", named(&victim), None, text);
+            }
+            Sign::Fenced { victim, failure: None } => {
+                if let Some(lost) = named(&victim) {
+                    let since = self.left[lost].take().unwrap_or(time);
+                    self.lose(lost, since, Cause::NodeLost);
+                }
+                self.add(time, "node-fenced", named(&victim), None, format!("{victim} was fenced"));
+            }
+            Sign::Hung(vm) => {
+                self.guests.entry(vm.clone()).or_default().off = Some((time, Cause::Hung));
+                let text = format!("{vm} does not answer its check on {name}, so its power is cut");
+                self.add(time, "vm-hung", Some(at), Some(vm), text);
+            }
+            Sign::Run { host, command } => self.add(time, "run", None, None, format!("run on {host}: {command}")),
+            Sign::Result { operation, resource, failure } => self.result(time, at, &operation, resource, failure),
+        }
+    }
+
+    /// The guests of a node are off. The peer knows better when than the node's own last line.
+    fn lose(&mut self, at: At, time: i64, cause: Cause) {
+        for guest in self.guests.values_mut().filter(|guest| guest.host == Some(at)) {
+            if guest.off.is_none_or(|(_, known)| known == Cause::NodeDown && cause == Cause::NodeLost) {
+                guest.off = Some((time, cause));
+            }
+        }
+    }
+
+    fn result(&mut self, time: i64, at: At, operation: &str, vm: String, failure: Option<String>) {
+        let (name, peer) = (self.names[at], self.names[at.peer()]);
+        let guest = self.guests.entry(vm.clone()).or_default();
+        let (kind, text) = match (operation, failure) {
+            ("start", None) => {
+                let outage =
+                    guest.off.map(|(since, cause)| Outage { cause, seconds: ((time - since) / SECOND).unsigned_abs() });
+                *guest = Guest { host: Some(at), ..Guest::default() };
+                self.add(time, "vm-started", Some(at), Some(vm.clone()), format!("{vm} was started on {name}"));
+                if let Some(event) = self.events.last_mut() {
+                    event.outage = outage;
+                }
+                return;
+            }
+            // The source's result comes first, and either node may have lost its line.
+            ("migrate_to" | "migrate_from", None) => {
+                let target = if operation == "migrate_to" { at.peer() } else { at };
+                if guest.host.replace(target) != Some(target) {
+                    guest.off = None;
+                    let text = format!("{vm} has moved to {} while it ran", self.names[target]);
+                    self.add(time, "vm-moved", Some(target), Some(vm), text);
+                }
+                return;
+            }
+            // After a move or a failure, the cluster also stops what no longer runs.
+            ("stop", None) if guest.off.is_some() || guest.host == Some(at.peer()) => return,
+            ("stop", None) => {
+                guest.off = Some((time, guest.failing.take().unwrap_or(Cause::Stopped)));
+                ("vm-stopped", format!("{vm} was stopped on {name}"))
+            }
+            ("monitor", Some(why)) if why.to_lowercase().starts_with("not running") => {
+                if guest.off.is_some() {
+                    return;
+                }
+                guest.off = Some((time, Cause::Crashed));
+                ("vm-crashed", format!("{vm} has crashed or powered itself off on {name}"))
+            }
+            (_, Some(why)) => {
+                guest.failing = Some(Cause::Failure);
+                let what = match operation {
+                    "migrate_to" => format!("the move of {vm} to {peer}"),
+                    "migrate_from" => format!("the move of {vm} to {name}"),
+                    _ => format!("the {operation} of {vm} on {name}"),
+                };
+                ("vm-failed", format!("{what} has failed: {why}"))
+            }
+            (_, None) => return,
+        };
+        self.add(time, kind, Some(at), Some(vm), text);
+    }
+
+    fn add(&mut self, micros: i64, kind: &'static str, at: Option<At>, vm: Option<String>, text: String) {
+        let mut recent = self.events.iter().rev().take_while(|event| micros - event.time.as_microsecond() < ECHO);
+        if vm.is_none() && recent.any(|event| event.text == text) {
+            return;
+        }
+        let (time, node) =
+            (Timestamp::from_microsecond(micros).unwrap_or_default(), at.map(|at| self.names[at].to_owned()));
+        self.events.push(Event { time, kind, node, vm, text, outage: None });
+    }
+}

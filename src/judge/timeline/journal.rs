@@ -1,0 +1,101 @@
+//! What a node's journal says about its boots, the cluster and the VMs.
+
+use serde::Deserialize;
+
+use crate::node::Cmd;
+use crate::node::named::{Outputs, Reads};
+
+/// The most lines that are read from a node: the latest.
+const MOST_LINES: &str = "20000";
+const WANTED: &str = "^Result of (start|stop|migrate_to|migrate_from) operation|^Result of monitor operation .*: (?!ok|OK|Cancelled)|\
+    ^Node .* state is now lost|^Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped";
+/// A boot whose journal ends this many microseconds after `Journal stopped`, or sooner, was shut down.
+const LAST_WORDS: i64 = 10_000_000;
+
+/// Something that a node has noted.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Sign {
+    /// Its last line before it booted again.
+    Ended {
+        is_clean: bool,
+    },
+    Booted,
+    /// Of an operation on a resource of this node. `failure`: what Pacemaker says, unless it went well.
+    Result {
+        operation: String,
+        resource: String,
+        failure: Option<String>,
+    },
+    /// The named node has left the cluster.
+    Left(String),
+    Fenced {
+        victim: String,
+        failure: Option<String>,
+    },
+    /// The guest check cuts the power of this VM.
+    Hung(String),
+    /// A command of hapair has locked the node.
+    Run {
+        host: String,
+        command: String,
+    },
+}
+
+#[derive(Deserialize)]
+struct Line {
+    #[serde(rename = "__REALTIME_TIMESTAMP")]
+    time: String,
+    #[serde(rename = "MESSAGE")]
+    message: String,
+}
+
+#[derive(Deserialize)]
+struct Boot {
+    first_entry: i64,
+    last_entry: i64,
+}
+
+/// The whole journal is read, since the cause of a start may be much older than the start.
+pub fn reads() -> Reads {
+    let sources = ["pacemaker-controld", "hapair", "systemd-journald"].into_iter().flat_map(|name| ["-t", name]);
+    let lines = ["journalctl", "-q", "-o", "json", "--output-fields=MESSAGE", "-n", MOST_LINES, "--grep", WANTED];
+    vec![
+        ("now", Cmd::read(["date", "+%s%6N"])),
+        ("boots", Cmd::read(["journalctl", "-q", "--list-boots", "-o", "json"])),
+        ("lines", Cmd::read(lines.into_iter().chain(sources))),
+    ]
+}
+
+/// With their times in microseconds, by the node's clock.
+pub(super) fn signs(outputs: &Outputs) -> Vec<(i64, Sign)> {
+    let text = outputs["lines"].text();
+    let lines = text.lines().filter_map(|line| serde_json::from_str::<Line>(line).ok());
+    let lines: Vec<(i64, String)> = lines.filter_map(|line| Some((line.time.parse().ok()?, line.message))).collect();
+    let stops: Vec<i64> = lines.iter().filter(|(_, text)| text == "Journal stopped").map(|(time, _)| *time).collect();
+    let mut all: Vec<_> = lines.iter().filter_map(|(time, text)| Some((*time, sign(text)?))).collect();
+    let boots: Vec<Boot> = serde_json::from_slice(&outputs["boots"].stdout).unwrap_or_default();
+    for (earlier, later) in boots.iter().zip(boots.iter().skip(1)) {
+        let is_clean = stops.iter().any(|stop| (0..LAST_WORDS).contains(&(earlier.last_entry - stop)));
+        all.extend([(earlier.last_entry, Sign::Ended { is_clean }), (later.first_entry, Sign::Booted)]);
+    }
+    all
+}
+
+fn sign(message: &str) -> Option<Sign> {
+    let message = message.split(" | ").next()?.trim();
+    let (head, tail) = message.split_once(": ").unwrap_or((message, ""));
+    let failure = (!tail.eq_ignore_ascii_case("ok")).then(|| tail.to_owned());
+    Some(match head.split(' ').collect::<Vec<_>>()[..] {
+        ["Result", "of", operation, "operation", "for", resource, ..] => {
+            Sign::Result { operation: operation.to_owned(), resource: resource.to_owned(), failure }
+        }
+        ["Node", node, "state", "is", "now", "lost"] => Sign::Left(node.to_owned()),
+        ["Peer", victim, "was", "terminated", ..] => Sign::Fenced { victim: victim.to_owned(), failure: None },
+        ["Peer", victim, "was", "not", ..] => Sign::Fenced { victim: victim.to_owned(), failure },
+        [vm, "has", "not", "answered", ..] => Sign::Hung(vm.to_owned()),
+        ["process", _, "on", host, ..] => {
+            Sign::Run { host: host.trim_end_matches(',').to_owned(), command: tail.to_owned() }
+        }
+        _ => return None,
+    })
+}

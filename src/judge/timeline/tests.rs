@@ -1,0 +1,88 @@
+//! Journals with the lines of Pacemaker, and the outages that follow from them.
+
+use serde_json::json;
+
+use super::*;
+use crate::node::Output;
+
+/// A node's answer. All times are seconds; `now` is its clock.
+fn journal(now: i64, boots: &[(i64, i64)], lines: &[(i64, &str)]) -> Outputs {
+    let boot = |(first, last): &(i64, i64)| json!({"first_entry": first * SECOND, "last_entry": last * SECOND});
+    let line = |(time, text): &(i64, &str)| {
+        let text = match text.split_once(' ') {
+            Some((operation @ ("start" | "stop" | "monitor" | "migrate_to" | "migrate_from"), result)) => {
+                format!("Result of {operation} operation for web on here: {result} ")
+            }
+            _ => (*text).to_owned(),
+        };
+        json!({"__REALTIME_TIMESTAMP": (time * SECOND).to_string(), "MESSAGE": text}).to_string()
+    };
+    let lines = lines.iter().map(line).chain([r#"{"MESSAGE":[27,91]}"#.to_owned()]).collect::<Vec<_>>().join("\n");
+    let texts = [
+        ("now", json!(now * SECOND).to_string()),
+        ("boots", json!(boots.iter().map(boot).collect::<Vec<_>>()).to_string()),
+        ("lines", lines),
+    ];
+    texts.into_iter().map(|(name, text)| (name, Output { stdout: text.into(), ..Output::default() })).collect()
+}
+
+/// The kinds, with each outage behind its start.
+fn told(first: &Outputs, second: Option<&Outputs>) -> String {
+    let word = |event: &Event| match event.outage {
+        Some(Outage { cause, seconds }) => format!("{}({cause:?} {seconds})", event.kind),
+        None => event.kind.to_owned(),
+    };
+    events(["a", "b"], [Some(first), second], |id| id == "web").iter().map(word).collect::<Vec<_>>().join(" ")
+}
+
+const FENCED: &str = "Peer b was terminated (reboot) by a on behalf of pacemaker-controld.812: OK ";
+
+#[test]
+fn a_takeover_counts_from_the_loss_also_if_the_clocks_differ_or_the_victim_is_still_away() {
+    let lines =
+        [(20, "migrate_to ok"), (22, "stop ok"), (100, "Node b state is now lost "), (110, FENCED), (130, "start OK")];
+    let survivor = journal(1000, &[], &lines);
+    let victim = journal(4600, &[(3600, 3650), (3740, 4600)], &[(3621, "migrate_from ok")]);
+    assert_eq!(
+        told(&survivor, Some(&victim)),
+        "vm-moved node-down node-left node-fenced vm-started(NodeLost 30) node-booted"
+    );
+    assert_eq!(told(&survivor, None), "vm-moved node-left node-fenced vm-started(NodeLost 30)");
+}
+
+#[test]
+fn the_winner_of_a_split_has_no_outage() {
+    let lines =
+        [(10, "start ok"), (100, "Node b state is now lost"), (110, FENCED), (500, "stop ok"), (560, "start ok")];
+    let loser = journal(1000, &[], &[(101, "Node a state is now lost")]);
+    assert_eq!(
+        told(&journal(1000, &[], &lines), Some(&loser)),
+        "vm-started node-left node-left node-fenced vm-stopped vm-started(Stopped 60)"
+    );
+}
+
+#[test]
+fn each_restart_on_one_node_has_its_cause() {
+    let hung = "web has not answered for 300 s (agent): cutting its power";
+    for (lines, expected) in [
+        (&[(50, "monitor not running"), (52, "stop ok")][..], "vm-crashed vm-started(Crashed 10)"),
+        (&[(45, hung), (50, "monitor not running"), (52, "stop ok")], "vm-hung vm-started(Hung 15)"),
+        (&[(30, "migrate_to error (no route)"), (52, "stop ok")], "vm-failed vm-stopped vm-started(Failure 8)"),
+        (&[(20, "stop ok"), (30, "start error"), (31, "stop ok")], "vm-stopped vm-failed vm-started(Stopped 40)"),
+    ] {
+        let all = [&[(10, "start ok")], lines, &[(60, "start ok")]].concat();
+        assert_eq!(told(&journal(1000, &[], &all), None), format!("vm-started {expected}"));
+    }
+}
+
+#[test]
+fn a_power_cut_of_both_is_told_from_a_shutdown_and_a_run_is_told_once() {
+    let run = (5, "process 7 on desk, since 2026-01-01T10:00:00Z: hapair install");
+    let other = (12, "Result of start operation for fence-b on a: ok");
+    let first = journal(1000, &[(0, 40), (200, 1000)], &[run, (10, "start ok"), other, (260, "start ok")]);
+    let second = journal(1000, &[(0, 30), (210, 1000)], &[run, (29, "Journal stopped")]);
+    assert_eq!(
+        told(&first, Some(&second)),
+        "run vm-started node-shut-down node-down node-booted node-booted vm-started(NodeDown 220)"
+    );
+}

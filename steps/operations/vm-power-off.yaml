@@ -1,0 +1,24 @@
+usage: hapair vm stop VM --force
+title: "Cut the power of {{ vm }}"
+why: |
+  For a guest that hangs. It is not asked to shut down, so what it has not synced is lost. It stays off until you start
+  it, and does not count as crashed.
+refused:
+  - a pool is full, because the stop would hang and the node would be fenced
+  - the VM's node can't be reached, or is lost and has not been fenced yet
+  - the cluster does not manage the VM, as in maintenance mode
+example: { limit: 900 }
+actions:
+  - on: "{{ cluster_node }}"
+    script:
+      title: "tell the cluster to keep {{ vm }} off"
+      files: [keep_off.sh]
+      args: ["{{ vm }}"]
+  - on: "{{ host }}"
+    if: host
+    script:
+      title: "cut the power of {{ vm }}"
+      files: [power_off.sh]
+      args: ["{{ vm }}", "{{ kvm }}"]
+      wait: "60"
+  - include: vm-stop
