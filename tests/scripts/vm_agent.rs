@@ -26,9 +26,11 @@ net-options*=yes*) : >"$both/two" ;;
 adjust-with-progress* | net-options*=no*) [ "$role$other" != PrimaryPrimary ] || exit 10; rm -f "$both/two" "$own/refused" ;;
 esac
 [ ! -e "$peer/refused" ] || exit 0
-echo "$role" >"$own/role"
-echo " 1: cs:Connected ro:$role/$other ds:UpToDate/UpToDate C r-----" >"$own/drbd"
-echo " 1: cs:Connected ro:$other/$role ds:UpToDate/UpToDate C r-----" >"$peer/drbd"
+# A monitor repairs in the background, while the test reads these.
+put() { echo "$2" >"$1.$$" && mv "$1.$$" "$1"; }
+put "$own/role" "$role"
+put "$own/drbd" " 1: cs:Connected ro:$role/$other ds:UpToDate/UpToDate C r-----"
+put "$peer/drbd" " 1: cs:Connected ro:$other/$role ds:UpToDate/UpToDate C r-----"
 "#;
 
 /// The same order on the other node, unless that does not take a VM.
