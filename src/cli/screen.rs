@@ -44,7 +44,8 @@ fn commands(cli: &Command, short: bool) -> String {
             let _ = writeln!(text, "{group:13} {:9} {}", command.get_name(), about(command));
         }
     }
-    for (index, (command, what)) in EXAMPLES.iter().enumerate() {
+    // The line about usage has said the first one already.
+    for (index, (command, what)) in EXAMPLES.iter().skip(usize::from(short)).enumerate() {
         let _ = writeln!(text, "{:13} {command:36}  {what}", if index == 0 { "Examples" } else { "" });
     }
     let _ = writeln!(text, "{:13} {:36}  options of a command", "", "hapair COMMAND --help");

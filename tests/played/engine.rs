@@ -41,7 +41,8 @@ impl World {
             }
             ["cibadmin", "-Q", ..] => {
                 let objects: String = self.files.lock().unwrap().iter().cloned().collect();
-                Ok(says(format!("<configuration>{}</configuration>", objects.replace("</resources><resources>", ""))))
+                let objects = objects.replace("<resources>", "").replace("</resources>", "");
+                Ok(says(format!("<configuration><resources>{objects}</resources></configuration>")))
             }
             ["touch", ..] | ["cibadmin", "-M", ..] => {
                 let path = if words[0] == "touch" { words[1].into() } else { String::from_utf8_lossy(&cmd.stdin) };

@@ -90,7 +90,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         std::fs::write(folder.path().join("web.xml"), RUNNING).expect("written");
         let script = READ.replace("/run/libvirt/qemu", &folder.path().to_string_lossy());
-        let text = Local::new().exec(&Cmd::read_sh(&script, [""; 0])).expect("an output").text().to_string();
+        let text = Local::new().exec(&Cmd::read_sh(&script, [""; 0])).expect("an output").text();
         assert!(!text.contains("secret"));
         let mut vm = Vm::new("web", VmSource::plain(1024, 1, Disk { bytes: 1 << 30, image: Image::Blank }));
         if let VmSource::Made { interfaces, .. } = &mut vm.source {
