@@ -28,6 +28,8 @@ use crate::plan::step::{Catalog, Step};
 use crate::plan::template::{Templates, Variables};
 use crate::plan::variables::Source;
 
+const ONLY_WITH: &str = "only with";
+
 /// What an install does, in order.
 #[derive(Debug, Clone)]
 pub struct Plan {
@@ -46,6 +48,13 @@ pub struct PlannedStep {
     pub skipped: Option<String>,
     /// In order.
     pub actions: Vec<PlannedAction>,
+}
+
+impl PlannedStep {
+    /// Whether it is skipped because the answers have chosen otherwise, so that a list for people can leave it out.
+    pub fn is_for_other_pairs(&self) -> bool {
+        self.skipped.as_ref().is_some_and(|why| why.starts_with(ONLY_WITH))
+    }
 }
 
 /// An action, rendered for each node.
@@ -191,10 +200,10 @@ fn reason(step: &Step, choices: &Choices) -> String {
         return "not rehearsed by this engine: it has no hypervisor".to_owned();
     }
     if let Some(section) = ["networks", "alerts", "backup"].into_iter().find(|key| step.when.contains_key(*key)) {
-        return format!("only with `{section}` in the answers");
+        return format!("{ONLY_WITH} `{section}` in the answers");
     }
     let wanted: Vec<String> = step.when.iter().map(|(key, any)| format!("{key}: {}", any.0.join(" or "))).collect();
-    format!("only with {}", wanted.join(", "))
+    format!("{ONLY_WITH} {}", wanted.join(", "))
 }
 
 /// What actions are rendered with: the values of the pair, and those for which an action can be repeated.

@@ -328,7 +328,7 @@ fn started(setup: &Setup, parts: &[Part]) -> Event {
         cluster: setup.answers.cluster.clone(),
         command: "drill".to_owned(),
         nodes: setup.names(),
-        steps: parts.iter().map(|part| StepName { id: part.id().to_owned(), title: part.title().to_owned() }).collect(),
+        steps: parts.iter().map(|part| StepName::new(part.id(), part.title())).collect(),
         plan: String::new(),
     }
 }

@@ -16,6 +16,16 @@ pub struct StepName {
     pub id: String,
     /// Title, a sentence without a full stop.
     pub title: String,
+    /// The progress list leaves it out; the journal and JSON don't.
+    #[serde(skip)]
+    pub is_for_other_pairs: bool,
+}
+
+impl StepName {
+    /// Of a step that is listed.
+    pub fn new(id: impl Into<String>, title: impl Into<String>) -> Self {
+        Self { id: id.into(), title: title.into(), is_for_other_pairs: false }
+    }
 }
 
 /// Something that happened, or is about to.

@@ -238,7 +238,12 @@ impl Setup {
             cluster: self.answers.cluster.clone(),
             command: command.to_owned(),
             nodes: self.names(),
-            steps: steps.map(|step| StepName { id: step.step.id.clone(), title: step.step.title.clone() }).collect(),
+            steps: steps
+                .map(|step| StepName {
+                    is_for_other_pairs: step.is_for_other_pairs(),
+                    ..StepName::new(&step.step.id, &step.step.title)
+                })
+                .collect(),
             plan: plan.hash.clone(),
         }
     }

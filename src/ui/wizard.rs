@@ -10,6 +10,7 @@ mod cloud;
 mod disks;
 pub mod draft;
 mod fencing;
+mod hints;
 mod hosts;
 mod keys;
 pub mod machines;
@@ -88,20 +89,20 @@ impl Known<'_> {
         self.draft.get(&format!("nodes[{n}].name")).unwrap_or_else(|| format!("node{}", n + 1))
     }
 
-    /// Why something is asked: the first sentence of the step's reason, and a long text with the key, the step and its warnings.
+    /// Why something is asked: the key's hint, and a long text with the key, the step and its warnings.
     fn step(&self, id: &str, field: &str) -> (String, String) {
         let doc = fields::find(field).map(|field| field.doc).unwrap_or_default();
+        let hint = hints::of(field).unwrap_or(doc).to_owned();
         let Some(step) = self.catalog.steps.iter().find(|step| step.id == id) else {
-            return (doc.to_owned(), doc.to_owned());
+            return (hint, doc.to_owned());
         };
         let why = step.why.split_whitespace().collect::<Vec<_>>().join(" ");
-        let first = why.find(". ").map_or(why.as_str(), |end| &why[..=end]).to_owned();
         let mut more = format!("`{field}` in the answers file: {doc}\n\n{}: {why}", step.title);
         for warning in &step.warnings {
             more.push_str(&format!("\n\nWarning: {}", warning.split_whitespace().collect::<Vec<_>>().join(" ")));
         }
         more.push_str(&format!("\n\n`hapair explain {id}` describes this step in detail."));
-        (first, more)
+        (hint, more)
     }
 }
 

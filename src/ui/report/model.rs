@@ -96,6 +96,9 @@ pub(super) struct Model {
     /// Between the first and the last event of a run.
     pub(super) active: bool,
     pub(super) steps: Vec<Step>,
+    /// The ids of the steps for other pairs, and how many of them the run has passed.
+    unlisted: Vec<String>,
+    passed: usize,
     pub(super) running: Option<usize>,
     pub(super) lanes: Vec<Lane>,
     pub(super) both: Lane,
@@ -122,7 +125,11 @@ impl Model {
                 *self = Model { now, begun: now, active: true, ..Model::default() };
                 self.lanes = nodes.iter().map(|node| Lane::new(node)).collect();
                 for name in steps {
-                    self.add(&name.id, &name.title);
+                    if name.is_for_other_pairs {
+                        self.unlisted.push(name.id.clone());
+                    } else {
+                        self.add(&name.id, &name.title);
+                    }
                 }
                 let [first, second] = nodes;
                 let heading = format!("hapair {version}, {command}: cluster {cluster}, nodes {first} and {second}");
@@ -138,11 +145,12 @@ impl Model {
                 let index = self.find(step, title);
                 let entry = &mut self.steps[index];
                 entry.title.clone_from(title);
-                (entry.number, entry.takes) = (*number, takes.clone());
+                (entry.number, entry.takes) = (number.saturating_sub(self.passed), takes.clone());
                 (entry.mark, entry.since) = (Mark::Running, now);
                 self.running = Some(index);
                 return said;
             }
+            Event::StepSkipped { step, .. } if self.unlisted.contains(step) => self.passed += 1,
             Event::StepSkipped { step, why } => {
                 let index = self.find(step, step);
                 self.steps[index].mark = Mark::Skipped;
@@ -348,4 +356,28 @@ impl Model {
         });
         number - 1
     }
+}
+
+#[test]
+fn a_step_for_other_pairs_gets_neither_a_line_nor_a_number() {
+    use crate::run::event::StepName;
+    let text = str::to_owned;
+    let steps =
+        vec![StepName { is_for_other_pairs: true, ..StepName::new("xen-boot", "Xen") }, StepName::new("vms", "VMs")];
+    let nodes = ["a", "b"].map(text);
+    let events = [
+        Event::RunStarted {
+            version: text("1"),
+            cluster: text("c"),
+            command: text("install"),
+            nodes,
+            steps,
+            plan: text(""),
+        },
+        Event::StepSkipped { step: text("xen-boot"), why: text("only with hypervisor: xen") },
+        Event::StepStarted { step: text("vms"), title: text("VMs"), number: 2, of: 2, takes: None },
+    ];
+    let mut model = Model::default();
+    assert_eq!(events.map(|event| model.apply(&event, Duration::ZERO).len()), [1, 0, 0]);
+    assert_eq!(model.steps.iter().map(|step| (step.number, &step.id[..])).collect::<Vec<_>>(), [(1, "vms")]);
 }

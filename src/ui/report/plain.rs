@@ -153,7 +153,7 @@ mod tests {
                 cluster: text("web"),
                 command: text("install"),
                 nodes: [text("alpha1"), text("beta")],
-                steps: vec![StepName { id: drbd(), title: text("The first synchronisation") }],
+                steps: vec![StepName::new(drbd(), "The first synchronisation")],
                 plan: text("0123456789abcdef"),
             },
             Event::NodeReached { node: text("beta"), summary: text("Debian 12") },

@@ -181,7 +181,7 @@ mod tests {
                 cluster: "web".to_owned(),
                 command: "install".to_owned(),
                 nodes: ["node1".to_owned(), "node2".to_owned()],
-                steps: vec![StepName { id: step(), title: "Names".to_owned() }],
+                steps: vec![StepName::new(step(), "Names")],
                 plan: String::new(),
             },
             Event::StepStarted { step: step(), title: "Names".to_owned(), number: 1, of: 1, takes: None },

@@ -34,10 +34,7 @@ pub(super) fn existing(typed: &str) -> Result<String, String> {
 pub(super) fn login(known: &Known<'_>, n: usize, name: &str) -> Option<Question> {
     let draft = known.draft;
     let of = |key: &str| format!("vms[{n}].cloud_init.{key}");
-    let why = |key: &str| {
-        let (_, more) = known.step("vms", &format!("vms[].{key}"));
-        (crate::answers::fields::find(&format!("vms[].{key}")).map_or("", |field| field.doc).to_owned(), more)
-    };
+    let why = |key: &str| known.step("vms", &format!("vms[].{key}"));
     let (sum, unchecked) = (format!("vms[{n}].sha256"), format!("@sha256:{n}"));
     if draft.get(&format!("vms[{n}].from")).is_some_and(|from| value::is_url(&from))
         && !draft.has(&sum)

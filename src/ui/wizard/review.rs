@@ -84,7 +84,7 @@ impl Review {
         lines.extend(picture(&self.sides(setup), &wires(setup, &self.survey.facts), width, style));
         lines.extend(heading("What will be done", style));
         let mut first = 0;
-        for (number, step) in self.plan.steps.iter().enumerate() {
+        for (number, step) in self.plan.steps.iter().filter(|step| !step.is_for_other_pairs()).enumerate() {
             lines.extend(self.step(number + 1, step, first, width, style));
             first += step.actions.len();
         }
@@ -337,7 +337,9 @@ mod tests {
             assert!(text.contains(seen), "{seen}:\n{text}");
         }
         let mut timed = 0;
-        for (number, step) in review.plan.steps.iter().enumerate() {
+        let (others, own): (Vec<_>, Vec<_>) = review.plan.steps.iter().partition(|step| step.is_for_other_pairs());
+        assert!(!others.is_empty() && !others.iter().any(|step| text.contains(&step.step.title)), "{text}");
+        for (number, step) in own.into_iter().enumerate() {
             let title = format!("{:>2}  {}", number + 1, step.step.title);
             let (_, rest) = text.split_once(&title).unwrap_or_else(|| panic!("{title}:\n{text}"));
             if step.skipped.is_none() && rest.lines().nth(1).map(str::trim) != Some("nothing to do") {

@@ -35,7 +35,7 @@ impl Run {
                 command: "install".to_owned(),
                 nodes: ["node1".to_owned(), "node2".to_owned()],
                 steps: (1..=steps)
-                    .map(|number| StepName { id: format!("step-{number}"), title: format!("Step number {number}") })
+                    .map(|number| StepName::new(format!("step-{number}"), format!("Step number {number}")))
                     .collect(),
                 plan: "0123".to_owned(),
             },

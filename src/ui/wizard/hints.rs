@@ -1,0 +1,51 @@
+//! The sentence below each question, by the key that it sets.
+
+const HINTS: &[(&str, &str)] = &[
+    ("cluster", "It appears in alerts and backups, and you type it to confirm what destroys data."),
+    (
+        "hypervisor.kind",
+        "It runs the VMs, and can't be changed later. KVM needs no reboot; Xen needs one of each machine.",
+    ),
+    ("nodes[].name", "It becomes the machine's host name, and its name in the cluster and in DRBD."),
+    ("nodes[].address", "Every write of a VM and every live migration goes through this link; a direct cable is best."),
+    ("nodes[].second_address", "With a second link, one broken cable does not get a machine switched off."),
+    ("nodes[].device", "It holds this machine's copy of all the VMs' disks, and nothing else."),
+    ("nodes[].erase", "hapair overwrites a device that holds something only if you name it once more."),
+    ("storage.create", "The new partition has the same size on both machines; what you leave stays free."),
+    ("networks", "A bridge connects the VMs to your network, whichever machine they run on."),
+    ("networks[].vlan", "The switch has to deliver this VLAN tagged to both machines."),
+    ("fencing.method", "A machine that stops answering must be off for certain before the other one starts its VMs."),
+    ("fencing.<node>.address", "The other machine has to reach this address, also when their own link is down."),
+    ("fencing.<node>.user", "This user needs the right to switch the power."),
+    ("fencing.<node>.password", "The cluster keeps it on both machines; hapair shows it in no output."),
+    ("fencing.devices", "A small disk that both machines reach, through which one tells the other to reset itself."),
+    ("fencing.agent", "The program of the package fence-agents that switches your device, such as a power strip."),
+    ("fencing.<node>.<parameter>", "What the agent needs to switch this one machine, as its manual page names it."),
+    ("fencing.accept_unsafe", "A machine that hangs can't be switched off over SSH, so this is for trying things out."),
+    ("witness.ssh", "Its vote decides which machine goes on when the two lose each other. It runs no VM."),
+    ("witness.address", "Both machines must reach it there, by another way than their own link."),
+    ("vms", "You can add VMs at any time later, with `hapair vm add`."),
+    ("vms[].name", "You name the VM by it in every command; it can't be changed later."),
+    ("vms[].image", "This is what its disk holds at its first start."),
+    ("vms[].from", "It is copied to the VM's disk, and is not changed itself."),
+    ("vms[].iso", "It is copied to both machines, and stays in the drive until you eject it."),
+    ("vms[].config", "hapair uses it as it is, and creates no disk for it."),
+    ("vms[].memory", "Each machine needs enough memory for all VMs, since it may have to run them alone."),
+    ("vms[].vcpus", "You can change this later; it takes a restart of the VM."),
+    ("vms[].disk", "Both machines keep a copy of it. It can grow later, but never shrink."),
+    ("vms[].bridge", "Without a bridge, the VM has no network card."),
+    ("vms[].prefer", "The VM runs there whenever it can, and on the other machine meanwhile."),
+];
+
+/// `None` where the description of the key says enough.
+pub(super) fn of(key: &str) -> Option<&'static str> {
+    HINTS.iter().find(|(known, _)| *known == key).map(|(_, hint)| *hint)
+}
+
+#[test]
+fn each_hint_belongs_to_a_key_and_to_no_other() {
+    for (key, hint) in HINTS {
+        assert!(crate::answers::fields::find(key).is_some(), "{key}");
+        assert_eq!(HINTS.iter().filter(|(other, text)| other == key || text == hint).count(), 1, "{key}");
+    }
+}
