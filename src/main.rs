@@ -146,6 +146,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             if matches!(order, cli::vm::Order::List) {
                 // It gets the VMs from the cluster, in its one round trip.
                 may_ignore_live(&ignore, &checks)?;
+                let places = GlobalOptions { read_ahead: command::vm::list::reads(None), ..places };
                 return command::vm::list::run(&as_it_is(&source, places)?, args.format).map(|()| exit::DONE);
             }
             let setup = load_live(&source, places, ignore, &checks)?;

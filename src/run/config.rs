@@ -60,6 +60,8 @@ pub struct Config {
     pub notes: Vec<String>,
     /// The options with which another command finds the pair in the same way.
     pub options: Vec<String>,
+    /// What each node has answered to [`crate::run::setup::GlobalOptions::read_ahead`], if it was asked.
+    pub read_ahead: [Option<crate::node::named::Outputs>; 2],
     /// What the file lacks.
     pub(super) stale: Option<Arc<Stale>>,
     /// In place of the answers' own, which are those of some other machine.

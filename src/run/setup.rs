@@ -61,6 +61,9 @@ pub struct GlobalOptions {
     /// The two nodes are throw-away machines of a rehearsal, and this is what runs their VMs; any other node is refused
     #[arg(long, global = true, hide = true, env = "HAPAIR_LAB", value_name = "HYPERVISOR")]
     pub lab: Option<LabProfile>,
+    /// Reads that go to the nodes of `--host` together with the request for the configuration, to save a round trip.
+    #[arg(skip)]
+    pub read_ahead: crate::node::named::Reads,
 }
 
 impl GlobalOptions {

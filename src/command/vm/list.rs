@@ -9,6 +9,7 @@ use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::command::steps::columns;
 use crate::command::{print, print_json, say};
 use crate::judge::status::vm;
+use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Lost, Output, Pair};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::health::cluster_view;
@@ -67,7 +68,7 @@ pub(super) struct Snapshot<'a> {
 /// # Errors
 /// The cluster does not answer (4); neither node does, or one has the wrong host key or refuses the login (5).
 pub fn run(setup: &Setup, format: Format) -> Result<()> {
-    let listing = query(&setup.answers, &setup.connect_what_answers()?)?;
+    let listing = query_rest(&setup.answers, &setup.connect_what_answers()?, &setup.config()?.read_ahead)?;
     if format == Format::Json {
         return print_json(&format!("{}\n", serde_json::to_string_pretty(&listing)?));
     }
@@ -100,15 +101,26 @@ fn addresses(reported: &str, vm: &str) -> Vec<IpAddr> {
 /// # Errors
 /// As [`run`].
 pub fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failure> {
+    query_rest(answers, pair, &[None, None])
+}
+
+/// What the list needs from a node; without answers, from any kind of pair.
+pub fn reads(answers: Option<&Answers>) -> Reads {
     let mut reads = vec![("cluster", Cmd::read(CRM_MON))];
-    if answers.storage.layout == Layout::DrbdPerVm {
+    if answers.is_none_or(|it| it.storage.layout == Layout::DrbdPerVm) {
         reads.push(("volumes", Cmd::read(["lvs", "--noheadings", "-o", "lv_name", GROUP])));
     }
-    if answers.hypervisor.kind == HypervisorKind::Kvm {
+    if answers.is_none_or(|it| it.hypervisor.kind == HypervisorKind::Kvm) {
         reads.push(("addresses", Cmd::read_sh(include_str!("addresses.sh"), [""; 0])));
     }
+    reads
+}
+
+/// Asks the nodes that have not answered yet.
+fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2]) -> Result<Listing<'a>, Failure> {
+    let ask = |at: At| ahead[at].clone().map_or_else(|| pair.at(at).read_named(reads(Some(answers))), Ok);
     let (mut views, mut pools, mut down, mut reported) = (Vec::new(), Vec::new(), Vec::new(), String::new());
-    for (node, reply) in answers.names().into_iter().zip(At::both(|at| pair.at(at).read_named(reads.clone()))) {
+    for (node, reply) in answers.names().into_iter().zip(At::both(ask)) {
         match &reply {
             Ok(outputs) => {
                 views.push(cluster_view(&outputs["cluster"]));

@@ -10,7 +10,8 @@ use super::{GlobalOptions, Setup};
 use crate::answers::load::net;
 use crate::answers::{Answers, Reach};
 use crate::exit::WrongUsage;
-use crate::node::{At, Cmd, Lost, Output, Transport, host_key};
+use crate::node::named::Outputs;
+use crate::node::{At, Cmd, Lost, Transport, host_key};
 use crate::run::config::revision::Revision;
 use crate::run::config::store::{FOLDER, Replica};
 use crate::run::failure::{Failure, refused, unreachable};
@@ -26,7 +27,7 @@ const NO_CLUSTER: &str = ".hosts";
 pub(super) struct Fetched {
     pub(super) head: Revision,
     replies: Vec<Reply>,
-    /// From the login that the peer of the one `--host` had the last time. Only its connection is used.
+    /// From the login that the peer of the one `--host` had the last time. Its configuration is not used.
     early: Option<Reply>,
 }
 
@@ -34,7 +35,8 @@ struct Reply {
     reach: Reach,
     attempt: Attempt,
     replica: Replica,
-    peer_keys: String,
+    /// Of [`GlobalOptions::read_ahead`].
+    ahead: Option<Outputs>,
 }
 
 impl Fetched {
@@ -105,9 +107,9 @@ impl Fetched {
         Ok(logins.map(|login| login.or(named.clone()).unwrap_or(guessed.clone())))
     }
 
-    /// Passes the connections and the host keys on to the setup.
-    pub(super) fn hand_to(self, setup: &Setup) -> Result<()> {
-        let mut early = self.early;
+    /// Passes the connections and the host keys on to the setup. Returns what was read ahead.
+    pub(super) fn hand_to(self, setup: &Setup) -> Result<[Option<Outputs>; 2]> {
+        let (mut early, mut ahead) = (self.early, [None, None]);
         for reply in self.replies {
             let Some(at) = At::BOTH.into_iter().find(|at| setup.answers.nodes[*at].ssh == reply.reach) else {
                 continue;
@@ -117,39 +119,45 @@ impl Fetched {
                 state::make(&setup.state)?;
                 let all = state::folder(setup.places.state_dir.as_deref(), NO_CLUSTER)?.join("known_hosts");
                 host_key::merge(&all, &peer.known_hosts).map_err(lost)?;
-                host_key::vouch(&peer, &reply.peer_keys).map_err(lost)?;
                 let login = &setup.answers.nodes[at.peer()].ssh;
-                match early.take().filter(|early| early.reach == *login).map(|early| early.attempt) {
+                let early = early.take().filter(|early| early.reach == *login);
+                if early.as_ref().is_none_or(|early| early.attempt.is_err()) {
+                    let keys =
+                        reply.attempt.as_ref().ok().and_then(|it| it.exec(&Cmd::read_sh(PEER_KEYS, [""; 0])).ok());
+                    host_key::vouch(&peer, &keys.map(|output| output.text()).unwrap_or_default()).map_err(lost)?;
+                }
+                match early {
                     // The key of a node that was replaced is known only now.
-                    Some(Err(Lost::HostKey(_))) => {}
-                    Some(attempt) => setup.reuse(at.peer(), attempt),
+                    Some(Reply { attempt: Err(Lost::HostKey(_)), .. }) => {}
+                    Some(early) => {
+                        ahead[at.peer()] = early.ahead;
+                        setup.reuse(at.peer(), early.attempt);
+                    }
                     None => {
                         atomic::write(&peer_note(&setup.places, &reply.reach)?, login.to_string().as_bytes(), 0o600)?;
                     }
                 }
             }
+            ahead[at] = reply.ahead;
             setup.reuse(at, reply.attempt);
         }
-        Ok(())
+        Ok(ahead)
     }
 }
 
 impl Reply {
     fn ask(reach: &Reach, places: &GlobalOptions, known_hosts: &Path) -> Self {
-        let mut reads = vec![Replica::read(false)];
-        reads.extend((*reach != Reach::Local).then(|| Cmd::read_sh(PEER_KEYS, [""; 0])));
+        // On a node they would only delay the login to its peer.
+        let ahead = if *reach == Reach::Local { &[][..] } else { &places.read_ahead };
+        let reads: Vec<Cmd> = [Replica::read(false)].into_iter().chain(ahead.iter().map(|it| it.1.clone())).collect();
         let ask = |transport: Arc<dyn Transport>| Ok((transport.exec_all(&reads)?, transport));
         let (outputs, attempt) = match connect::open(places.target(reach, known_hosts.to_owned()), None).and_then(ask) {
             Ok((outputs, transport)) => (outputs, Ok(transport)),
             Err(lost) => (Vec::new(), Err(lost)),
         };
-        let (replica, peer_keys) = (outputs.first().map(Replica::parse), outputs.get(1).map(Output::text));
-        Self {
-            reach: reach.clone(),
-            attempt,
-            replica: replica.unwrap_or_default(),
-            peer_keys: peer_keys.unwrap_or_default(),
-        }
+        let replica = outputs.first().map(Replica::parse);
+        let ahead = (outputs.len() > 1).then(|| ahead.iter().map(|it| it.0).zip(outputs.into_iter().skip(1)).collect());
+        Self { reach: reach.clone(), attempt, replica: replica.unwrap_or_default(), ahead }
     }
 
     fn at(&self, answers: &Answers) -> Option<At> {

@@ -62,6 +62,7 @@ impl Setup {
             logins: None,
             secrets,
             beside: Vec::new(),
+            read_ahead: [None, None],
             known: Arc::new(Mutex::new(Known::default())),
         };
         let first = match source {
@@ -88,8 +89,11 @@ impl Setup {
                     load::named(&config.document.text, source.name(), Secrets::Leave, &config.document.named, false)?;
                 config.logins = Some(fetched.logins(&stored.answers)?);
                 config.known().head = Some(head.clone());
-                let setup = config.load(&amend(&config.document.text)?, with_overrides(places.clone(), &head)?)?;
-                fetched.hand_to(&setup)?;
+                let mut setup = config.load(&amend(&config.document.text)?, with_overrides(places.clone(), &head)?)?;
+                let ahead = fetched.hand_to(&setup)?;
+                if let Some(config) = &mut setup.config {
+                    config.read_ahead = ahead;
+                }
                 setup
             }
         };
