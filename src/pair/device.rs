@@ -281,7 +281,8 @@ mod tests {
             }
             assert!(said().contains(&format!("use={path} is open in process {}", std::process::id())), "{}", said());
             drop(file);
-            let said = said();
+            // A child that another test has forked meanwhile has it open until its exec.
+            let said = std::iter::repeat_with(said).take(100).find(|said| !said.contains("use=")).unwrap();
             let device = parse(&said);
             assert!(device.table.bare && !device.unreadable, "{said}");
             assert_eq!([device.head, device.middle, device.tail], found, "{said}");
