@@ -8,11 +8,14 @@ use super::{print, print_json, say};
 use crate::exit::WrongUsage;
 use crate::judge::timeline::{self, Cause, Event, Outage, journal};
 use crate::node::{At, Cmd, Lost};
-use crate::pair::cluster::CRM_MON;
+use crate::pair::cluster::{CRM_MON, DRILL_COUNTER};
 use crate::pair::health::cluster_view;
 use crate::run::failure::{refused, unreachable};
 use crate::run::setup::Setup;
 use crate::ui::report::{Format, words};
+
+/// Resources that come and go.
+const NO_VMS: [&str; 3] = ["watchdog", "stonith-ssh", DRILL_COUNTER];
 
 /// Prints the events of the last `days`; with `vm`, without those of the other VMs. One node is enough.
 ///
@@ -40,8 +43,8 @@ pub fn run(setup: &Setup, vm: Option<&str>, days: u16, format: Format) -> Result
     let others: Vec<&str> =
         view.iter().flat_map(|it| &it.resources).filter(|it| !it.is_vm()).map(|it| it.id.as_str()).collect();
     // A VM that was removed since is still one.
-    let is_vm =
-        |id: &str| answers.vm(id).is_some() || view.is_some() && !others.contains(&id) && !id.starts_with("fence-");
+    let is_other = |id: &str| others.contains(&id) || id.starts_with("fence-") || NO_VMS.contains(&id);
+    let is_vm = |id: &str| answers.vm(id).is_some() || view.is_some() && !is_other(id);
     let mut events = timeline::events(answers.names(), replies.each_ref().map(|it| it.as_ref().ok()), is_vm);
     if let Some(name) = vm {
         if answers.vm(name).is_none() && !events.iter().any(|event| event.vm.as_deref() == vm) {

@@ -75,7 +75,7 @@ struct Guest {
 struct Timeline<'a> {
     names: [&'a str; 2],
     guests: BTreeMap<String, Guest>,
-    /// When each node has left the cluster, as long as its guests may still have been running.
+    /// When each node has left the cluster, until it gets a guest again. It may boot before its fencing is noted.
     left: [Option<i64>; 2],
     events: Vec<Event>,
 }
@@ -103,7 +103,6 @@ impl Timeline<'_> {
         let named = |node: &str| At::BOTH.into_iter().find(|at| names[*at] == node);
         match sign {
             Sign::Booted => {
-                self.left[at] = None;
                 self.add(time, "node-booted", Some(at), None, format!("{name} has booted"));
             }
             Sign::Ended { is_clean } => {
@@ -157,6 +156,7 @@ impl Timeline<'_> {
             ("start", None) => {
                 let outage =
                     guest.off.map(|(since, cause)| Outage { cause, seconds: ((time - since) / SECOND).unsigned_abs() });
+                self.left[at] = None;
                 *guest = Guest { host: Some(at), ..Guest::default() };
                 self.add(time, "vm-started", Some(at), Some(vm.clone()), format!("{vm} was started on {name}"));
                 if let Some(event) = self.events.last_mut() {
@@ -167,6 +167,7 @@ impl Timeline<'_> {
             // The source's result comes first, and either node may have lost its line.
             ("migrate_to" | "migrate_from", None) => {
                 let target = if operation == "migrate_to" { at.peer() } else { at };
+                self.left[target] = None;
                 if guest.host.replace(target) != Some(target) {
                     guest.off = None;
                     let text = format!("{vm} has moved to {} while it ran", self.names[target]);

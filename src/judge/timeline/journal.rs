@@ -7,8 +7,8 @@ use crate::node::named::{Outputs, Reads};
 
 /// The most lines that are read from a node: the latest.
 const MOST_LINES: &str = "20000";
-const WANTED: &str = "^Result of (start|stop|migrate_to|migrate_from) operation|^Result of monitor operation .*: (?!ok|OK|Cancelled)|\
-    ^Node .* state is now lost|^Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped";
+const WANTED: &str = "Result of (start|stop|migrate_to|migrate_from) operation|Result of monitor operation .*: (?!ok|OK|Cancelled)|\
+    Node .* state is now lost|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped";
 /// A boot whose journal ends this many microseconds after `Journal stopped`, or sooner, was shut down.
 const LAST_WORDS: i64 = 10_000_000;
 
@@ -83,6 +83,8 @@ pub(super) fn signs(outputs: &Outputs) -> Vec<(i64, Sign)> {
 
 fn sign(message: &str) -> Option<Sign> {
     let message = message.split(" | ").next()?.trim();
+    // Pacemaker begins with the level.
+    let message = message.split_once(": ").filter(|(level, _)| !level.contains(' ')).map_or(message, |(_, rest)| rest);
     let (head, tail) = message.split_once(": ").unwrap_or((message, ""));
     let failure = (!tail.eq_ignore_ascii_case("ok")).then(|| tail.to_owned());
     Some(match head.split(' ').collect::<Vec<_>>()[..] {

@@ -11,7 +11,7 @@ fn journal(now: i64, boots: &[(i64, i64)], lines: &[(i64, &str)]) -> Outputs {
     let line = |(time, text): &(i64, &str)| {
         let text = match text.split_once(' ') {
             Some((operation @ ("start" | "stop" | "monitor" | "migrate_to" | "migrate_from"), result)) => {
-                format!("Result of {operation} operation for web on here: {result} ")
+                format!(" notice: Result of {operation} operation for web on here: {result} ")
             }
             _ => (*text).to_owned(),
         };
@@ -35,26 +35,38 @@ fn told(first: &Outputs, second: Option<&Outputs>) -> String {
     events(["a", "b"], [Some(first), second], |id| id == "web").iter().map(word).collect::<Vec<_>>().join(" ")
 }
 
-const FENCED: &str = "Peer b was terminated (reboot) by a on behalf of pacemaker-controld.812: OK ";
+const FENCED: &str = " notice: Peer b was terminated (reboot) by a on behalf of pacemaker-controld.812: OK ";
 
 #[test]
 fn a_takeover_counts_from_the_loss_also_if_the_clocks_differ_or_the_victim_is_still_away() {
-    let lines =
-        [(20, "migrate_to ok"), (22, "stop ok"), (100, "Node b state is now lost "), (110, FENCED), (130, "start OK")];
+    let lines = [
+        (20, "migrate_to ok"),
+        (22, "stop ok"),
+        (100, " notice: Node b state is now lost "),
+        (110, FENCED),
+        (130, "start OK"),
+    ];
     let survivor = journal(1000, &[], &lines);
     let victim = journal(4600, &[(3600, 3650), (3740, 4600)], &[(3621, "migrate_from ok")]);
     assert_eq!(
         told(&survivor, Some(&victim)),
         "vm-moved node-down node-left node-fenced vm-started(NodeLost 30) node-booted"
     );
+    let fast = journal(1000, &[(0, 50), (105, 1000)], &[]);
+    assert!(told(&survivor, Some(&fast)).ends_with("node-booted node-fenced vm-started(NodeLost 30)"));
     assert_eq!(told(&survivor, None), "vm-moved node-left node-fenced vm-started(NodeLost 30)");
 }
 
 #[test]
 fn the_winner_of_a_split_has_no_outage() {
-    let lines =
-        [(10, "start ok"), (100, "Node b state is now lost"), (110, FENCED), (500, "stop ok"), (560, "start ok")];
-    let loser = journal(1000, &[], &[(101, "Node a state is now lost")]);
+    let lines = [
+        (10, "start ok"),
+        (100, " notice: Node b state is now lost"),
+        (110, FENCED),
+        (500, "stop ok"),
+        (560, "start ok"),
+    ];
+    let loser = journal(1000, &[], &[(101, " notice: Node a state is now lost")]);
     assert_eq!(
         told(&journal(1000, &[], &lines), Some(&loser)),
         "vm-started node-left node-left node-fenced vm-stopped vm-started(Stopped 60)"
