@@ -26,7 +26,9 @@ for volume in $volumes; do
 	esac
 done
 "#;
-    const DELETE: &str = r#"for volume; do lvremove -q -y "$group/$volume" || exit 1; done"#;
+    // The next VM of this name is another guest, which has not crashed.
+    const DELETE: &str = r#"rm -f "/var/lib/hapair/crashed-$vm"
+for volume; do lvremove -q -y "$group/$volume" || exit 1; done"#;
     const DELETED: &str = r"[ $# -eq 0 ]";
     const FOLDER: &str = r#"grep -qF " $1 ocfs2 " /proc/mounts || { echo "$1 is not mounted" >&2; exit 1; }; "#;
     let command = match answers.storage.layout {
@@ -64,7 +66,7 @@ mod tests {
         answers.storage.layout = Layout::DrbdPerVm;
         let plan = disk_is_gone(&answers, vm);
         let Some(Action::Command(command)) = plan.steps[0].actions[0].any() else { panic!("{plan:?}") };
-        let tools = format!("lvs() {{ printf '  %s\\n' {there}; }}; lvremove() {{ echo \"$3\"; }};\n");
+        let tools = format!("rm() {{ :; }}; lvs() {{ printf '  %s\\n' {there}; }}; lvremove() {{ echo \"$3\"; }};\n");
         let mut words = command.run.clone();
         words[2].insert_str(0, &tools);
         #[allow(clippy::disallowed_methods)]
