@@ -283,3 +283,10 @@ fn the_readme_and_the_package_name_all_that_a_rehearsal_calls() {
     let named: BTreeSet<&str> = named.split(", ").collect();
     assert!(wanted.is_subset(&named), "the package does not name {:?}", wanted.difference(&named));
 }
+
+#[test]
+fn the_answers_of_the_readme_are_complete() {
+    let readme = std::fs::read_to_string(root().join("README.md")).unwrap();
+    let (yaml, _) = readme.split_once("```yaml\n").unwrap().1.split_once("```").unwrap();
+    hapair::answers::load::text(yaml, Path::new("README.md"), root(), &|_| None, Values::Leave).unwrap();
+}
