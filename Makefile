@@ -17,9 +17,9 @@
 # make drill         the drill, all its parts, on two throw-away machines; its page is drill.html (an hour and a half)
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
 #                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
-#                    takeovers beside a pair that is configured by hand, a dozen VMs, and the disks beside plain DRBD (four hours)
+#                    takeovers beside a pair that is configured by hand, and the disks beside plain DRBD (two hours)
 # make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
-# make bench-dozen   another: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
+# make bench-dozen   adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install
@@ -146,7 +146,7 @@ part-everyday:
 part-own-configuration:
 	$(SCENARIO) NAME='own-configuration shutdown-during-backup shutdown-direct'
 part-office:
-	$(SCENARIO) NAME='failed-move drained-split several-vms'
+	$(SCENARIO) NAME='failed-move drained-split several-vms daily-work'
 part-backups:
 	$(SCENARIO) NAME='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
 part-maintenance:
@@ -198,7 +198,6 @@ drill:
 	$(EITHER) --preinstalled --drill --drill-report drill.html
 
 BENCH = CARGO="$(CARGO)" PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/lab/run --command
-DOZEN = FRESH="--engine uml --answers tests/bench/dozen.yaml" $(BENCH) tests/bench/dozen
 
 bench:
 	tests/tools test
@@ -210,14 +209,13 @@ bench:
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/list
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/backup
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
-	$(DOZEN)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/disks
 	LAYOUT=ocfs2 $(BENCH) tests/bench/disks
 
 bench-dozen:
 	tests/tools soak
 	$(CARGO) build --release
-	$(DOZEN)
+	FRESH="--engine uml --answers tests/bench/dozen.yaml" $(BENCH) tests/bench/dozen
 
 bench-list:
 	tests/tools soak
