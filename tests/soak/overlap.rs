@@ -86,7 +86,8 @@ impl Interrupted {
         let settled = || PairState::settled(lab, &Faults::default());
         settled()?;
         if !self.has_succeeded {
-            maintenance::resume(lab, &self.command)?;
+            // The new VM is in the answers by now.
+            maintenance::resume(lab, if self.work == Work::Add { "install" } else { &self.command })?;
         }
         let runs_on = |name: &str, at: At| lab.ssh(at, &format!("test -e /run/libvirt/qemu/{name}.pid")).is_ok();
         match self.work {
