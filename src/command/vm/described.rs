@@ -60,7 +60,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
     let request = Request { setup, vm, change, options };
     match (change, place) {
         (VmEdit::Add(..), Some(_)) => {
-            Err(WrongUsage(format!("there is already a VM {vm}; to change it: hapair vm change {vm}; if it was not added to the end: hapair install")).into())
+            Err(WrongUsage(format!("there is already a VM {vm}; to change it: hapair vm change {vm}; if adding it was interrupted: hapair install")).into())
         }
         (VmEdit::Add(given, files), None) => {
             let number = vms.len();
