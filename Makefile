@@ -19,6 +19,7 @@
 #                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
 #                    takeovers beside a pair that is configured by hand, and the disks beside plain DRBD (two hours)
 # make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
+# make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic (ROUNDS=3: 40 minutes)
 # make bench-dozen   adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
@@ -61,9 +62,9 @@ STAND_INS = --engine uml --lab stand-in --preinstalled
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
-	everyday own-configuration office backups maintenance release new-blocks witness cuts saturation
+	everyday own-configuration office backups backup-rounds backup-fire backup-s3 maintenance release new-blocks witness cuts saturation
 
-.PHONY: soak scenario machines bench-list bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
+.PHONY: soak scenario machines bench-list bench-backup bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
 	$(PARTS:%=part-%) $(PROGRAMS:%=tests-%)
 
@@ -149,6 +150,13 @@ part-office:
 	$(SCENARIO) NAME='failed-move drained-split several-vms daily-work'
 part-backups:
 	$(SCENARIO) NAME='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
+part-backup-rounds:
+	$(SCENARIO) NAME=backup-rounds
+part-backup-fire:
+	$(SCENARIO) NAME=before-the-fire
+	$(SCENARIO) NAME=after-the-fire
+part-backup-s3:
+	$(CARGO) test --test scripts -- --ignored backup::servers::s3
 part-maintenance:
 	$(SCENARIO) NAME='update update-killed update-faults shutdown shutdown-killed disk-fail:1 replace-disk:1 power-cut:2 replace-node-killed:2 new-bmc'
 part-release:
@@ -198,6 +206,7 @@ drill:
 	$(EITHER) --preinstalled --drill --drill-report drill.html
 
 BENCH = CARGO="$(CARGO)" PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/lab/run --command
+BENCH_BACKUP = FRESH="--engine uml --answers tests/bench/backup.yaml --spare-gib 1450" $(BENCH) tests/bench/backup
 
 bench:
 	tests/tools test
@@ -207,7 +216,7 @@ bench:
 	PROGRAM=$(abspath $(BUILT))/release/hapair ROUNDS=$(ROUNDS) $(CARGO) test --quiet --test program -- --ignored --nocapture web::bench
 	FRESH="$(STAND_INS) --layout ocfs2" $(BENCH) tests/bench/run
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/list
-	LAYOUT=drbd-per-vm $(BENCH) tests/bench/backup
+	$(BENCH_BACKUP)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/disks
 	LAYOUT=ocfs2 $(BENCH) tests/bench/disks
@@ -216,6 +225,11 @@ bench-dozen:
 	tests/tools soak
 	$(CARGO) build --release
 	FRESH="--engine uml --answers tests/bench/dozen.yaml" $(BENCH) tests/bench/dozen
+
+bench-backup:
+	tests/tools soak
+	$(CARGO) build --release
+	$(BENCH_BACKUP)
 
 bench-list:
 	tests/tools soak

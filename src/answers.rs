@@ -7,6 +7,7 @@
 mod alerts;
 mod backup;
 mod cib;
+mod destination;
 pub mod document;
 pub mod edit;
 pub(crate) mod fencing;
@@ -35,8 +36,9 @@ pub mod written;
 use serde::Serialize;
 
 pub use alerts::{Alerts, Verify, WebhookFormat};
-pub use backup::{Backup, Schedule};
+pub use backup::{Backup, Schedule, TestSchedule};
 pub use cib::{Cib, Score};
+pub use destination::Destination;
 pub(crate) use fencing::no_secret;
 pub use fencing::{ANOTHER_WAY, Bmc, Fencing, FencingMethod, GOES_WITH_THE_POWER};
 pub use guest_check::{GuestCheck, OnHang};

@@ -3,6 +3,7 @@
 //! Each module imports only from those below it in the list in `docs/architecture.md`; `tests/files/imports.rs` enforces that.
 
 pub mod answers;
+pub mod backup;
 pub mod change;
 pub mod cli;
 pub mod command;

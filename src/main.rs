@@ -27,6 +27,10 @@ use hapair::run::setup::{GlobalOptions, Purpose, Setup};
 use hapair::ui::report::Format;
 
 fn main() -> ExitCode {
+    // It passes restic's options on, so the parser of all other commands never sees it.
+    if std::env::args_os().nth(1).is_some_and(|word| word == hapair::backup::COMMAND) {
+        return ExitCode::from(hapair::backup::main());
+    }
     let cli = cli::parse();
     match run(cli) {
         Ok(code) => ExitCode::from(code),
@@ -190,7 +194,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = Setup { ignore, ..load(&source, places)? };
             operate(&source, &args, confirm, |how| command::update::release::run(setup, &id, how))
         }
-        Command::Backup { args, ignore, order } => backup(&args, places, ignore, order),
+        Command::Backup { args, ignore, order } => backup(&args, &places, &ignore, order),
         Command::Pool { args, order: cli::pool::PoolCommand::Grow { devices, erase } } => {
             let source = needed(args.answers.clone(), &places, "pool")?;
             let setup = load_live(&source, places, Vec::new(), &[])?;
@@ -280,29 +284,42 @@ fn config(args: &OperationArgs, places: GlobalOptions, order: ConfigCommand) -> 
     }
 }
 
-fn backup(
-    args: &OperationArgs,
-    places: GlobalOptions,
-    ignore: Vec<String>,
-    order: BackupCommand,
-) -> anyhow::Result<u8> {
-    use command::backup::{self, Choice, restore, verify};
-    let source = needed(args.answers.clone(), &places, "backup")?;
-    may_ignore(&ignore)?;
-    let is_restore = matches!(order, BackupCommand::Restore { .. });
-    let setup =
-        if is_restore { Setup { ignore, ..load(&source, places)? } } else { load_live(&source, places, ignore, &[])? };
+fn backup(args: &OperationArgs, places: &GlobalOptions, ignore: &[String], order: BackupCommand) -> anyhow::Result<u8> {
+    use command::backup::choice::Choice;
+    use command::backup::{self, all, files, prune, restore, verify};
+    may_ignore(ignore)?;
+    let source = match &order {
+        // It needs no pair.
+        BackupCommand::Prune(_) => Source::ThisNode,
+        _ => needed(args.answers.clone(), places, "backup")?,
+    };
+    let whole = || anyhow::Ok(Setup { ignore: ignore.to_vec(), ..load(&source, places.clone())? });
+    let live = || load_live(&source, places.clone(), ignore.to_vec(), &[]);
     match order {
-        BackupCommand::Run { vms } => operate(&source, args, None, |how| backup::run(&setup, &vms, how)),
-        BackupCommand::List { vm } => backup::list(&setup, vm.as_deref(), args.format),
-        BackupCommand::Verify { which, timeout } => {
-            operate(&source, args, None, |how| verify::run(&setup, &which.into(), timeout, how))
+        BackupCommand::Run { vms } => {
+            let setup = live()?;
+            operate(&source, args, None, |how| backup::run(&setup, &vms, how))
         }
-        BackupCommand::Restore { which, name, bridge, confirm } => {
-            let choice = Choice::from(which);
-            let request = restore::Request { name: name.unwrap_or_else(|| choice.vm.clone()), choice, bridge };
+        BackupCommand::List { vm, from } => backup::list(&live()?, vm.as_deref(), from.into(), args.format),
+        BackupCommand::Verify { backup, timeout } => {
+            let setup = live()?;
+            operate(&source, args, None, |how| verify::run(&setup, &backup.into(), timeout, how))
+        }
+        BackupCommand::Files { backup, path, out, filesystem } => {
+            if args.dry_run || args.format != Format::Text {
+                return Err(WrongUsage("backup files has neither --dry-run nor --format".to_owned()).into());
+            }
+            files::run(&live()?, &backup.into(), &files::Request { path, out, filesystem }).map(|()| exit::DONE)
+        }
+        BackupCommand::Restore { vm: Some(vm), id, from, name, bridge, confirm, .. } => {
+            let (setup, name) = (whole()?, name.unwrap_or_else(|| vm.clone()));
+            let request = restore::Request { name, choice: Choice { vm, id, which: from.into() }, bridge };
             operate(&source, args, confirm, |how| restore::run(&setup, &request, how))
         }
+        BackupCommand::Restore { vm: None, id, from, bridge, .. } => {
+            operate(&source, args, None, |how| all::run(&whole, &all::Request { id, which: from.into(), bridge }, how))
+        }
+        BackupCommand::Prune(request) => prune::run(&request, args.dry_run, args.format).map(|()| exit::DONE),
     }
 }
 

@@ -10,6 +10,7 @@ pub mod interactive;
 pub mod local;
 pub mod login;
 pub mod named;
+pub mod process;
 pub mod quote;
 pub mod scripted;
 pub mod ssh;

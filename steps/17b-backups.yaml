@@ -20,16 +20,29 @@ actions:
   - packages:
       names: restic ca-certificates
     when: &set { backup: set }
+  - packages:
+      names: guestfish libguestfs-xfs fuse3
+    when: { backup_files: set }
+  - own-program: { path: /usr/local/bin/hapair }
+    when: *set
+  # Before the program of an earlier release is replaced.
+  - command:
+      title: check that hapair runs on the node
+      run: [sh, -c, "echo 'the backups need this release of hapair on the node; install its package there' >&2; exit 1"]
+      unless: [sh, -c, "PATH=/usr/local/bin:/usr/bin hapair backup-node --help"]
+    when: *set
+  - file: { path: /etc/hapair/backup/config.json, template: backup/config.json.tera }
+    when: *set
+  - file: { path: /usr/local/lib/hapair/backup/ssh, template: backup/ssh.tera, mode: "0755" }
+    when: *set
   # By this file a later install knows that there is something to remove.
-  - file: { path: /etc/hapair/backup/copy.pl, content: "{{ backup.copy_program }}" }
+  - file: { path: /usr/local/sbin/hapair-backup, template: backup/program.tera, mode: "0755" }
     when: *set
   - file:
       path: /etc/hapair/backup/wanted
       content: "{{ backup.settings }}"
       mode: "0600"
       secret: "true"
-    when: *set
-  - file: { path: /usr/local/sbin/hapair-backup, template: backup/program.tera, mode: "0755" }
     when: *set
   # First on one node, so that only one creates it.
   - command:
@@ -43,7 +56,12 @@ actions:
       title: check that both nodes reach the same repository
       run: *connect
       unless: *connected
-      undo: [rm, -f, /etc/hapair/backup/settings]
+      undo:
+        - sh
+        - -c
+        - |
+          [ ! -e /dev/hapair ] || lvremove -q -y --select 'lv_name =~ ^_backup' hapair || exit
+          rm -rf /var/lib/hapair/last-backup /etc/hapair/backup/settings
       timeout: "900"
     when: *set
   - file:
@@ -57,6 +75,12 @@ actions:
     when: *set
   - file: { path: /etc/systemd/system/hapair-backup.timer, template: backup/backup.timer.tera }
     when: *set
+  - file: { path: /etc/systemd/system/hapair-backup-room.service, template: backup/room.service.tera }
+    when: &thin { backup: set, layout: drbd-per-vm }
+  - file: { path: /etc/systemd/system/hapair-backup-room.timer, template: backup/room.timer.tera }
+    when: *thin
+  - service: { name: hapair-backup-room.timer, enabled: "true", active: "true" }
+    when: *thin
   - service: { name: hapair-backup.timer, enabled: "true", active: "true" }
     when: *set
   - command:
@@ -65,9 +89,10 @@ actions:
         - sh
         - -c
         - |
-          systemctl disable --now hapair-backup.timer
-          systemctl stop hapair-backup.service 'hapair-backup-job-*'
-          rm -rf /etc/hapair/backup /var/cache/hapair-backup /var/lib/hapair/backup-* /usr/local/sbin/hapair-backup \
-            /etc/systemd/system/hapair-backup.*
-      unless: [test, "!", -e, /etc/hapair/backup]
+          for timer in hapair-backup hapair-backup-room; do systemctl disable --now $timer.timer; done
+          systemctl stop 'hapair-backup*.service'
+          [ ! -e /dev/hapair ] || lvremove -q -y --select 'lv_name =~ ^_backup' hapair || exit
+          rm -rf /etc/hapair/backup /var/cache/hapair-backup /var/lib/hapair/backup-* /var/lib/hapair/last-backup \
+            /usr/local/lib/hapair/backup /etc/systemd/system/hapair-backup* /usr/local/sbin/hapair-backup
+      unless: [test, "!", -e, /usr/local/sbin/hapair-backup]
     when: { backup: removed }

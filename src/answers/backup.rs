@@ -4,22 +4,18 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::load::read::{Reader, Section};
-use super::load::repository::{self, Repository};
-use super::load::{form, net, value};
-use super::written::File;
-use super::{Disk, Image, Provisioning, Secret, TextFile, Vm, VmSource};
+use super::load::{form, repository, size, value};
+use super::written::{self, File};
+use super::{Destination, Disk, Image, Provisioning, Secret, TextFile, Vm, VmSource};
 
 /// The backups of all VMs.
 #[derive(Debug, Clone, Serialize)]
 pub struct Backup {
     /// Where restic keeps them.
-    pub repository: Repository,
-    /// What they are encrypted with.
-    pub password: Secret,
-    /// Fingerprint of the SFTP server's host key; `None`: the nodes know it already.
-    pub host_key: Option<String>,
-    /// Access key and secret key for S3.
-    pub s3_keys: Option<(Secret, Secret)>,
+    #[serde(flatten)]
+    pub destination: Destination,
+    /// A second repository, which gets a copy of each.
+    pub copy: Option<Destination>,
     /// How often.
     pub schedule: Schedule,
     /// Hour and minute, by the nodes' clock.
@@ -28,6 +24,35 @@ pub struct Backup {
     pub keep: [u16; 4],
     /// Whether a guest agent freezes the guest's file systems.
     pub freeze: bool,
+    /// How often the repository is checked, and each VM's latest backup is booted.
+    pub verify: TestSchedule,
+    /// The most memory that one job may take, in MiB.
+    pub memory_mib: u64,
+    /// Whether the nodes get libguestfs.
+    pub files: bool,
+}
+
+/// How often the backups are tested.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum TestSchedule {
+    /// Every 7 days.
+    Weekly,
+    /// Every 30 days.
+    Monthly,
+    /// Only on request.
+    Never,
+}
+
+impl TestSchedule {
+    /// The days between two tests.
+    pub fn days(self) -> Option<i64> {
+        match self {
+            Self::Weekly => Some(7),
+            Self::Monthly => Some(30),
+            Self::Never => None,
+        }
+    }
 }
 
 /// How often each VM is backed up.
@@ -64,24 +89,11 @@ impl Reader<'_> {
         if self.legacy {
             self.problem(file.place("backup"), "backup", "backups need systemd, which ubuntu-7.10 lacks; delete them");
         }
-        let repository = self.needed(&section, "repository", repository::parse).map(|got| got.value);
-        let mut secret = |key: &str| {
-            let entry = self.required(&section, key)?;
-            self.secret(entry, &section.path_of(key))
-        };
-        let password = secret("password");
-        let is_s3 = matches!(repository, Some(Repository::S3(_)));
-        let s3_keys = is_s3.then(|| secret("access_key").zip(secret("secret_key"))).flatten();
-        let is_sftp = matches!(repository, Some(Repository::Sftp { .. }));
-        for (key, fits, kind) in
-            [("access_key", is_s3, "s3"), ("secret_key", is_s3, "s3"), ("host_key", is_sftp, "sftp")]
-        {
-            if section.has(key) && repository.is_some() && !fits {
-                let message = format!("has no effect unless the repository begins with {kind}:; delete this line");
-                self.problem(section.place(key), section.path_of(key), message);
-            }
-        }
-        let host_key = self.take(&section, "host_key", net::host_key);
+        let destination = self.destination(&section, None);
+        let copy = section.has("copy").then(|| self.copy_destination(&section, destination.as_ref())).flatten();
+        let verify = self.one_of(&section, "verify", &form::TEST_SCHEDULE);
+        let memory_mib = self.take(&section, "memory", size::job_memory);
+        let files = self.take(&section, "files", value::flag);
         let schedule = self.one_of(&section, "schedule", &form::SCHEDULE);
         let at = self.take(&section, "at", repository::time_of_day);
         let freeze = self.take(&section, "freeze", value::flag);
@@ -94,8 +106,17 @@ impl Reader<'_> {
                 "would keep no backup at all; set one of them to 1 or more",
             );
         }
-        let (repository, password) = (repository?, password?);
-        Some(Backup { repository, password, host_key, s3_keys, schedule: schedule?, at: at?, keep, freeze: freeze? })
+        Some(Backup {
+            destination: destination?,
+            copy,
+            schedule: schedule?,
+            at: at?,
+            keep,
+            freeze: freeze?,
+            verify: verify?,
+            memory_mib: memory_mib?,
+            files: files?,
+        })
     }
 }
 
@@ -108,14 +129,22 @@ impl Backup {
         format!("{:02}:{:02}", self.at.0, self.at.1)
     }
 
+    /// How often this VM is backed up.
+    pub fn schedule_of(&self, vm: &Vm) -> Schedule {
+        vm.backup.unwrap_or(self.schedule)
+    }
+
     pub(super) fn write(&self, file: &mut File) -> Result<()> {
-        file.set("backup.repository", self.repository.text())?;
-        file.set("backup.password", self.password.reveal())?;
-        file.optional("backup.host_key", self.host_key.as_deref())?;
-        if let Some((access, secret)) = &self.s3_keys {
-            file.set("backup.access_key", access.reveal())?;
-            file.set("backup.secret_key", secret.reveal())?;
+        self.destination.write(file, "backup")?;
+        self.copy.as_ref().map_or(Ok(()), |copy| copy.write(file, "backup.copy"))?;
+        if self.verify != TestSchedule::Monthly {
+            file.keyword("backup.verify", self.verify)?;
         }
+        file.optional(
+            "backup.memory",
+            (self.memory_mib != 1024).then(|| written::size(self.memory_mib << 20)).as_deref(),
+        )?;
+        file.optional("backup.files", self.files.then_some("true"))?;
         file.keyword("backup.schedule", self.schedule)?;
         file.set("backup.at", &self.time_of_day())?;
         file.set("backup.freeze", &self.freeze.to_string())?;
@@ -125,10 +154,9 @@ impl Backup {
 
     /// Each secret, with a description.
     pub(super) fn secrets(&mut self) -> Vec<(String, &mut Secret)> {
-        let keys =
-            self.s3_keys.iter_mut().flat_map(|(access, secret)| [("S3 access key", access), ("S3 secret key", secret)]);
-        let all = [("password", &mut self.password)].into_iter().chain(keys);
-        all.map(|(what, secret)| (format!("the {what} of the backups' repository"), secret)).collect()
+        let mut all = self.destination.secrets("the backups' repository");
+        all.extend(self.copy.iter_mut().flat_map(|copy| copy.secrets("the backups' copy")));
+        all
     }
 }
 

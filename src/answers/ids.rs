@@ -319,6 +319,7 @@ mod tests {
         let vm = |(name, prefers): &(&str, bool)| Vm {
             order: crate::answers::StartOrder::default(),
             check: None,
+            backup: None,
             shutdown_timeout: None,
             provisioning: crate::answers::Provisioning::default(),
             name: (*name).to_owned(),

@@ -68,9 +68,18 @@ pub struct CloudInit {
     pub dns: Option<Ipv4Addr>,
     /// The user's own `user-data`.
     pub user_data: Option<TextFile>,
+    /// By this cloud-init tells a first boot; `None`: the VM's UUID.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub instance_id: Option<String>,
 }
 
 impl CloudInit {
+    /// Whether the guest is to install QEMU's agent, which most images lack: to tell an address from DHCP, or to be frozen for its backups.
+    pub fn needs_agent(&self, answers: &Answers) -> bool {
+        let freezes = answers.backup.as_ref().is_some_and(|backup| backup.freeze);
+        answers.hypervisor.kind == HypervisorKind::Kvm && (self.address.is_none() || freezes)
+    }
+
     /// The gateway, if it is outside the guest's network and so needs a route of its own.
     pub fn distant_gateway(&self) -> Option<Ipv4Addr> {
         self.gateway.filter(|gateway| self.address.is_some_and(|network| !is_in_network(*gateway, network)))
@@ -93,6 +102,7 @@ impl Provisioning {
             ("gateway", cloud.gateway.map(|address| address.to_string())),
             ("dns", cloud.dns.map(|address| address.to_string())),
             ("user_data", cloud.user_data.as_ref().map(|own| own.path.clone())),
+            ("instance_id", cloud.instance_id.clone()),
         ];
         let mut all = keys.chain(others.map(|(key, value)| (key.to_owned(), value)));
         all.try_for_each(|(key, value)| file.optional(&format!("{path}.cloud_init.{key}"), value.as_deref()))
@@ -166,7 +176,8 @@ impl Reader<'_> {
             None => None,
         };
         let [gateway, dns] = [gateway, dns].map(|got| got.map(|got| got.value));
-        Some(CloudInit { user: user?, ssh_keys, address, gateway, dns, user_data })
+        let instance_id = self.take(section, "instance_id", value::instance_id);
+        Some(CloudInit { user: user?, ssh_keys, address, gateway, dns, user_data, instance_id })
     }
 
     fn user_data(&mut self, got: Got<String>) -> Option<TextFile> {
@@ -240,14 +251,12 @@ pub(super) fn warnings(answers: &Answers) -> Vec<(String, String)> {
                 "most images have a system user of this name, who can't log in; choose another".to_owned(),
             );
         }
-        let wants_agent = answers.hypervisor.kind == HypervisorKind::Kvm && cloud.address.is_none();
-        let Some(own) = cloud.user_data.as_ref().filter(|_| wants_agent) else { continue };
+        let Some(own) = cloud.user_data.as_ref().filter(|_| cloud.needs_agent(answers)) else { continue };
         let keys = user_data::keys(&own.text).unwrap_or_default();
         for (key, item) in [("packages", "qemu-guest-agent"), ("runcmd", "systemctl start --no-block qemu-guest-agent")]
         {
             if keys.iter().any(|known| known == key) && !own.text.contains(item) {
-                let message =
-                    format!("its `{key}` replaces hapair's; add `{item}` to it, or `hapair vm list` shows no address");
+                let message = format!("its `{key}` replaces hapair's; add `{item}` to it, or the guest gets no agent");
                 warn("cloud_init.user_data", message);
             }
         }

@@ -10,7 +10,7 @@ use super::load::read::{Got, Reader, Section};
 use super::load::{form, net, size, value};
 use super::tree::Value;
 use super::written::{self, File};
-use super::{DiskFormat, GuestCheck, NodeAnswers, Origin, Provisioning, StartOrder};
+use super::{DiskFormat, GuestCheck, NodeAnswers, Origin, Provisioning, Schedule, StartOrder};
 
 /// Initial content of a VM's disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -54,6 +54,9 @@ pub struct Vm {
     /// How the nodes tell that it works.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<GuestCheck>,
+    /// How often it is backed up; `None`: like the others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub backup: Option<Schedule>,
     /// How it gets its system.
     #[serde(flatten)]
     pub provisioning: Provisioning,
@@ -146,8 +149,8 @@ impl Vm {
     pub const SHUTDOWN_TIMEOUT: u64 = 200;
 
     /// The keys that say how the cluster treats a VM. A change of them needs no restart.
-    pub const OF_THE_CLUSTER: [&str; 7] =
-        ["prefer", "shutdown_timeout", "after", "priority", "check", "check_timeout", "on_hang"];
+    pub const OF_THE_CLUSTER: [&str; 8] =
+        ["prefer", "shutdown_timeout", "after", "priority", "check", "check_timeout", "on_hang", "backup"];
 
     /// With the default for everything else.
     pub fn new(name: impl Into<String>, source: VmSource) -> Self {
@@ -158,6 +161,7 @@ impl Vm {
             shutdown_timeout: None,
             order: StartOrder::default(),
             check: None,
+            backup: None,
             provisioning: Provisioning::default(),
         }
     }
@@ -237,6 +241,7 @@ impl Vm {
         file.optional(&at("shutdown_timeout"), self.shutdown_timeout.map(|seconds| seconds.to_string()).as_deref())?;
         self.order.write(file, path)?;
         self.check.as_ref().map_or(Ok(()), |check| check.write(file, path))?;
+        self.backup.map_or(Ok(()), |schedule| file.keyword(&at("backup"), schedule))?;
         file.optional(&at("prefer"), self.prefer.as_deref())
     }
 }
@@ -287,7 +292,15 @@ impl Reader<'_> {
             names.push(name.as_ref().map(|got| got.value.clone()));
             let vm = self.vm(section, name.as_ref().map(|got| got.value.clone()), &mut macs);
             let check = self.guest_check(section, !is_xen);
-            vms.push(vm.map(|vm| Vm { check, ..vm }));
+            let backup = self.one_of(section, "backup", &form::SCHEDULE);
+            if backup.is_some_and(|it| it != Schedule::Never) && !file.has("backup") {
+                self.warn(
+                    section.place("backup"),
+                    &section.path_of("backup"),
+                    "has no effect without the section `backup`",
+                );
+            }
+            vms.push(vm.map(|vm| Vm { check, backup, ..vm }));
             let Some(name) = name else { continue };
             if let Some(first) = seen.get(&name.value) {
                 self.refuse(&name, format!("is the same as {first}; give each VM its own name"));

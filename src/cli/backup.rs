@@ -1,8 +1,12 @@
 //! The subcommands of `hapair backup`.
 
+use std::path::PathBuf;
+
 use clap::{Args, Subcommand};
 
-use crate::command::backup::Choice;
+use crate::command::backup::choice::Choice;
+use crate::command::backup::prune;
+use crate::pair::backup::Which;
 
 /// What to do.
 #[derive(Debug, Subcommand)]
@@ -19,12 +23,24 @@ pub enum BackupCommand {
     List {
         /// Only those of this VM
         vm: Option<String>,
+        /// The repository
+        #[command(flatten)]
+        from: RepositoryArg,
     },
     /// Make a VM from a backup, or overwrite the disks of one that is stopped
     Restore {
-        /// The backup
+        /// Name of the VM in the backup
+        #[arg(required_unless_present = "all")]
+        vm: Option<String>,
+        /// Every VM of the saved pair that this one lacks, in their order
+        #[arg(long, conflicts_with_all = ["vm", "name", "confirm"])]
+        all: bool,
+        /// Id of the backup, as `hapair backup list` shows it; with --all, any of that pair [default: the latest]
+        #[arg(long)]
+        id: Option<String>,
+        /// The repository
         #[command(flatten)]
-        which: Which,
+        from: RepositoryArg,
         /// Its name on this pair; beside the original it gets no network card [default: its name in the backup]
         #[arg(long = "as", value_name = "NAME")]
         name: Option<String>,
@@ -39,25 +55,61 @@ pub enum BackupCommand {
     Verify {
         /// The backup
         #[command(flatten)]
-        which: Which,
+        backup: BackupArg,
         /// Seconds that the guest gets to come up
         #[arg(long, value_name = "SECONDS", default_value_t = 300, value_parser = clap::value_parser!(u64).range(10..=7200))]
         timeout: u64,
     },
+    /// List the files in a backup, or fetch some
+    Files {
+        /// The backup
+        #[command(flatten)]
+        backup: BackupArg,
+        /// A file or a folder, as the guest sees it
+        #[arg(default_value = "/")]
+        path: String,
+        /// Fetch it into this folder
+        #[arg(long, value_name = "DIR")]
+        out: Option<PathBuf>,
+        /// Only this file system, such as /dev/sdb1, for one that the guest's fstab does not mount
+        #[arg(long, value_name = "DEVICE")]
+        filesystem: Option<String>,
+    },
+    /// On another machine: remove old backups from a repository that the nodes only append to
+    ///
+    /// Needs restic, and neither answers nor nodes. The rules count for each VM, and one is enough to keep a backup.
+    Prune(prune::Request),
+}
+
+/// Which repository is meant.
+#[derive(Debug, Clone, Copy, Args)]
+pub struct RepositoryArg {
+    /// Read from `backup.copy`
+    #[arg(long)]
+    copy: bool,
+}
+
+impl From<RepositoryArg> for Which {
+    fn from(arg: RepositoryArg) -> Self {
+        if arg.copy { Self::Copy } else { Self::First }
+    }
 }
 
 /// Which backup is meant.
 #[derive(Debug, Args)]
-pub struct Which {
+pub struct BackupArg {
     /// Name of the VM in the backup
     vm: String,
     /// Id of the backup, as `hapair backup list` shows it [default: the latest]
     #[arg(long)]
     id: Option<String>,
+    /// The repository
+    #[command(flatten)]
+    from: RepositoryArg,
 }
 
-impl From<Which> for Choice {
-    fn from(Which { vm, id }: Which) -> Self {
-        Self { vm, id }
+impl From<BackupArg> for Choice {
+    fn from(BackupArg { vm, id, from }: BackupArg) -> Self {
+        Self { vm, id, which: from.into() }
     }
 }

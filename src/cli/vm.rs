@@ -184,6 +184,9 @@ pub struct Keys {
     /// 0 to 100; higher ones start earlier
     #[arg(long, value_name = "NUMBER")]
     priority: Option<String>,
+    /// How often it is backed up: hourly, daily, weekly or never
+    #[arg(long, value_name = "SCHEDULE")]
+    backup: Option<String>,
     /// What a working guest answers: `agent`, HOST:PORT, or `none`
     #[arg(long, value_name = "WHAT")]
     check: Option<String>,
@@ -238,6 +241,7 @@ impl Keys {
             ("shutdown_timeout", self.shutdown_timeout),
             ("after", self.after),
             ("priority", self.priority),
+            ("backup", self.backup),
             ("check", self.check),
             ("check_timeout", self.check_timeout),
             ("on_hang", self.on_hang),
@@ -273,7 +277,7 @@ impl Order {
                 let keys = keys.given();
                 if keys.is_empty() && !eject {
                     return Err(WrongUsage(format!(
-                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --os, --tpm, --prefer, --shutdown-timeout, --after, --priority, --check or --eject; to enlarge its disk, use hapair vm grow"
+                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --os, --tpm, --prefer, --shutdown-timeout, --after, --priority, --backup, --check or --eject; to enlarge its disk, use hapair vm grow"
                     )));
                 }
                 Some((name, described::VmEdit::Change { keys, eject }, None))

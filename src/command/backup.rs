@@ -1,35 +1,33 @@
-//! `hapair backup run` and `list`, and how a backup is found. The work is done on the nodes: see `templates/backup/`.
+//! `hapair backup run` and `list`. The work is done on the nodes: see `src/backup`.
 
+pub mod all;
+pub mod choice;
+pub mod files;
 mod new_vm;
+pub mod prune;
 pub mod restore;
 pub mod verify;
 
 use anyhow::Result;
 use serde_json::json;
 
+use self::choice::{catalog, with_install};
 use super::operation::{Operation, Options, Runner};
 use super::steps::columns;
 use super::{print, print_json, say, vm};
-use crate::exit::{self, WrongUsage};
+use crate::answers::{Schedule, Vm};
+use crate::exit;
 use crate::judge::status::backup::local_time;
 use crate::node::{At, Cmd, Pair};
-use crate::pair::backup::{Job, JobState, Manifest, PROGRAM, Saved, consistency};
+use crate::pair::backup::catalog::{Saved, consistency};
+use crate::pair::backup::{Job, JobState, PROGRAM, Which};
 use crate::pair::device::bytes;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::{Plan, PlannedAction};
-use crate::run::failure::{Failure, failed, refused, unreachable};
+use crate::run::failure::{Failure, refused};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
-
-/// Which backup is meant.
-#[derive(Debug, Clone)]
-pub struct Choice {
-    /// The VM's name in the backup.
-    pub vm: String,
-    /// The backup's id; `None`: the latest.
-    pub id: Option<String>,
-}
 
 fn configured(setup: &Setup) -> Result<(), Failure> {
     let missing = || {
@@ -46,23 +44,6 @@ fn not_installed(node: &str) -> Failure {
     refused(Some(node), "the backups are not set up there".to_owned(), "run hapair install")
 }
 
-/// Reads from the repository, through the first node that answers.
-fn ask_repository(pair: &Pair, read: &Cmd) -> Result<String, Failure> {
-    let first = pair.at(At::First).exec(read).map(|output| (At::First, output));
-    let reply = first.or_else(|_| pair.at(At::Second).exec(read).map(|output| (At::Second, output)));
-    let (at, output) = reply.map_err(|lost| unreachable(&pair.at(At::Second).name, &lost))?;
-    let (name, errors) = (&pair.at(at).name, output.errors());
-    match output.code {
-        0 => Ok(output.text()),
-        127 => Err(not_installed(name)),
-        _ => {
-            let (cause, next) =
-                errors.trim().rsplit_once("; ").unwrap_or(("the repository does not answer", "check the server"));
-            Err(failed(Some(name), cause.to_owned(), next))
-        }
-    }
-}
-
 /// The last job for a VM on each node that answers.
 fn jobs(pair: &Pair, vm: &str) -> [Option<Job>; 2] {
     At::both(|at| Job::parse(&pair.at(at).exec(&Job::read(vm)).ok()?.text()))
@@ -73,82 +54,13 @@ fn running(jobs: &[Option<Job>; 2], kind: &str) -> Option<(At, String)> {
     At::BOTH.into_iter().find_map(|at| Some((at, jobs[at].as_ref().filter(|job| job.runs(kind))?.token.clone())))
 }
 
-/// The first word of a finished job's result, and the rest.
-fn result(pair: &Pair, at: At, vm: &str) -> Option<(String, String)> {
-    let JobState::Done(text) = Job::parse(&pair.at(at).exec(&Job::read(vm)).ok()?.text())?.state else { return None };
-    text.split_once(' ').map(|(first, rest)| (first.to_owned(), rest.to_owned()))
-}
-
-/// The pair that asks, as its backups name it.
-struct Owner<'a> {
-    cluster: &'a str,
-    /// `None` while its nodes save backups without it.
-    install: Option<String>,
-}
-
-impl Owner<'_> {
-    fn owns(&self, saved: &Saved) -> bool {
-        saved.cluster == self.cluster && saved.install == self.install
-    }
-
-    /// Whether a backup has this pair's name, and is not known to be its own.
-    fn is_namesake(&self, saved: &Saved) -> bool {
-        saved.cluster == self.cluster && !self.owns(saved)
-    }
-}
-
-/// All backups in the repository, oldest first, and who asks.
-fn catalog<'a>(setup: &'a Setup, pair: &Pair) -> Result<(Vec<Saved>, Owner<'a>)> {
-    let all = Saved::parse(&ask_repository(pair, &Saved::read())?)?;
-    let install = Some(ask_repository(pair, &Saved::read_install())?.trim().to_owned()).filter(|id| !id.is_empty());
-    Ok((all, Owner { cluster: &setup.answers.cluster, install }))
-}
-
-/// The pair of a backup, told from others of its name.
-fn with_install(saved: &Saved) -> String {
-    format!("{} (install {:.8})", saved.cluster, saved.install.as_deref().unwrap_or("unknown"))
-}
-
-impl Choice {
-    /// Without an id this install's own backups come first, then those under this pair's name, then all. Any but its own count only if
-    /// they are all of one install.
-    fn select<'a>(&self, all: &'a [Saved], owner: &Owner<'_>) -> Result<&'a Saved, WrongUsage> {
-        let (vm, list) = (&self.vm, "`hapair backup list` shows them");
-        let mut of_vm = all.iter().rev().filter(|saved| saved.vm == *vm);
-        if let Some(id) = &self.id {
-            return of_vm
-                .find(|saved| id.starts_with(&saved.id))
-                .ok_or_else(|| WrongUsage(format!("{vm} has no backup {id}; {list}")));
-        }
-        if let Some(own) = of_vm.clone().find(|saved| owner.owns(saved)) {
-            return Ok(own);
-        }
-        let has_namesakes = of_vm.clone().any(|saved| owner.is_namesake(saved));
-        let mut others = of_vm.filter(|saved| !has_namesakes || owner.is_namesake(saved));
-        let latest = others.next().ok_or_else(|| WrongUsage(format!("there is no backup of {vm}; {list}")))?;
-        if others.any(|saved| (&saved.cluster, &saved.install) != (&latest.cluster, &latest.install)) {
-            return Err(WrongUsage(format!(
-                "several pairs or installs have backups of a VM {vm}, and this one has none; choose one with --id: {list}"
-            )));
-        }
-        Ok(latest)
-    }
-
-    fn find(&self, setup: &Setup, pair: &Pair) -> Result<(Saved, Manifest)> {
-        let (all, owner) = catalog(setup, pair)?;
-        let saved = self.select(&all, &owner)?;
-        if owner.is_namesake(saved) {
-            say(&format!(
-                "warning: the backup {} is of {}, which may be another pair of this name",
-                saved.id,
-                with_install(saved)
-            ));
-        }
-        let manifest = Manifest::parse(&ask_repository(pair, &saved.read_manifest())?).map_err(|why| {
-            refused(None, format!("the backup {} can't be used: {why:#}", saved.id), "choose another with --id")
-        })?;
-        Ok((saved.clone(), manifest))
-    }
+/// The first word of a finished job's result, the rest, and how much it has read.
+fn result(pair: &Pair, at: At, vm: &str) -> Option<(String, String, Option<u64>)> {
+    let Job { state: JobState::Done(text), read, .. } = Job::parse(&pair.at(at).exec(&Job::read(vm)).ok()?.text())?
+    else {
+        return None;
+    };
+    text.split_once(' ').map(|(first, rest)| (first.to_owned(), rest.to_owned(), read))
 }
 
 fn describe(saved: &Saved) -> String {
@@ -165,9 +77,9 @@ fn describe(saved: &Saved) -> String {
 ///
 /// # Errors
 /// A repository that can't be read (1), answers without `backup` (4), no node that answers (5).
-pub fn list(setup: &Setup, vm: Option<&str>, format: Format) -> Result<u8> {
+pub fn list(setup: &Setup, vm: Option<&str>, which: Which, format: Format) -> Result<u8> {
     configured(setup)?;
-    let (mut all, owner) = catalog(setup, &setup.connect_what_answers()?)?;
+    let (mut all, owner) = catalog(setup, &setup.connect_what_answers()?, which)?;
     all.retain(|saved| vm.is_none_or(|vm| saved.vm == vm));
     let row = |it: &Saved| {
         [
@@ -213,7 +125,8 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
             .into());
         }
     }
-    let wanted = answers.vms.iter().filter(|vm| names.is_empty() || names.contains(&vm.name));
+    let is_wanted = |vm: &&Vm| names.contains(&vm.name) || names.is_empty() && vm.backup != Some(Schedule::Never);
+    let wanted = answers.vms.iter().filter(is_wanted);
     let (vms, left_out): (Vec<_>, Vec<_>) = wanted.partition(|vm| vm.config().is_none());
     let runner = Runner::begin(setup, "backup run", options)?;
     let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
@@ -238,7 +151,9 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
     let mut operation = Operation::new(plan, None);
     if !readers.is_empty() {
         let line = |(vm, at): &(&str, At)| {
-            result(&session.pair, *at, vm).map(|(id, guest)| format!("{vm}: backup {id}, {}.", consistency(&guest)))
+            let (id, guest, read) = result(&session.pair, *at, vm)?;
+            let read = read.map(|read| format!("; {} read", bytes(read))).unwrap_or_default();
+            Some(format!("{vm}: backup {id}, {}{read}.", consistency(&guest)))
         };
         operation.summary = Box::new(move |_| Ok(readers.iter().filter_map(line).collect()));
     }
@@ -262,60 +177,4 @@ fn reader(pair: &Pair, vm: &str) -> Result<(At, String), Failure> {
             "`hapair status` says what to do",
         )
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The id that is chosen among backups, each "PAIR" or "PAIR/INSTALL" and numbered from 1, when `asks` does.
-    fn chosen(all: &[&str], id: Option<&str>, asks: &str) -> String {
-        fn owner(text: &str) -> Owner<'_> {
-            let (cluster, install) =
-                text.split_once('/').map_or((text, None), |(name, id)| (name, Some(id.to_owned())));
-            Owner { cluster, install }
-        }
-        let saved = |(text, number): (&&str, u32)| Saved {
-            id: number.to_string(),
-            vm: "web".to_owned(),
-            cluster: owner(text).cluster.to_owned(),
-            install: owner(text).install,
-            time: jiff::Timestamp::UNIX_EPOCH,
-            bytes: 1,
-            guest: "off".to_owned(),
-        };
-        let all: Vec<Saved> = all.iter().zip(1..).map(saved).collect();
-        let choice = Choice { vm: "web".to_owned(), id: id.map(str::to_owned) };
-        choice.select(&all, &owner(asks)).map_or_else(|_| "none".to_owned(), |saved| saved.id.clone())
-    }
-
-    #[test]
-    fn another_pairs_backup_is_taken_only_if_there_is_no_doubt() {
-        let all = ["office", "office", "shop"];
-        assert_eq!(
-            [chosen(&all, None, "office"), chosen(&all[..2], None, "new"), chosen(&all, Some("3"), "office")],
-            ["2", "2", "3"]
-        );
-        assert_eq!(
-            [chosen(&all, None, "new"), chosen(&all, Some("4"), "office"), chosen(&[], None, "office")],
-            ["none"; 3]
-        );
-    }
-
-    #[test]
-    fn the_latest_backup_goes_by_the_install_and_not_by_the_name() {
-        for (all, asks, expected) in [
-            (&["office/a", "office/b", "office"][..], "office/a", "1"),
-            // Right after an upgrade, and after the pair was built anew.
-            (&["office", "office", "shop/b"], "office/a", "2"),
-            (&["office/b", "office/b", "shop/c"], "office/a", "2"),
-            (&["office", "office/b"], "office/a", "none"),
-            (&["office/b", "office/c"], "office/a", "none"),
-            (&["shop/b", "shop/c"], "office/a", "none"),
-            // Its nodes still have the earlier program.
-            (&["office", "office/b"], "office", "1"),
-        ] {
-            assert_eq!(chosen(all, None, asks), expected, "{all:?}, {asks}");
-        }
-    }
 }

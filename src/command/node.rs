@@ -69,8 +69,8 @@ pub(super) fn run_on(
     runner.execute(&session, Operation { preview: ignored, ..Operation::load(setup, &invocation)? })
 }
 
-/// Checks the preconditions of a request. Returns the invocation of `file` with the variables for its steps, and what `--ignore` has
-/// waived.
+/// Checks the preconditions of a request. Returns the invocation of `file` with the variables for its steps, and the warnings: what
+/// `--ignore` has waived, and what a restart would end.
 pub(super) fn prepare(
     setup: &Setup,
     status: &ClusterStatus,
@@ -88,6 +88,16 @@ pub(super) fn prepare(
     let vms = if request == NodeOperation::Resume { Vec::new() } else { checks.drain()? };
     checks.witness(request)?;
     let minors = if request == NodeOperation::Drain { None } else { checks.resync()? };
+    if request == NodeOperation::Reboot {
+        let jobs =
+            status.nodes[at].iter().flat_map(|node| node.notes.keys()).filter_map(|note| note.strip_prefix("job-"));
+        let warning = |vm| {
+            format!(
+                "warning: a backup or restore of {vm} is running on {name}; the restart ends it, and it has to be begun again"
+            )
+        };
+        checks.ignored.extend(jobs.map(warning));
+    }
     let first = mirrors_in_standby(&setup.answers);
     let variables = json!({
         "node": name,

@@ -57,6 +57,8 @@ pub struct ClusterStatus {
     pub losses: [Loss; 2],
     /// The backups of each VM; empty if the answers ask for none.
     pub backups: Vec<backup::BackupStatus>,
+    /// Their second repository, if the answers have one.
+    pub backup_copy: Option<backup::CopyStatus>,
     /// Everything that is wrong.
     pub troubles: Vec<Trouble>,
 }
@@ -233,10 +235,11 @@ impl ClusterStatus {
         }
         troubles.extend(unproved);
         let backups = backup::all(seen);
+        let backup_copy = backup::copy(seen, &backups);
         troubles.extend(backup::troubles(seen, &backups));
         follows::mark(seen, &mut troubles);
         name_the_working_node(seen, &mut troubles);
-        Self { nodes, view, vms, mirrors, fencing, witness, losses, backups, troubles }
+        Self { nodes, view, vms, mirrors, fencing, witness, losses, backups, backup_copy, troubles }
     }
 
     /// The troubles that are not caused by another one.

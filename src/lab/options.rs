@@ -51,6 +51,9 @@ pub struct Options {
     /// Install nothing: start the machines, leave them running and print how to log in, by hand or with the wizard
     #[arg(long, hide = true)]
     pub machines: bool,
+    /// Make the data disks larger by so many GiB; they take room only for what is written
+    #[arg(long, value_name = "GIB", default_value_t = 0, hide = true)]
+    pub spare_gib: u32,
     /// Emulator to use instead of qemu-system-x86_64
     #[arg(long, value_name = "PATH")]
     pub qemu: Option<PathBuf>,

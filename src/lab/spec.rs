@@ -110,7 +110,7 @@ fn is_kept(args: &Options) -> bool {
 
 /// Room for the guests that a user adds to a pair that is kept. One mirror for all VMs would be copied whole, so it stays small.
 fn spare_mib(args: &Options, answers: &Answers) -> u64 {
-    if is_kept(args) && answers.storage.layout == Layout::DrbdPerVm { 1024 } else { 0 }
+    (u64::from(args.spare_gib) + u64::from(is_kept(args) && answers.storage.layout == Layout::DrbdPerVm)) << 10
 }
 
 /// The packages that are already in the machines' image. User-Mode Linux takes minutes for what apt does, so apt

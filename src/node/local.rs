@@ -86,13 +86,13 @@ pub(super) fn run<S: Into<OsString> + Clone>(words: &[S], stdin: &[u8], limit: D
 
 /// In memory, or a node with a full disk would see no output at all. Opened for appending, so that a program that reopens
 /// `/dev/stderr` leaves no hole in the file.
-fn nameless() -> io::Result<std::fs::File> {
+pub(super) fn nameless() -> io::Result<std::fs::File> {
     let file = memfd_create("output", MemfdFlags::CLOEXEC)?;
     fcntl_setfl(&file, OFlags::APPEND)?;
     Ok(file.into())
 }
 
-fn code(status: std::process::ExitStatus) -> i32 {
+pub(super) fn code(status: std::process::ExitStatus) -> i32 {
     use std::os::unix::process::ExitStatusExt as _;
     status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or_default())
 }

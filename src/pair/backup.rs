@@ -1,10 +1,10 @@
-//! What `hapair-backup` on a node reports: the backups in the repository, their manifests, and its jobs. `templates/backup/` is its source.
+//! What the backups consist of, in the repository and on a node. `src/backup` writes it, and the commands read it.
 
-use std::collections::BTreeMap;
+pub mod catalog;
+pub mod config;
+pub mod manifest;
+
 use std::time::Duration;
-
-use anyhow::{Context as _, Result, bail, ensure};
-use serde::{Deserialize, Serialize};
 
 use crate::node::Cmd;
 
@@ -19,162 +19,30 @@ pub fn tpm_file(uuid: &str) -> String {
     format!("/var/lib/libvirt/swtpm/{uuid}/tpm2/tpm2-00.permall")
 }
 
-/// A read of the repository. If it fails, its standard error has the cause and the remedy.
-fn restic(arguments: &[&str]) -> Cmd {
-    let script = r#"exec 3>&1; said=$(PATIENCE=180 "$0" restic --no-lock "$@" 2>&1 >&3) && exit; ended=$?
+/// Which of a pair's repositories is meant.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Which {
+    /// `backup.repository`.
+    #[default]
+    First,
+    /// `backup.copy`.
+    Copy,
+}
+
+impl Which {
+    /// A read of the repository. If it fails, its standard error has the cause and the remedy.
+    pub fn restic(self, arguments: &[&str]) -> Cmd {
+        let script = r#"exec 3>&1; said=$(PATIENCE=180 "$0" "$@" 2>&1 >&3) && exit; ended=$?
 [ $ended = 127 ] || printf '%s\n' "$said" | "$0" diagnose >&2; exit $ended"#;
-    Cmd::read(["sh", "-c", script, PROGRAM].iter().chain(arguments).copied()).timeout(Duration::from_secs(600))
-}
-
-/// A whole backup of one VM.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Saved {
-    /// The short id of restic's snapshot with its manifest.
-    pub id: String,
-    /// The VM.
-    pub vm: String,
-    /// The pair that it ran on.
-    pub cluster: String,
-    /// The id of that pair's install; the first release with backups did not save it.
-    pub install: Option<String>,
-    /// When its disks were in this state.
-    pub time: jiff::Timestamp,
-    /// Size of all its volumes.
-    pub bytes: u64,
-    /// `frozen`, `running` or `off`.
-    pub guest: String,
-}
-
-impl Saved {
-    /// The command that lists them.
-    pub fn read() -> Cmd {
-        restic(&["snapshots", "--json", "--tag", "hapair-backup"])
-    }
-
-    /// Parses its output, oldest first.
-    ///
-    /// # Errors
-    /// When that is not restic's list.
-    pub fn parse(json: &str) -> Result<Vec<Self>> {
-        #[derive(Deserialize)]
-        struct Snapshot {
-            short_id: String,
-            #[serde(default)]
-            hostname: String,
-            tags: Vec<String>,
-        }
-        let saved = |snapshot: Snapshot| {
-            let tag = |key: &str| snapshot.tags.iter().find_map(|tag| tag.strip_prefix(key));
-            Some(Self {
-                vm: tag("vm=")?.to_owned(),
-                time: jiff::Timestamp::from_second(tag("taken=")?.parse().ok()?).ok()?,
-                bytes: tag("bytes=")?.parse().ok()?,
-                guest: tag("guest=")?.to_owned(),
-                install: tag("install=").map(str::to_owned),
-                id: snapshot.short_id,
-                cluster: snapshot.hostname,
-            })
-        };
-        let snapshots: Option<Vec<Snapshot>> = serde_json::from_str(json).context("restic's list of snapshots")?;
-        let mut all: Vec<Self> = snapshots.into_iter().flatten().filter_map(saved).collect();
-        all.sort_by_key(|saved| saved.time);
-        Ok(all)
-    }
-
-    /// The command that prints the id under which a node saves its backups; nothing if its program saves them without one.
-    pub fn read_install() -> Cmd {
-        Cmd::read(["sh", "-c", r#""$0" install_id 2>/dev/null; exit 0"#, PROGRAM])
-    }
-
-    /// The command that prints its manifest.
-    pub fn read_manifest(&self) -> Cmd {
-        restic(&["dump", &self.id, &format!("/{}.manifest", self.vm)])
+        let verb = if self == Self::Copy { "restic_copy" } else { "restic" };
+        Cmd::read(["sh", "-c", script, PROGRAM, verb, "--no-lock"].iter().chain(arguments).copied())
+            .timeout(Duration::from_secs(600))
     }
 }
 
-/// What a word of [`Saved::guest`] means.
-pub fn consistency(guest: &str) -> &'static str {
-    match guest {
-        "frozen" => "file systems frozen",
-        "off" => "shut down",
-        _ => "as after a power cut",
-    }
-}
-
-/// What makes a VM the same computer on another pair.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Description {
-    /// Its keys in the answers.
-    pub keys: Vec<(String, String)>,
-    /// The content of its `definition` or `user_data`.
-    pub file: Option<String>,
-    /// `xen` or `kvm`.
-    pub hypervisor: String,
-    /// Whether its volumes were DRBD devices.
-    pub mirrored: bool,
-    /// Its UUID.
-    pub uuid: String,
-    /// The version of its machine type.
-    pub machine_version: String,
-    /// Whether it has a screen and a channel for the guest agent.
-    pub screen: bool,
-    /// The addresses of its network cards.
-    pub macs: Vec<String>,
-    /// The path of each volume in its configuration.
-    pub paths: BTreeMap<u32, String>,
-}
-
-/// One volume in a backup.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Volume {
-    /// Disks count from 0; the state of UEFI and TPM comes after 15.
-    pub number: u32,
-    /// Its size.
-    pub bytes: u64,
-    /// restic's snapshot with its content.
-    pub snapshot: String,
-}
-
-impl Volume {
-    /// The arguments with which a job writes it to `target`.
-    pub fn arguments(&self, vm: &str, target: &str) -> String {
-        format!("{} {vm}.{}.img {} {target} ", self.snapshot, self.number, self.bytes)
-    }
-}
-
-/// The last snapshot of a backup, which makes it count.
-#[derive(Debug, Clone)]
-pub struct Manifest {
-    /// The VM.
-    pub description: Description,
-    /// Its volumes.
-    pub volumes: Vec<Volume>,
-    /// Its configuration for the hypervisor.
-    pub config: String,
-}
-
-impl Manifest {
-    /// Parses it.
-    ///
-    /// # Errors
-    /// When it is damaged, or of a later release.
-    pub fn parse(text: &str) -> Result<Self> {
-        ensure!(text.starts_with("hapair-backup 1\n"), "its manifest is not of format 1; a newer hapair may read it");
-        let (head, config) = text.split_once("\nconfig\n").context("its manifest is incomplete")?;
-        let description = head.lines().find_map(|line| line.strip_prefix("description ")).unwrap_or_default();
-        let volume = |line: &str| match line.split(' ').collect::<Vec<_>>()[..] {
-            [number, bytes, id] if id.chars().all(|c| c.is_ascii_hexdigit()) => {
-                Ok(Volume { number: number.parse()?, bytes: bytes.parse()?, snapshot: id.to_owned() })
-            }
-            _ => bail!("its manifest has a damaged line: volume {line}"),
-        };
-        Ok(Self {
-            description: serde_json::from_str(description).context("its manifest does not describe the VM")?,
-            volumes: head.lines().filter_map(|line| line.strip_prefix("volume ")).map(volume).collect::<Result<_>>()?,
-            config: config.to_owned(),
-        })
-    }
+/// The command that prints the id under which a node saves its backups; nothing if its program saves them without one.
+pub fn read_install() -> Cmd {
+    Cmd::read(["sh", "-c", r#""$0" install_id 2>/dev/null; exit 0"#, PROGRAM])
 }
 
 /// The last job for a VM on a node.
@@ -186,6 +54,8 @@ pub struct Job {
     pub kind: String,
     /// How far it is.
     pub state: JobState,
+    /// How many bytes a backup has read.
+    pub read: Option<u64>,
 }
 
 /// How far a job is.
@@ -215,40 +85,12 @@ impl Job {
             "done" => JobState::Done(rest.to_owned()),
             _ => JobState::Failed(rest.to_owned()),
         };
-        Some(Self { token: token.to_owned(), kind: kind.to_owned(), state })
+        let read = lines.next().and_then(|(_, bytes)| bytes.parse().ok());
+        Some(Self { token: token.to_owned(), kind: kind.to_owned(), state, read })
     }
 
     /// Whether it is a running job of this kind.
     pub fn runs(&self, kind: &str) -> bool {
         self.kind == kind && matches!(self.state, JobState::Running(_))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn backups_are_listed_by_the_time_of_their_disks() {
-        let snapshot = |id: &str, taken: u32| {
-            format!(
-                r#"{{"short_id":"{id}","hostname":"office","tags":["hapair-backup","bytes=5","taken={taken}","guest=off","vm=web"]}}"#
-            )
-        };
-        let foreign = r#"{"short_id":"cc","tags":["hapair-backup"]}"#;
-        let all = Saved::parse(&format!("[{},{foreign},{}]", snapshot("aa", 20), snapshot("bb", 10))).expect("a list");
-        assert_eq!(all.iter().map(|saved| saved.id.as_str()).collect::<Vec<_>>(), ["bb", "aa"]);
-        assert!(["null", "[]"].iter().all(|empty| Saved::parse(empty).is_ok_and(|all| all.is_empty())));
-    }
-
-    #[test]
-    fn a_manifest_is_whole_or_refused() {
-        let text = "hapair-backup 1\ndescription {\"paths\":{\"0\":\"/dev/drbd1\"}}\nvolume 0 4096 0ff78386\nconfig\nvolume x\nconfig\n";
-        let manifest = Manifest::parse(text).expect("a manifest");
-        assert_eq!(manifest.volumes[0].arguments("web", "/dev/drbd2"), "0ff78386 web.0.img 4096 /dev/drbd2 ");
-        assert_eq!((manifest.volumes.len(), manifest.config.as_str()), (1, "volume x\nconfig\n"));
-        for damaged in [text.replace(" 1\n", " 2\n"), text.replace("config", ""), text.replace("0ff", "--f")] {
-            assert!(Manifest::parse(&damaged).is_err(), "{damaged}");
-        }
     }
 }

@@ -63,7 +63,7 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/product_name",
     ALERTS_TIMER,
     guest_check::TABLE,
-    BACKUP_PROGRAM,
+    super::backup::PROGRAM,
     WITNESS_UNIT,
     WATCHDOG_TEST,
 ];
@@ -71,7 +71,6 @@ const FILES: &[&str] = &[
 const ALERTS_TIMER: &str = "/etc/systemd/system/hapair-alerts.timer";
 const WITNESS_UNIT: &str = "/etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf";
 const WATCHDOG_TEST: &str = "/var/lib/hapair/watchdog-test";
-const BACKUP_PROGRAM: &str = "/etc/hapair/backup/copy.pl";
 
 /// The facts about a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -329,7 +328,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         has_checks: !file(guest_check::TABLE).is_empty(),
         has_witness: !file(WITNESS_UNIT).is_empty(),
         has_watchdog: !file(WATCHDOG_TEST).is_empty(),
-        has_backup: !file(BACKUP_PROGRAM).is_empty(),
+        has_backup: !file(super::backup::PROGRAM).is_empty(),
         vm_identities: vm_identity::parse(vms),
         software: software::parse(software),
         firewall: firewall::parse(firewall, &file("/etc/ufw/ufw.conf"), presence.running("firewalld")),

@@ -7,6 +7,7 @@
 mod domain;
 pub mod isolated;
 mod password;
+pub mod reach;
 pub mod taken;
 mod tree;
 mod xl;

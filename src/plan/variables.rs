@@ -261,6 +261,7 @@ impl Source<'_> {
                 ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
                 ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),
                 ("backup", presence(answers.backup.is_some(), self.found.has_backup)),
+                ("backup_files", presence(answers.backup.as_ref().is_some_and(|it| it.files), false)),
                 ("witness", presence(answers.witness.is_some(), self.found.has_witness)),
                 ("watchdog", presence(answers.fencing.method.watchdog().is_some(), self.found.has_watchdog)),
                 ("timing", word(answers.timing)),

@@ -219,10 +219,10 @@ guest_boot() {
 # same_guest GUEST BOOT-ID WHEN
 same_guest() { [ "$(guest_boot "$1")" = "$2" ] || fail "guest $1 was restarted $3"; }
 
-# has_records GUEST FILE: it finds each record of that file on its disk.
+# has_records GUEST FILE [BELOW]: it finds each record of that file on its disk.
 has_records() {
 	[ -s "$2" ] || fail "no record was written"
-	within 400 "guest $1" ask "$1" 'read 4096' >"$work/reply"
+	within 400 "guest $1" ask "$1" "read ${3:-4096}" >"$work/reply"
 	! grep -vxFf "$work/reply" "$2" || fail "guest $1 lacks these records"
 }
 
@@ -310,10 +310,12 @@ alert_servers() {
 heard() { grep -qE -e "$1" "$work/heard"; }
 count() { grep -cE -e "$1" "$work/heard" || :; }
 
-# Neither node has a snapshot, a temporary disk, a guest that is held, or a guest of a job.
+# Neither node has a snapshot that the next backup does not need, a temporary disk, a guest that is held, or a guest of a job.
 nothing_left() {
 	for node in 1 2; do
-		left=$(on $node 'lvs --noheadings -o lv_name hapair 2>/dev/null | grep -E "(backup|verify)\."
+		left=$(on $node 'for volume in $(lvs --noheadings -o lv_name hapair 2>/dev/null | grep -E "_backup\+|(backup|verify)\."); do
+				grep -qsF "\"$volume\"" /var/lib/hapair/last-backup/* || echo "$volume"; done
+			grep hapair-backup /proc/mounts; dmsetup status hapair-pool-tpool 2>/dev/null | grep -v " - "
 			ls -d /drbd0/.backup.* /drbd0/.verify.* /var/lib/hapair/scratch-* /var/lib/hapair-media/_verify* /run/libvirt/qemu/_verify*.pid /run/hapair/backup-held-* 2>/dev/null; :')
 		[ -z "$left" ] || fail "left on node$node: $left"
 	done
@@ -322,11 +324,15 @@ nothing_left() {
 # backups VM: how many there are.
 backups() { hapair backup list "$1" --format json && { grep -c '"id"' "$work/said" || :; }; }
 
+# The MiB that the last `hapair backup run` of one VM has said it read.
+mib_read() { sed -n 's/.*; \([0-9.]*\) \([A-Za-z]*\) read.*/\1 \2/p' "$work/said" | awk '{ print int($2 == "GiB" ? $1 * 1024 : $2 == "MiB" ? $1 : 0) }' | tail -n 1; }
+
 # The nodes forget the server, which has another key the next time.
 end_backups() {
 	section backup
 	hapair install
 	for node in 1 2; do on $node "ssh-keygen -q -R '[$here]:2222' >/dev/null 2>&1; [ ! -e /etc/hapair/backup ]" || fail "node$node keeps the password"; done
+	nothing_left
 }
 
 # --- A terminal

@@ -118,8 +118,11 @@ forms! {
     MAIL: "a mail address", Pattern("^[A-Za-z0-9._+=-]+@[A-Za-z0-9._+=-]+$"), net::mail_address;
     WEBHOOK_FORMAT: "a format", OneOf(&["auto", "json", "slack", "teams", "discord", "ntfy"]), |text| WEBHOOK_FORMAT.choice(text);
     VERIFY: "`monthly` or `never`", OneOf(&["monthly", "never"]), |text| VERIFY.choice(text);
-    REPOSITORY: "a folder, sftp:... or s3:...", Pattern("^(/|sftp:|s3:).+$"), repository::parse;
+    REPOSITORY: "a folder, sftp:..., s3:... or rest:...", Pattern("^(/|sftp:|s3:|rest:).+$"), repository::parse;
     SCHEDULE: "`hourly`, `daily`, `weekly` or `never`", OneOf(&["hourly", "daily", "weekly", "never"]), |text| SCHEDULE.choice(text);
+    TEST_SCHEDULE: "`weekly`, `monthly` or `never`", OneOf(&["weekly", "monthly", "never"]), |text| TEST_SCHEDULE.choice(text);
+    JOB_MEMORY: "a size", Pattern(SIZE), size::job_memory;
+    INSTANCE_ID: "an id", Pattern("^[A-Za-z0-9._-]{1,64}$"), value::instance_id;
     TIME: "a time of day", Pattern("^[0-9]{1,2}:[0-9]{2}$"), repository::time_of_day;
     COUNT: "a number of backups", Integer(0, 9999), repository::count;
     CONFIG: "file:PATH", Pattern("^file:/.+$"), value::config;

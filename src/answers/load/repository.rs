@@ -24,12 +24,14 @@ pub enum Repository {
     },
     /// A bucket.
     S3(String),
+    /// A server of restic's REST protocol.
+    Rest(String),
 }
 
 impl Repository {
     /// As it was written.
     pub fn text(&self) -> &str {
-        let (Self::Folder(text) | Self::Sftp { text, .. } | Self::S3(text)) = self;
+        let (Self::Folder(text) | Self::Sftp { text, .. } | Self::S3(text) | Self::Rest(text)) = self;
         text
     }
 }
@@ -41,8 +43,7 @@ impl Serialize for Repository {
 }
 
 pub(crate) fn parse(text: &str) -> Result<Repository, String> {
-    const FORMS: &str =
-        "write /folder, sftp:USER@HOST:/folder, sftp://USER@HOST:PORT//folder or s3:https://HOST/BUCKET";
+    const FORMS: &str = "write /folder, sftp:USER@HOST:/folder, sftp://USER@HOST:PORT//folder, s3:https://HOST/BUCKET or rest:https://HOST/";
     let wrong = || format!("{} is not a repository; {FORMS}", quote(text));
     if text.contains(char::is_control) {
         return Err(wrong());
@@ -54,6 +55,15 @@ pub(crate) fn parse(text: &str) -> Result<Repository, String> {
         }
         let is_valid = !host.is_empty() && all(host, ".-:") && !bucket.is_empty() && !place.contains(' ');
         return if is_valid { Ok(Repository::S3(text.to_owned())) } else { Err(wrong()) };
+    }
+    if let Some(url) = text.strip_prefix("rest:") {
+        if url.contains('@') {
+            return Err("contains a login; give it as `login: USER:PASSWORD`".to_owned());
+        }
+        let place = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://")).ok_or_else(wrong)?;
+        let host = place.split('/').next().unwrap_or_default();
+        let is_valid = !host.is_empty() && all(host, ".-:") && !place.contains([' ', '?', '#']);
+        return if is_valid { Ok(Repository::Rest(text.to_owned())) } else { Err(wrong()) };
     }
     if let Some(place) = text.strip_prefix("sftp:") {
         let parts = place.strip_prefix("//").map_or_else(|| place.split_once(':'), |url| url.split_once('/'));
@@ -96,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_three_kinds_are_told_apart() {
+    fn the_kinds_are_told_apart() {
         let login = |text: &str| match parse(text) {
             Ok(Repository::Sftp { user, host, port, .. }) => format!("{user} {host} {port}"),
             other => panic!("{other:?}"),
@@ -106,11 +116,19 @@ mod tests {
         assert!(matches!(parse("/mnt/my backups"), Ok(Repository::Folder(_))));
         assert!(matches!(parse("s3:https://minio:9000/vms/pair"), Ok(Repository::S3(_))));
         assert!(matches!(parse("s3:s3.amazonaws.com/vms"), Ok(Repository::S3(_))));
+        assert!(matches!(parse("rest:https://vault:8000/pair/"), Ok(Repository::Rest(_))));
     }
 
     #[test]
     fn nothing_else_is_a_repository_and_no_password_is_repeated() {
-        let logins = ["sftp:me:t0ken@nas:/srv", "sftp://me:t0ken@nas//srv", "s3:https://me:t0ken@minio/vms"];
+        let logins = [
+            "sftp:me:t0ken@nas:/srv",
+            "sftp://me:t0ken@nas//srv",
+            "s3:https://me:t0ken@minio/vms",
+            "rest:https://me:t0ken@vault/",
+            "rest:vault",
+            "rest:https:///pair",
+        ];
         for bad in ["", "/", "backups", "sftp:nas:/srv", "sftp:me@nas", "sftp:-oProxy@x:/y", "s3:minio", "/a\nb"]
             .iter()
             .chain(&logins)

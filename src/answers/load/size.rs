@@ -76,6 +76,10 @@ pub(crate) fn vm_memory(text: &str) -> Result<u64, String> {
     whole_mib(text, 32)
 }
 
+pub(crate) fn job_memory(text: &str) -> Result<u64, String> {
+    whole_mib(text, 256)
+}
+
 /// Size of the smallest disk that a VM can have.
 pub(crate) const SMALLEST_DISK: u64 = 16 * MIB;
 

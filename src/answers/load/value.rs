@@ -266,6 +266,13 @@ pub(crate) fn sha256(text: &str) -> Result<String, String> {
     Err(format!("{} is not a SHA-256 checksum; write the 64 digits that `sha256sum` prints", quote(text)))
 }
 
+pub(crate) fn instance_id(text: &str) -> Result<String, String> {
+    if (1..=64).contains(&text.len()) && all(text, "._-") {
+        return Ok(text.to_owned());
+    }
+    Err(format!("{} is not an instance id; use 1 to 64 letters, digits, `.`, `_` and `-`", quote(text)))
+}
+
 pub(crate) fn flag(text: &str) -> Result<bool, String> {
     choice(text, &["true", "false"]).map(|word| word == "true")
 }

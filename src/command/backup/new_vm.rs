@@ -4,7 +4,7 @@ use anyhow::Result;
 
 use crate::answers::{Answers, Layout, edit};
 use crate::command::answers_file::{with_disk, with_vm};
-use crate::pair::backup::Manifest;
+use crate::pair::backup::manifest::Manifest;
 use crate::plan::variables::UEFI_VOLUME;
 
 /// Who the new VM is to be.
@@ -56,6 +56,11 @@ pub(super) fn add(
             _ => keys.push((key.clone(), value.clone())),
         }
     }
+    // With the id of a new UUID, cloud-init would set the restored system up again.
+    let has = |start| description.values(start).next().is_some();
+    if !is_same_computer && has("cloud_init.") && !has("cloud_init.instance_id") {
+        keys.push(("cloud_init.instance_id".to_owned(), description.uuid.clone()));
+    }
     keys.extend(needs.iter().enumerate().map(|(index, vm)| (format!("after[{index}]"), (*vm).to_owned())));
     let mut text = with_vm(&edit::set(text, &format!("vms[{number}].name"), name)?, number, &keys)?;
     for volume in manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME) {
@@ -80,7 +85,7 @@ mod tests {
 
     use super::*;
     use crate::answers::{Secret, Vm, load, written};
-    use crate::pair::backup::{Description, Volume};
+    use crate::pair::backup::manifest::{Description, Volume};
     use crate::plan::variables::volume_mib;
 
     const PAIR: &str = "cluster: office\nnodes:\n  - { name: a, ssh: root@a, address: 10.0.0.1 }\n  - { name: b, ssh: root@b, address: 10.0.0.2 }\n\
@@ -100,12 +105,15 @@ mod tests {
             file: vm.own_file().map(|file| file.text.clone()),
             hypervisor: "kvm".to_owned(),
             mirrored: true,
+            uuid: "c0ffee".to_owned(),
             macs: vec!["02:00:00:00:00:01".to_owned(), "02:00:00:00:00:02".to_owned()],
             ..Description::default()
         };
-        let volumes =
-            (0..).take(vm.disks().len()).map(|number| Volume { number, bytes, snapshot: String::new() }).collect();
-        let manifest = Manifest { description, volumes, config: String::new() };
+        let volumes = (0..)
+            .take(vm.disks().len())
+            .map(|number| Volume { number, bytes, snapshot: String::new(), pieces: None })
+            .collect();
+        let manifest = Manifest { description, vms: None, volumes, config: String::new() };
         let (text, file) = add(&read(PAIR, None), PAIR, &manifest, naming).expect("a VM");
         read(&text, file).vms.remove(0)
     }
@@ -122,6 +130,8 @@ mod tests {
         assert!(same.disks().iter().all(|disk| disk.image.origin().is_none()));
         let copy = restored(keys, "#!/bin/sh\nuuid = 1", 1 << 30, &COPY);
         assert!(copy.interfaces().is_empty() && copy.own_file().is_some_and(|file| file.text.contains("uuid")));
+        let instance = |vm: &Vm| vm.provisioning.cloud_init.clone().and_then(|cloud| cloud.instance_id);
+        assert_eq!([instance(&same), instance(&copy)], [None, Some("c0ffee".to_owned())]);
         let connected = restored(keys, "#cloud-config", 1 << 30, &Naming { bridge: Some("test"), ..COPY });
         assert!(connected.interfaces().iter().all(|card| card.bridge == "test" && card.mac.is_none()));
     }

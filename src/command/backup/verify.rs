@@ -3,17 +3,18 @@
 use anyhow::Result;
 use serde_json::json;
 
-use super::{Choice, configured, describe, jobs, result, running};
+use super::choice::Choice;
+use super::{configured, describe, jobs, result, running};
 use crate::answers::{Answers, Layout};
 use crate::command::operation::{Operation, Options, Runner};
 use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::pair::backup::{TPM_FILE, tpm_file};
-use crate::pair::guest::Guest;
-use crate::pair::guest::isolated::Isolation;
+use crate::pair::guest::isolated::{self, Isolation};
+use crate::pair::guest::{Guest, Need};
 use crate::pair::lvm::GROUP;
 use crate::plan::operation::{Invocation, run_id};
-use crate::plan::variables::{UEFI_VOLUME, language, uuid};
+use crate::plan::variables::{UEFI_VOLUME, backup, language, uuid};
 use crate::run::failure::{Failure, refused};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
@@ -36,8 +37,7 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
         let what = format!("the backup is of a guest of {hypervisor}, which this pair can't boot as it is");
         return Err(refused(None, what, &format!("restore it as a VM: hapair backup restore {vm} --as NAME")).into());
     }
-    // The job on the node knows this name too.
-    let name = format!("_verify-{vm}");
+    let name = isolated::name(vm);
     let uuid = uuid(&answers.cluster, &name);
     let target = |number: u32| match (number, answers.storage.layout) {
         (TPM_FILE, _) => tpm_file(&uuid),
@@ -47,7 +47,10 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
     };
     let targets: Vec<(u32, String)> = manifest.volumes.iter().map(|it| (it.number, target(it.number))).collect();
     let disks = targets.iter().filter(|(number, _)| *number < UEFI_VOLUME);
+    let own_files = own_files(answers, vm);
     let isolation = Isolation {
+        own_files: &own_files,
+        is_emulated: answers.hypervisor.tcg(),
         name: &name,
         uuid: &uuid,
         disks: disks
@@ -65,19 +68,32 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
             (idle_node(answers, &status, vm, memory)?, format!("{}-{}", saved.id, run_id()))
         }
     };
-    let volumes: String = manifest.volumes.iter().zip(&targets).map(|(it, (_, path))| it.arguments(vm, path)).collect();
+    let volumes: String =
+        manifest.volumes.iter().zip(&targets).map(|(it, (_, path))| it.arguments(choice.which, vm, path)).collect();
     let args = format!("{timeout} {} {volumes}", saved.guest == "frozen");
     let node = answers.names()[at];
     let variables = json!({"vm": vm, "id": saved.id, "node": node, "token": token, "args": args, "config": config});
     let mut operation = Operation::load(setup, &Invocation::new("backup-verify", variables))?;
     operation.preview = Some(describe(&saved));
     operation.summary = Box::new(|_| {
-        let line = |(seconds, sign)| {
+        let line = |(seconds, sign, _)| {
             format!("The backup {} of {vm} has come up on {node} after {seconds} s: {sign}.", saved.id)
         };
         Ok(result(&session.pair, at, vm).map(line).into_iter().collect())
     });
     runner.execute(&session, operation)
+}
+
+/// The files of the host that this pair's VM of that name reads.
+fn own_files(answers: &Answers, vm: &str) -> Vec<String> {
+    let definition = answers.vm(vm).and_then(|vm| Guest::read(language(answers), &vm.definition()?.text).ok());
+    let path = |need: Need| if let Need::File(_, path) = need { Some(path) } else { None };
+    definition
+        .into_iter()
+        .flat_map(|guest| guest.needs)
+        .filter_map(path)
+        .chain(backup::own_files(answers, vm))
+        .collect()
 }
 
 /// The node where the VM does not run; if it runs nowhere, the one with more free memory.

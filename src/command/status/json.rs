@@ -26,6 +26,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
         "witness": status.witness,
         "losses": status.losses,
         "backups": status.backups,
+        "backup_copy": status.backup_copy,
         "drift": shown.drift,
         "troubles": status.troubles,
         "checkpoints": shown.checkpoints,

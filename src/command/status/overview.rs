@@ -115,6 +115,9 @@ pub(in crate::command) struct VmOverview {
     disks: Vec<String>,
     /// `None` without `backup` in the answers.
     pub(in crate::command) backup: Option<Graded>,
+    /// How many there are, and when one has booted.
+    backup_history: Option<Graded>,
+    backup_copy: Option<Graded>,
     pending: Vec<String>,
 }
 
@@ -306,7 +309,15 @@ pub(in crate::command) fn of_vm(
         ),
         backup: status.backups.iter().find(|it| it.vm == vm.name).map(|it| {
             let is_good = it.last.is_some() && it.failed.is_none() && !it.overdue;
-            Grade::good_if(is_good, Grade::Warning).with(it.words())
+            Grade::good_if(is_good, if it.excluded { Grade::Idle } else { Grade::Warning }).with(it.words())
+        }),
+        backup_history: status.backups.iter().find(|it| it.vm == vm.name).and_then(|it| {
+            let otherwise = if it.boot_failed.is_some() { Grade::Warning } else { Grade::Idle };
+            Some(Grade::good_if(it.booted.is_some() && it.boot_failed.is_none(), otherwise).with(it.history()?))
+        }),
+        backup_copy: status.backup_copy.as_ref().map(|copy| {
+            Grade::good_if(copy.complete.is_some() && copy.failed.is_none() && !copy.overdue, Grade::Warning)
+                .with(copy.words())
         }),
         pending: vm.pending.clone(),
         memory: vm.memory_mib.map(size),

@@ -22,6 +22,8 @@ const HELP: &[(&str, &str)] = &[
     ("vm_running", "Whether the cluster runs the VM on this node."),
     ("vm_failover_ready", "Whether the running VM would start on the other node if its own were lost."),
     ("backup_timestamp_seconds", "When the latest backup of the VM was taken."),
+    ("backup_boot_timestamp_seconds", "When a backup of the VM has last booted, as a test."),
+    ("backup_copy_timestamp_seconds", "The second repository has every backup from before this time."),
 ];
 
 /// The samples of each gauge.
@@ -93,6 +95,12 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
     }
     for (vm, time) in status.backups.iter().filter_map(|backup| Some((&backup.vm, backup.last?))) {
         gauges.set("backup_timestamp_seconds", &[("vm", vm)], time.as_second());
+    }
+    for (vm, time) in status.backups.iter().filter_map(|backup| Some((&backup.vm, backup.booted?))) {
+        gauges.set("backup_boot_timestamp_seconds", &[("vm", vm)], time.as_second());
+    }
+    if let Some(time) = status.backup_copy.as_ref().and_then(|copy| copy.complete) {
+        gauges.set("backup_copy_timestamp_seconds", &[], time.as_second());
     }
     let family = |(name, help): &(&str, &str)| {
         let samples = gauges.samples.get(name)?;

@@ -34,6 +34,12 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
         text.push_str("\nLatest backups\n");
         for backup in &status.backups {
             let _ = writeln!(text, "  {:14} {}", backup.vm, backup.words());
+            if let Some(history) = backup.history() {
+                let _ = writeln!(text, "  {:14} {history}", "");
+            }
+        }
+        if let Some(copy) = &status.backup_copy {
+            let _ = writeln!(text, "  The copy is {}.", copy.words());
         }
     }
     text.push_str(&fencing(shown));

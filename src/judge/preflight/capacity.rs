@@ -82,6 +82,17 @@ fn memory(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             let next = "add memory to the machine, give the VMs less, or run fewer VMs";
             let finding = Finding::error("memory", Some(e.name(at)), what, next);
             found.push(Finding { error: refuses + own > has, ..finding });
+        } else if let Some(backup) = &e.answers.backup {
+            // dom0 can't grow; a KVM host has what its guests leave.
+            let left = if e.uses_xen() { own } else { has.saturating_sub(vms) }.saturating_sub(HOST_MIB / 2);
+            if has > 0 && left < backup.memory_mib {
+                let what = format!(
+                    "about {left} MiB are left for a backup beside all VMs, and it may take {} MiB",
+                    backup.memory_mib
+                );
+                let next = "give the node more memory (under Xen: hypervisor.dom0_memory); otherwise backups of large disks fail, but no guest does";
+                found.push(Finding::warning("memory", Some(e.name(at)), what, next));
+            }
         }
     }
 }

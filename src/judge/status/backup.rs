@@ -5,6 +5,7 @@ use serde::Serialize;
 
 use super::CheckContext;
 use super::trouble::Trouble;
+use crate::answers::Schedule;
 
 /// The backups of one VM.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -19,6 +20,37 @@ pub struct BackupStatus {
     pub overdue: bool,
     /// Whether it can be backed up: hapair knows its disks.
     pub possible: bool,
+    /// Whether it has `backup: never`.
+    pub excluded: bool,
+    /// How many are in the repository, as far as the nodes have counted.
+    pub count: Option<u64>,
+    /// When the oldest of them was taken.
+    pub oldest: Option<Timestamp>,
+    /// When one was last booted, as a test.
+    pub booted: Option<Timestamp>,
+    /// Why the scheduled test after that has failed.
+    pub boot_failed: Option<String>,
+}
+
+/// The second repository.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct CopyStatus {
+    /// It has every backup from before this time.
+    pub complete: Option<Timestamp>,
+    /// Why the attempt after that has failed.
+    pub failed: Option<String>,
+    /// Whether it lags by more than the schedule allows.
+    pub overdue: bool,
+}
+
+impl CopyStatus {
+    /// In words.
+    pub fn words(&self) -> String {
+        let complete = self
+            .complete
+            .map_or_else(|| "not made yet".to_owned(), |time| format!("complete as of {}", local_time(time)));
+        self.failed.as_ref().map_or(complete.clone(), |why| format!("{complete}; the last attempt has failed: {why}"))
+    }
 }
 
 impl BackupStatus {
@@ -27,9 +59,21 @@ impl BackupStatus {
         let last = match self.last {
             _ if !self.possible => return "not possible, since it has a configuration of your own".to_owned(),
             Some(time) => local_time(time),
+            None if self.excluded => "none; it is excluded".to_owned(),
             None => "none yet".to_owned(),
         };
         self.failed.as_ref().map_or(last.clone(), |why| format!("{last}; the last attempt has failed: {why}"))
+    }
+
+    /// How many there are, and how they were tested; `None` if there is none.
+    pub fn history(&self) -> Option<String> {
+        self.last?;
+        let kept =
+            self.count.zip(self.oldest).map(|(count, oldest)| format!("{count} kept since {}; ", local_time(oldest)));
+        let booted = self
+            .booted
+            .map_or_else(|| "none test-booted yet".to_owned(), |time| format!("one booted on {}", local_time(time)));
+        Some(format!("{}{booted}", kept.unwrap_or_default()))
     }
 }
 
@@ -55,15 +99,76 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
         let (name, done) = (&vm.name, time(&format!("backup-done-{}", vm.name)));
         let age = time("now").zip(done.or(time(&format!("backup-since-{name}")))).map(|(now, then)| now - then);
         let failed = latest(seen, &format!("backup-failed-{name}")).filter(|(time, _)| Some(*time) > done);
+        let (own, booted) = (seen.answers.vm(name), time(&format!("backup-booted-{name}")));
+        let schedule = own.map_or(backup.schedule, |vm| backup.schedule_of(vm));
+        let kept = latest(seen, &format!("backup-kept-{name}")).and_then(|(_, rest)| rest.split_once(' '));
+        let unbooted = latest(seen, &format!("backup-unbooted-{name}")).filter(|(time, _)| Some(*time) > booted);
         BackupStatus {
             vm: name.clone(),
-            last: done.and_then(|seconds| Timestamp::from_second(seconds).ok()),
+            last: timestamp(done),
             failed: failed.map(|(_, why)| why.to_owned()),
-            overdue: age.zip(backup.schedule.overdue_hours()).is_some_and(|(age, hours)| age > hours * 3600),
-            possible: seen.answers.vm(name).is_none_or(|vm| vm.config().is_none()),
+            overdue: age.zip(schedule.overdue_hours()).is_some_and(|(age, hours)| age > hours * 3600),
+            possible: own.is_none_or(|vm| vm.config().is_none()),
+            excluded: own.is_some_and(|vm| vm.backup == Some(Schedule::Never)),
+            count: kept.and_then(|(count, _)| count.parse().ok()),
+            oldest: timestamp(kept.and_then(|(_, oldest)| oldest.parse().ok()).filter(|oldest| *oldest > 0)),
+            booted: timestamp(booted),
+            boot_failed: unbooted
+                .filter(|_| schedule != Schedule::Never && backup.verify.days().is_some())
+                .map(|(_, why)| why.to_owned()),
         }
     };
     seen.vms.iter().map(of).collect()
+}
+
+fn timestamp(seconds: Option<i64>) -> Option<Timestamp> {
+    Timestamp::from_second(seconds?).ok()
+}
+
+/// The hours since the time in this note; without one, since the repositories were set up.
+fn hours_since(seen: CheckContext<'_>, name: &str) -> i64 {
+    let then = latest(seen, name).or_else(|| latest(seen, "backup-connected"));
+    latest(seen, "now").zip(then).map_or(0, |((now, _), (then, _))| (now - then) / 3600)
+}
+
+/// `None` without `backup.copy` in the answers.
+pub(super) fn copy(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Option<CopyStatus> {
+    seen.answers.backup.as_ref()?.copy.as_ref()?;
+    let complete = latest(seen, "backup-copied").map(|(time, _)| time);
+    let failed = latest(seen, "backup-copy-failed").filter(|(time, _)| Some(*time) >= complete);
+    // The nodes bring it up to date at least once a day.
+    let overdue = backups.iter().any(|it| it.last.is_some()) && hours_since(seen, "backup-copied") >= 36;
+    Some(CopyStatus { complete: timestamp(complete), failed: failed.map(|(_, why)| why.to_owned()), overdue })
+}
+
+/// What is wrong with the repositories, and with what they hold.
+fn of_repositories(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trouble> {
+    let Some((node, _)) = seen.reached().next().filter(|_| !backups.is_empty()) else { return Vec::new() };
+    let mut found = Vec::new();
+    if let Some(copy) = copy(seen, backups).filter(|copy| copy.overdue) {
+        let trouble = Trouble::new(
+            "backup-copy-overdue",
+            None,
+            format!("the copy of the backups is overdue: it is {}", copy.words()),
+        );
+        found.push(trouble.mend(node, "hapair-backup copy", "none"));
+    }
+    if let Some((_, place)) = latest(seen, "backup-damaged") {
+        let what = format!(
+            "restic has found damage in {place}, which later backups may share; docs/backups.md says how to repair it"
+        );
+        found.push(Trouble::new("backup-damaged", None, what).mend(
+            node,
+            "hapair-backup check --all",
+            "none: it names what is damaged",
+        ));
+    }
+    for (vm, why) in backups.iter().filter_map(|it| Some((&it.vm, it.boot_failed.as_ref()?))) {
+        let trouble =
+            Trouble::new("backup-not-booted", None, format!("the test boot of the backup of {vm} has failed: {why}"));
+        found.push(trouble.about(vm).hapair(&format!("backup verify {vm}"), "none"));
+    }
+    found
 }
 
 pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trouble> {
@@ -77,10 +182,20 @@ pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
             format!("the backup of {} is overdue; the latest of {}: {}", vms.join(", "), first.vm, first.words());
         found.push(Trouble::new("backup-overdue", None, what).hapair(&format!("backup run {}", vms.join(" ")), "none"));
     }
-    if let Some((node, why)) = note("backup-prune-failed").filter(|_| !backups.is_empty() && found.is_empty()) {
-        let trouble = Trouble::new("backup-not-pruned", None, format!("old backups can't be removed: {why}"));
+    let prunes = seen.answers.backup.as_ref().is_some_and(|backup| !backup.destination.append_only);
+    let days = hours_since(seen, "backup-pruned") / 24;
+    let failed = note("backup-prune-failed").map(|(node, why)| (node, format!("old backups can't be removed: {why}")));
+    // The nodes put it off for a week at most.
+    let late = seen
+        .reached()
+        .next()
+        .filter(|_| days >= 8)
+        .map(|(node, _)| (node, format!("no old backup has been removed for {days} days")));
+    if let Some((node, what)) = failed.or(late).filter(|_| prunes && !backups.is_empty() && found.is_empty()) {
+        let trouble = Trouble::new("backup-not-pruned", None, what);
         found.push(trouble.mend(node, "hapair-backup prune", "none: it keeps what backup.keep asks for"));
     }
+    found.extend(of_repositories(seen, backups));
     for vm in seen.vms.iter().map(|vm| &vm.name) {
         let words = note(&format!("restore-{vm}")).map(|(_, note)| note.split(' ').collect::<Vec<_>>());
         if let Some([id, source, _, "begun"]) = words.as_deref() {
@@ -121,5 +236,29 @@ mod tests {
         assert!(matches!(&troubles("daily", [&[], &[]])[..], [what] if what.ends_with("none yet")));
         assert!(troubles("daily", [&old, &[("backup-done-vm01", "190000")]]).is_empty());
         assert!(troubles("weekly", [&old, &[]]).is_empty() && troubles("never", [&[], &[]]).is_empty());
+    }
+
+    #[test]
+    fn a_late_copy_or_prune_damage_and_a_failed_boot_are_reported() {
+        let with = |keys: &str, notes: &[(&str, &str)]| {
+            troubles(&format!("weekly{keys}"), [&[("backup-done-vm01", "190000")], notes])
+        };
+        let (copy, long_ago) = (", copy: {repository: /far}", ("backup-connected", "-900000"));
+        for (keys, notes, expected) in [
+            (copy, &[("backup-copied", "100000")][..], ""),
+            (copy, &[("backup-copied", "9000"), ("backup-copy-failed", "9900 no route")], "has failed: no route"),
+            ("", &[long_ago], "for 12 days"),
+            (", append_only: true", &[long_ago], ""),
+            ("", &[("backup-damaged", "5 backup.copy")], "damage in backup.copy"),
+            ("", &[("backup-unbooted-vm01", "7 it hangs"), ("backup-booted-vm01", "6")], "has failed: it hangs"),
+            ("", &[("backup-unbooted-vm01", "7 it hangs"), ("backup-booted-vm01", "8")], ""),
+            (", verify: never", &[("backup-unbooted-vm01", "7 it hangs")], ""),
+        ] {
+            let found = with(keys, notes);
+            assert!(
+                found.len() == usize::from(!expected.is_empty()) && found.concat().contains(expected),
+                "{notes:?}: {found:?}"
+            );
+        }
     }
 }

@@ -14,6 +14,6 @@ for file in /run/systemd/units/invocation:hapair-backup-job-*.service; do
 	[ ! -L "$file" ] || { file=${file%.service} && echo "job-${file##*:hapair-backup-job-} runs"; }
 done
 date '+now %s'
-# Since when each VM is to be backed up.
+# Since when each VM is to be backed up, and since when these repositories are used.
 [ -d /etc/hapair/backup/vms ] || exit 0
-find /etc/hapair/backup/vms -type f -printf 'backup-since-%f %Ts\n'
+find /etc/hapair/backup -type f '(' -path '*/vms/*' -printf 'backup-since-%f %Ts\n' -o -name settings -printf 'backup-connected %Ts\n' ')'

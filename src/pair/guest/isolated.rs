@@ -1,12 +1,29 @@
 //! The configuration of a throw-away copy of a guest: it has other disks, no network, and nothing else of its host.
+//!
+//! The guest's own configuration comes from a backup, and is not trusted. So the copy's is written anew, from the few values that a boot
+//! depends on.
 
 use anyhow::{Context as _, Result};
+use roxmltree::{Document, Node};
 
-use super::Language;
-use super::tree::Tree;
+use super::domain::{attribute, child, content, devices, has_uefi, memory};
+use super::xl::Assignments;
+use super::{Language, is_under};
 
-/// The devices that lead nowhere. Whatever is not named here is left out.
-const HARMLESS: [&str; 9] = ["controller", "disk", "input", "memballoon", "panic", "rng", "tpm", "video", "watchdog"];
+/// The name of a VM's copy. No VM has such a name: theirs begin with a letter.
+pub fn name(vm: &str) -> String {
+    format!("_verify-{vm}")
+}
+
+/// The file that gets a copy's serial console.
+pub fn console(copy: &str) -> String {
+    format!("/var/log/libvirt/qemu/{copy}-console.log")
+}
+
+/// Where swtpm waits for a copy.
+pub fn tpm_socket(copy: &str) -> String {
+    format!("/run/hapair-tpm/{copy}/socket")
+}
 
 /// What the copy has instead.
 #[derive(Debug)]
@@ -19,89 +36,156 @@ pub struct Isolation<'a> {
     pub disks: Vec<(&'a str, &'a str)>,
     /// The file with its UEFI variables.
     pub uefi_variables: Option<&'a str>,
+    /// The only files of the host that it may read: those that this pair gives the VM itself.
+    pub own_files: &'a [String],
+    /// Whether the pair emulates its guests.
+    pub is_emulated: bool,
+}
+
+/// A name of something, which can't lead anywhere else.
+fn word(text: Option<&str>) -> Option<&str> {
+    text.filter(|text| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c)))
+}
+
+/// Text that needs no escaping in either language.
+fn plain(text: Option<&str>) -> Option<&str> {
+    text.filter(|text| !text.contains(|c: char| c.is_control() || "\"'\\<>&".contains(c)))
+}
+
+fn number(text: Option<&str>) -> Option<u32> {
+    text?.parse().ok()
+}
+
+/// The text, if there is a value for it.
+fn with<T>(value: Option<T>, text: impl FnOnce(T) -> String) -> String {
+    value.map(text).unwrap_or_default()
 }
 
 impl Isolation<'_> {
-    /// Changes the configuration of the guest into that of the copy, which ends when it reboots or crashes.
+    /// The configuration of the copy, which ends when it reboots or crashes.
     ///
     /// # Errors
-    /// When it is not a libvirt domain.
+    /// When the guest's is not one of that hypervisor.
     pub fn apply(&self, language: Language, config: &str) -> Result<String> {
         match language {
-            Language::Libvirt => self.domain(config),
-            Language::Xl => Ok(self.xl(config)),
+            Language::Libvirt => self.domain(Document::parse(config)?.root_element()),
+            Language::Xl => self.xl(&Assignments::read(config)),
         }
     }
 
-    /// In xl's format the last value of a key counts.
-    fn xl(&self, config: &str) -> String {
+    fn own<'p>(&self, path: Option<&'p str>) -> Option<&'p str> {
+        plain(path).filter(|path| self.own_files.iter().any(|own| own == path))
+    }
+
+    fn xl(&self, given: &Assignments) -> Result<String> {
+        let Self { name, uuid, .. } = self;
+        let memory =
+            number(given.one("memory").or_else(|| given.one("maxmem"))).context("the configuration has no memory")?;
+        let one_of = |key: &str, words: &[&str]| given.one(key).filter(|value| words.contains(value));
+        let texts = [
+            ("type", one_of("type", &["pv", "pvh", "hvm"]).or_else(|| one_of("builder", &["hvm"]))),
+            ("firmware", one_of("firmware", &["bios", "uefi", "seabios", "ovmf", "pvgrub32", "pvgrub64"])),
+            ("bios", one_of("bios", &["seabios", "ovmf"])),
+            ("tsc_mode", one_of("tsc_mode", &["native"])),
+            ("bootloader", given.one("bootloader").filter(|path| path.ends_with("pygrub")).map(|_| "pygrub")),
+            ("kernel", self.own(given.one("kernel"))),
+            ("ramdisk", self.own(given.one("ramdisk"))),
+            ("root", plain(given.one("root"))),
+            ("extra", plain(given.one("extra"))),
+            ("cmdline", plain(given.one("cmdline"))),
+        ];
+        let texts: String =
+            texts.into_iter().map(|(key, value)| with(value, |value| format!("{key} = \"{value}\"\n"))).collect();
+        let numbers = ["vcpus", "viridian", "localtime"]
+            .map(|key| with(number(given.one(key)), |value| format!("{key} = {value}\n")))
+            .concat();
         let disk = |((_, path), letter): (&(&str, &str), char)| {
             format!("\"format=raw,vdev=xvd{letter},access=rw,target={path}\"")
         };
-        let disks: Vec<String> = self.disks.iter().zip('a'..).map(disk).collect();
-        let none: String =
-            ["vif", "pci", "usbdev", "p9", "channel", "vtpm"].map(|key| format!("{key} = []\n")).concat();
-        format!(
-            "{config}\nname = \"{}\"\nuuid = \"{}\"\ndisk = [ {} ]\n{none}vncunused = 1\non_reboot = \"destroy\"\non_crash = \"destroy\"\n",
-            self.name,
-            self.uuid,
-            disks.join(", ")
-        )
+        let disks = self.disks.iter().zip('a'..).map(disk).collect::<Vec<_>>().join(", ");
+        Ok(format!(
+            "name = \"{name}\"\nuuid = \"{uuid}\"\nmemory = {memory}\n{numbers}{texts}disk = [ {disks} ]\nvnc = 0\n\
+             on_reboot = \"destroy\"\non_crash = \"destroy\"\n"
+        ))
     }
 
-    fn domain(&self, config: &str) -> Result<String> {
-        let mut tree = Tree::default();
-        let domain = tree.element(config)?;
-        for (name, text) in
-            [("name", self.name), ("uuid", self.uuid), ("on_reboot", "destroy"), ("on_crash", "destroy")]
-        {
-            let element = tree.leaf(name, &[], text)?;
-            tree.put(domain, element)?;
-        }
-        // QEMU's own options could add any device.
-        tree.prune(domain, &["commandline", "sysinfo"])?;
-        let os = tree.child(domain, "os").context("the definition has no <os>")?;
-        tree.prune(os, &["nvram", "smbios"])?;
-        if let Some(path) = self.uefi_variables {
-            let nvram = tree.leaf("nvram", &[], path)?;
-            tree.append(os, nvram)?;
-        }
-        let devices = tree.child(domain, "devices").context("the definition has no <devices>")?;
-        tree.retain(devices, &HARMLESS)?;
-        for disk in tree.children(devices, &["disk"]) {
-            let source = tree.child(disk, "source");
-            let path = source.and_then(|source| tree.get(source, "dev").or(tree.get(source, "file")));
-            if let Some((_, copy)) = self.disks.iter().find(|(own, _)| Some(*own) == path) {
-                let (kind, key) = if copy.starts_with("/dev/") { ("block", "dev") } else { ("file", "file") };
-                tree.set(disk, "type", kind);
-                let source = tree.leaf("source", &[(key, copy)], "")?;
-                tree.put(disk, source)?;
-            } else if let Some(source) =
-                source.filter(|_| tree.child(disk, "readonly").is_some() && tree.get(disk, "device") == Some("disk"))
-            {
-                // cloud-init's seed, if this pair has it.
-                tree.set(source, "startupPolicy", "optional");
-            } else {
-                tree.remove([disk])?;
+    fn domain(&self, domain: Node<'_, '_>) -> Result<String> {
+        let Self { name, uuid, .. } = self;
+        let kind = if self.is_emulated { "qemu" } else { "kvm" };
+        let memory = memory(domain).context("the definition has no <memory>")?;
+        let vcpus = number(child(domain, "vcpu").and_then(content)).unwrap_or(1);
+        let os = self.os(child(domain, "os").context("the definition has no <os>")?);
+        let smm = with(child(domain, "features").and_then(|features| child(features, "smm")), |_| {
+            "<smm state='on'/>".to_owned()
+        });
+        let cpu = with(child(domain, "cpu").filter(|_| !self.is_emulated), |_| "<cpu mode='host-model'/>".to_owned());
+        let devices: String = devices(domain).map(|device| self.device(device)).collect();
+        let console = console(name);
+        Ok(format!(
+            "<domain type='{kind}'>\n<name>{name}</name>\n<uuid>{uuid}</uuid>\n<memory unit='MiB'>{memory}</memory>\n<vcpu>{vcpus}</vcpu>\n{os}\n\
+             <features><acpi/><apic/>{smm}</features>{cpu}\n<on_reboot>destroy</on_reboot>\n<on_crash>destroy</on_crash>\n<devices>\n{devices}\
+             <serial type='file'><source path='{console}'/></serial>\n\
+             <channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>\n<panic model='isa'/>\n</devices>\n</domain>\n"
+        ))
+    }
+
+    fn os(&self, os: Node<'_, '_>) -> String {
+        let text = |name: &str| child(os, name).and_then(content);
+        let machine = with(word(attribute(os, "type", "machine")), |machine| format!(" machine='{machine}'"));
+        let kernel = [
+            ("kernel", self.own(text("kernel"))),
+            ("initrd", self.own(text("initrd"))),
+            ("cmdline", plain(text("cmdline"))),
+        ];
+        let kernel = with(kernel[0].1, |_| {
+            kernel.map(|(key, value)| with(value, |value| format!("<{key}>{value}</{key}>"))).concat()
+        });
+        // Only packages write there.
+        let loader = plain(text("loader")).filter(|path| has_uefi(os) && is_under(path, "/usr/share"));
+        let secure = if attribute(os, "loader", "secure") == Some("yes") { " secure='yes'" } else { "" };
+        let firmware = if has_uefi(os) && loader.is_none() { " firmware='efi'" } else { "" };
+        let loader = with(loader, |path| format!("<loader readonly='yes'{secure} type='pflash'>{path}</loader>"));
+        let variables = with(self.uefi_variables, |path| format!("<nvram>{path}</nvram>"));
+        format!("<os{firmware}><type arch='x86_64'{machine}>hvm</type>{kernel}{loader}{variables}</os>")
+    }
+
+    fn device(&self, device: Node<'_, '_>) -> String {
+        let model = with(word(device.attribute("model")), |model| format!(" model='{model}'"));
+        match (device.tag_name().name(), attribute(device, "backend", "type")) {
+            ("disk", _) => self.disk(device).unwrap_or_default(),
+            ("controller", _) if device.attribute("type") == Some("scsi") => {
+                format!("<controller type='scsi'{model}/>\n")
             }
-        }
-        for tpm in tree.children(devices, &["tpm"]) {
-            let backend = tree.child(tpm, "backend");
-            match (backend.and_then(|it| tree.get(it, "type")), backend.and_then(|it| tree.child(it, "source"))) {
-                (Some("external"), Some(socket)) => {
-                    tree.set(socket, "path", &format!("/run/hapair-tpm/{}/socket", self.name));
-                }
-                (Some("emulator"), None) => {}
-                _ => tree.remove([tpm])?,
+            ("video", _) => "<video><model type='vga'/></video>\n".to_owned(),
+            ("rng", _) => "<rng model='virtio'><backend model='random'>/dev/urandom</backend></rng>\n".to_owned(),
+            ("tpm", Some("external")) => {
+                format!(
+                    "<tpm{model}><backend type='external'><source type='unix' mode='connect' path='{}'/></backend></tpm>\n",
+                    tpm_socket(self.name)
+                )
             }
+            ("tpm", Some("emulator")) => format!("<tpm{model}><backend type='emulator' version='2.0'/></tpm>\n"),
+            _ => String::new(),
         }
-        let console =
-            format!("<serial type='file'><source path='/var/log/libvirt/qemu/{}-console.log'/></serial>", self.name);
-        for xml in [&console, "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>"] {
-            let element = tree.element(xml)?;
-            tree.append(devices, element)?;
-        }
-        Ok(tree.text(domain)?)
+    }
+
+    fn disk(&self, disk: Node<'_, '_>) -> Option<String> {
+        let path = attribute(disk, "source", "dev").or_else(|| attribute(disk, "source", "file"))?;
+        let bus = with(word(attribute(disk, "target", "bus")), |bus| format!(" bus='{bus}'"));
+        let target = format!("<target dev='{}'{bus}/>", word(attribute(disk, "target", "dev"))?);
+        let Some((_, copy)) = self.disks.iter().find(|(own, _)| *own == path) else {
+            // cloud-init's seed, if this pair has it.
+            let seed = self.own(Some(path).filter(|path| path.ends_with("/seed.img")))?;
+            let source = format!("<source file='{seed}' startupPolicy='optional'/>");
+            return Some(format!(
+                "<disk type='file' device='disk'><driver name='qemu' type='raw'/>{source}{target}<readonly/></disk>\n"
+            ));
+        };
+        let (kind, key) = if copy.starts_with("/dev/") { ("block", "dev") } else { ("file", "file") };
+        let boot = with(number(attribute(disk, "boot", "order")), |order| format!("<boot order='{order}'/>"));
+        Some(format!(
+            "<disk type='{kind}' device='disk'><driver name='qemu' type='raw' cache='none'/><source {key}='{copy}'/>{target}{boot}</disk>\n"
+        ))
     }
 }
 
@@ -109,30 +193,65 @@ impl Isolation<'_> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn the_copy_reaches_nothing_of_the_guest() {
-        let domain = r#"<domain type="kvm" xmlns:qemu="http://libvirt.org/schemas/domain/qemu/1.0"><name>web</name>
-            <os><type>hvm</type><nvram type="block"><source dev="/dev/drbd16001"/></nvram></os>
-            <devices>
-              <disk type="block" device="disk"><source dev="/dev/drbd1"/><target dev="vda"/></disk>
-              <disk type="block" device="disk"><source dev="/dev/drbd1001"/><target dev="vdb"/></disk>
-              <disk type="file" device="cdrom"><source file="/installer.iso"/><readonly/></disk>
-              <interface type="bridge"><source bridge="br0"/></interface>
-              <filesystem><source dir="/srv/share"/></filesystem>
-              <tpm><backend type="external"><source path="/run/hapair-tpm/web/socket"/></backend></tpm>
-            </devices>
-            <qemu:commandline><qemu:arg value="-netdev"/></qemu:commandline></domain>"#;
+    fn copy(language: Language, config: &str) -> String {
+        let own_files = &["/own/vmlinuz", "/own/seed.img"].map(str::to_owned);
+        let disks = vec![("/dev/drbd1", "/copy.0")];
         let isolation = Isolation {
             name: "copy",
             uuid: "u",
-            disks: vec![("/dev/drbd1", "/copy.0")],
+            disks,
             uefi_variables: Some("/copy.16"),
+            own_files,
+            is_emulated: false,
         };
-        let copy = isolation.apply(Language::Libvirt, domain).expect("a domain");
-        for gone in ["drbd", "br0", "web", "installer", "share", "netdev"] {
-            assert!(!copy.contains(gone), "{gone}: {copy}");
+        isolation.apply(language, config).expect("a configuration")
+    }
+
+    #[test]
+    fn the_copy_reaches_nothing_of_the_guest_or_the_host() {
+        let copy = copy(
+            Language::Libvirt,
+            r#"<domain type="kvm" xmlns:qemu="http://libvirt.org/schemas/domain/qemu/1.0"><name>evil</name><memory unit="G">2</memory>
+            <os><type machine="q35&apos;evil">hvm</type><nvram type="block"><source dev="/dev/evil"/></nvram>
+              <loader type="pflash">/usr/share/../../evil</loader><kernel>/own/vmlinuz</kernel><initrd>/evil</initrd>
+              <cmdline>&lt;/cmdline&gt;evil</cmdline><acpi><table type="slic">/evil</table></acpi></os>
+            <seclabel type="none" model="evil"/>
+            <devices>
+              <emulator>/evil</emulator>
+              <disk type="block" device="disk"><driver type="qcow2" name="evil"/><source dev="/dev/drbd1"/><target dev="sda" bus="sata"/></disk>
+              <disk type="block" device="disk"><source dev="/dev/evil"/><target dev="vdb"/></disk>
+              <disk type="file" device="disk"><source file="/evil/seed.img"/><target dev="vdy"/><readonly/></disk>
+              <disk type="file" device="disk"><source file="/own/seed.img"/><target dev="vdz"/></disk>
+              <interface type="bridge"><source bridge="evil"/></interface>
+              <filesystem><source dir="/evil"/></filesystem>
+              <rng><backend model="egd" type="tcp"><source host="evil"/></backend></rng>
+              <tpm><backend type="external"><source path="/evil"/></backend></tpm>
+            </devices>
+            <qemu:commandline><qemu:arg value="evil"/></qemu:commandline></domain>"#,
+        );
+        assert!(!copy.contains("evil") && !copy.contains("qcow2") && !copy.contains("drbd"), "{copy}");
+        Document::parse(&copy).expect("XML");
+        for there in [
+            "<source file='/copy.0'/><target dev='sda' bus='sata'/>",
+            "<kernel>/own/vmlinuz<",
+            "<target dev='vdz'/><readonly/>",
+            "<nvram>/copy.16<",
+            "/run/hapair-tpm/copy/socket",
+            ">2048</memory>",
+        ] {
+            assert!(copy.contains(there), "{there}: {copy}");
         }
-        for there in [r#"<source file="/copy.0"/>"#, "<nvram>/copy.16</nvram>", "/run/hapair-tpm/copy/socket"] {
+    }
+
+    #[test]
+    fn under_xen_it_chooses_no_program_for_dom0() {
+        let copy = copy(
+            Language::Xl,
+            "name = 'evil'\nmemory = 512\ntype = 'pvh'\nbootloader = '/evil/pygrub'\nbootloader_args = ['evil']\ndevice_model_override = '/evil'\n\
+             serial = ['file:/evil']\nkernel = '/own/vmlinuz'\nramdisk = '/evil'\nextra = '\"; evil = \"'\nfirmware = '/evil'\nvif = ['evil']\n",
+        );
+        assert!(!copy.contains("evil"), "{copy}");
+        for there in ["bootloader = \"pygrub\"", "type = \"pvh\"", "/own/vmlinuz", "memory = 512", "target=/copy.0"] {
             assert!(copy.contains(there), "{there}: {copy}");
         }
     }

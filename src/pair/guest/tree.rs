@@ -38,11 +38,6 @@ impl Tree {
         self.0.children(parent).filter(|child| names.contains(&self.name(*child))).collect()
     }
 
-    /// Removes the child elements with any other name.
-    pub(super) fn retain(&mut self, parent: Node, names: &[&str]) -> Result<(), Error> {
-        self.remove(self.0.children(parent).filter(|child| !names.contains(&self.name(*child))).collect::<Vec<_>>())
-    }
-
     pub(super) fn child(&self, parent: Node, name: &str) -> Option<Node> {
         self.0.children(parent).find(|child| self.name(*child) == name)
     }

@@ -129,6 +129,11 @@ impl Assignments {
         self.0.iter().rev().find(|(name, _)| name == key).map(|(_, values)| values.as_slice()).unwrap_or_default()
     }
 
+    /// Every key with each of its values, also those that a later assignment overrides.
+    pub(super) fn each(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0.iter().flat_map(|(key, values)| values.iter().map(move |value| (key.as_str(), value.as_str())))
+    }
+
     /// The first of them, unless it is empty.
     pub(super) fn one(&self, key: &str) -> Option<&str> {
         self.all(key).first().map(String::as_str).filter(|value| !value.is_empty())

@@ -58,6 +58,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("alerts", &["none", "set", "removed"]),
     ("checks", &["none", "set", "removed"]),
     ("backup", &["none", "set", "removed"]),
+    ("backup_files", &["none", "set"]),
     ("witness", &["none", "set", "removed"]),
     ("watchdog", &["none", "set", "removed"]),
     ("timing", &["fast", "patient"]),

@@ -2,37 +2,77 @@
 
 use serde_json::{Value, json};
 
-use crate::answers::{Answers, Backup, HypervisorKind, Layout, Repository, Vm, written};
-use crate::pair::backup::{Description, TPM_FILE, tpm_file};
+use crate::answers::{Answers, Backup, Destination, HypervisorKind, Layout, Repository, Vm, written};
+use crate::pair::backup::config::{COPY, PairConfig};
+use crate::pair::backup::manifest::Description;
+use crate::pair::backup::{TPM_FILE, tpm_file};
 use crate::pair::guest::{Guest, Language};
 use crate::pair::lvm::GROUP;
 
 /// Null without `backup` in the answers.
 pub(super) fn variables(answers: &Answers) -> Value {
     let Some(backup) = &answers.backup else { return Value::Null };
-    let mut settings =
-        format!("RESTIC_REPOSITORY={}\nRESTIC_PASSWORD={}\n", backup.repository.text(), backup.password.reveal());
-    if let Some((access, secret)) = &backup.s3_keys {
-        settings.push_str(&format!(
-            "AWS_ACCESS_KEY_ID={}\nAWS_SECRET_ACCESS_KEY={}\n",
-            access.reveal(),
-            secret.reveal()
-        ));
-    }
-    if let Repository::Sftp { user, host, port, .. } = &backup.repository {
-        let key = backup.host_key.as_deref().unwrap_or_default();
-        settings.push_str(&format!("SFTP_USER={user}\nSFTP_HOST={host}\nSFTP_PORT={port}\nSFTP_HOST_KEY={key}\n"));
-    }
+    let copy = backup.copy.iter().map(|copy| settings(copy, COPY));
+    let settings: String = [settings(&backup.destination, "")].into_iter().chain(copy).collect();
+    let config = PairConfig {
+        cluster: answers.cluster.clone(),
+        hypervisor: json!(answers.hypervisor.kind).as_str().unwrap_or_default().to_owned(),
+        mount: (answers.storage.layout == Layout::Ocfs2).then(|| answers.storage.mount.clone()),
+        freeze: backup.freeze,
+        schedule: backup.schedule,
+        at: backup.at,
+        keep: backup.keep,
+        verify: backup.verify,
+        memory_mib: backup.memory_mib,
+        append_only: backup.destination.append_only,
+        copy_append_only: backup.copy.as_ref().is_some_and(|copy| copy.append_only),
+    };
     let keep = Backup::KEEP.iter().zip(backup.keep).map(|(word, count)| format!("--keep-{word} {count}"));
     json!({
         "settings": settings,
+        "config": json!(config).to_string(),
         "schedule": backup.schedule,
         "at": backup.time_of_day(),
         "minute": format!("{:02}", backup.at.1),
         "keep": keep.collect::<Vec<_>>().join(" "),
         "freeze": backup.freeze,
+        "memory_mib": backup.memory_mib,
         "copy_program": include_str!("../action/disk_copy/copy.pl"),
     })
+}
+
+/// The lines of the nodes' file `settings` for one repository.
+fn settings(destination: &Destination, prefix: &str) -> String {
+    let mut all = vec![
+        ("RESTIC_REPOSITORY", destination.repository.text().to_owned()),
+        ("RESTIC_PASSWORD", destination.password.reveal().to_owned()),
+    ];
+    if let Some((access, secret)) = &destination.s3_keys {
+        all.extend(
+            [("AWS_ACCESS_KEY_ID", access), ("AWS_SECRET_ACCESS_KEY", secret)]
+                .map(|(name, key)| (name, key.reveal().to_owned())),
+        );
+    }
+    all.extend(destination.login.iter().map(|login| ("REST_LOGIN", login.reveal().to_owned())));
+    if let Repository::Sftp { user, host, port, .. } = &destination.repository {
+        let key = destination.host_key.clone().unwrap_or_default();
+        all.extend([
+            ("SFTP_USER", user.clone()),
+            ("SFTP_HOST", host.clone()),
+            ("SFTP_PORT", port.to_string()),
+            ("SFTP_HOST_KEY", key),
+        ]);
+    }
+    all.iter().map(|(name, value)| format!("{prefix}{name}={value}\n")).collect()
+}
+
+/// The files of the host that hapair itself gives a VM of this name: a demo guest's kernel, and cloud-init's seed.
+pub fn own_files(answers: &Answers, vm: &str) -> Vec<String> {
+    let folders = [format!("{}/{vm}", super::media::FOLDER), super::vm_folder(answers, vm)];
+    folders
+        .iter()
+        .flat_map(|folder| ["vmlinuz", "initrd.img", "seed.img"].map(|file| format!("{folder}/{file}")))
+        .collect()
 }
 
 /// The number and the path of each volume of a VM with these variables: where a restore writes to.
@@ -80,5 +120,6 @@ pub(super) fn of_vm(answers: &Answers, vm: &Vm, variables: &Value) -> Value {
     } else {
         text(&variables["config"])
     };
-    json!({"description": json!(description).to_string(), "config": config, "volumes": volumes})
+    let schedule = vm.backup.map_or(json!(""), |schedule| json!(schedule));
+    json!({"description": json!(description).to_string(), "config": config, "volumes": volumes, "schedule": schedule})
 }

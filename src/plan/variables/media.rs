@@ -6,7 +6,7 @@ use sha2::{Digest as _, Sha256};
 use crate::answers::{Answers, CloudInit, HypervisorKind, Layout, Machine, Vm};
 
 /// On both nodes. Not below /var/lib/hapair, which QEMU's user can't enter, nor /etc, which libvirt's AppArmor profiles exclude.
-const FOLDER: &str = "/var/lib/hapair-media";
+pub(super) const FOLDER: &str = "/var/lib/hapair-media";
 
 /// Groups that cloud images have already, so that useradd can't make one for a user of that name.
 const SYSTEM_GROUPS: [&str; 16] = [
@@ -45,17 +45,21 @@ pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
         if in_etc && variables["screen"] == true { json!(folder) } else { variables["dir"].clone() };
     variables["media"] = json!(folder);
     if let Some(cloud) = &own.cloud_init {
-        variables["cloud_init"] = seed(cloud, variables, answers.hypervisor.kind == HypervisorKind::Kvm);
+        variables["cloud_init"] = seed(cloud, variables, cloud.needs_agent(answers));
     }
 }
 
 /// The files of a NoCloud seed. They are JSON, which is YAML in which a user's text stays text. hapair's settings are vendor data, so that
 /// the user data is the user's alone.
-fn seed(cloud: &CloudInit, vm: &Value, kvm: bool) -> Value {
+fn seed(cloud: &CloudInit, vm: &Value, with_agent: bool) -> Value {
     let name = vm["name"].as_str().unwrap_or_default().replace('_', "-");
     let mut vendor = json!({"user": {"name": cloud.user}});
     if SYSTEM_GROUPS.contains(&cloud.user.as_str()) {
         vendor["user"]["primary_group"] = json!("users");
+    }
+    if with_agent {
+        vendor["packages"] = json!(["qemu-guest-agent"]);
+        vendor["runcmd"] = json!([["systemctl", "start", "--no-block", "qemu-guest-agent"]]);
     }
     let subnet = if let Some((address, prefix)) = cloud.address {
         let mut subnet = json!({"type": "static", "address": format!("{address}/{prefix}")});
@@ -68,16 +72,12 @@ fn seed(cloud: &CloudInit, vm: &Value, kvm: bool) -> Value {
         subnet["dns_nameservers"] = json!(Vec::from_iter(cloud.dns.or(cloud.gateway)));
         subnet
     } else {
-        if kvm {
-            // Nothing else would tell the address, and most images lack it.
-            vendor["packages"] = json!(["qemu-guest-agent"]);
-            vendor["runcmd"] = json!([["systemctl", "start", "--no-block", "qemu-guest-agent"]]);
-        }
         json!({"type": "dhcp4"})
     };
     let card = json!({"type": "physical", "name": "eth0", "mac_address": vm["mac"], "subnets": [subnet]});
     let cards = Vec::from_iter((vm["bridge"] != "").then_some(card));
-    let meta = json!({"instance-id": vm["uuid"], "local-hostname": name, "public-keys": cloud.ssh_keys});
+    let instance = cloud.instance_id.as_ref().map_or_else(|| vm["uuid"].clone(), |id| json!(id));
+    let meta = json!({"instance-id": instance, "local-hostname": name, "public-keys": cloud.ssh_keys});
     json!({
         "meta_data": format!("{meta:#}\n"),
         "vendor_data": format!("#cloud-config\n{vendor:#}\n"),
@@ -94,8 +94,15 @@ mod tests {
     fn a_user_whose_group_exists_and_a_distant_gateway_get_what_they_need() {
         let has_extras = |user: &str, prefix: u8| {
             let (address, gateway) = (Some(([192, 0, 2, 9].into(), prefix)), Some([192, 0, 2, 254].into()));
-            let cloud =
-                CloudInit { user: user.to_owned(), ssh_keys: Vec::new(), address, gateway, dns: None, user_data: None };
+            let cloud = CloudInit {
+                user: user.to_owned(),
+                ssh_keys: Vec::new(),
+                address,
+                gateway,
+                dns: None,
+                user_data: None,
+                instance_id: None,
+            };
             let files = seed(&cloud, &json!({"name": "web", "bridge": "br0"}), true);
             [("vendor_data", "primary_group"), ("network_config", "255.255.255.255")]
                 .map(|(file, word)| files[file].to_string().contains(word))

@@ -11,7 +11,7 @@ use crate::plan::{Plan, PlannedAction, PlannedStep};
 /// A plan that deletes the disk and its snapshots.
 #[must_use]
 pub fn disk_is_gone(answers: &Answers, vm: &str) -> Plan {
-    // The VM's own volume, and those of its snapshots.
+    // The VM's own volume, and those of its snapshots and its last backup.
     const VOLUMES: &str = r#"
 export LVM_SUPPRESS_FD_WARNINGS=1
 group=$1 vm=$2
@@ -19,7 +19,7 @@ volumes=$(lvs --noheadings -o lv_name "$group") || exit 1
 set --
 for volume in $volumes; do
 	case $volume in
-	"vm-$vm" | "vm-$vm+volume_"*) set -- "$@" "$volume" ;;
+	"vm-$vm" | "vm-$vm+volume_"* | "_backup+$vm+"*) set -- "$@" "$volume" ;;
 	# A disk of another VM: vm-web+volume_1 is no snapshot of a VM called vm-web.
 	"$vm+volume_"*) ;;
 	"$vm+"*) set -- "$@" "$volume" ;;
@@ -84,5 +84,6 @@ mod tests {
         );
         assert_eq!(deleted("vm-web", there), "hapair/vm-vm-web hapair/vm-web+old");
         assert_eq!(deleted("mail", there), "");
+        assert_eq!(deleted("db", "_backup+db+0+7 _backup+db.1+0+7"), "hapair/_backup+db+0+7");
     }
 }

@@ -1,0 +1,121 @@
+//! A repository for the backups with what opens it: the first keys of `backup`, and those of `backup.copy`.
+
+use anyhow::Result;
+use serde::Serialize;
+
+use super::Secret;
+use super::load::read::{Reader, Section};
+use super::load::repository::{self, Repository};
+use super::load::{net, value};
+use super::written::File;
+
+/// Where backups go.
+#[derive(Debug, Clone, Serialize)]
+pub struct Destination {
+    /// Its name, as restic takes it.
+    pub repository: Repository,
+    /// What they are encrypted with.
+    pub password: Secret,
+    /// Fingerprint of the SFTP server's host key; `None`: the nodes know it already.
+    pub host_key: Option<String>,
+    /// Access key and secret key for S3.
+    pub s3_keys: Option<(Secret, Secret)>,
+    /// `USER:PASSWORD` for a REST server.
+    pub login: Option<Secret>,
+    /// The nodes remove nothing from it.
+    pub append_only: bool,
+}
+
+impl Reader<'_> {
+    /// `usual_password` is taken if the section has none.
+    pub(super) fn destination(
+        &mut self,
+        section: &Section<'_>,
+        usual_password: Option<&Secret>,
+    ) -> Option<Destination> {
+        let repository = self.needed(section, "repository", repository::parse).map(|got| got.value);
+        let mut secret = |key: &str| {
+            let entry = self.required(section, key)?;
+            self.secret(entry, &section.path_of(key))
+        };
+        let password = usual_password.filter(|_| !section.has("password")).cloned().or_else(|| secret("password"));
+        let is_s3 = matches!(repository, Some(Repository::S3(_)));
+        let s3_keys = is_s3.then(|| secret("access_key").zip(secret("secret_key"))).flatten();
+        let login = section.has("login").then(|| secret("login")).flatten();
+        // A reference that was not looked up has a colon too.
+        if login.as_ref().is_some_and(|login| !login.reveal().contains(':') && login.reveal() != super::MASK) {
+            self.problem(section.place("login"), section.path_of("login"), "has no password; write USER:PASSWORD");
+        }
+        let is_sftp = matches!(repository, Some(Repository::Sftp { .. }));
+        let is_rest = matches!(repository, Some(Repository::Rest(_)));
+        let kinds = [
+            ("access_key", is_s3, "s3"),
+            ("secret_key", is_s3, "s3"),
+            ("host_key", is_sftp, "sftp"),
+            ("login", is_rest, "rest"),
+        ];
+        for (key, fits, kind) in kinds {
+            if section.has(key) && repository.is_some() && !fits {
+                let message = format!("has no effect unless the repository begins with {kind}:; delete this line");
+                self.problem(section.place(key), section.path_of(key), message);
+            }
+        }
+        let host_key = self.take(section, "host_key", net::host_key);
+        let append_only = self.take(section, "append_only", value::flag);
+        Some(Destination {
+            repository: repository?,
+            password: password?,
+            host_key,
+            s3_keys,
+            login,
+            append_only: append_only?,
+        })
+    }
+
+    /// `backup.copy`, beside the first repository, if that is valid.
+    pub(super) fn copy_destination(
+        &mut self,
+        backup: &Section<'_>,
+        first: Option<&Destination>,
+    ) -> Option<Destination> {
+        let section = self.section(backup, "copy");
+        let password = first.map_or_else(|| Secret::new(""), |first| first.password.clone());
+        let (copy, first) = (self.destination(&section, Some(&password))?, first?);
+        if copy.repository.text().trim_end_matches('/') == first.repository.text().trim_end_matches('/') {
+            let message = "is the same as backup.repository; name another place";
+            self.problem(section.place("repository"), section.path_of("repository"), message);
+        }
+        if let (Some(own), Some(other)) = (&copy.s3_keys, &first.s3_keys)
+            && (own.0.reveal(), own.1.reveal()) != (other.0.reveal(), other.1.reveal())
+        {
+            let message = "differs from that of backup.repository, and restic copies between two buckets with one key only; \
+                           use the same keys, or another kind of repository";
+            self.problem(section.place("access_key"), section.path_of("access_key"), message);
+        }
+        Some(copy)
+    }
+}
+
+impl Destination {
+    pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
+        let at = |key: &str| format!("{path}.{key}");
+        file.set(&at("repository"), self.repository.text())?;
+        file.set(&at("password"), self.password.reveal())?;
+        file.optional(&at("host_key"), self.host_key.as_deref())?;
+        if let Some((access, secret)) = &self.s3_keys {
+            file.set(&at("access_key"), access.reveal())?;
+            file.set(&at("secret_key"), secret.reveal())?;
+        }
+        file.optional(&at("login"), self.login.as_ref().map(Secret::reveal))?;
+        file.optional(&at("append_only"), self.append_only.then_some("true"))
+    }
+
+    /// Each secret, with a description.
+    pub(super) fn secrets(&mut self, whose: &str) -> Vec<(String, &mut Secret)> {
+        let keys =
+            self.s3_keys.iter_mut().flat_map(|(access, secret)| [("S3 access key", access), ("S3 secret key", secret)]);
+        let login = self.login.iter_mut().map(|login| ("login", login));
+        let all = [("password", &mut self.password)].into_iter().chain(keys).chain(login);
+        all.map(|(what, secret)| (format!("the {what} of {whose}"), secret)).collect()
+    }
+}

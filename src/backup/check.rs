@@ -1,0 +1,44 @@
+//! Checks the structure of the repositories, and reads a part of their data: another tenth each time.
+
+use anyhow::{Result, bail};
+
+use super::host::{self, Host};
+use super::restic::{self, Restic};
+use super::{busy, diagnose};
+use crate::pair::backup::Which;
+
+const PARTS: u64 = 10;
+
+/// "TIME PART" of the last check that has come to its end.
+pub(super) const CHECKED: &str = "backup-checked";
+
+/// Notes the outcome on both nodes.
+pub(super) fn run(host: &Host, all: bool) -> Result<()> {
+    let _busy = busy::keep_from_pruning(host, busy::READ)?;
+    let part =
+        host::read_note(CHECKED).split(' ').nth(1).and_then(|part| part.parse::<u64>().ok()).unwrap_or(0) % PARTS + 1;
+    // Damage is over only when all has been read.
+    let all = all || host::note_time("backup-damaged").is_some();
+    let data = if all { "--read-data".to_owned() } else { format!("--read-data-subset={part}/{PARTS}") };
+    let mut damage = Vec::new();
+    for (which, key) in [(Which::First, "backup.repository"), (Which::Copy, "backup.copy")] {
+        let Some(restic) = Restic::read("settings", which)? else { continue };
+        // restic's lock would keep all backups out for hours. Without it, another machine's prune looks like damage.
+        match restic.run(&["--no-lock", "check", &data]).or_else(|_| restic.patiently(|| restic.run(&["check", &data])))
+        {
+            Ok(_) => {}
+            Err(error) if restic::has_said(&error, diagnose::is_damaged) => {
+                error.downcast_ref::<restic::Failed>().iter().for_each(|failed| host::log(failed.0.errors().trim()));
+                damage.push(key);
+            }
+            Err(error) => return Err(error.context(key)),
+        }
+    }
+    let (now, damage) = (host::now(), damage.join(" and "));
+    host.note_on_both(CHECKED, &format!("{now} {part}"))?;
+    host.note_on_both("backup-damaged", &if damage.is_empty() { String::new() } else { format!("{now} {damage}") })?;
+    if !damage.is_empty() {
+        bail!("restic has found damage in {damage}; \"A damaged repository\" in docs/backups.md says how to repair it");
+    }
+    Ok(())
+}

@@ -1,0 +1,85 @@
+//! Brings the second repository up to date.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, ensure};
+use jiff::Zoned;
+
+use super::host::{self, DAY, Host};
+use super::restic::{self, Restic};
+use super::{busy, diagnose, prune};
+use crate::pair::backup::Which;
+use crate::pair::backup::catalog::Snapshot;
+
+/// Notes the outcome on both nodes.
+pub(super) fn run(host: &Host) -> Result<()> {
+    let (first, copy) = (Restic::open(Which::First)?, Restic::open(Which::Copy)?);
+    let _alone = busy::exclusive("copy.lock")?;
+    let _busy = busy::keep_from_pruning(host, busy::READ)?;
+    let began = host::now();
+    let result = transfer(host, &first, &copy).and_then(|()| host.note_on_both("backup-copied", &began.to_string()));
+    // Also after a failure: the copy may be full.
+    let result = result.and(expire(host, &copy));
+    let failure = result.as_ref().err().map(|error| format!("{} {error:#}", host::now()));
+    host.note_on_both("backup-copy-failed", &failure.unwrap_or_default())?;
+    result
+}
+
+/// The same in every repository.
+fn identity(snapshot: &Snapshot) -> ([&str; 3], bool, jiff::Timestamp) {
+    (snapshot.run(), snapshot.is_manifest(), snapshot.time)
+}
+
+/// The ids of those that are not among the others.
+fn lacking<'a>(wanted: &[&'a Snapshot], there: &[Snapshot]) -> Vec<&'a str> {
+    let there: BTreeSet<_> = there.iter().map(identity).collect();
+    wanted.iter().filter(|it| !there.contains(&identity(it))).map(|it| it.id.as_str()).collect()
+}
+
+fn transfer(host: &Host, first: &Restic, copy: &Restic) -> Result<()> {
+    let (source, mut there, is_own) = (first.snapshots()?, copy.snapshots()?, prune::owner(host));
+    // What the copy would remove again is left out.
+    let known: BTreeSet<_> = source.iter().map(identity).collect();
+    let both: Vec<Snapshot> =
+        source.iter().chain(there.iter().filter(|it| !known.contains(&identity(it)))).cloned().collect();
+    let expired: BTreeSet<_> =
+        prune::policy(host).apply(&both, &is_own, &Zoned::now()).manifests.into_iter().map(Snapshot::run).collect();
+    let manifests: Vec<&Snapshot> =
+        source.iter().filter(|it| it.is_manifest() && is_own(it) && !expired.contains(&it.run())).collect();
+    let runs: BTreeSet<_> = manifests.iter().map(|it| it.run()).collect();
+    let volumes: Vec<&Snapshot> = source.iter().filter(|it| !it.is_manifest() && runs.contains(&it.run())).collect();
+    let copying = copy.reading(first);
+    // A backup counts once it has its manifest.
+    for wanted in [volumes, manifests] {
+        let ids = lacking(&wanted, &there);
+        if !ids.is_empty() {
+            copy.patiently(|| copying.run_for(&["copy"], &ids))?;
+            // restic only warns of a snapshot that it does not find.
+            there = copy.snapshots()?;
+            ensure!(lacking(&wanted, &there).is_empty(), "a backup was removed while it was copied; try again");
+        }
+    }
+    Ok(())
+}
+
+/// Once a day, and not while a restore may read from it: then restic has a lock there.
+fn expire(host: &Host, copy: &Restic) -> Result<()> {
+    const NOTE: &str = "backup-copy-pruned";
+    if host.pair.copy_append_only || host::note_time(NOTE).is_some_and(|time| host::now() - time < DAY - 1800) {
+        return Ok(());
+    }
+    // What a copy that was cut off has uploaded is of use to the next attempt, for a while.
+    let failure = host::read_note("backup-copy-failed");
+    let is_recent =
+        host::note_time(NOTE).or_else(host::connected_since).is_some_and(|time| host::now() - time < 7 * DAY);
+    if host::note_time("backup-copied").is_none_or(|time| host::now() - time > DAY)
+        && is_recent
+        && !failure.contains("is full")
+    {
+        return Ok(());
+    }
+    match prune::expire(copy, &prune::policy(host), prune::owner(host), false) {
+        Err(error) if restic::has_said(&error, diagnose::is_locked) => Ok(()),
+        result => result.and_then(|_| host::note(NOTE, &host::now().to_string())),
+    }
+}

@@ -1,0 +1,76 @@
+//! A dialogue with guestfish, which reads a guest's file systems in a small VM of its own.
+
+use std::io::{BufRead as _, Read, Write as _};
+
+use anyhow::{Context as _, Result, anyhow, bail};
+
+use crate::backup::host;
+use crate::node::process::{Process, Running};
+
+pub(super) struct Guestfish {
+    process: Running,
+    /// Ends each answer. A guest can't guess it.
+    mark: String,
+}
+
+/// In guestfish's double quotes, any byte may be written in hexadecimal.
+fn quoted(text: &str) -> String {
+    let byte =
+        |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).to_string() } else { format!("\\x{byte:02x}") };
+    format!("\"{}\"", text.bytes().map(byte).collect::<String>())
+}
+
+fn line(command: &str, arguments: &[&str]) -> String {
+    arguments.iter().fold(command.to_owned(), |line, argument| format!("{line} {}", quoted(argument)))
+}
+
+impl Guestfish {
+    pub(super) fn start(images: &[String]) -> Result<Self> {
+        let words = ["guestfish", "--ro", "--no-progress-bars", "--format=raw"]
+            .into_iter()
+            .chain(images.iter().flat_map(|image| ["--add", image]));
+        let process =
+            Process::new(words).env([("LIBGUESTFS_BACKEND", "direct"), ("LIBGUESTFS_MEMSIZE", "512")]).start()?;
+        let mut fish = Self { process, mark: crate::random::hex::<16>()? };
+        fish.ask("run", &[])?;
+        Ok(fish)
+    }
+
+    /// The lines of its answer. A command with `-` before it may fail.
+    pub(super) fn ask(&mut self, command: &str, arguments: &[&str]) -> Result<Vec<String>> {
+        // If it has ended, its own words say why.
+        let _ = writeln!(
+            self.process.input.as_ref().context("guestfish has ended")?,
+            "{}\necho {}",
+            line(command, arguments),
+            self.mark
+        );
+        let mut answer = Vec::new();
+        for line in (&mut self.process.output).split(b'\n') {
+            let line = String::from_utf8_lossy(&line?).into_owned();
+            if line == self.mark {
+                return Ok(answer);
+            }
+            answer.push(line);
+        }
+        self.finish()?;
+        bail!("guestfish has ended too early; try again")
+    }
+
+    pub(super) fn holds(&mut self, command: &str, arguments: &[&str]) -> Result<bool> {
+        Ok(self.ask(command, arguments)? == ["true"])
+    }
+
+    /// The output of a last command, which writes a file to `-`.
+    pub(super) fn stream(&mut self, command: &str, path: &str) -> Result<impl Read> {
+        writeln!(self.process.input.take().context("guestfish has ended")?, "{} -", line(command, &[path]))?;
+        Ok(&mut self.process.output)
+    }
+
+    pub(super) fn finish(&mut self) -> Result<()> {
+        let output = self.process.finish()?;
+        host::succeeded("guestfish", &output)
+            .map(drop)
+            .map_err(|why| anyhow!("{why}; if it does not start at all, run libguestfs-test-tool on {}", host::name()))
+    }
+}

@@ -1,0 +1,185 @@
+//! This node: its configuration, its peer, and the notes that `hapair status` reads.
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use anyhow::{Context as _, Result, ensure};
+use sha2::{Digest as _, Sha256};
+
+use crate::node::process::Process;
+use crate::node::{Output, quote};
+use crate::pair::backup::PROGRAM;
+use crate::pair::backup::config::{NodeConfig, PairConfig};
+use crate::run::atomic;
+
+pub(super) const ETC: &str = "/etc/hapair/backup";
+pub(super) const NOTES: &str = "/var/lib/hapair";
+pub(super) const RUN: &str = "/run/hapair-backup";
+
+/// In seconds.
+pub(super) const DAY: i64 = 24 * 3600;
+
+#[derive(Debug, Clone)]
+pub(super) struct Host {
+    pub(super) peer: String,
+    pub(super) is_first: bool,
+    pub(super) pair: PairConfig,
+    /// The socket of a connection to the peer that is kept open.
+    pub(super) connection: Option<String>,
+}
+
+impl Host {
+    pub(super) fn load() -> Result<Self> {
+        let path = format!("{ETC}/config.json");
+        let read = || Ok::<_, anyhow::Error>(serde_json::from_slice(&fs::read(&path)?)?);
+        let NodeConfig { peer, is_first, pair } =
+            read().map_err(|why| anyhow::anyhow!("{path}: {why}; run hapair install"))?;
+        Ok(Self { peer, is_first, pair, connection: None })
+    }
+
+    /// This program on the peer. The code is 255 if that does not answer.
+    pub(super) fn ask_peer(&self, words: &[&str]) -> Output {
+        let line = quote::line(&[PROGRAM].iter().chain(words).map(|word| (*word).to_owned()).collect::<Vec<_>>());
+        let socket = format!("ControlPath={}", self.connection.as_deref().unwrap_or("none"));
+        let options = [
+            "BatchMode=yes",
+            "ConnectTimeout=10",
+            "ServerAliveInterval=5",
+            "ControlMaster=auto",
+            "ControlPersist=yes",
+            &socket,
+        ];
+        let login = format!("root@{}", self.peer);
+        Process::new(
+            ["ssh", "-n"]
+                .into_iter()
+                .chain(options.into_iter().flat_map(|option| ["-o", option]))
+                .chain([&*login, &*line]),
+        )
+        .output()
+    }
+
+    /// [`note`] on both nodes, as far as the peer answers.
+    pub(super) fn note_on_both(&self, name: &str, text: &str) -> Result<()> {
+        self.ask_peer(&["note", "--", name, text]);
+        note(name, text)
+    }
+
+    /// Whether the shared file system is there, or the pair has none.
+    pub(super) fn is_mounted(&self) -> bool {
+        self.pair
+            .mount
+            .as_deref()
+            .is_none_or(|mount| Process::new(["findmnt", "--types", "ocfs2", "--mountpoint", mount]).output().ok())
+    }
+
+    /// Starts this program in a unit of its own, where it gives way to the guests: in processor, disk and memory.
+    pub(super) fn start_unit(&self, unit: &str, properties: &[String], words: &[&str]) -> Result<()> {
+        let memory = format!("MemoryMax={}M", self.pair.memory_mib);
+        let usual = ["IOSchedulingPriority=7", "OOMScoreAdjust=1000", "KillSignal=SIGINT", &memory];
+        let properties = usual
+            .into_iter()
+            .chain(properties.iter().map(String::as_str))
+            .flat_map(|property| ["--property", property]);
+        let begin = ["systemd-run", "--quiet", "--collect", "--nice=10", "--unit", unit].into_iter().chain(properties);
+        run(&begin.chain([PROGRAM]).chain(words.iter().copied()).collect::<Vec<_>>()).map(drop)
+    }
+}
+
+pub(super) fn is_active(unit: &str) -> bool {
+    Path::new(&format!("/run/systemd/units/invocation:{unit}")).is_symlink()
+}
+
+/// Runs a program, and returns its output; or what it has said, as an error.
+pub(super) fn run(words: &[&str]) -> Result<String> {
+    succeeded(words.first().unwrap_or(&""), &Process::new(words).output())
+}
+
+pub(super) fn succeeded(program: &str, output: &Output) -> Result<String> {
+    let said = one_line(&output.errors());
+    ensure!(
+        output.ok(),
+        "{}",
+        if said.is_empty() { format!("{program} has ended with code {}", output.code) } else { said }
+    );
+    Ok(output.line())
+}
+
+pub(super) fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// For the journal.
+pub(super) fn log(text: &str) {
+    let _ = writeln!(io::stderr(), "{text}");
+}
+
+pub(super) fn name() -> String {
+    rustix::system::uname().nodename().to_string_lossy().into_owned()
+}
+
+pub(super) fn now() -> i64 {
+    jiff::Timestamp::now().as_second()
+}
+
+/// What tells this pair from others of the same name. A pair that was built by hand has no record, but a key of its own.
+pub(super) fn install_id() -> String {
+    let record = fs::read_to_string(format!("{NOTES}/record")).unwrap_or_default();
+    let id = record.lines().find_map(|line| line.strip_prefix("install=")).filter(|id| !id.is_empty());
+    let of_key =
+        || format!("{:x}", Sha256::digest(fs::read("/etc/corosync/authkey").unwrap_or_default()))[..32].to_owned();
+    id.map_or_else(of_key, str::to_owned)
+}
+
+pub(super) fn note_path(name: &str) -> PathBuf {
+    Path::new(NOTES).join(name)
+}
+
+/// A line for `hapair status`; an empty one removes it.
+pub(super) fn note(name: &str, text: &str) -> Result<()> {
+    let path = note_path(name);
+    let done = if text.is_empty() {
+        remove(&path)
+    } else {
+        atomic::write(&path, format!("{}\n", one_line(text)).as_bytes(), 0o600)
+    };
+    done.with_context(|| format!("{} can't be written", path.display()))
+}
+
+/// Empty if there is none.
+pub(super) fn read_note(name: &str) -> String {
+    fs::read_to_string(note_path(name)).unwrap_or_default().trim().to_owned()
+}
+
+/// The time with which a note begins.
+pub(super) fn note_time(name: &str) -> Option<i64> {
+    read_note(name).split(' ').next()?.parse().ok()
+}
+
+/// The names in a folder that begin like this, without that beginning, sorted.
+pub(super) fn names_in(folder: &str, start: &str) -> Vec<String> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let names = entries.filter_map(|entry| Some(entry.file_name().to_str()?.strip_prefix(start)?.to_owned()));
+    let mut names: Vec<String> = names.filter(|name| !name.starts_with('.')).collect();
+    names.sort();
+    names
+}
+
+/// When a file was written.
+pub(super) fn modified(path: &Path) -> Option<i64> {
+    Some(jiff::Timestamp::try_from(path.metadata().ok()?.modified().ok()?).ok()?.as_second())
+}
+
+/// Removes a file or a folder, if it is there.
+pub(super) fn remove(path: &Path) -> io::Result<()> {
+    match if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) } {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
+}
+
+/// Since when the node uses these repositories.
+pub(super) fn connected_since() -> Option<i64> {
+    modified(&Path::new(ETC).join("settings"))
+}

@@ -1,0 +1,205 @@
+//! A backup, restore or verify of one VM: its unit, its record, its progress, and what it has to remove afterwards.
+
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, mpsc};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, bail, ensure};
+
+use super::host::{self, Host, RUN};
+use super::thin;
+use crate::pair::backup::PROGRAM;
+
+#[derive(Debug)]
+pub(super) struct Job<'a> {
+    pub(super) host: &'a Host,
+    pub(super) vm: &'a str,
+    /// Bytes that are done.
+    pub(super) done: Arc<AtomicU64>,
+    /// Bytes in all.
+    pub(super) total: AtomicU64,
+}
+
+pub(super) fn unit(vm: &str) -> String {
+    format!("hapair-backup-job-{vm}.service")
+}
+
+impl<'a> Job<'a> {
+    pub(super) fn of(host: &'a Host, vm: &'a str) -> Self {
+        Self { host, vm, done: Arc::default(), total: AtomicU64::default() }
+    }
+
+    pub(super) fn unit(&self) -> String {
+        unit(self.vm)
+    }
+
+    pub(super) fn is_active(&self) -> bool {
+        host::is_active(&self.unit())
+    }
+
+    /// A file that lasts as long as the job, or until the next boot.
+    pub(super) fn file(&self, name: &str) -> PathBuf {
+        Path::new(RUN).join(self.vm).join(name)
+    }
+
+    /// "TOKEN KIND" of the last job; then, once it has ended, "done TEXT" or "failed TEXT". A backup adds "read BYTES".
+    fn record(&self) -> PathBuf {
+        host::note_path(&format!("job-{}", self.vm))
+    }
+
+    /// What to remove afterwards. It is on disk, for the case of a power cut.
+    fn scratch(&self) -> PathBuf {
+        host::note_path(&format!("scratch-{}", self.vm))
+    }
+
+    /// The rest of the record's first line that begins like this.
+    pub(super) fn recorded(&self, start: &str) -> Option<String> {
+        fs::read_to_string(self.record()).ok()?.lines().find_map(|line| line.strip_prefix(start)).map(str::to_owned)
+    }
+
+    pub(super) fn add_to_record(&self, line: &str) -> Result<()> {
+        append(&self.record(), &host::one_line(line)).map(drop)
+    }
+
+    /// `input` is kept for the job.
+    pub(super) fn start(&self, kind: &str, token: &str, arguments: &[String], input: &str) -> Result<()> {
+        host::remove(&self.file(""))?;
+        fs::create_dir_all(self.file(""))?;
+        fs::write(self.file("input"), input)?;
+        host::note(&format!("job-{}", self.vm), &format!("{token} {kind}"))?;
+        let words: Vec<&str> = ["job", kind, self.vm].into_iter().chain(arguments.iter().map(String::as_str)).collect();
+        self.host.start_unit(&self.unit(), &[format!("ExecStopPost={PROGRAM} clean {}", self.vm)], &words)
+    }
+
+    /// Does the work, and records its result.
+    pub(super) fn run(self, work: impl FnOnce(&Job<'_>) -> Result<String>) -> Result<()> {
+        // A job keeps its connection: the guest holds still until a second call has got through.
+        let socket = format!("{RUN}/ssh-{}", std::process::id());
+        let host = Host { connection: Some(socket.clone()), ..self.host.clone() };
+        let job = &Job { host: &host, ..self };
+        let (running, ended) = mpsc::channel::<()>();
+        let result = std::thread::scope(|scope| {
+            scope.spawn(move || job.watch(&ended));
+            let _running = running;
+            work(job)
+        });
+        let _ = fs::remove_file(socket);
+        job.add_to_record(
+            &result.as_ref().map_or_else(|error| format!("failed {error:#}"), |text| format!("done {text}")),
+        )?;
+        result.map(drop)
+    }
+
+    /// Notes the progress, and ends the process when room runs out.
+    fn watch(&self, ended: &mpsc::Receiver<()>) {
+        let began = host::now();
+        for second in 1_u64.. {
+            let [done, total] = [&*self.done, &self.total].map(|count| count.load(Ordering::Relaxed));
+            let (new, progress) = (self.file("progress.new"), self.file("progress"));
+            let _ = fs::write(&new, format!("{} {total} {began}\n", done.min(total)))
+                .and_then(|()| fs::rename(new, progress));
+            if ended.recv_timeout(Duration::from_secs(1)) != Err(mpsc::RecvTimeoutError::Timeout) {
+                return;
+            }
+            if let Some(error) = (second % 5 == 0).then(|| self.check_space().err()).flatten() {
+                host::log(&format!("{error:#}"));
+                let _ = self.add_to_record(&format!("failed {error:#}"));
+                std::process::exit(1);
+            }
+        }
+    }
+
+    /// "TOKEN KIND", and then "running DONE ALL SECONDS", "done TEXT" or "failed TEXT"; empty if there has been no job.
+    pub(super) fn state(&self) -> String {
+        // In this order: the job may end in between.
+        let is_active = self.is_active();
+        let Some(head) = self.recorded("") else { return String::new() };
+        if is_active {
+            let progress = fs::read_to_string(self.file("progress")).unwrap_or_default();
+            let mut numbers = progress.split_whitespace().filter_map(|word| word.parse::<i64>().ok());
+            let [done, total] = [(); 2].map(|()| numbers.next().unwrap_or(0));
+            return format!("{head}\nrunning {done} {total} {}", numbers.next().map_or(0, |began| host::now() - began));
+        }
+        match (self.recorded("failed "), self.recorded("done ")) {
+            (_, Some(text)) => format!(
+                "{head}\ndone {text}{}",
+                self.recorded("read ").map(|it| format!("\nread {it}")).unwrap_or_default()
+            ),
+            (Some(why), None) => format!("{head}\nfailed {why}"),
+            (None, None) => format!("{head}\nfailed it was interrupted; see journalctl -u {}", self.unit()),
+        }
+    }
+
+    /// A full pool or file system stops all VMs. What a job adds to it must go before that.
+    pub(super) fn check_space(&self) -> Result<()> {
+        let (place, is_full, next) = match &self.host.pair.mount {
+            Some(mount) => {
+                ensure!(self.host.is_mounted(), "{mount} is not mounted on {}; see hapair status", host::name());
+                let is_full = rustix::fs::statvfs(mount.as_str()).is_ok_and(|room| room.f_bavail < room.f_blocks / 20);
+                (mount.clone(), is_full, "delete something there")
+            }
+            None => (
+                format!("the pool on {}", host::name()),
+                thin::percent_used() >= 95,
+                "remove snapshots, or run hapair pool grow",
+            ),
+        };
+        ensure!(!is_full, "{place} is more than 95 % full, so the job has given way to the VMs; {next}");
+        Ok(())
+    }
+
+    /// Notes volumes or files that have to be removed afterwards, before they are created.
+    pub(super) fn temporary(&self, paths: &[String]) -> Result<()> {
+        Ok(append(&self.scratch(), &paths.join("\n"))?.sync_all()?)
+    }
+
+    pub(super) fn has_leftovers(&self) -> bool {
+        self.scratch().exists()
+    }
+
+    /// Removes what was noted as temporary, except for the volumes in `kept`.
+    pub(super) fn remove_leftovers(&self, kept: &[String]) -> Result<()> {
+        let Ok(noted) = fs::read_to_string(self.scratch()) else { return Ok(()) };
+        // Both nodes use the same names on the shared mount, so what this one has left there may belong to a job of the other by now.
+        let peer_has_job = || self.host.ask_peer(&["state", self.vm]).text().contains("\nrunning ");
+        if self.host.pair.mount.is_some() && (!self.host.is_mounted() || peer_has_job()) {
+            return Ok(());
+        }
+        let remove = |path: &str| match thin::name_of(path) {
+            Some(name) if kept.iter().any(|kept| kept == name) => Ok(()),
+            Some(name) => thin::remove(name),
+            None => host::remove(Path::new(path)).with_context(|| format!("{path} can't be removed")),
+        };
+        let errors: Vec<String> = noted
+            .lines()
+            .filter(|path| !path.is_empty())
+            .filter_map(|path| remove(path).err())
+            .map(|it| format!("{it:#}"))
+            .collect();
+        if !errors.is_empty() {
+            bail!("{}", errors.join("\n"));
+        }
+        Ok(host::remove(&self.scratch())?)
+    }
+
+    /// Notes a backup that has not come to its end, and removes the job's own files.
+    pub(super) fn clean(&self) -> Result<()> {
+        let removed = host::remove(&self.file(""));
+        if self.recorded("").is_some_and(|head| head.ends_with(" backup")) && self.recorded("done ").is_none() {
+            let why = self.recorded("failed ").unwrap_or_else(|| "it was interrupted".to_owned());
+            host::note(&format!("backup-failed-{}", self.vm), &format!("{} {why}", host::now()))?;
+        }
+        Ok(removed?)
+    }
+}
+
+fn append(path: &Path, line: &str) -> Result<File> {
+    let write = || {
+        let mut file = File::options().append(true).create(true).open(path)?;
+        file.write_all(format!("{line}\n").as_bytes()).map(|()| file)
+    };
+    write().with_context(|| format!("{} can't be written", path.display()))
+}

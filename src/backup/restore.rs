@@ -1,0 +1,94 @@
+//! The job that writes a backup into a VM's own disks. A mirror is written through DRBD; files are replaced when all are complete.
+
+use std::fs::{self, File};
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result, ensure};
+
+use super::job::Job;
+use super::pieces::PieceSet;
+use super::{busy, fetch, guest, host, reader, thin};
+use crate::pair::backup::manifest::Transfer;
+use crate::plan::variables::mirror;
+
+pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
+    let (vm, transfers) = (job.vm, Transfer::parse(arguments)?);
+    fetch::expect(job, &transfers);
+    let _busy = busy::keep_from_pruning(job.host, busy::READ)?;
+    job.check_space()?;
+    ensure!(!guest::runs_here(job.host, vm), "{vm} is running; stop it: hapair vm stop {vm}");
+    if job.host.pair.mount.is_none() {
+        let mirror = mirror(vm);
+        // Else the job's end would demote a mirror that somebody else has promoted.
+        ensure!(
+            !host::run(&["drbdadm", "role", &mirror])?.contains("Primary"),
+            "the mirror of {vm} is in use; stop it: hapair vm stop {vm}"
+        );
+        fs::write(job.file("promoted"), "")?;
+        host::run(&["drbdadm", "primary", &mirror])
+            .with_context(|| format!("DRBD does not let {mirror} be written"))?;
+    }
+    let (devices, files): (Vec<_>, Vec<_>) = transfers.iter().partition(|it| it.target.starts_with("/dev/"));
+    for transfer in devices {
+        fetch::run(
+            job,
+            transfer,
+            &transfer.target,
+            &used(vm, transfer).unwrap_or_else(|| PieceSet::all(transfer.bytes)),
+        )?;
+    }
+    files.iter().try_for_each(|transfer| write_beside(job, transfer))?;
+    demote(job)?;
+    ensure!(
+        files.is_empty() || !reader::locate(vm).contains("is running on"),
+        "{vm} has been started meanwhile; nothing was changed"
+    );
+    for Transfer { target, .. } in files {
+        fs::rename(format!("{target}.restored"), target).with_context(|| format!("{target} can't be replaced"))?;
+        File::open(Path::new(target).parent().context("not a path")?)?.sync_all()?;
+    }
+    Ok("written".to_owned())
+}
+
+/// What is allocated below a mirror. The peer's copy is equal, so elsewhere it has zeros too.
+fn used(vm: &str, transfer: &Transfer) -> Option<PieceSet> {
+    let number = transfer.name.trim_end_matches(".img").rsplit('.').next()?;
+    let volume = format!("{}/{number}", mirror(vm));
+    let is_equal = host::run(&["drbdadm", "dstate", &volume]).ok()? == "UpToDate/UpToDate";
+    let backing = host::run(&["drbdadm", "sh-ll-dev", &volume]).ok().filter(|_| is_equal)?;
+    let thin = thin::volumes().ok()?.into_iter().find(|it| thin::path(&it.name) == backing)?;
+    thin::compare(&thin, &thin, transfer.bytes)
+        .inspect_err(|error| host::log(&format!("{error:#}")))
+        .ok()
+        .map(|found| found.allocated)
+}
+
+fn write_beside(job: &Job<'_>, transfer: &Transfer) -> Result<()> {
+    let (target, new) = (Path::new(&transfer.target), format!("{}.restored", transfer.target));
+    let is_disk = target.extension().is_some_and(|ending| ending == "img");
+    job.temporary(std::slice::from_ref(&new))?;
+    // A disk never shrinks.
+    let bytes = transfer.bytes.max(target.metadata().ok().filter(|_| is_disk).map_or(0, |old| old.len()));
+    let create =
+        || target.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| File::create(&new)?.set_len(bytes));
+    create().with_context(|| format!("{new} can't be created"))?;
+    fetch::run(job, transfer, &new, &PieceSet::none(transfer.bytes))?;
+    // As the step vms does.
+    if is_disk && job.host.pair.hypervisor == "kvm" {
+        host::run(&["chattr", "+S", &new]).with_context(|| format!("{new} can't be given the attribute S"))?;
+    }
+    Ok(())
+}
+
+/// If this job has promoted the mirror.
+pub(super) fn demote(job: &Job<'_>) -> Result<()> {
+    let (mark, mirror) = (job.file("promoted"), mirror(job.vm));
+    let mut attempts = 0..60;
+    // udev still scans the device after a write.
+    while mark.exists() && host::run(&["drbdadm", "secondary", &mirror]).is_err() {
+        ensure!(attempts.next().is_some(), "{mirror} stays Primary: something has it open");
+        std::thread::sleep(Duration::from_secs(1));
+    }
+    Ok(host::remove(&mark)?)
+}

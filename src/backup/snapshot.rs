@@ -1,0 +1,108 @@
+//! Snapshots of all volumes of a VM, at one moment.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context as _, Result, anyhow, ensure};
+
+use super::guest::{self, HELD, LONGEST_HOLD};
+use super::job::Job;
+use super::reader::{self, Side};
+use super::vm::{Vm, Volume};
+use super::{base, host, thin};
+use crate::plan::variables::UEFI_VOLUME;
+
+/// The snapshot of one volume.
+#[derive(Debug)]
+pub(super) struct Taken {
+    pub(super) number: u32,
+    pub(super) path: String,
+    /// Without DRBD's metadata.
+    pub(super) bytes: u64,
+}
+
+/// Also returns how the guest was: `frozen`, `running` or `off`.
+pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<Taken>, &'static str)> {
+    let (host, name) = (job.host, job.vm);
+    let side =
+        reader::side(host, vm).with_context(|| format!("{name} has moved, or its mirror has changed; try again"))?;
+    let path = |volume: &Volume| match &host.pair.mount {
+        None => thin::path(&base::snapshot_name(name, volume.number, run)),
+        Some(mount) if volume.source.starts_with(&format!("{mount}/")) => {
+            format!("{mount}/.backup.{name}.{}", volume.number)
+        }
+        Some(_) => job.file(&format!("volume.{}", volume.number)).display().to_string(),
+    };
+    // Those of the last backup stay only as long as its base names them.
+    let earlier = base::snapshots(name).into_iter().map(|name| thin::path(&name));
+    job.temporary(&vm.volumes.iter().map(path).chain(earlier).collect::<Vec<_>>())?;
+
+    let began = host::now();
+    fs::write(job.file("holder"), if side == Side::Peer { "peer" } else { "here" })?;
+    let condition = if side == Side::Peer {
+        host::succeeded("ssh", &host.ask_peer(&["hold", name]))
+    } else {
+        guest::hold(host, vm)
+    };
+    let condition = condition.map_err(|why| anyhow!("{name} can't be made to hold still: {why}; see hapair status"))?;
+    let is_held = condition.ends_with(HELD);
+    if !is_held {
+        fs::remove_file(job.file("holder"))?;
+    }
+    let mut taken = Vec::new();
+    for volume in &vm.volumes {
+        let path = path(volume);
+        let bytes = match volume.minor {
+            Some(minor) => Some(of_mirror(volume, minor, &path)?),
+            None => of_file(volume, &path, !Path::new(&path).starts_with(job.file("")))?,
+        };
+        taken.extend(bytes.map(|bytes| Taken { number: volume.number, path, bytes }));
+    }
+    let here = host::name();
+    ensure!(
+        host.pair.mount.is_some() || reader::is_up_to_date(vm),
+        "the copy on {here} is no longer up to date; see hapair status"
+    );
+    ensure!(
+        !is_held || host::now() - began < LONGEST_HOLD,
+        "the snapshots have taken more than a minute; try again when {here} is less busy"
+    );
+    // Windows ends a freeze after ten seconds, and says so only at the thaw.
+    let has_lasted = release_guest(job).inspect_err(|error| host::log(&format!("{error:#}"))).is_ok();
+    let guest = match condition.trim_end_matches(HELD) {
+        "" => "off",
+        "frozen" if has_lasted => "frozen",
+        _ => "running",
+    };
+    Ok((taken, guest))
+}
+
+fn of_mirror(volume: &Volume, minor: u32, path: &str) -> Result<u64> {
+    let sectors: u64 = fs::read_to_string(format!("/sys/block/drbd{minor}/size"))?.trim().parse()?;
+    let (name, source) = (thin::name_of(path).unwrap_or_default(), volume.source.trim_start_matches("/dev/"));
+    // Active now, and not again after a boot.
+    host::run(&["lvcreate", "-q", "--snapshot", "--ignoreactivationskip", "--permission", "r", "--name", name, source])
+        .with_context(|| format!("no snapshot of {}", volume.source))?;
+    Ok(sectors * 512)
+}
+
+fn of_file(volume: &Volume, path: &str, is_shared: bool) -> Result<Option<u64>> {
+    // UEFI and TPM have no state before the guest's first start.
+    if volume.number >= UEFI_VOLUME && !Path::new(&volume.source).exists() {
+        return Ok(None);
+    }
+    let how = if is_shared { "--reflink=always" } else { "--reflink=never" };
+    host::run(&["cp", how, &volume.source, path]).with_context(|| format!("no clone of {}", volume.source))?;
+    Ok(Some(fs::metadata(path)?.len()))
+}
+
+/// Lets the guest go on, on the node that this job has asked to hold it.
+pub(super) fn release_guest(job: &Job<'_>) -> Result<()> {
+    let Ok(holder) = fs::read_to_string(job.file("holder")) else { return Ok(()) };
+    if holder.trim() == "peer" {
+        host::succeeded("ssh", &job.host.ask_peer(&["unhold", job.vm]))?;
+    } else {
+        guest::unhold(job.host, job.vm)?;
+    }
+    Ok(fs::remove_file(job.file("holder"))?)
+}

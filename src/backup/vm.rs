@@ -1,0 +1,56 @@
+//! What `install` has written down about a VM, in `/etc/hapair/backup/vms`: see `templates/backup/vm.tera`.
+
+use anyhow::{Context as _, Result};
+
+use super::host::{self, ETC};
+use crate::answers::Schedule;
+
+#[derive(Debug, Clone)]
+pub(super) struct Vm {
+    pub(super) name: String,
+    /// JSON, for the manifest.
+    pub(super) description: String,
+    /// The file with its definition.
+    pub(super) config: String,
+    /// `None`: like the others.
+    pub(super) schedule: Option<Schedule>,
+    pub(super) volumes: Vec<Volume>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Volume {
+    pub(super) number: u32,
+    /// The thin volume below its mirror, or its file.
+    pub(super) source: String,
+    /// That of its DRBD device.
+    pub(super) minor: Option<u32>,
+}
+
+/// All that are backed up.
+pub(super) fn names() -> Vec<String> {
+    host::names_in(&format!("{ETC}/vms"), "")
+}
+
+impl Vm {
+    pub(super) fn read(name: &str) -> Result<Self> {
+        let text = std::fs::read_to_string(format!("{ETC}/vms/{name}")).ok();
+        text.and_then(|text| Self::parse(name, &text))
+            .with_context(|| format!("the backups of {name} are not set up here; run hapair install"))
+    }
+
+    fn parse(name: &str, text: &str) -> Option<Self> {
+        let lines = |start: &'static str| text.lines().filter_map(move |line| line.strip_prefix(start));
+        let volume = |line: &str| {
+            let mut words = line.split(' ');
+            let (number, source) = (words.next()?.parse().ok()?, words.next()?.to_owned());
+            Some(Volume { number, source, minor: words.next().and_then(|minor| minor.parse().ok()) })
+        };
+        Some(Self {
+            name: name.to_owned(),
+            description: lines("description ").next()?.to_owned(),
+            config: lines("config ").next()?.to_owned(),
+            schedule: lines("schedule ").next().and_then(|word| serde_json::from_value(word.into()).ok()),
+            volumes: lines("volume ").map(volume).collect::<Option<_>>()?,
+        })
+    }
+}

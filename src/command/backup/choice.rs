@@ -1,0 +1,189 @@
+//! The backups in a repository, and which of them is meant.
+
+use anyhow::Result;
+use jiff::Timestamp;
+
+use super::not_installed;
+use crate::command::say;
+use crate::exit::WrongUsage;
+use crate::node::{At, Cmd, Pair};
+use crate::pair::backup::catalog::{LIST, Saved, Snapshot, is_future};
+use crate::pair::backup::manifest::Manifest;
+use crate::pair::backup::{Which, read_install};
+use crate::run::failure::{Failure, failed, refused, unreachable};
+use crate::run::setup::Setup;
+
+/// Which backup is meant.
+#[derive(Debug, Clone)]
+pub struct Choice {
+    /// The VM's name in the backup.
+    pub vm: String,
+    /// The backup's id; `None`: the latest.
+    pub id: Option<String>,
+    /// Its repository.
+    pub which: Which,
+}
+
+/// Reads from the repository, through the first node that answers.
+fn ask_repository(pair: &Pair, read: &Cmd) -> Result<String, Failure> {
+    let first = pair.at(At::First).exec(read).map(|output| (At::First, output));
+    let reply = first.or_else(|_| pair.at(At::Second).exec(read).map(|output| (At::Second, output)));
+    let (at, output) = reply.map_err(|lost| unreachable(&pair.at(At::Second).name, &lost))?;
+    let (name, errors) = (&pair.at(at).name, output.errors());
+    match output.code {
+        0 => Ok(output.text()),
+        127 => Err(not_installed(name)),
+        _ => {
+            let (cause, next) =
+                errors.trim().rsplit_once("; ").unwrap_or(("the repository does not answer", "check the server"));
+            Err(failed(Some(name), cause.to_owned(), next))
+        }
+    }
+}
+
+/// The pair that asks, as its backups name it.
+pub(super) struct Owner<'a> {
+    cluster: &'a str,
+    /// `None` while its nodes save backups without it.
+    install: Option<String>,
+}
+
+impl Owner<'_> {
+    pub(super) fn owns(&self, saved: &Saved) -> bool {
+        saved.cluster == self.cluster && saved.install == self.install
+    }
+
+    /// Whether a backup has this pair's name, and is not known to be its own.
+    pub(super) fn is_namesake(&self, saved: &Saved) -> bool {
+        saved.cluster == self.cluster && !self.owns(saved)
+    }
+}
+
+/// All backups in the repository, oldest first, and who asks.
+pub(super) fn catalog<'a>(setup: &'a Setup, pair: &Pair, which: Which) -> Result<(Vec<Saved>, Owner<'a>)> {
+    if which == Which::Copy && setup.answers.backup.as_ref().is_none_or(|backup| backup.copy.is_none()) {
+        return Err(WrongUsage("the answers have no `backup.copy`; leave out --copy".to_owned()).into());
+    }
+    let all = Saved::all(&Snapshot::parse(&ask_repository(pair, &which.restic(&LIST))?)?);
+    let install = Some(ask_repository(pair, &read_install())?.trim().to_owned()).filter(|id| !id.is_empty());
+    Ok((all, Owner { cluster: &setup.answers.cluster, install }))
+}
+
+/// The pair of a backup, told from others of its name.
+pub(super) fn with_install(saved: &Saved) -> String {
+    format!("{} (install {:.8})", saved.cluster, saved.install.as_deref().unwrap_or("unknown"))
+}
+
+impl Choice {
+    /// Without an id this install's own backups come first, then those under this pair's name, then all. Any but its own count only if
+    /// they are all of one install.
+    fn select<'a>(&self, all: &'a [Saved], owner: &Owner<'_>) -> Result<&'a Saved, WrongUsage> {
+        let (vm, list) = (&self.vm, "`hapair backup list` shows them");
+        let is_meant =
+            |saved: &&Saved| saved.vm == *vm && (self.id.is_some() || !is_future(saved.time, Timestamp::now()));
+        let mut of_vm = all.iter().rev().filter(is_meant);
+        if let Some(id) = &self.id {
+            return of_vm
+                .find(|saved| id.starts_with(&saved.id))
+                .ok_or_else(|| WrongUsage(format!("{vm} has no backup {id}; {list}")));
+        }
+        if let Some(own) = of_vm.clone().find(|saved| owner.owns(saved)) {
+            return Ok(own);
+        }
+        let has_namesakes = of_vm.clone().any(|saved| owner.is_namesake(saved));
+        let mut others = of_vm.filter(|saved| !has_namesakes || owner.is_namesake(saved));
+        let latest = others.next().ok_or_else(|| WrongUsage(format!("there is no backup of {vm}; {list}")))?;
+        if others.any(|saved| (&saved.cluster, &saved.install) != (&latest.cluster, &latest.install)) {
+            return Err(WrongUsage(format!(
+                "several pairs or installs have backups of a VM {vm}, and this one has none; choose one with --id: {list}"
+            )));
+        }
+        Ok(latest)
+    }
+
+    pub(super) fn find(&self, setup: &Setup, pair: &Pair) -> Result<(Saved, Manifest)> {
+        let (all, owner) = catalog(setup, pair, self.which)?;
+        let saved = self.select(&all, &owner)?;
+        if owner.is_namesake(saved) {
+            say(&format!(
+                "warning: the backup {} is of {}, which may be another pair of this name",
+                saved.id,
+                with_install(saved)
+            ));
+        }
+        Ok((saved.clone(), manifest(pair, saved, self.which)?))
+    }
+}
+
+/// The manifest of a backup, with the ids that its volumes have in this repository.
+pub(super) fn manifest(pair: &Pair, saved: &Saved, which: Which) -> Result<Manifest, Failure> {
+    let unusable =
+        |why: &str| refused(None, format!("the backup {} can't be used: {why}", saved.id), "choose another with --id");
+    let mut manifest = Manifest::parse(&ask_repository(pair, &saved.read_manifest(which))?)
+        .map_err(|why| unusable(&format!("{why:#}")))?;
+    for volume in &mut manifest.volumes {
+        saved
+            .find_volume(&volume.snapshot)
+            .ok_or_else(|| unusable("the snapshot with its disks is gone"))?
+            .clone_into(&mut volume.snapshot);
+    }
+    Ok(manifest)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The id that is chosen among backups, each "PAIR" or "PAIR/INSTALL" and numbered from 1, when `asks` does.
+    fn chosen(all: &[&str], id: Option<&str>, asks: &str) -> String {
+        fn owner(text: &str) -> Owner<'_> {
+            let (cluster, install) =
+                text.split_once('/').map_or((text, None), |(name, id)| (name, Some(id.to_owned())));
+            Owner { cluster, install }
+        }
+        let saved = |(text, number): (&&str, u32)| Saved {
+            id: number.to_string(),
+            vm: "web".to_owned(),
+            cluster: owner(text).cluster.to_owned(),
+            install: owner(text).install,
+            time: if text.ends_with("/forged") { Timestamp::MAX } else { Timestamp::UNIX_EPOCH },
+            bytes: 1,
+            guest: "off".to_owned(),
+            volumes: Vec::new(),
+        };
+        let all: Vec<Saved> = all.iter().zip(1..).map(saved).collect();
+        let choice = Choice { vm: "web".to_owned(), id: id.map(str::to_owned), which: Which::First };
+        choice.select(&all, &owner(asks)).map_or_else(|_| "none".to_owned(), |saved| saved.id.clone())
+    }
+
+    #[test]
+    fn another_pairs_backup_is_taken_only_if_there_is_no_doubt() {
+        let all = ["office", "office", "shop"];
+        assert_eq!(
+            [chosen(&all, None, "office"), chosen(&all[..2], None, "new"), chosen(&all, Some("3"), "office")],
+            ["2", "2", "3"]
+        );
+        assert_eq!(
+            [chosen(&all, None, "new"), chosen(&all, Some("4"), "office"), chosen(&[], None, "office")],
+            ["none"; 3]
+        );
+    }
+
+    #[test]
+    fn the_latest_backup_goes_by_the_install_and_not_by_the_name() {
+        for (all, asks, expected) in [
+            (&["office/a", "office/b", "office"][..], "office/a", "1"),
+            // Right after an upgrade, and after the pair was built anew.
+            (&["office", "office", "shop/b"], "office/a", "2"),
+            (&["office/b", "office/b", "shop/c"], "office/a", "2"),
+            (&["office", "office/b"], "office/a", "none"),
+            (&["office/b", "office/c"], "office/a", "none"),
+            (&["shop/b", "shop/c"], "office/a", "none"),
+            (&["office/b", "office/forged"], "office/forged", "1"),
+            // Its nodes still have the earlier program.
+            (&["office", "office/b"], "office", "1"),
+        ] {
+            assert_eq!(chosen(all, None, asks), expected, "{all:?}, {asks}");
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! `hapair backup files`: a node reads them from the repository, and sends them here. `src/backup/files.rs` has the other end.
+
+use std::fs::{self, File};
+use std::io::{self, BufRead as _, PipeReader, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use base64::Engine as _;
+
+use super::choice::Choice;
+use super::{configured, describe};
+use crate::command::{print, say};
+use crate::exit::WrongUsage;
+use crate::node::process::Process;
+use crate::node::{At, Cmd, Line, Pair};
+use crate::pair::backup::PROGRAM;
+use crate::plan::variables::UEFI_VOLUME;
+use crate::run::failure::{failed, refused, unreachable};
+use crate::run::setup::Setup;
+
+/// What is wanted.
+#[derive(Debug, Clone)]
+pub struct Request {
+    /// In the guest.
+    pub path: String,
+    /// The folder to fetch it into; `None`: it is only listed.
+    pub out: Option<PathBuf>,
+    /// The only file system to look at.
+    pub filesystem: Option<String>,
+}
+
+/// Lists or fetches.
+///
+/// # Errors
+/// No such backup or path, or something in the way here (2), no libguestfs on the nodes (4), no node that answers (5).
+pub fn run(setup: &Setup, choice: &Choice, request: &Request) -> Result<()> {
+    configured(setup)?;
+    if !setup.answers.backup.as_ref().is_some_and(|backup| backup.files) {
+        let next = "add `files: true` to `backup` in the answers, and run hapair install";
+        return Err(refused(None, "the nodes need libguestfs to read files from a backup".to_owned(), next).into());
+    }
+    let path = format!("/{}", request.path.trim_start_matches('/'));
+    let name = path
+        .replace('\\', "/")
+        .rsplit('/')
+        .find(|part| !["", ".", ".."].contains(part))
+        .unwrap_or(&choice.vm)
+        .to_owned();
+    let target = request.out.as_ref().map(|folder| folder.join(name));
+    if let Some(target) = target.as_ref().filter(|target| target.symlink_metadata().is_ok()) {
+        return Err(WrongUsage(format!("{} exists already; choose another folder with --out", target.display())).into());
+    }
+    let pair = setup.connect_what_answers()?;
+    let (saved, manifest) = choice.find(setup, &pair)?;
+    say(&describe(&saved));
+    let disks = manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME);
+    let volumes: String = disks.map(|volume| volume.arguments(choice.which, &saved.vm, "none")).collect();
+    let mut words = vec![PROGRAM, "files", "--path", &path];
+    words.extend(
+        request.filesystem.iter().flat_map(|device| ["--filesystem", device]).chain(target.as_ref().map(|_| "--fetch")),
+    );
+    words.extend(volumes.split_whitespace());
+    let Some((folder, target)) = request.out.as_ref().zip(target) else {
+        return ask(setup, &pair, &words, &mut |_, text| print(&format!("{text}\n")));
+    };
+
+    // Under another name until it is complete, and out of other users' sight.
+    fs::create_dir_all(folder).with_context(|| format!("{} can't be created", folder.display()))?;
+    let partial = tempfile::Builder::new()
+        .prefix(".hapair-")
+        .tempdir_in(folder)
+        .with_context(|| format!("{} can't be written", folder.display()))?;
+    let new = partial.path().join("new");
+    std::thread::scope(|scope| {
+        let (reader, mut writer) = io::pipe()?;
+        let (mut reader, mut receiver, new) = (Some(reader), None, &new);
+        let asked = ask(setup, &pair, &words, &mut |word, text| {
+            if let Some(reader) = reader.take() {
+                let is_folder = word == "folder";
+                receiver = Some(scope.spawn(move || receive(reader, is_folder, new)));
+                return Ok(());
+            }
+            Ok(writer.write_all(&base64::engine::general_purpose::STANDARD.decode(text)?)?)
+        });
+        drop(writer);
+        let received =
+            receiver.map_or(Ok(()), |thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+        // Whichever has ended first has made the other fail.
+        match asked {
+            Err(error) if !error.is::<io::Error>() => Err(error),
+            asked => received.with_context(|| format!("{} can't be written", target.display())).and(asked),
+        }
+    })?;
+    fs::rename(&new, &target)?;
+    say(&format!("Fetched: {}", target.display()));
+    Ok(())
+}
+
+/// An archive can't write outside its folder, and its files get neither their owners nor a setuid bit.
+fn receive(mut stream: PipeReader, is_folder: bool, new: &Path) -> io::Result<()> {
+    if is_folder {
+        tar::Archive::new(&mut stream).unpack(new)?;
+        io::copy(&mut stream, &mut io::sink()).map(drop)
+    } else {
+        let mut file = File::create_new(new)?;
+        file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
+        io::copy(&mut stream, &mut file).and_then(|_| file.sync_all())
+    }
+}
+
+/// Passes on the first word and the rest of each line that a node answers before its last.
+fn ask(
+    setup: &Setup,
+    pair: &Pair,
+    words: &[&str],
+    take: &mut (dyn FnMut(&str, &str) -> Result<()> + Send),
+) -> Result<()> {
+    let answers = |at: &At| pair.at(*at).exec(&Cmd::read(["true"])).is_ok();
+    let at = setup.local().or_else(|| At::BOTH.into_iter().find(answers)).unwrap_or(At::First);
+    let (node, mut end) = (pair.at(at), None);
+    let line: &mut Line<'_> = &mut |line: &str| {
+        end = match line.split_once(' ').unwrap_or((line, "")) {
+            ("done", _) => Some(Ok(())),
+            ("missing", why) => Some(Err(WrongUsage(why.to_owned()).into())),
+            ("failed", why) => {
+                let (what, next) = why.rsplit_once("; ").unwrap_or((why, "correct that"));
+                Some(Err(failed(Some(&node.name), what.to_owned(), next).into()))
+            }
+            ("", _) => None,
+            (word, text) => take(word, text).err().map(Err),
+        };
+        end.is_none()
+    };
+    if setup.local() == Some(at) && rustix::process::geteuid().is_root() {
+        // This machine's transport would keep it all in memory.
+        let mut process = Process::new(words).start()?;
+        let _ = (&mut process.output).lines().map_while(Result::ok).all(|text| line(&text));
+    } else {
+        let read = Cmd::read(words.iter().copied()).timeout(Duration::from_secs(7 * 24 * 3600));
+        node.transport.follow(&read, Duration::from_secs(3600), line).map_err(|lost| unreachable(&node.name, &lost))?;
+    }
+    end.unwrap_or_else(|| {
+        Err(failed(Some(&node.name), "its hapair can't read files from a backup".to_owned(), "run hapair install")
+            .into())
+    })
+}

@@ -1,0 +1,77 @@
+//! `hapair backup prune`: retention for a repository in which the nodes can't delete. Nothing in it is trusted, so the rules are given here.
+
+use anyhow::Result;
+use clap::{ArgGroup, Args};
+use serde_json::json;
+
+use super::describe;
+use crate::backup::prune::expire;
+use crate::backup::restic::Restic;
+use crate::backup::retention::Policy;
+use crate::command::{print, print_json, say};
+use crate::exit::WrongUsage;
+use crate::pair::backup::catalog::{Saved, Snapshot, is_future};
+use crate::ui::report::Format;
+
+/// The repository and the rules.
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("rules").required(true).multiple(true)))]
+pub struct Request {
+    /// The repository, as restic on this machine takes it
+    #[arg(long, value_name = "PLACE")]
+    repository: String,
+    /// The file with its password [default: restic's own variables]
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<String>,
+    /// Only the backups of the pair with this name
+    #[arg(long, value_name = "CLUSTER")]
+    pair: Option<String>,
+    /// Keep so many of the latest
+    #[arg(long, value_name = "COUNT", group = "rules")]
+    keep_last: Option<u16>,
+    /// Keep the last one of so many days
+    #[arg(long, value_name = "COUNT", group = "rules")]
+    keep_daily: Option<u16>,
+    /// Keep the last one of so many weeks
+    #[arg(long, value_name = "COUNT", group = "rules")]
+    keep_weekly: Option<u16>,
+    /// Keep the last one of so many months
+    #[arg(long, value_name = "COUNT", group = "rules")]
+    keep_monthly: Option<u16>,
+    /// Keep all of so many days: an intruder on a node can add backups that push the real ones out
+    #[arg(long, value_name = "DAYS", default_value_t = 14)]
+    keep_within: u16,
+}
+
+/// Prints the backups that are removed.
+///
+/// # Errors
+/// Rules that keep nothing (2), a repository that can't be used (1).
+pub fn run(request: &Request, dry_run: bool, format: Format) -> Result<()> {
+    let keep = [request.keep_last, request.keep_daily, request.keep_weekly, request.keep_monthly]
+        .map(Option::unwrap_or_default);
+    if keep == [0; 4] {
+        return Err(
+            WrongUsage("these rules would keep no backup at all; set one of them to 1 or more".to_owned()).into()
+        );
+    }
+    let restic = Restic::elsewhere(&request.repository, request.password_file.as_deref());
+    let policy = Policy { keep, within_days: request.keep_within, needed: Vec::new() };
+    let is_meant = |snapshot: &Snapshot| request.pair.as_ref().is_none_or(|pair| *pair == snapshot.cluster);
+    let [expired, all] = expire(&restic, &policy, is_meant, dry_run)?.map(|snapshots| Saved::all(&snapshots));
+    for saved in all.iter().filter(|saved| is_future(saved.time, jiff::Timestamp::now())) {
+        say(&format!("warning: this is dated in the future, so a clock is wrong or it is forged. {}", describe(saved)));
+    }
+    if format == Format::Json {
+        print_json(&format!("{:#}\n", json!({"expired": expired})))?;
+    } else {
+        print(&expired.iter().map(|saved| format!("{}\n", describe(saved))).collect::<String>())?;
+    }
+    say(&format!(
+        "{} of {} backups {}.",
+        expired.len(),
+        all.len(),
+        if dry_run { "would be removed" } else { "removed" }
+    ));
+    Ok(())
+}

@@ -1,0 +1,176 @@
+//! restic's snapshots, and the backups that they make up. A backup is its volumes, and then a snapshot with its manifest: restic also
+//! saves what was cut off, so only what has a manifest counts.
+
+use anyhow::{Context as _, Result};
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+
+use super::Which;
+use crate::answers::load::value;
+use crate::node::Cmd;
+
+/// Tag of a snapshot with a manifest.
+pub const MANIFEST: &str = "hapair-backup";
+/// Tag of a snapshot with volumes.
+pub const VOLUME: &str = "hapair-volume";
+/// restic's arguments that list both.
+pub const LIST: [&str; 6] = ["snapshots", "--json", "--tag", MANIFEST, "--tag", VOLUME];
+
+/// Seconds by which the clocks of two machines may differ.
+const SKEW: i64 = 3600;
+
+/// A snapshot of restic.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub struct Snapshot {
+    /// Its whole id.
+    pub id: String,
+    /// The id that it had before it was copied, or got other tags.
+    #[serde(default)]
+    pub original: Option<String>,
+    /// When restic began it.
+    pub time: Timestamp,
+    /// The name of its pair.
+    #[serde(default, rename = "hostname")]
+    pub cluster: String,
+    /// `hapair-backup` or `hapair-volume`, and `KEY=VALUE`.
+    #[serde(default)]
+    pub tags: Vec<String>,
+}
+
+impl Snapshot {
+    /// Parses the output of [`LIST`].
+    ///
+    /// # Errors
+    /// When that is not restic's list.
+    pub fn parse(json: &str) -> Result<Vec<Self>> {
+        let all: Option<Vec<Self>> = serde_json::from_str(json).context("restic's list of snapshots")?;
+        Ok(all.unwrap_or_default())
+    }
+
+    /// The value of its tag `KEY=VALUE`.
+    pub fn tag(&self, key: &str) -> Option<&str> {
+        self.tags.iter().find_map(|tag| tag.strip_prefix(key)?.strip_prefix('='))
+    }
+
+    /// Whether it has a manifest, and not volumes.
+    pub fn is_manifest(&self) -> bool {
+        self.tags.iter().any(|tag| tag == MANIFEST)
+    }
+
+    /// What the snapshots of one backup have in common, also in a copy: pair, VM and run.
+    pub fn run(&self) -> [&str; 3] {
+        [&self.cluster, self.tag("vm").unwrap_or_default(), self.tag("run").unwrap_or_default()]
+    }
+
+    /// When the disks were in this state.
+    pub fn taken(&self) -> Timestamp {
+        self.tag("taken").and_then(|time| Timestamp::from_second(time.parse().ok()?).ok()).unwrap_or(self.time)
+    }
+}
+
+/// Whether a backup can't have been taken at that time yet. Whoever can write to the repository can give any date.
+pub fn is_future(taken: Timestamp, now: Timestamp) -> bool {
+    taken.as_second() > now.as_second() + SKEW
+}
+
+/// A whole backup of one VM.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Saved {
+    /// The short id of restic's snapshot with its manifest.
+    pub id: String,
+    /// The VM.
+    pub vm: String,
+    /// The pair that it ran on.
+    pub cluster: String,
+    /// The id of that pair's install; the first release with backups did not save it.
+    pub install: Option<String>,
+    /// When its disks were in this state.
+    pub time: Timestamp,
+    /// Size of all its volumes.
+    pub bytes: u64,
+    /// `frozen`, `running` or `off`.
+    pub guest: String,
+    /// The snapshots with its volumes.
+    #[serde(skip)]
+    pub volumes: Vec<Snapshot>,
+}
+
+impl Saved {
+    /// The backups among these snapshots, oldest first.
+    pub fn all(snapshots: &[Snapshot]) -> Vec<Self> {
+        let mut volumes = std::collections::HashMap::<_, Vec<Snapshot>>::new();
+        for snapshot in snapshots.iter().filter(|it| !it.is_manifest()) {
+            volumes.entry(snapshot.run()).or_default().push(snapshot.clone());
+        }
+        let saved = |snapshot: &Snapshot| {
+            Some(Self {
+                id: snapshot.id.get(..8)?.to_owned(),
+                // It becomes part of paths on a node.
+                vm: value::vm_name(snapshot.tag("vm")?).ok()?,
+                cluster: snapshot.cluster.clone(),
+                install: snapshot.tag("install").map(str::to_owned),
+                time: snapshot.taken(),
+                bytes: snapshot.tag("bytes")?.parse().ok()?,
+                guest: snapshot.tag("guest")?.to_owned(),
+                volumes: volumes.get(&snapshot.run()).cloned().unwrap_or_default(),
+            })
+        };
+        let mut all: Vec<Self> = snapshots.iter().filter(|it| it.is_manifest()).filter_map(saved).collect();
+        all.sort_by_key(|saved| saved.time);
+        all
+    }
+
+    /// The id in this repository of a snapshot that its manifest names. `restic copy` gives each a new one.
+    pub fn find_volume(&self, named: &str) -> Option<&str> {
+        let copied = || self.volumes.iter().find(|it| it.original.as_ref().is_some_and(|id| id.starts_with(named)));
+        self.volumes.iter().find(|it| it.id.starts_with(named)).or_else(copied).map(|it| it.id.as_str())
+    }
+
+    /// The command that prints its manifest.
+    pub fn read_manifest(&self, which: Which) -> Cmd {
+        which.restic(&["dump", &self.id, &format!("/{}.manifest", self.vm)])
+    }
+}
+
+/// What a word of [`Saved::guest`] means.
+pub fn consistency(guest: &str) -> &'static str {
+    match guest {
+        "frozen" => "file systems frozen",
+        "off" => "shut down",
+        _ => "as after a power cut",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn snapshot(id: &str, tags: &str) -> Value {
+        json!({"id": id.repeat(32), "time": "2026-01-01T02:00:00.5+01:00", "hostname": "office", "tags": tags.split(' ').collect::<Vec<_>>()})
+    }
+
+    fn saved(snapshots: &[Value]) -> Vec<Saved> {
+        Saved::all(&Snapshot::parse(&json!(snapshots).to_string()).expect("a list"))
+    }
+
+    #[test]
+    fn backups_are_listed_by_the_time_of_their_disks() {
+        let of =
+            |id, vm: &str, taken: u32| snapshot(id, &format!("hapair-backup bytes=5 taken={taken} guest=off vm={vm}"));
+        let all = saved(&[of("aa", "web", 20), snapshot("cc", MANIFEST), of("bb", "web", 10), of("dd", "../etc", 5)]);
+        assert_eq!(all.iter().map(|saved| saved.id.as_str()).collect::<Vec<_>>(), ["bbbbbbbb", "aaaaaaaa"]);
+        assert!(["null", "[]"].iter().all(|empty| Snapshot::parse(empty).is_ok_and(|all| all.is_empty())));
+    }
+
+    #[test]
+    fn a_volume_is_found_in_a_copy_but_never_in_another_run() {
+        let mut copied = snapshot("bb", "hapair-volume vm=web run=1");
+        copied["original"] = json!("ee".repeat(32));
+        let manifest = snapshot("aa", "hapair-backup bytes=5 guest=off vm=web run=1");
+        let all = saved(&[manifest, copied, snapshot("cc", "hapair-volume vm=web run=2")]);
+        let found = ["eeeeeeee", "bbbbbbbb", "cccccccc"].map(|id| all[0].find_volume(id).map(|id| &id[..2]));
+        assert_eq!(found, [Some("bb"), Some("bb"), None]);
+    }
+}
