@@ -65,9 +65,8 @@ pub fn expire(
     let Expired { manifests, volumes } = policy.apply(&all, is_own, &Zoned::now());
     if !dry_run {
         restic.run(&["--quiet", "unlock"])?;
-        for snapshots in [&manifests, &volumes] {
-            restic.run_for(&["forget"], &snapshots.iter().map(|it| it.id.as_str()).collect::<Vec<_>>())?;
-        }
+        forget(restic, &manifests)?;
+        forget(restic, &volumes)?;
         match restic.run(&["--quiet", "prune"]) {
             // Repacking takes room before it gives any.
             Err(error) if restic::has_said(&error, diagnose::is_full) => {
@@ -77,6 +76,22 @@ pub fn expire(
         };
     }
     Ok([manifests.into_iter().cloned().collect(), all])
+}
+
+fn forget(restic: &Restic, snapshots: &[&Snapshot]) -> Result<()> {
+    if snapshots.is_empty() {
+        return Ok(());
+    }
+    let ids: Vec<&str> = snapshots.iter().map(|it| it.id.as_str()).collect();
+    restic.run_for(&["forget"], &ids)?;
+    // restic 0.18 ends with 0 even if the server has refused.
+    let left = restic.run(&["--no-lock", "--quiet", "list", "snapshots"])?.text();
+    let left: BTreeSet<&str> = left.lines().collect();
+    ensure!(
+        !ids.iter().any(|id| left.contains(id)),
+        "the server has not removed the old backups; if it only appends, set `append_only: true` and prune on the server"
+    );
+    Ok(())
 }
 
 /// Gives backups of this pair's name the tag of this install. That gives a snapshot a new id, so the volumes that a manifest names keep
