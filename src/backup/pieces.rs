@@ -3,12 +3,16 @@
 
 use std::fs::File;
 use std::ops::Range;
+use std::os::unix::fs::MetadataExt as _;
 
 use rustix::fs::{SeekFrom, seek};
 use serde::{Deserialize, Serialize};
 
 /// Larger pieces make each change cost more; smaller ones make restic walk more files.
 pub(super) const PIECE: u64 = 4 << 20;
+
+/// Of OCFS2.
+const LARGEST_CLUSTER: u64 = 1 << 20;
 
 /// The pieces in each folder.
 pub(super) const GROUP: u64 = 256;
@@ -44,21 +48,23 @@ impl PieceSet {
         Self { bytes, has: vec![true; index(bytes.div_ceil(PIECE))] }
     }
 
-    /// Those of a file that are no holes; all if its file system can't tell.
+    /// Those of a file that are no holes. All, if its file system can't tell, or has allocated more than it shows.
     pub(super) fn of_file(file: &File, bytes: u64) -> Self {
-        let (mut set, mut at) = (Self::none(bytes), 0);
+        let (mut set, mut at, mut shown) = (Self::none(bytes), 0, 0);
         while at < bytes {
             let data = seek(file, SeekFrom::Data(at)).and_then(|start| Ok(start..seek(file, SeekFrom::Hole(start))?));
             match data {
                 Ok(range) if range.end > at => {
-                    at = range.end.next_multiple_of(PIECE);
+                    // The last cluster reaches beyond the end.
+                    at = if range.end < bytes { range.end } else { bytes.next_multiple_of(LARGEST_CLUSTER) };
+                    shown += at - range.start;
                     set.add(range);
                 }
                 Err(rustix::io::Errno::NXIO) => break,
                 _ => return Self::all(bytes),
             }
         }
-        set
+        if file.metadata().is_ok_and(|it| it.blocks() * 512 <= shown) { set } else { Self::all(bytes) }
     }
 
     /// Adds those that these bytes are in. What lies beyond the disk is DRBD's metadata, which always changes.
@@ -172,5 +178,7 @@ mod tests {
             file.write_all_at(b"xx", at).unwrap();
         }
         assert_eq!(PieceSet::of_file(&file, 9 * PIECE), set(9 * PIECE, &[1, 2, 4, 5]));
+        rustix::fs::fallocate(&file, rustix::fs::FallocateFlags::empty(), 7 * PIECE, 4096).unwrap();
+        assert_eq!(PieceSet::of_file(&file, 9 * PIECE), PieceSet::all(9 * PIECE));
     }
 }

@@ -67,6 +67,8 @@ pub struct MachineSpec {
     pub data_mib: u64,
     /// Leave the room for the DRBD partition free instead of making it.
     pub leave_free: bool,
+    /// Whether a User-Mode Linux machine can discard on its data disk.
+    pub discards: bool,
     /// Hypervisor that the answers ask for.
     pub hypervisor: HypervisorKind,
     /// Memory that all guests take together, in MiB.

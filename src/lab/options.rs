@@ -54,6 +54,9 @@ pub struct Options {
     /// Make the data disks larger by so many GiB; they take room only for what is written
     #[arg(long, value_name = "GIB", default_value_t = 0, hide = true)]
     pub spare_gib: u32,
+    /// Let the data disks of User-Mode Linux machines discard, which is too slow for mkfs.ocfs2
+    #[arg(long, hide = true)]
+    pub discards: bool,
     /// Emulator to use instead of qemu-system-x86_64
     #[arg(long, value_name = "PATH")]
     pub qemu: Option<PathBuf>,

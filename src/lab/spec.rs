@@ -85,6 +85,7 @@ pub(super) fn spec(
         leave_free: answers.storage.create != Create::No,
         hypervisor: setup.answers.hypervisor.kind,
         guests_mib: vms.iter().filter_map(Vm::memory_mib).map(|mib| mib + EMULATOR_MIB).sum(),
+        discards: args.discards,
         saved: args.load.clone(),
         sbd,
         watchdog: setup.answers.fencing.method.watchdog().is_some(),

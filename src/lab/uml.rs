@@ -207,7 +207,7 @@ fn kernel_arguments(spec: &MachineSpec, machine: Machine, disks: &Disks, seed: &
     let number = machine.index() + 1;
     let mut arguments =
         common_arguments(&format!("node{number}"), MEMORY_MIB + spec.guests_mib, &disks.root(), seed, packages);
-    arguments.push(format!("ubdbct={}", disks.data()));
+    arguments.push(format!("ubdbc{}={}", if spec.discards { "" } else { "t" }, disks.data()));
     arguments
         .extend(Bridge::ALL.into_iter().enumerate().map(|(index, bridge)| card(index, &bridge.plug(machine), number)));
     arguments

@@ -37,6 +37,7 @@ fn spec(scratch: &Path) -> MachineSpec {
         second: mapping::SECOND.map(|address| address.to_string()),
         data_mib: 16,
         leave_free: false,
+        discards: false,
         hypervisor: hapair::answers::HypervisorKind::Xen,
         sbd: false,
         watchdog: false,

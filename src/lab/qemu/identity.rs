@@ -137,6 +137,7 @@ mod tests {
             second: ["10.78.0.1".into(), "10.78.0.2".into()],
             data_mib: 512,
             leave_free: false,
+            discards: false,
             hypervisor: crate::answers::HypervisorKind::Xen,
             sbd: false,
             watchdog: false,

@@ -188,6 +188,7 @@ mod tests {
             second: second.map(Into::into),
             data_mib: 256,
             leave_free: false,
+            discards: false,
             hypervisor: crate::answers::HypervisorKind::Xen,
             sbd: false,
             watchdog: false,
