@@ -65,7 +65,16 @@ pub fn run(setup: &Setup, choice: &Choice, request: &Request) -> Result<()> {
         return ask(setup, &pair, &words, &mut |_, text| print(&format!("{text}\n")));
     };
 
-    // Under another name until it is complete, and out of other users' sight.
+    fetch(folder, &target, |take| ask(setup, &pair, &words, take))?;
+    say(&format!("Fetched: {}", target.display()));
+    Ok(())
+}
+
+/// Gets the first word and the rest of each line of an answer.
+type Take<'a> = &'a mut (dyn FnMut(&str, &str) -> Result<()> + Send + 'a);
+
+/// Under another name until it is complete, and out of other users' sight.
+fn fetch(folder: &Path, target: &Path, ask: impl FnOnce(Take<'_>) -> Result<()>) -> Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("{} can't be created", folder.display()))?;
     let partial = tempfile::Builder::new()
         .prefix(".hapair-")
@@ -75,7 +84,7 @@ pub fn run(setup: &Setup, choice: &Choice, request: &Request) -> Result<()> {
     std::thread::scope(|scope| {
         let (reader, mut writer) = io::pipe()?;
         let (mut reader, mut receiver, new) = (Some(reader), None, &new);
-        let asked = ask(setup, &pair, &words, &mut |word, text| {
+        let asked = ask(&mut |word, text| {
             if let Some(reader) = reader.take() {
                 let is_folder = word == "folder";
                 receiver = Some(scope.spawn(move || receive(reader, is_folder, new)));
@@ -92,9 +101,7 @@ pub fn run(setup: &Setup, choice: &Choice, request: &Request) -> Result<()> {
             asked => received.with_context(|| format!("{} can't be written", target.display())).and(asked),
         }
     })?;
-    fs::rename(&new, &target)?;
-    say(&format!("Fetched: {}", target.display()));
-    Ok(())
+    Ok(fs::rename(&new, target)?)
 }
 
 /// An archive can't write outside its folder, and its files get neither their owners nor a setuid bit.
@@ -109,13 +116,8 @@ fn receive(mut stream: PipeReader, is_folder: bool, new: &Path) -> io::Result<()
     }
 }
 
-/// Passes on the first word and the rest of each line that a node answers before its last.
-fn ask(
-    setup: &Setup,
-    pair: &Pair,
-    words: &[&str],
-    take: &mut (dyn FnMut(&str, &str) -> Result<()> + Send),
-) -> Result<()> {
+/// Passes on each line that a node answers before its last.
+fn ask(setup: &Setup, pair: &Pair, words: &[&str], take: Take<'_>) -> Result<()> {
     let answers = |at: &At| pair.at(*at).exec(&Cmd::read(["true"])).is_ok();
     let at = setup.local().or_else(|| At::BOTH.into_iter().find(answers)).unwrap_or(At::First);
     let (node, mut end) = (pair.at(at), None);
@@ -144,4 +146,57 @@ fn ask(
         Err(failed(Some(&node.name), "its hapair can't read files from a backup".to_owned(), "run hapair install")
             .into())
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use super::*;
+
+    /// A name is written as it is, which the builder would refuse.
+    fn archive(entries: &[(&str, Option<&Path>)]) -> Vec<u8> {
+        let mut archive = tar::Builder::new(Vec::new());
+        for (name, link) in entries {
+            let mut header = tar::Header::new_gnu();
+            header.as_old_mut().name[..name.len()].copy_from_slice(name.as_bytes());
+            let content: &[u8] = if link.is_some() { b"" } else { b"text" };
+            if let Some(link) = link {
+                header.set_entry_type(tar::EntryType::Symlink);
+                header.set_link_name(link).unwrap();
+            }
+            header.set_mode(0o4755);
+            header.set_size(content.len() as u64);
+            header.set_cksum();
+            archive.append(&header, content).unwrap();
+        }
+        archive.into_inner().unwrap()
+    }
+
+    fn fetched(folder: &Path, kind: &str, bytes: &[u8], end: Result<()>) -> Result<()> {
+        fetch(folder, &folder.join("got"), |take| {
+            take(kind, "")?;
+            bytes
+                .chunks(100)
+                .try_for_each(|part| take("data", &base64::engine::general_purpose::STANDARD.encode(part)))?;
+            end
+        })
+    }
+
+    #[test]
+    fn a_guests_files_stay_in_their_folder_and_half_of_them_are_none() {
+        let root = tempfile::tempdir().unwrap();
+        let (out, outside) = (root.path().join("out"), root.path().join("outside"));
+        fs::create_dir(&outside).unwrap();
+        let count = |folder: &Path| folder.read_dir().unwrap().count();
+
+        assert!(fetched(&out, "folder", &archive(&[("link", Some(&outside)), ("link/file", None)]), Ok(())).is_err());
+        let cut_off = fetched(&out, "file", b"half", Err(anyhow::anyhow!("the node is gone")));
+        assert_eq!(cut_off.unwrap_err().to_string(), "the node is gone");
+        assert_eq!([count(&out), count(&outside)], [0, 0]);
+
+        fetched(&out, "folder", &archive(&[("./a/tool", None), ("../../../outside/file", None)]), Ok(())).unwrap();
+        assert_eq!(out.join("got/a/tool").metadata().unwrap().permissions().mode() & 0o7000, 0);
+        assert_eq!((fs::read(out.join("got/a/tool")).unwrap(), count(&out), count(&outside)), (b"text".to_vec(), 1, 0));
+    }
 }
