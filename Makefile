@@ -19,7 +19,7 @@
 #                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
 #                    takeovers beside a pair that is configured by hand, and the disks beside plain DRBD (two hours)
 # make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
-# make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic (ROUNDS=3: 40 minutes)
+# make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
 # make bench-dozen   adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
