@@ -106,7 +106,7 @@ fn writes(disk: &str) -> Option<String> {
 
 fn watch(host: &Host, copy: &str, disk: &str, limit: u64, needs_agent: bool) -> Result<String> {
     let (began, console) = (Instant::now(), isolated::console(copy));
-    let lost = || reader::drbd().matches("/Unknown").count();
+    let lost = || reader::drbd().devices.iter().filter(|it| it.peer_role == "Unknown").count();
     let (mut last, mut rounds, lost_before) = (writes(disk), 0, lost());
     for second in 1_u64.. {
         std::thread::sleep(Duration::from_secs(1));

@@ -5,6 +5,7 @@ use super::guest;
 use super::host::Host;
 use super::vm::Vm;
 use crate::node::process::Process;
+use crate::pair::drbd::{self, Device, Proc};
 
 /// Where the guest is, if it runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,7 +17,7 @@ pub(super) enum Side {
 /// `None` unless this node is the one to read.
 pub(super) fn side(host: &Host, vm: &Vm) -> Option<Side> {
     if host.pair.mount.is_none() {
-        return of_mirror(&states(&drbd(), vm)?, host.is_first);
+        return of_mirror(&devices(&drbd(), vm)?, host.is_first);
     }
     let is_off =
         || locate(&vm.name).contains("NOT running") && (host.is_first || !host.ask_peer(&["is_reader", &vm.name]).ok());
@@ -30,33 +31,29 @@ pub(super) fn locate(vm: &str) -> String {
 }
 
 pub(super) fn is_up_to_date(vm: &Vm) -> bool {
-    states(&drbd(), vm).is_some_and(|states| states.iter().all(|state| state.contains(" ds:UpToDate/")))
+    devices(&drbd(), vm).is_some_and(|devices| devices.iter().all(|it| it.disk == "UpToDate"))
 }
 
-pub(super) fn drbd() -> String {
-    std::fs::read_to_string("/proc/drbd").unwrap_or_default()
+pub(super) fn drbd() -> Proc {
+    drbd::proc(&std::fs::read_to_string("/proc/drbd").unwrap_or_default())
 }
 
-/// The line of each of its volumes.
-fn states<'a>(drbd: &'a str, vm: &Vm) -> Option<Vec<&'a str>> {
-    let line = |minor: u32| drbd.lines().find(|line| line.trim_start().starts_with(&format!("{minor}: cs:")));
-    vm.volumes.iter().map(|volume| line(volume.minor?)).collect()
+/// The device of each of its volumes.
+fn devices<'a>(drbd: &'a Proc, vm: &Vm) -> Option<Vec<&'a Device>> {
+    vm.volumes.iter().map(|volume| drbd.minor(volume.minor?)).collect()
 }
 
-fn of_mirror(states: &[&str], is_first: bool) -> Option<Side> {
-    let (all, any) = (
-        |text: &str| states.iter().all(|it| it.contains(text)),
-        |text: &str| states.iter().any(|it| it.contains(text)),
-    );
-    let reads = if !all(" ds:UpToDate/") {
+fn of_mirror(devices: &[&Device], is_first: bool) -> Option<Side> {
+    let is_secondary_of = |role: &str| devices.iter().any(|it| it.role == "Secondary" && it.peer_role == role);
+    let reads = if devices.iter().any(|it| it.disk != "UpToDate") {
         false
-    } else if all("/UpToDate") {
-        any("ro:Secondary/Primary") || !any("ro:Primary/") && is_first
+    } else if devices.iter().all(|it| it.peer_disk == "UpToDate") {
+        is_secondary_of("Primary") || is_first && devices.iter().all(|it| it.role != "Primary")
     } else {
         // The peer has no good copy. A Secondary that is alone may be the one that is behind.
-        !any("ro:Secondary/Unknown")
+        !is_secondary_of("Unknown")
     };
-    reads.then_some(if any("ro:Secondary/Primary") { Side::Peer } else { Side::Here })
+    reads.then_some(if is_secondary_of("Primary") { Side::Peer } else { Side::Here })
 }
 
 #[cfg(test)]
@@ -87,9 +84,10 @@ mod tests {
             ("Unconfigured", "", false),
         ] {
             let second = if second.is_empty() { first } else { second };
-            let drbd = format!(" 1: cs:{first} C\n 2: cs:{good} C\n1001: cs:{second} C\n");
-            assert_eq!(of_mirror(&states(&drbd, &vm).unwrap(), false).is_some(), reads, "{first}, {second}");
+            let drbd = drbd::proc(&format!(" 1: cs:{first} C\n 2: cs:{good} C\n1001: cs:{second} C\n"));
+            let side = devices(&drbd, &vm).and_then(|devices| of_mirror(&devices, false));
+            assert_eq!(side.is_some(), reads, "{first}, {second}");
         }
-        assert_eq!(states(&format!(" 1: cs:{good} C\n"), &vm), None);
+        assert_eq!(devices(&drbd::proc(&format!(" 1: cs:{good} C\n")), &vm), None);
     }
 }

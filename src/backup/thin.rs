@@ -9,8 +9,10 @@ use anyhow::{Context as _, Result, bail, ensure};
 use super::busy;
 use super::host::{self, RUN};
 use super::pieces::PieceSet;
+use crate::node::Transport as _;
+use crate::node::local::Local;
 use crate::node::process::Process;
-use crate::pair::lvm::{GROUP, POOL};
+use crate::pair::lvm::{GROUP, POOL, usage};
 
 /// A thin volume.
 #[derive(Debug, Clone)]
@@ -55,14 +57,10 @@ fn pool() -> String {
     format!("{GROUP}-{POOL}-tpool")
 }
 
-/// Of the pool's data or its metadata, whichever is fuller.
+/// Of the pool's data or its metadata, whichever is fuller. A pool that has failed counts as empty: using it gives the better error.
 pub(super) fn percent_used() -> u64 {
-    let status = host::run(&["dmsetup", "status", &pool()]).unwrap_or_default();
-    let percent = |word: &str| {
-        let (used, all) = word.split_once('/')?;
-        (used.parse::<u64>().ok()? * 100).checked_div(all.parse().ok()?)
-    };
-    status.split(' ').filter_map(percent).max().unwrap_or(0)
+    let room = Local::new().exec(&usage::read()).ok().as_ref().and_then(usage::parse);
+    room.map_or(0, |room| room.data.max(room.metadata))
 }
 
 /// The blocks of a volume beside those of an earlier one.

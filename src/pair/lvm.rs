@@ -1,5 +1,7 @@
 //! The state of LVM on a node, for pairs where each VM has its own mirror: who owns a device, the thin pool, and its volumes.
 
+pub mod usage;
+
 use super::device::Device;
 use super::refusal::RefusalKind;
 use crate::node::{Cmd, Output};

@@ -8,7 +8,6 @@ use super::handler::{self, Handler};
 use super::hardware::Hardware;
 use super::memory::{self, Memory};
 use super::pending::{self, Domain};
-use super::pool::{self, Room};
 use super::replicas::{self, Replicas};
 use super::witness::Connection;
 use crate::answers::{Answers, HypervisorKind, Layout};
@@ -19,6 +18,7 @@ use crate::pair::cluster::scheduler::Forecast;
 use crate::pair::drbd;
 use crate::pair::fencing;
 use crate::pair::health::{self, Mount};
+use crate::pair::lvm::usage::{self, Room};
 use crate::plan::secrets;
 
 /// crm_mon with the last result of each action, which [`crate::pair::cluster::CRM_MON`] leaves out.
@@ -165,7 +165,7 @@ impl NodeStatus {
             forecast: outputs.get("forecast").map(Forecast::parse),
             guests: outputs.get("guests").map(|output| guest::parse(answers.hypervisor.kind, output)),
             notes: notes.map(|(name, text)| (name.to_owned(), text.to_owned())).collect(),
-            pool: outputs.get("pool").and_then(pool::parse),
+            pool: outputs.get("pool").and_then(usage::parse),
             drbd: drbd::view(&outputs["drbd"], &answers.storage.resource, 0),
             mount: Mount::find(&outputs["mounts"].text(), &answers.storage.mount),
             cluster: health::cluster_view(&outputs["cluster"]),
@@ -200,7 +200,7 @@ pub fn reads(answers: &Answers) -> Reads {
         ("handler", handler::read()),
         ("printed-keys", secrets::printed_read()),
     ];
-    reads.extend((answers.storage.layout == Layout::DrbdPerVm).then(|| ("pool", pool::read())));
+    reads.extend((answers.storage.layout == Layout::DrbdPerVm).then(|| ("pool", usage::read())));
     reads.extend(answers.witness.as_ref().map(|_| ("witness", Connection::read())));
     reads
 }

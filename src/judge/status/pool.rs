@@ -1,44 +1,11 @@
 //! How full the pool of the VMs' disks is, in the layout with one mirror per VM.
 
-use serde::Serialize;
-
 use super::trouble::{PAIR_OPTIONS, Trouble};
-use crate::node::{Cmd, Output};
+use crate::pair::lvm::usage::Room;
 use crate::pair::lvm::{GROUP, POOL};
 
 /// The percentage from which on the pool is reported. From 90 % on, `hapair vm snapshot` refuses.
 const MANY: u64 = 80;
-
-/// Usage of a thin pool.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct Room {
-    /// Usage by the VMs' disks and their snapshots, in percent.
-    pub data: u64,
-    /// Usage of the pool's metadata volume, in percent.
-    pub metadata: u64,
-    /// The kernel allocates no more blocks, because the metadata is full or damaged.
-    pub read_only: bool,
-}
-
-/// The read for [`parse`]: a single process, whereas `lvs` would read all disks.
-pub(super) fn read() -> Cmd {
-    // A pool without volumes has no `-tpool` layer.
-    Cmd::read_sh(r#"dmsetup status "$1-tpool" 2>/dev/null || dmsetup status "$1""#, [format!("{GROUP}-{POOL}")])
-}
-
-/// Parses the status line of a thin pool: `0 3072000 thin-pool 1 10/4096 120/24000 - rw ...` (the kernel's thin-provisioning.txt).
-pub(super) fn parse(output: &Output) -> Option<Room> {
-    let text = output.text();
-    let mut words = text.split_whitespace().skip_while(|word| *word != "thin-pool").skip(2);
-    let mut percent = || {
-        let (taken, all) = words.next()?.split_once('/')?;
-        let (taken, all) = (taken.parse::<u64>().ok()?, all.parse::<u64>().ok()?);
-        taken.checked_mul(100)?.checked_div(all)
-    };
-    let metadata = percent()?;
-    let data = percent()?;
-    Some(Room { data, metadata, read_only: words.any(|word| word == "ro") })
-}
 
 /// What is wrong with the pool of a node.
 pub(super) fn trouble(name: &str, room: Room) -> Option<Trouble> {
@@ -90,6 +57,8 @@ pub(super) fn trouble(name: &str, room: Room) -> Option<Trouble> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::node::Output;
+    use crate::pair::lvm::usage::parse;
 
     fn room(status: &str) -> Option<Room> {
         parse(&Output { stdout: status.into(), ..Output::default() })
