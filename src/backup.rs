@@ -14,6 +14,7 @@ mod files;
 mod guest;
 mod host;
 mod job;
+mod note;
 mod pieces;
 pub mod prune;
 mod reader;
@@ -191,7 +192,7 @@ fn run(verb: Verb) -> Result<bool> {
         }
         Verb::Restoring => print(&prune::restoring().join("\n"))?,
         Verb::HasFailed => return Ok(schedule::has_failed()),
-        Verb::Note { name, text } => host::note(&name, &text.join(" "))?,
+        Verb::Note { name, text } => note::write(&name, &text.join(" "))?,
     }
     Ok(true)
 }

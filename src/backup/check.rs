@@ -4,7 +4,7 @@ use anyhow::{Result, bail};
 
 use super::host::{self, Host};
 use super::restic::{self, Restic};
-use super::{busy, diagnose};
+use super::{busy, diagnose, note};
 use crate::pair::backup::Which;
 
 const PARTS: u64 = 10;
@@ -15,10 +15,9 @@ pub(super) const CHECKED: &str = "backup-checked";
 /// Notes the outcome on both nodes.
 pub(super) fn run(host: &Host, all: bool) -> Result<()> {
     let _busy = busy::keep_from_pruning(host, busy::READ)?;
-    let part =
-        host::read_note(CHECKED).split(' ').nth(1).and_then(|part| part.parse::<u64>().ok()).unwrap_or(0) % PARTS + 1;
+    let part = note::read(CHECKED).split(' ').nth(1).and_then(|part| part.parse::<u64>().ok()).unwrap_or(0) % PARTS + 1;
     // Damage is over only when all has been read.
-    let all = all || host::note_time("backup-damaged").is_some();
+    let all = all || note::time("backup-damaged").is_some();
     let data = if all { "--read-data".to_owned() } else { format!("--read-data-subset={part}/{PARTS}") };
     let mut damage = Vec::new();
     for (which, key) in [(Which::First, "backup.repository"), (Which::Copy, "backup.copy")] {

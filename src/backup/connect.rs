@@ -8,6 +8,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result, anyhow, ensure};
 
 use super::host::{self, ETC, Host};
+use super::note;
 use super::restic::{Failed, Restic};
 use crate::node::process::Process;
 use crate::pair::backup::Which;
@@ -32,7 +33,7 @@ pub(super) fn run(host: &Host) -> Result<()> {
     let before = Restic::read("settings", Which::Copy).ok().flatten();
     let place = |copy: Option<Restic>| Some(copy?.setting("RESTIC_REPOSITORY")?.to_owned());
     if place(before) != place(Restic::read("wanted", Which::Copy)?) {
-        ["backup-copied", "backup-copy-failed"].into_iter().try_for_each(|name| host::note(name, ""))?;
+        ["backup-copied", "backup-copy-failed"].into_iter().try_for_each(|name| note::write(name, ""))?;
     }
     Ok(atomic::write(Path::new(&format!("{ETC}/settings")), &fs::read(format!("{ETC}/wanted"))?, 0o600)?)
 }

@@ -7,7 +7,7 @@ use jiff::Zoned;
 
 use super::host::{self, DAY, Host};
 use super::restic::{self, Restic};
-use super::{busy, diagnose, prune};
+use super::{busy, diagnose, note, prune};
 use crate::pair::backup::Which;
 use crate::pair::backup::catalog::Snapshot;
 
@@ -65,14 +65,13 @@ fn transfer(host: &Host, first: &Restic, copy: &Restic) -> Result<()> {
 /// Once a day, and not while a restore may read from it: then restic has a lock there.
 fn expire(host: &Host, copy: &Restic) -> Result<()> {
     const NOTE: &str = "backup-copy-pruned";
-    if host.pair.copy_append_only || host::note_time(NOTE).is_some_and(|time| host::now() - time < DAY - 1800) {
+    if host.pair.copy_append_only || note::time(NOTE).is_some_and(|time| host::now() - time < DAY - 1800) {
         return Ok(());
     }
     // What a copy that was cut off has uploaded is of use to the next attempt, for a while.
-    let failure = host::read_note("backup-copy-failed");
-    let is_recent =
-        host::note_time(NOTE).or_else(host::connected_since).is_some_and(|time| host::now() - time < 7 * DAY);
-    if host::note_time("backup-copied").is_none_or(|time| host::now() - time > DAY)
+    let failure = note::read("backup-copy-failed");
+    let is_recent = note::time(NOTE).or_else(host::connected_since).is_some_and(|time| host::now() - time < 7 * DAY);
+    if note::time("backup-copied").is_none_or(|time| host::now() - time > DAY)
         && is_recent
         && !failure.contains("is full")
     {
@@ -80,6 +79,6 @@ fn expire(host: &Host, copy: &Restic) -> Result<()> {
     }
     match prune::expire(copy, &prune::policy(host), prune::owner(host), false) {
         Err(error) if restic::has_said(&error, diagnose::is_locked) => Ok(()),
-        result => result.and_then(|_| host::note(NOTE, &host::now().to_string())),
+        result => result.and_then(|_| note::write(NOTE, &host::now().to_string())),
     }
 }

@@ -1,20 +1,19 @@
-//! This node: its configuration, its peer, and the notes that `hapair status` reads.
+//! This node: its configuration, its peer, its programs and files.
 
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::{fs, io};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Result, ensure};
 use sha2::{Digest as _, Sha256};
 
+use super::note;
 use crate::node::process::Process;
 use crate::node::{Output, quote};
 use crate::pair::backup::PROGRAM;
 use crate::pair::backup::config::{NodeConfig, PairConfig};
-use crate::run::atomic;
 
 pub(super) const ETC: &str = "/etc/hapair/backup";
-pub(super) const NOTES: &str = "/var/lib/hapair";
 pub(super) const RUN: &str = "/run/hapair-backup";
 
 /// In seconds.
@@ -60,10 +59,10 @@ impl Host {
         .output()
     }
 
-    /// [`note`] on both nodes, as far as the peer answers.
+    /// [`note::write`] on both nodes, as far as the peer answers.
     pub(super) fn note_on_both(&self, name: &str, text: &str) -> Result<()> {
         self.ask_peer(&["note", "--", name, text]);
-        note(name, text)
+        note::write(name, text)
     }
 
     /// Whether the shared file system is there, or the pair has none.
@@ -125,36 +124,11 @@ pub(super) fn now() -> i64 {
 
 /// What tells this pair from others of the same name. A pair that was built by hand has no record, but a key of its own.
 pub(super) fn install_id() -> String {
-    let record = fs::read_to_string(format!("{NOTES}/record")).unwrap_or_default();
+    let record = fs::read_to_string(note::path("record")).unwrap_or_default();
     let id = record.lines().find_map(|line| line.strip_prefix("install=")).filter(|id| !id.is_empty());
     let of_key =
         || format!("{:x}", Sha256::digest(fs::read("/etc/corosync/authkey").unwrap_or_default()))[..32].to_owned();
     id.map_or_else(of_key, str::to_owned)
-}
-
-pub(super) fn note_path(name: &str) -> PathBuf {
-    Path::new(NOTES).join(name)
-}
-
-/// A line for `hapair status`; an empty one removes it.
-pub(super) fn note(name: &str, text: &str) -> Result<()> {
-    let path = note_path(name);
-    let done = if text.is_empty() {
-        remove(&path)
-    } else {
-        atomic::write(&path, format!("{}\n", one_line(text)).as_bytes(), 0o600)
-    };
-    done.with_context(|| format!("{} can't be written", path.display()))
-}
-
-/// Empty if there is none.
-pub(super) fn read_note(name: &str) -> String {
-    fs::read_to_string(note_path(name)).unwrap_or_default().trim().to_owned()
-}
-
-/// The time with which a note begins.
-pub(super) fn note_time(name: &str) -> Option<i64> {
-    read_note(name).split(' ').next()?.parse().ok()
 }
 
 /// The names in a folder that begin like this, without that beginning, sorted.

@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::{Context as _, Result, bail, ensure};
 
 use super::host::{self, Host, RUN};
+use super::note;
 use super::thin;
 use crate::pair::backup::PROGRAM;
 
@@ -47,12 +48,12 @@ impl<'a> Job<'a> {
 
     /// "TOKEN KIND" of the last job; then, once it has ended, "done TEXT" or "failed TEXT". A backup adds "read BYTES".
     fn record(&self) -> PathBuf {
-        host::note_path(&format!("job-{}", self.vm))
+        note::path(&format!("job-{}", self.vm))
     }
 
     /// What to remove afterwards. It is on disk, for the case of a power cut.
     fn scratch(&self) -> PathBuf {
-        host::note_path(&format!("scratch-{}", self.vm))
+        note::path(&format!("scratch-{}", self.vm))
     }
 
     /// The rest of the record's first line that begins like this.
@@ -69,7 +70,7 @@ impl<'a> Job<'a> {
         host::remove(&self.file(""))?;
         fs::create_dir_all(self.file(""))?;
         fs::write(self.file("input"), input)?;
-        host::note(&format!("job-{}", self.vm), &format!("{token} {kind}"))?;
+        note::write(&format!("job-{}", self.vm), &format!("{token} {kind}"))?;
         let words: Vec<&str> = ["job", kind, self.vm].into_iter().chain(arguments.iter().map(String::as_str)).collect();
         self.host.start_unit(&self.unit(), &[format!("ExecStopPost={PROGRAM} clean {}", self.vm)], &words)
     }
@@ -190,7 +191,7 @@ impl<'a> Job<'a> {
         let removed = host::remove(&self.file(""));
         if self.recorded("").is_some_and(|head| head.ends_with(" backup")) && self.recorded("done ").is_none() {
             let why = self.recorded("failed ").unwrap_or_else(|| "it was interrupted".to_owned());
-            host::note(&format!("backup-failed-{}", self.vm), &format!("{} {why}", host::now()))?;
+            note::write(&format!("backup-failed-{}", self.vm), &format!("{} {why}", host::now()))?;
         }
         Ok(removed?)
     }

@@ -5,17 +5,17 @@ use std::collections::BTreeSet;
 use anyhow::{Result, ensure};
 use jiff::Zoned;
 
-use super::host::{self, Host, NOTES};
+use super::host::{self, Host};
 use super::restic::{self, Restic};
 use super::retention::{Expired, Policy};
-use super::{busy, diagnose};
+use super::{busy, diagnose, note};
 use crate::pair::backup::Which;
 use crate::pair::backup::catalog::Snapshot;
 
 /// The ids of the backups that unfinished restores on this node need.
 pub(super) fn restoring() -> Vec<String> {
-    let id = |vm: String| host::read_note(&format!("restore-{vm}")).split_whitespace().next().map(str::to_owned);
-    host::names_in(NOTES, "restore-").into_iter().filter_map(id).collect()
+    let id = |vm: String| note::read(&format!("restore-{vm}")).split_whitespace().next().map(str::to_owned);
+    note::names("restore-").into_iter().filter_map(id).collect()
 }
 
 /// The pair's own rules.
@@ -46,7 +46,7 @@ pub(super) fn own(host: &Host) -> Result<()> {
         }
         // Another pair is at work, which is no fault.
         Err(error) if restic::has_said(error, diagnose::is_locked) => {}
-        Err(error) => host::note("backup-prune-failed", &format!("{error:#}"))?,
+        Err(error) => note::write("backup-prune-failed", &format!("{error:#}"))?,
     }
     result.map(drop)
 }

@@ -8,6 +8,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::diagnose;
 use super::host::{self, ETC};
+use super::note;
 use crate::node::Output;
 use crate::node::process::Process;
 use crate::pair::backup::Which;
@@ -66,7 +67,7 @@ impl Restic {
             .map_err(|why| anyhow!("{ETC}/{file}: {why}; run hapair install"))?;
         // `unlock` takes a lock for dead if it has this host's name and its process is not here, and another pair may have a node of this
         // name. So restic sees a name that no other machine has.
-        let record = std::fs::read_to_string(host::note_path("record")).unwrap_or_default();
+        let record = std::fs::read_to_string(note::path("record")).unwrap_or_default();
         let own = format!("{:x}", Sha256::digest(format!("{}\n{record}", host::install_id())));
         let host = Some(format!("{:.40}-{own:.16}", host::name()));
         Ok(variables(&text, which).map(|variables| Self { variables, host }))

@@ -16,6 +16,7 @@ use super::base::{self, Base, Kept};
 use super::busy;
 use super::host::{self, DAY};
 use super::job::Job;
+use super::note;
 use super::pieces::{Dates, PieceSet};
 use super::restic::{self, Failed, Restic};
 use super::snapshot::{self, Taken};
@@ -44,7 +45,7 @@ struct Source {
 pub(super) fn run(job: &Job<'_>) -> Result<String> {
     let (vm, restic) = (Vm::read(job.vm)?, Restic::open(Which::First)?);
     let is_half_written =
-        ["restore", "rollback"].iter().any(|work| host::read_note(&format!("{work}-{}", job.vm)).ends_with(" begun"));
+        ["restore", "rollback"].iter().any(|work| note::read(&format!("{work}-{}", job.vm)).ends_with(" begun"));
     ensure!(!is_half_written, "its disks are half restored; see hapair status");
     let _busy = busy::keep_from_pruning(job.host, busy::BACKUP)?;
     job.check_space()?;
@@ -238,15 +239,15 @@ fn store(job: &Job<'_>, restic: &Restic, folder: &Path, arguments: &[&str], view
 }
 
 pub(super) fn note_success(vm: &str, taken: i64) -> Result<()> {
-    host::note(&format!("backup-done-{vm}"), &taken.to_string())?;
+    note::write(&format!("backup-done-{vm}"), &taken.to_string())?;
     // "TIME COUNT OLDEST", once the repository has been listed.
     let name = format!("backup-kept-{vm}");
     if let [_, count, oldest] =
-        host::read_note(&name).split(' ').filter_map(|word| word.parse().ok()).collect::<Vec<i64>>()[..]
+        note::read(&name).split(' ').filter_map(|word| word.parse().ok()).collect::<Vec<i64>>()[..]
     {
-        host::note(&name, &format!("{} {} {}", host::now(), count + 1, if count == 0 { taken } else { oldest }))?;
+        note::write(&name, &format!("{} {} {}", host::now(), count + 1, if count == 0 { taken } else { oldest }))?;
     }
-    host::note(&format!("backup-failed-{vm}"), "")
+    note::write(&format!("backup-failed-{vm}"), "")
 }
 
 /// Removes all temporary volumes and files of a job of any kind, except for the snapshots that the next backup is compared with.

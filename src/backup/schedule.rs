@@ -7,11 +7,11 @@ use jiff::{ToSpan as _, Zoned};
 
 use super::base::{self, Base};
 use super::busy::{self, Busy};
-use super::host::{self, DAY, Host, NOTES};
+use super::host::{self, DAY, Host};
 use super::job::Job;
 use super::restic::Restic;
 use super::vm::{self, Vm};
-use super::{Kind, check, prune, reader};
+use super::{Kind, check, note, prune, reader};
 use crate::answers::Schedule;
 use crate::pair::backup::Which;
 use crate::pair::backup::catalog::Snapshot;
@@ -30,7 +30,7 @@ pub(super) fn run(host: &Host) {
 
 /// Removes what a power cut has left, and what belongs to VMs that are gone.
 fn tidy(host: &Host) -> Result<()> {
-    for vm in host::names_in(NOTES, "scratch-") {
+    for vm in note::names("scratch-") {
         let (job, _alone) = (Job::of(host, &vm), busy::exclusive(&format!("{vm}.lock"))?);
         if !job.is_active() {
             super::clean(&job);
@@ -39,10 +39,10 @@ fn tidy(host: &Host) -> Result<()> {
     let vms = vm::names();
     for kind in ["done", "failed", "kept", "booted", "unbooted", "tested"] {
         let start = format!("backup-{kind}-");
-        host::names_in(NOTES, &start)
+        note::names(&start)
             .iter()
             .filter(|vm| !vms.contains(vm))
-            .try_for_each(|vm| host::note(&format!("{start}{vm}"), ""))?;
+            .try_for_each(|vm| note::write(&format!("{start}{vm}"), ""))?;
     }
     base::vms().iter().filter(|vm| !vms.contains(vm)).try_for_each(|vm| base::give_up(vm))?;
     if host.pair.mount.is_none() { base::sweep() } else { Ok(()) }
@@ -65,7 +65,7 @@ fn last_due(schedule: Schedule, (hour, minute): (u16, u16), now: &Zoned) -> Opti
 }
 
 fn is_older(note: &str, seconds: i64) -> bool {
-    host::note_time(note).is_none_or(|time| !(0..seconds).contains(&(host::now() - time)))
+    note::time(note).is_none_or(|time| !(0..seconds).contains(&(host::now() - time)))
 }
 
 fn back_up(host: &Host) -> Result<()> {
@@ -73,8 +73,7 @@ fn back_up(host: &Host) -> Result<()> {
     for name in vm::names() {
         let (Ok(vm), job) = (Vm::read(&name), Job::of(host, &name)) else { continue };
         let Some(due) = last_due(vm.schedule.unwrap_or(host.pair.schedule), host.pair.at, &now) else { continue };
-        let is_open =
-            || host::note_time(&format!("backup-done-{name}")) < Some(due) && reader::side(host, &vm).is_some();
+        let is_open = || note::time(&format!("backup-done-{name}")) < Some(due) && reader::side(host, &vm).is_some();
         if !is_open() {
             continue;
         }
@@ -97,14 +96,14 @@ fn back_up(host: &Host) -> Result<()> {
 
 /// Whether a backup on this node has failed, for another reason than a full repository.
 pub(super) fn has_failed() -> bool {
-    host::names_in(NOTES, "backup-failed-")
+    note::names("backup-failed-")
         .iter()
-        .any(|vm| !host::read_note(&format!("backup-failed-{vm}")).contains("repository is full"))
+        .any(|vm| !note::read(&format!("backup-failed-{vm}")).contains("repository is full"))
 }
 
 /// Seconds since the last prune, or since there is something to prune.
 fn unpruned_for() -> i64 {
-    host::note_time(PRUNED).or_else(host::connected_since).map_or(0, |time| host::now() - time)
+    note::time(PRUNED).or_else(host::connected_since).map_or(0, |time| host::now() - time)
 }
 
 /// The next attempt at a backup that was cut off goes on from what it has uploaded, unless a prune removes that.
@@ -138,7 +137,7 @@ fn prune_daily(host: &Host) -> Result<()> {
 /// Counts each VM's backups for `hapair status`, and gives up the snapshots whose backup has expired.
 fn take_stock(host: &Host) -> Result<()> {
     const NOTE: &str = "backup-counted";
-    if !is_older(NOTE, DAILY) && host::note_time(NOTE) > host::note_time(PRUNED) {
+    if !is_older(NOTE, DAILY) && note::time(NOTE) > note::time(PRUNED) {
         return Ok(());
     }
     // Before the list, which a later base would not be in.
@@ -147,7 +146,7 @@ fn take_stock(host: &Host) -> Result<()> {
     for vm in vm::names() {
         let is_its = |it: &&Snapshot| it.is_manifest() && is_own(it) && it.tag("vm") == Some(&vm);
         let times: Vec<i64> = all.iter().filter(is_its).map(|it| it.taken().as_second()).collect();
-        host::note(
+        note::write(
             &format!("backup-kept-{vm}"),
             &format!("{now} {} {}", times.len(), times.iter().min().unwrap_or(&0)),
         )?;
@@ -161,7 +160,7 @@ fn take_stock(host: &Host) -> Result<()> {
             base::give_up(&vm)?;
         }
     }
-    host::note(NOTE, &now.to_string())
+    note::write(NOTE, &now.to_string())
 }
 
 /// The copy and the tests may take days, so each gets a unit of its own. They are the first node's work while that answers.
@@ -174,9 +173,9 @@ fn start_long_work(host: &Host) -> Result<()> {
         if host::is_active(&unit) { Ok(()) } else { host.start_unit(&unit, &[], words) }
     };
     let vms = vm::names();
-    let latest = vms.iter().filter_map(|vm| host::modified(&host::note_path(&format!("backup-done-{vm}")))).max();
+    let latest = vms.iter().filter_map(|vm| host::modified(&note::path(&format!("backup-done-{vm}")))).max();
     if Restic::read("settings", Which::Copy)?.is_some()
-        && (latest >= host::note_time("backup-copied") || is_older("backup-copied", DAILY))
+        && (latest >= note::time("backup-copied") || is_older("backup-copied", DAILY))
     {
         start(&["copy"])?;
     }
@@ -187,7 +186,7 @@ fn start_long_work(host: &Host) -> Result<()> {
     else {
         return Ok(());
     };
-    let has_turn = |tried: &str| is_older(tried, DAY / 2) && host::note(tried, &host::now().to_string()).is_ok();
+    let has_turn = |tried: &str| is_older(tried, DAY / 2) && note::write(tried, &host::now().to_string()).is_ok();
     if is_older(check::CHECKED, period) && has_turn("backup-check-begun") {
         start(&["check"])?;
     }
@@ -195,11 +194,11 @@ fn start_long_work(host: &Host) -> Result<()> {
         |name: &str| Vm::read(name).is_ok_and(|vm| vm.schedule.unwrap_or(host.pair.schedule) != Schedule::Never);
     let is_due = |vm: &&String| {
         is_scheduled(vm)
-            && host::note_time(&format!("backup-done-{vm}")).is_some()
+            && note::time(&format!("backup-done-{vm}")).is_some()
             && is_older(&format!("backup-booted-{vm}"), period)
     };
     // Whichever has waited longest, so that some that fail keep no other from its turn.
-    let next = vms.iter().filter(is_due).min_by_key(|vm| host::note_time(&format!("backup-tested-{vm}")));
+    let next = vms.iter().filter(is_due).min_by_key(|vm| note::time(&format!("backup-tested-{vm}")));
     match next.filter(|_| {
         host.is_first && host.pair.hypervisor != "stand-in" && !host::is_active("hapair-backup-test-boot.service")
     }) {
