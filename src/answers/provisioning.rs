@@ -74,12 +74,6 @@ pub struct CloudInit {
 }
 
 impl CloudInit {
-    /// Whether the guest is to install QEMU's agent, which most images lack: to tell an address from DHCP, or to be frozen for its backups.
-    pub fn needs_agent(&self, answers: &Answers) -> bool {
-        let freezes = answers.backup.as_ref().is_some_and(|backup| backup.freeze);
-        answers.hypervisor.kind == HypervisorKind::Kvm && (self.address.is_none() || freezes)
-    }
-
     /// The gateway, if it is outside the guest's network and so needs a route of its own.
     pub fn distant_gateway(&self) -> Option<Ipv4Addr> {
         self.gateway.filter(|gateway| self.address.is_some_and(|network| !is_in_network(*gateway, network)))
@@ -251,7 +245,9 @@ pub(super) fn warnings(answers: &Answers) -> Vec<(String, String)> {
                 "most images have a system user of this name, who can't log in; choose another".to_owned(),
             );
         }
-        let Some(own) = cloud.user_data.as_ref().filter(|_| cloud.needs_agent(answers)) else { continue };
+        let Some(own) = cloud.user_data.as_ref().filter(|_| answers.hypervisor.kind == HypervisorKind::Kvm) else {
+            continue;
+        };
         let keys = user_data::keys(&own.text).unwrap_or_default();
         for (key, item) in [("packages", "qemu-guest-agent"), ("runcmd", "systemctl start --no-block qemu-guest-agent")]
         {

@@ -45,7 +45,7 @@ pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
         if in_etc && variables["screen"] == true { json!(folder) } else { variables["dir"].clone() };
     variables["media"] = json!(folder);
     if let Some(cloud) = &own.cloud_init {
-        variables["cloud_init"] = seed(cloud, variables, cloud.needs_agent(answers));
+        variables["cloud_init"] = seed(cloud, variables, answers.hypervisor.kind == HypervisorKind::Kvm);
     }
 }
 
