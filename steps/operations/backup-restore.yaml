@@ -7,12 +7,12 @@ why: |
 refused:
   - a node is down, or the pool has no room
   - the VM exists and is running, lacks one of the disks, or has a smaller one
-example: { id: 0123abcd, source: vm01, token: "1", volumes: "", peer_volumes: "", is_new: false, overwrites: true }
+example: { id: 0123abcd, source: vm01, token: "1", volumes: "", peer_volumes: "", from_copy: false, is_new: false, overwrites: true }
 actions:
   - script:
       title: keep the VM from starting until its disks are complete
       files: [restore_note.sh]
-      args: ["{{ vm }}", "{{ id }} {{ source }} {{ token }} begun"]
+      args: ["{{ vm }}", "{{ id }} {{ source }} {{ token }} begun{% if from_copy %} --copy{% endif %}"]
   - on: "{{ node }}"
     action:
       backup-job:
@@ -34,7 +34,7 @@ actions:
     script:
       title: note that its disks are complete
       files: [restore_note.sh]
-      args: ["{{ vm }}", "{{ id }} {{ source }} {{ token }} written"]
+      args: ["{{ vm }}", "{{ id }} {{ source }} {{ token }} written{% if from_copy %} --copy{% endif %}"]
   - if: overwrites
     script: { title: allow the VM to start again, files: [restore_note.sh], args: ["{{ vm }}"] }
 summary: "{% if is_new %}Its disks are written.{% else %}{{ vm }} is restored. It is off; start it with `hapair vm start {{ vm }}`.{% endif %}"

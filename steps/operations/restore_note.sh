@@ -2,10 +2,9 @@
 apply() {
 	note=/var/lib/hapair/restore-$1
 	# Only the note keeps a backup from expiring, and it may have done so while the user was asked to confirm.
-	case ${2-} in *' begun')
-		lacks() { PATIENCE=20 /usr/local/sbin/hapair-backup "$1" --no-lock cat snapshot "$2" 2>&1 | grep -q 'no matching ID'; }
-		# In the copy a backup has another id.
-		if lacks restic "${2%% *}" && { ! grep -qs ^COPY_ /etc/hapair/backup/settings || lacks restic_copy "${2%% *}"; }; then
+	case ${2-} in *' begun' | *' begun --copy')
+		case $2 in *--copy) restic=restic_copy ;; *) restic=restic ;; esac
+		if PATIENCE=20 /usr/local/sbin/hapair-backup $restic --no-lock cat snapshot "${2%% *}" 2>&1 | grep -q 'no matching ID'; then
 			echo "the backup ${2%% *} has just expired, and nothing was written; hapair backup list shows the others" >&2
 			return 1
 		fi

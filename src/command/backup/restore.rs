@@ -13,9 +13,9 @@ use crate::command::vm::described::{refuse_other_file, steps_for_all_vms};
 use crate::command::{install, say, vm};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
-use crate::pair::backup::TPM_FILE;
 use crate::pair::backup::catalog::Saved;
 use crate::pair::backup::manifest::Manifest;
+use crate::pair::backup::{TPM_FILE, Which};
 use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
 use crate::pair::drbd::Device;
@@ -48,6 +48,7 @@ struct Note {
     source: String,
     token: String,
     written: bool,
+    which: Which,
 }
 
 impl Note {
@@ -55,11 +56,12 @@ impl Note {
         let read = [Cmd::read(["cat", &format!("/var/lib/hapair/restore-{vm}")])];
         let outputs = pair.read_both([&read, &read]).map_err(unanswered(pair))?;
         let parse = |text: String| match text.split(' ').collect::<Vec<_>>()[..] {
-            [id, source, token, stage] => Some(Self {
+            [id, source, token, stage, ref options @ ..] => Some(Self {
                 id: id.to_owned(),
                 source: source.to_owned(),
                 token: token.to_owned(),
                 written: stage == "written",
+                which: if options.contains(&"--copy") { Which::Copy } else { Which::First },
             }),
             _ => None,
         };
@@ -84,7 +86,8 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     let pair = setup.connect(false)?;
     let note = Note::read(&pair, name)?.filter(|note| note.source == request.choice.vm);
     // A backup that was made meanwhile must not take the place of the one that was begun.
-    let id = request.choice.id.clone().or(note.as_ref().map(|note| note.id.clone()));
+    let begun = note.as_ref().filter(|note| note.which == request.choice.which);
+    let id = request.choice.id.clone().or(begun.map(|note| note.id.clone()));
     let (saved, manifest) = Choice { id, ..request.choice.clone() }.find(setup, &pair)?;
     let note = note.filter(|note| note.id == saved.id);
     let restore = Restore { request, saved, manifest, token: note.as_ref().map(|note| note.token.clone()), options };
@@ -172,17 +175,18 @@ impl Restore<'_> {
             .find(|at| jobs[*at].as_ref().is_some_and(|job| job.token == token))
             .unwrap_or(At::First);
         let variables = json!({
-            "vm": name,
-            "id": self.saved.id,
-            "source": self.saved.vm,
-            "token": token,
-            "node": answers.names()[at],
-            "peer": answers.names()[at.peer()],
-            "volumes": volumes,
-            "peer_volumes": peer_volumes,
-            "is_new": is_new,
-            "overwrites": !is_new,
-        });
+                   "vm": name,
+                   "id": self.saved.id,
+                   "source": self.saved.vm,
+                   "token": token,
+                   "node": answers.names()[at],
+                   "peer": answers.names()[at.peer()],
+                   "volumes": volumes,
+                   "peer_volumes": peer_volumes,
+                   "from_copy": self.request.choice.which == Which::Copy,
+        "is_new": is_new,
+                   "overwrites": !is_new,
+               });
         Ok(Operation {
             preview: Some(preview),
             ..Operation::load(setup, &Invocation::new("backup-restore", variables))?

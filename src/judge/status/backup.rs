@@ -198,10 +198,11 @@ pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
     found.extend(of_repositories(seen, backups));
     for vm in seen.vms.iter().map(|vm| &vm.name) {
         let words = note(&format!("restore-{vm}")).map(|(_, note)| note.split(' ').collect::<Vec<_>>());
-        if let Some([id, source, _, "begun"]) = words.as_deref() {
+        if let Some([id, source, _, "begun", options @ ..]) = words.as_deref() {
             let trouble =
                 Trouble::new("restore-unfinished", None, format!("the restore of {vm} has not finished")).about(vm);
-            let command = format!("backup restore {source} --id {id} --as {vm}");
+            let copy = if options.contains(&"--copy") { " --copy" } else { "" };
+            let command = format!("backup restore {source} --id {id}{copy} --as {vm}");
             found.push(trouble.hapair(&command, "none: it continues the restore").confirmed_by(vm));
         }
     }
