@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use super::host::{self, Host};
 use super::job::Job;
 use super::pieces::PieceSet;
-use super::{busy, fetch, guest, reader, thin};
+use super::{busy, fetch, guest, note, reader, thin};
 use crate::exit;
 use crate::node::child;
 use crate::pair::backup::manifest::Transfer;
@@ -43,7 +43,7 @@ pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     host::run(&[create, &["create", &definition]].concat()).context("the restored guest can't be started")?;
     let first_disk = &transfers.first().context("there is no volume")?.target;
     let result = watch(job.host, &copy, first_disk, limit.parse()?, needs_agent == "true")?;
-    job.host.note_on_both(&format!("backup-booted-{}", job.vm), &host::now().to_string())?;
+    note::write_on_both(job.host, &format!("backup-booted-{}", job.vm), &host::now().to_string())?;
     Ok(result)
 }
 
@@ -168,6 +168,6 @@ pub(super) fn scheduled(host: &Host, vm: &str) -> Result<()> {
             .to_owned()
     };
     let why = output.text().lines().rev().find_map(what).unwrap_or_else(said);
-    host.note_on_both(&format!("backup-unbooted-{vm}"), &format!("{} {why}", host::now()))?;
+    note::write_on_both(host, &format!("backup-unbooted-{vm}"), &format!("{} {why}", host::now()))?;
     bail!("{vm}: {why}")
 }

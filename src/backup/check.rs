@@ -34,8 +34,12 @@ pub(super) fn run(host: &Host, all: bool) -> Result<()> {
         }
     }
     let (now, damage) = (host::now(), damage.join(" and "));
-    host.note_on_both(CHECKED, &format!("{now} {part}"))?;
-    host.note_on_both("backup-damaged", &if damage.is_empty() { String::new() } else { format!("{now} {damage}") })?;
+    note::write_on_both(host, CHECKED, &format!("{now} {part}"))?;
+    note::write_on_both(
+        host,
+        "backup-damaged",
+        &if damage.is_empty() { String::new() } else { format!("{now} {damage}") },
+    )?;
     if !damage.is_empty() {
         bail!("restic has found damage in {damage}; \"A damaged repository\" in docs/backups.md says how to repair it");
     }

@@ -17,11 +17,12 @@ pub(super) fn run(host: &Host) -> Result<()> {
     let _alone = busy::exclusive("copy.lock")?;
     let _busy = busy::keep_from_pruning(host, busy::READ)?;
     let began = host::now();
-    let result = transfer(host, &first, &copy).and_then(|()| host.note_on_both("backup-copied", &began.to_string()));
+    let result =
+        transfer(host, &first, &copy).and_then(|()| note::write_on_both(host, "backup-copied", &began.to_string()));
     // Also after a failure: the copy may be full.
     let result = result.and(expire(host, &copy));
     let failure = result.as_ref().err().map(|error| format!("{} {error:#}", host::now()));
-    host.note_on_both("backup-copy-failed", &failure.unwrap_or_default())?;
+    note::write_on_both(host, "backup-copy-failed", &failure.unwrap_or_default())?;
     result
 }
 

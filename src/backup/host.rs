@@ -7,13 +7,13 @@ use std::{fs, io};
 use anyhow::{Result, ensure};
 use sha2::{Digest as _, Sha256};
 
-use super::note;
 use crate::node::process::Process;
 use crate::node::{Output, quote};
 use crate::pair::backup::PROGRAM;
 use crate::pair::backup::config::{NodeConfig, PairConfig};
 
 pub(super) const ETC: &str = "/etc/hapair/backup";
+pub(super) const NOTES: &str = "/var/lib/hapair";
 pub(super) const RUN: &str = "/run/hapair-backup";
 
 /// In seconds.
@@ -57,12 +57,6 @@ impl Host {
                 .chain([&*login, &*line]),
         )
         .output()
-    }
-
-    /// [`note::write`] on both nodes, as far as the peer answers.
-    pub(super) fn note_on_both(&self, name: &str, text: &str) -> Result<()> {
-        self.ask_peer(&["note", "--", name, text]);
-        note::write(name, text)
     }
 
     /// Whether the shared file system is there, or the pair has none.
@@ -124,7 +118,7 @@ pub(super) fn now() -> i64 {
 
 /// What tells this pair from others of the same name. A pair that was built by hand has no record, but a key of its own.
 pub(super) fn install_id() -> String {
-    let record = fs::read_to_string(note::path("record")).unwrap_or_default();
+    let record = fs::read_to_string(format!("{NOTES}/record")).unwrap_or_default();
     let id = record.lines().find_map(|line| line.strip_prefix("install=")).filter(|id| !id.is_empty());
     let of_key =
         || format!("{:x}", Sha256::digest(fs::read("/etc/corosync/authkey").unwrap_or_default()))[..32].to_owned();

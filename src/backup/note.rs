@@ -5,13 +5,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
 
-use super::host;
+use super::host::{self, Host, NOTES};
 use crate::run::atomic;
 
-const FOLDER: &str = "/var/lib/hapair";
-
 pub(super) fn path(name: &str) -> PathBuf {
-    Path::new(FOLDER).join(name)
+    Path::new(NOTES).join(name)
 }
 
 /// A line for `hapair status`; an empty one removes it.
@@ -23,6 +21,12 @@ pub(super) fn write(name: &str, text: &str) -> Result<()> {
         atomic::write(&file, format!("{}\n", host::one_line(text)).as_bytes(), 0o600)
     };
     done.with_context(|| format!("{} can't be written", file.display()))
+}
+
+/// [`write`] on both nodes, as far as the peer answers.
+pub(super) fn write_on_both(host: &Host, name: &str, text: &str) -> Result<()> {
+    host.ask_peer(&["note", "--", name, text]);
+    write(name, text)
 }
 
 /// Empty if there is none.
@@ -37,5 +41,5 @@ pub(super) fn time(name: &str) -> Option<i64> {
 
 /// The names of those that begin like this, without that beginning, sorted.
 pub(super) fn names(start: &str) -> Vec<String> {
-    host::names_in(FOLDER, start)
+    host::names_in(NOTES, start)
 }

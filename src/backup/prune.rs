@@ -41,8 +41,8 @@ pub(super) fn own(host: &Host) -> Result<()> {
     let result = expire(&Restic::open(Which::First)?, &policy(host), owner(host), false);
     match &result {
         Ok(_) => {
-            host.note_on_both("backup-prune-failed", "")?;
-            host.note_on_both("backup-pruned", &host::now().to_string())?;
+            note::write_on_both(host, "backup-prune-failed", "")?;
+            note::write_on_both(host, "backup-pruned", &host::now().to_string())?;
         }
         // Another pair is at work, which is no fault.
         Err(error) if restic::has_said(error, diagnose::is_locked) => {}
