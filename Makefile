@@ -62,7 +62,7 @@ STAND_INS = --engine uml --lab stand-in --preinstalled
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
-	everyday own-configuration office backups backup-rounds backup-fire backup-s3 maintenance release new-blocks witness cuts saturation
+	everyday own-configuration office devices backups backup-rounds backup-fire backup-s3 maintenance release new-blocks witness cuts saturation
 
 .PHONY: soak scenario machines bench-list bench-backup bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
@@ -148,6 +148,8 @@ part-own-configuration:
 	$(SCENARIO) NAME='own-configuration shutdown-during-backup shutdown-direct'
 part-office:
 	$(SCENARIO) NAME='failed-move drained-split several-vms daily-work'
+part-devices:
+	$(SCENARIO) NAME=devices
 part-backups:
 	$(SCENARIO) NAME='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
 part-backup-rounds:

@@ -139,37 +139,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             hapair::web::run(&needed(answers.answers, &places, "web")?, places, options)
         }
         Command::Config { args, order } => config(&args, places, order),
-        Command::Vm { args, ignore, order } => {
-            let source = needed(args.answers.clone(), &places, "vm")?;
-            if let Some((vm, edit, confirm)) = order.described()? {
-                may_ignore(&ignore)?;
-                let setup = Setup { ignore, ..load(&source, places)? };
-                return operate(&source, &args, confirm, |how| command::vm::described::run(&setup, &vm, &edit, how));
-            }
-            let checks = [hapair::plan::vm::POOL_RESERVE];
-            if matches!(order, cli::vm::Order::List) {
-                // It gets the VMs from the cluster, in its one round trip.
-                may_ignore_live(&ignore, &checks)?;
-                let places = GlobalOptions { read_ahead: command::vm::list::reads(None), ..places };
-                return command::vm::list::run(&as_it_is(&source, places)?, args.format).map(|()| exit::DONE);
-            }
-            let setup = load_live(&source, places, ignore, &checks)?;
-            if let cli::vm::Order::Show { name } = &order {
-                return command::vm::show::run(&setup, name, args.format).map(|()| exit::DONE);
-            }
-            if let cli::vm::Order::Console { name, vnc, port } = &order {
-                if args.dry_run || args.format != Format::Text {
-                    return Err(WrongUsage("a console has neither --dry-run nor --format".to_owned()).into());
-                }
-                return if *vnc {
-                    command::vm::screen::run(&setup, name, *port)
-                } else {
-                    command::vm::console::run(&setup, name)
-                };
-            }
-            let (vm, request, confirm) = order.operation(&setup.answers)?.context("this is no operation")?;
-            operate(&source, &args, confirm, |how| command::vm::run(&setup, &vm, &request, how))
-        }
+        Command::Vm { args, ignore, order } => vm(&args, places, ignore, order),
         Command::Node { args, ignore, order } => {
             let source = needed(args.answers.clone(), &places, "node")?;
             match order.request() {
@@ -282,6 +252,54 @@ fn config(args: &OperationArgs, places: GlobalOptions, order: ConfigCommand) -> 
             operate(&source, args, None, |how| config::edit(&setup, how))
         }
     }
+}
+
+fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: cli::vm::Order) -> anyhow::Result<u8> {
+    let source = needed(args.answers.clone(), &places, "vm")?;
+    let whole = || {
+        may_ignore(&ignore)?;
+        anyhow::Ok(Setup { ignore: ignore.clone(), ..load(&source, places.clone())? })
+    };
+    let edit_device = |(vm, edit, confirm): cli::vm::devices::Parsed| {
+        let setup = whole()?;
+        operate(&source, args, confirm, |how| command::vm::devices::run(&setup, &vm, &edit, how))
+    };
+    match order {
+        cli::vm::Order::Disk(order) => return edit_device(order.into()),
+        cli::vm::Order::Nic(order) => return edit_device(order.into()),
+        cli::vm::Order::Clone(request) => {
+            let setup = whole()?;
+            return operate(&source, args, None, |how| command::vm::clone::run(&setup, &request, how));
+        }
+        _ => {}
+    }
+    if let Some((vm, edit, confirm)) = order.described()? {
+        let setup = whole()?;
+        return operate(&source, args, confirm, |how| command::vm::described::run(&setup, &vm, &edit, how));
+    }
+    let checks = [hapair::plan::vm::POOL_RESERVE];
+    if matches!(order, cli::vm::Order::List) {
+        // It gets the VMs from the cluster, in its one round trip.
+        may_ignore_live(&ignore, &checks)?;
+        let places = GlobalOptions { read_ahead: command::vm::list::reads(None), ..places };
+        return command::vm::list::run(&as_it_is(&source, places)?, args.format).map(|()| exit::DONE);
+    }
+    let setup = load_live(&source, places, ignore, &checks)?;
+    if let cli::vm::Order::Show { name } = &order {
+        return command::vm::show::run(&setup, name, args.format).map(|()| exit::DONE);
+    }
+    if let cli::vm::Order::Console { name, vnc, port } = &order {
+        if args.dry_run || args.format != Format::Text {
+            return Err(WrongUsage("a console has neither --dry-run nor --format".to_owned()).into());
+        }
+        return if *vnc {
+            command::vm::screen::run(&setup, name, *port)
+        } else {
+            command::vm::console::run(&setup, name)
+        };
+    }
+    let (vm, request, confirm) = order.operation(&setup.answers)?.context("this is no operation")?;
+    operate(&source, args, confirm, |how| command::vm::run(&setup, &vm, &request, how))
 }
 
 fn backup(args: &OperationArgs, places: &GlobalOptions, ignore: &[String], order: BackupCommand) -> anyhow::Result<u8> {

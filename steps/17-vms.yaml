@@ -356,6 +356,12 @@ actions:
     when: { hypervisor: [xen, kvm], media: true }
     for: vms
   - command:
+      title: "put the CD into the drive of {{ vm.name }}"
+      run: [sh, "{{ vm.media }}/media.sh", insert, "{{ vm.cd }}"]
+      unless: [sh, "{{ vm.media }}/media.sh", inserted, "{{ vm.cd }}"]
+    when: { hypervisor: kvm, cd: true }
+    for: vms
+  - command:
       title: "delete the CDs that {{ vm.name }} no longer has"
       run: [sh, "{{ vm.media }}/media.sh", clean, "{% for cd in vm.cds %}{{ cd.path }} {% endfor %}"]
       unless: [sh, "{{ vm.media }}/media.sh", is-clean, "{% for cd in vm.cds %}{{ cd.path }} {% endfor %}"]

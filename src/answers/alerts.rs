@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::load::read::{Reader, Section};
 use super::load::{form, net};
 use super::written::File;
-use super::{Answers, Disk, Image, MASK, Provisioning, Reach, Secret, VmSource};
+use super::{Answers, Image, MASK, Provisioning, Reach, Secret, VmSource};
 
 /// Where alerts go. URLs often have a token or a password in them, so all are secrets.
 #[derive(Debug, Clone, Serialize)]
@@ -148,9 +148,12 @@ impl Answers {
         }
         for vm in &mut answers.vms {
             vm.provisioning = Provisioning { tpm: vm.provisioning.tpm, ..Provisioning::default() };
+            vm.devices.cd = None;
             if let VmSource::Made { uefi_variables, definition, disks, .. } = &mut vm.source {
                 (*uefi_variables, *definition) = (None, None);
-                disks.fill(Disk { bytes: 1 << 30, image: Image::Blank });
+                for disk in disks {
+                    (disk.bytes, disk.image) = (1 << 30, Image::Blank);
+                }
             }
         }
         answers

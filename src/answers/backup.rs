@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::load::read::{Reader, Section};
 use super::load::{form, repository, size, value};
 use super::written::{self, File};
-use super::{Destination, Disk, Image, Provisioning, Secret, TextFile, Vm, VmSource};
+use super::{Destination, Image, Provisioning, Secret, TextFile, Vm, VmSource};
 
 /// The backups of all VMs.
 #[derive(Debug, Clone, Serialize)]
@@ -166,11 +166,12 @@ impl Vm {
     pub fn for_restore(&self) -> Self {
         let mut vm = self.clone();
         vm.provisioning = Provisioning { iso: Vec::new(), ..vm.provisioning };
+        vm.devices.cd = None;
         if let VmSource::Made { uefi_variables, disks, .. } = &mut vm.source {
             *uefi_variables = None;
             for disk in disks {
                 // The demo guest's kernel is not on its disk.
-                *disk = Disk { bytes: 0, image: if disk.image == Image::Demo { Image::Demo } else { Image::Blank } };
+                (disk.bytes, disk.image) = (0, if disk.image == Image::Demo { Image::Demo } else { Image::Blank });
             }
         }
         vm

@@ -118,22 +118,25 @@ pub fn remove(source: &str, path: &str) -> Result<String> {
     Ok(text)
 }
 
-/// The text without a section of the top level, such as `witness`; the comments above it stay.
+/// The text without a key and its value, such as `witness` or `vms[0].mac`; the comments above it stay.
 ///
 /// # Errors
-/// When there is no such section, or it can't be removed from the text as it is written.
-pub fn remove_section(source: &str, key: &str) -> Result<String> {
+/// When there is no such key, or it can't be removed from the text as it is written.
+pub fn remove_key(source: &str, path: &str) -> Result<String> {
     if source.contains("\r\n") {
-        return with_crlf(source, |text| remove_section(text, key));
+        return with_crlf(source, |text| remove_key(text, path));
     }
-    let Some(Node { value: Value::Map(entries), at: start, .. }) = tree::parse(source).root else {
-        bail!("there is no `{key}`");
+    let (parent, key) = path.rsplit_once('.').unwrap_or(("", path));
+    let Some(Node { value: Value::Map(entries), at: start, .. }) = find(source, parent) else {
+        bail!("there is no `{path}`");
     };
-    let Some(number) = entries.iter().position(|entry| entry.key == key) else { bail!("there is no `{key}`") };
+    let Some(number) = entries.iter().position(|entry| entry.key == key) else { bail!("there is no `{path}`") };
     let chars: Vec<char> = source.chars().collect();
     let (first, after) = (entries[number].at.start, end(&chars, &entries[number].value));
+    // The first key of an item may follow its dash.
+    let begins_line = chars[line_start(&chars, first)..first].iter().all(|c| c.is_whitespace() || *c == '\u{feff}');
     let range = match (entries.get(number + 1), number.checked_sub(1)) {
-        _ if chars.get(start.start) != Some(&'{') => {
+        _ if chars.get(start.start) != Some(&'{') && begins_line => {
             line_start(&chars, first)..chars.len().min(line_end(&chars, after) + 1)
         }
         (Some(next), _) => first..next.at.start,
@@ -142,9 +145,9 @@ pub fn remove_section(source: &str, key: &str) -> Result<String> {
     };
     let text = splice(&chars, range, "");
     let others = entries.iter().filter(|entry| entry.key != key).map(|entry| (&entry.key, &entry.value));
-    match tree::parse(&text).root.map(|root| root.value) {
+    match find(&text, parent).map(|node| node.value) {
         Some(Value::Map(left)) if left.iter().map(|entry| (&entry.key, &entry.value)).eq(others) => Ok(text),
-        _ => bail!("`{key}` can't be removed from the answers file as it is written; edit the file by hand"),
+        _ => bail!("`{path}` can't be removed from the answers file as it is written; edit the file by hand"),
     }
 }
 

@@ -317,9 +317,28 @@ pub static FIELDS: &[Field] = &[
     text("vms[].disks[].format", &form::DISK_FORMAT, Optional, "As `format` of a VM with one disk."),
     text("vms[].disks[].other_files", &form::FLAG, Optional, "As `other_files` of a VM with one disk."),
     text(
+        "vms[].disks[].number",
+        &form::DISK_NUMBER,
+        Optional,
+        "Written by `vm disk remove`, so that a later disk keeps its data.",
+    ),
+    text(
+        "vms[].disk_bus",
+        &form::DISK_BUS,
+        Default("virtio"),
+        "With KVM, `sata` is for a guest without virtio drivers.",
+    ),
+    text("vms[].nic_model", &form::NIC_MODEL, Default("virtio"), "The same for its network cards."),
+    text(
+        "vms[].cd",
+        &form::FROM,
+        Optional,
+        "With KVM: a CD in its drive, from which it does not boot. It is copied to both nodes.",
+    ),
+    text(
         "vms[].os",
         &form::OS,
-        When("there is an `iso`"),
+        When("there is an `iso` or a `cd`"),
         "Gives the VM a screen and the hardware for this system; with Xen it becomes an HVM guest. Under KVM, `windows` adds Hyper-V's enlightenments, a clock in local time, and with `firmware: uefi` Secure Boot.",
     ),
     field(
@@ -381,6 +400,12 @@ pub static FIELDS: &[Field] = &[
         &form::MAC,
         Optional,
         "MAC address of this network card, as `mac` of a VM with one.",
+    ),
+    text(
+        "vms[].interfaces[].pci_bus",
+        &form::PCI_BUS,
+        Optional,
+        "Written by `vm nic`, so that the card keeps its name in the guest.",
     ),
     text("vms[].prefer", &form::HOST_LABEL, Optional, "Name of the node that it runs on when both nodes are healthy."),
     text(

@@ -317,14 +317,8 @@ mod tests {
             start: Start::Cluster,
         };
         let vm = |(name, prefers): &(&str, bool)| Vm {
-            order: crate::answers::StartOrder::default(),
-            check: None,
-            backup: None,
-            shutdown_timeout: None,
-            provisioning: crate::answers::Provisioning::default(),
-            name: (*name).to_owned(),
-            source: VmSource::Config { path: String::new() },
             prefer: prefers.then(|| "node1".to_owned()),
+            ..Vm::new(*name, VmSource::Config { path: String::new() })
         };
         let vms: Vec<Vm> = vms.iter().map(vm).collect();
         let names = Names { nodes: ["node1", "node2"], storage: &storage, method, vms: &vms, heartbeat: false };

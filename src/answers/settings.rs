@@ -171,7 +171,7 @@ impl Change<'_> {
                 Some(path) if wanted.path_of_part(own).is_none() && path.ends_with(']') => {
                     edit::remove(text, path).ok()
                 }
-                Some(path) if wanted.path_of_part(own).is_none() => edit::remove_section(text, path).ok(),
+                Some(path) if wanted.path_of_part(own).is_none() => edit::remove_key(text, path).ok(),
                 _ => None,
             };
         };

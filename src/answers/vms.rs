@@ -1,16 +1,13 @@
 //! The list `vms`: the virtual machines.
 
-use std::collections::HashMap;
+mod read;
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::fields;
-use super::load::read::{Got, Reader, Section};
-use super::load::{form, net, size, value};
-use super::tree::Value;
 use super::written::{self, File};
-use super::{DiskFormat, GuestCheck, NodeAnswers, Origin, Provisioning, Schedule, StartOrder};
+use super::{Devices, DiskFormat, GuestCheck, NodeAnswers, Origin, Provisioning, Schedule, StartOrder};
 
 /// Initial content of a VM's disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -60,6 +57,9 @@ pub struct Vm {
     /// How it gets its system.
     #[serde(flatten)]
     pub provisioning: Provisioning,
+    /// Its virtual hardware.
+    #[serde(flatten)]
+    pub devices: Devices,
 }
 
 /// Where a VM's configuration comes from.
@@ -133,6 +133,9 @@ pub struct Disk {
     pub bytes: u64,
     /// Its initial content.
     pub image: Image,
+    /// Its number, from 1; `None`: the one after that of the disk before it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub number: Option<u32>,
 }
 
 /// The network card of a virtual machine.
@@ -142,6 +145,9 @@ pub struct Interface {
     pub bridge: String,
     /// MAC address, lower case with colons; `None`: derived from the VM's name.
     pub mac: Option<String>,
+    /// Its PCI bus under KVM; `None`: the lowest free one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub pci_bus: Option<u16>,
 }
 
 impl Vm {
@@ -163,6 +169,7 @@ impl Vm {
             check: None,
             backup: None,
             provisioning: Provisioning::default(),
+            devices: Devices::default(),
         }
     }
 
@@ -206,6 +213,13 @@ impl Vm {
         }
     }
 
+    /// Takes one of them away.
+    pub fn remove_interface(&mut self, place: usize) {
+        if let VmSource::Made { interfaces, .. } = &mut self.source {
+            interfaces.remove(place);
+        }
+    }
+
     /// Adds the VM to an answers file, at `path`.
     pub(super) fn write(&self, file: &mut File, path: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
         let at = |key: &str| format!("{path}.{key}");
@@ -230,14 +244,22 @@ impl Vm {
                     }
                 }
                 for (index, interface) in interfaces.iter().enumerate() {
-                    let place =
-                        if interfaces.len() == 1 { path.to_owned() } else { at(&format!("interfaces[{index}]")) };
+                    let place = if interfaces.len() == 1 && interface.pci_bus.is_none() {
+                        path.to_owned()
+                    } else {
+                        at(&format!("interfaces[{index}]"))
+                    };
                     file.set(&format!("{place}.bridge"), &interface.bridge)?;
                     file.optional(&format!("{place}.mac"), interface.mac.as_deref())?;
+                    file.optional(
+                        &format!("{place}.pci_bus"),
+                        interface.pci_bus.map(|bus| bus.to_string()).as_deref(),
+                    )?;
                 }
             }
         }
         self.provisioning.write(file, path, nodes)?;
+        self.devices.write(file, path, nodes)?;
         file.optional(&at("shutdown_timeout"), self.shutdown_timeout.map(|seconds| seconds.to_string()).as_deref())?;
         self.order.write(file, path)?;
         self.check.as_ref().map_or(Ok(()), |check| check.write(file, path))?;
@@ -247,9 +269,15 @@ impl Vm {
 }
 
 impl Disk {
+    /// One that follows the disk before it.
+    pub fn new(bytes: u64, image: Image) -> Self {
+        Self { bytes, image, number: None }
+    }
+
     /// Adds the disk to an answers file, with its size at `key`.
     fn write(&self, file: &mut File, path: &str, key: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
         let at = |key: &str| format!("{path}.{key}");
+        file.optional(&at("number"), self.number.filter(|number| *number > 1).map(|it| it.to_string()).as_deref())?;
         if self.bytes > 0 {
             file.set(&at(key), &written::size(self.bytes))?;
         }
@@ -272,215 +300,4 @@ pub(super) fn describing() -> impl Iterator<Item = &'static str> {
     fields::children("vms[]")
         .map(|(key, _)| key)
         .filter(|key| !["name", "config"].contains(key) && !Vm::OF_THE_CLUSTER.contains(key))
-}
-
-/// More can't be named after a letter.
-const MOST_DISKS: usize = 16;
-
-impl Reader<'_> {
-    pub(super) fn vms(&mut self, file: &Section<'_>, is_xen: bool) -> Option<Vec<Vm>> {
-        let sections = if file.has("vms") { self.sections(file, "vms")? } else { Vec::new() };
-        if sections.is_empty() {
-            self.warn(file.place("vms"), "vms", "there are no VMs; the pair is set up without any");
-        }
-        let (mut vms, mut names) = (Vec::new(), Vec::new());
-        let mut seen: HashMap<String, String> = HashMap::new();
-        let mut macs: HashMap<String, String> = HashMap::new();
-        for section in &sections {
-            let name = self.read(section, "name", value::vm_name);
-            self.one_mac(section, &mut macs);
-            names.push(name.as_ref().map(|got| got.value.clone()));
-            let vm = self.vm(section, name.as_ref().map(|got| got.value.clone()), &mut macs);
-            let check = self.guest_check(section, !is_xen);
-            let backup = self.one_of(section, "backup", &form::SCHEDULE);
-            if backup.is_some_and(|it| it != Schedule::Never) && !file.has("backup") {
-                self.warn(
-                    section.place("backup"),
-                    &section.path_of("backup"),
-                    "has no effect without the section `backup`",
-                );
-            }
-            vms.push(vm.map(|vm| Vm { check, backup, ..vm }));
-            let Some(name) = name else { continue };
-            if let Some(first) = seen.get(&name.value) {
-                self.refuse(&name, format!("is the same as {first}; give each VM its own name"));
-            }
-            if self.names.iter().flatten().any(|node| *node == name.value) {
-                self.refuse(&name, "is also the name of a node; give the VM another name");
-            }
-            seen.entry(name.value).or_insert(name.path);
-        }
-        let orders = self.start_orders(&sections, &names);
-        vms.into_iter().zip(orders).map(|(vm, order)| Some(Vm { order, ..vm? })).collect()
-    }
-
-    /// Two network cards with the same address take each other's packets.
-    fn one_mac(&mut self, section: &Section<'_>, macs: &mut HashMap<String, String>) {
-        let Some(entry) = section.entry("mac") else { return };
-        // An invalid address is reported where the VM is read.
-        let Value::Scalar(text) = &entry.value.value else { return };
-        let Ok(mac) = value::mac(text) else { return };
-        if let Some(first) = macs.get(&mac) {
-            let message = format!("is the same as {first}; give each network card its own address");
-            self.problem(entry.at, section.path_of("mac"), message);
-        }
-        macs.entry(mac).or_insert_with(|| section.path_of("mac"));
-    }
-
-    fn vm(&mut self, section: &Section<'_>, name: Option<String>, macs: &mut HashMap<String, String>) -> Option<Vm> {
-        let prefer = self.read(section, "prefer", net::host_label);
-        if let (Some(got), [Some(a), Some(b)]) = (&prefer, &self.names)
-            && got.value != *a
-            && got.value != *b
-        {
-            self.refuse(got, format!("{} is not the name of a node; use {a} or {b}", value::quote(&got.value)));
-        }
-        let prefer = prefer.map(|got| got.value);
-        let shutdown_timeout =
-            self.take(section, "shutdown_timeout", value::timeout).filter(|seconds| *seconds != Vm::SHUTDOWN_TIMEOUT);
-        if section.has("config") {
-            self.exclude(
-                section,
-                "config",
-                &describing().collect::<Vec<_>>(),
-                ", which already sets it; delete one of the two",
-            );
-            let path = self.take(section, "config", value::config);
-            return Some(Vm { prefer, shutdown_timeout, ..Vm::new(name?, VmSource::Config { path: path? }) });
-        }
-        let memory_mib = self.take(section, "memory", size::vm_memory);
-        let vcpus = self.take(section, "vcpus", value::vcpus);
-        let firmware = self.one_of(section, "firmware", &form::FIRMWARE);
-        let variables = self.read(section, "uefi_variables", value::from);
-        if let (Some(got), Some(Firmware::Bios)) = (&variables, firmware) {
-            self.refuse(got, "has no effect without `firmware: uefi`; add it, or delete this line");
-        }
-        let uefi_variables = match variables {
-            Some(got) => Some(self.origin(&got)?),
-            None => None,
-        };
-        let definition = match self.read(section, "definition", value::line) {
-            Some(got) => Some(self.text_file(got)?),
-            None => None,
-        };
-        let disks = if section.has("disks") {
-            self.exclude(
-                section,
-                "disks",
-                &["disk", "image", "from", "sha256", "member", "format", "other_files"],
-                ", which lists every disk; move it there",
-            );
-            self.disks(section)
-        } else {
-            self.disk(section, "disk").map(|disk| vec![disk])
-        };
-        let interfaces = if section.has("interfaces") {
-            self.exclude(section, "interfaces", &["bridge", "mac"], ", which lists every network card; move it there");
-            self.interfaces(section, macs)
-        } else {
-            self.interface(section)
-        };
-        let provisioning = self.provisioning(section);
-        let source = VmSource::Made {
-            memory_mib: memory_mib?,
-            vcpus: vcpus?,
-            firmware: firmware?,
-            uefi_variables,
-            definition,
-            disks: disks?,
-            interfaces: interfaces?,
-        };
-        Some(Vm { prefer, shutdown_timeout, provisioning: provisioning?, ..Vm::new(name?, source) })
-    }
-
-    pub(super) fn text_file(&mut self, got: Got<String>) -> Option<TextFile> {
-        match self.references.file(&got.value) {
-            Ok(text) => Some(TextFile { path: got.value, text }),
-            Err(message) => {
-                self.problem(got.at, got.path, message);
-                None
-            }
-        }
-    }
-
-    /// Reports keys that can't be given together with `key`.
-    pub(super) fn exclude(&mut self, section: &Section<'_>, key: &str, others: &[&str], why: &str) {
-        for other in others {
-            if let Some(entry) = section.entry(other) {
-                self.problem(entry.at, section.path_of(other), format!("can't be combined with `{key}`{why}"));
-            }
-        }
-    }
-
-    fn disks(&mut self, section: &Section<'_>) -> Option<Vec<Disk>> {
-        let sections = self.sections(section, "disks")?;
-        if sections.is_empty() || sections.len() > MOST_DISKS {
-            let message = format!("lists {} disks; a VM has 1 to {MOST_DISKS}", sections.len());
-            self.problem(section.place("disks"), section.path_of("disks"), message);
-            return None;
-        }
-        let mut disks = Vec::new();
-        for (n, disk) in sections.iter().enumerate() {
-            if !disk.has("size") && !disk.has("from") {
-                self.missing(disk, "size", "only a disk with `from` gets its size from its image");
-            }
-            let read = self.disk(disk, "size");
-            if n > 0 && matches!(read, Some(Disk { image: Image::Demo, .. })) {
-                let message =
-                    "only the first disk can be that of the demo guest; write blank, file:/path, or use `from`";
-                self.problem(disk.at, disk.path_of("image"), message);
-            }
-            disks.push(read);
-        }
-        disks.into_iter().collect()
-    }
-
-    /// A disk, whose size is at `key`.
-    fn disk(&mut self, section: &Section<'_>, key: &str) -> Option<Disk> {
-        let bytes = self.take(section, key, size::disk);
-        if !section.has("from") {
-            for entry in ["sha256", "member", "format", "other_files"].into_iter().filter_map(|key| section.entry(key))
-            {
-                self.problem(entry.at, section.path_of(&entry.key), "has no effect without `from`; delete this line");
-            }
-            return Some(Disk { bytes: bytes?, image: self.take(section, "image", value::image)? });
-        }
-        let origin = self.image_origin(section);
-        self.exclude(section, "from", &["image"], "; delete one of the two");
-        if self.legacy {
-            let at = section.entry("from").map_or(section.at, |entry| entry.value.at);
-            self.problem(
-                at,
-                section.path_of("from"),
-                "ubuntu-7.10 has no tools for that; use `image` with a raw disk image",
-            );
-        }
-        let bytes = if section.has(key) { bytes } else { Some(0) };
-        Some(Disk { bytes: bytes?, image: Image::From(origin?) })
-    }
-
-    fn interfaces(&mut self, section: &Section<'_>, macs: &mut HashMap<String, String>) -> Option<Vec<Interface>> {
-        let mut interfaces = Vec::new();
-        for interface in &self.sections(section, "interfaces")? {
-            self.one_mac(interface, macs);
-            let bridge = self.read(interface, "bridge", value::bridge);
-            if let Some(got @ Got { value: None, .. }) = &bridge {
-                self.refuse(got, "a network card needs a bridge; to have no card, delete this item");
-            }
-            let mac = self.take(interface, "mac", value::mac);
-            interfaces.push(bridge.and_then(|got| got.value).map(|bridge| Interface { bridge, mac }));
-        }
-        interfaces.into_iter().collect()
-    }
-
-    /// The only network card, if there is one.
-    fn interface(&mut self, section: &Section<'_>) -> Option<Vec<Interface>> {
-        let bridge = self.take(section, "bridge", value::bridge);
-        let mac = self.read(section, "mac", value::mac);
-        if let (Some(got), Some(None)) = (&mac, &bridge) {
-            self.refuse(got, "has no effect without a `bridge`; add one, or delete this line");
-        }
-        let mac = mac.map(|got| got.value);
-        Some(bridge?.map(|bridge| Interface { bridge, mac }).into_iter().collect())
-    }
 }

@@ -1,11 +1,13 @@
 //! The subcommands of `hapair vm`.
 
+pub mod devices;
+
 use clap::{Args, Subcommand};
 
 use crate::answers::Answers;
 use crate::answers::load::size::size;
 use crate::command::vm::keys::Files;
-use crate::command::vm::{described, label};
+use crate::command::vm::{clone, described, label};
 use crate::exit::WrongUsage;
 use crate::node::At;
 use crate::plan::vm::{VmOperation, is_label};
@@ -55,7 +57,7 @@ pub enum Order {
         #[command(flatten)]
         cloud: Box<Cloud>,
     },
-    /// Change memory, processors or network; takes effect at the next start
+    /// Change memory, processors or hardware at the next start, or its CD now
     Change {
         /// Name of the VM
         name: String,
@@ -66,6 +68,14 @@ pub enum Order {
         #[arg(long)]
         eject: bool,
     },
+    /// Add or remove a disk, while it runs
+    #[command(subcommand)]
+    Disk(devices::Disk),
+    /// Add or remove a network card, while it runs
+    #[command(subcommand)]
+    Nic(devices::Nic),
+    /// Create a VM with a copy of another one's disks
+    Clone(clone::Request),
     /// Remove a VM from the pair and the answers file; its disk stays
     Remove {
         /// Name of the VM
@@ -169,6 +179,15 @@ pub struct Keys {
     /// The system that its hardware is made for [default with --iso: linux]
     #[arg(long, value_parser = ["linux", "windows"])]
     os: Option<String>,
+    /// `sata` is for a guest without virtio drivers
+    #[arg(long, value_parser = ["virtio", "sata"])]
+    disk_bus: Option<String>,
+    /// The same for its network cards
+    #[arg(long, value_parser = ["virtio", "e1000", "e1000e"])]
+    nic_model: Option<String>,
+    /// A CD for its drive, here or as NODE:/path
+    #[arg(long, value_name = "FILE")]
+    cd: Option<String>,
     /// Give it a TPM 2.0
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", value_parser = ["true", "false"])]
     tpm: Option<String>,
@@ -236,6 +255,9 @@ impl Keys {
             ("mac", self.mac),
             ("firmware", self.firmware),
             ("os", self.os),
+            ("disk_bus", self.disk_bus),
+            ("nic_model", self.nic_model),
+            ("cd", self.cd),
             ("tpm", self.tpm),
             ("prefer", self.prefer),
             ("shutdown_timeout", self.shutdown_timeout),
@@ -277,7 +299,7 @@ impl Order {
                 let keys = keys.given();
                 if keys.is_empty() && !eject {
                     return Err(WrongUsage(format!(
-                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --os, --tpm, --prefer, --shutdown-timeout, --after, --priority, --backup, --check or --eject; to enlarge its disk, use hapair vm grow"
+                        "nothing to change for {name}: give --memory, --vcpus, --bridge, --mac, --firmware, --os, --disk-bus, --nic-model, --cd, --tpm, --prefer, --shutdown-timeout, --after, --priority, --backup, --check or --eject; to enlarge its disk, use hapair vm grow"
                     )));
                 }
                 Some((name, described::VmEdit::Change { keys, eject }, None))
@@ -300,6 +322,9 @@ impl Order {
             | Self::Console { .. }
             | Self::Add { .. }
             | Self::Change { .. }
+            | Self::Disk(_)
+            | Self::Nic(_)
+            | Self::Clone(_)
             | Self::Remove { .. } => {
                 return Ok(None);
             }

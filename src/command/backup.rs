@@ -3,7 +3,6 @@
 pub mod all;
 pub mod choice;
 pub mod files;
-mod new_vm;
 pub mod prune;
 pub mod restore;
 pub mod verify;

@@ -1,10 +1,15 @@
 //! `hapair vm`: manages the VMs of a running pair.
 
+pub mod clone;
 pub mod console;
+pub(super) mod copy;
+pub(super) mod definition;
 pub mod described;
+pub mod devices;
 mod existing;
 pub mod keys;
 pub mod list;
+mod lists;
 mod network;
 pub mod screen;
 pub mod show;
@@ -47,10 +52,10 @@ pub(super) fn run_on(
 ) -> Result<u8> {
     let number = setup.answers.vms.iter().position(|vm| vm.name == name).ok_or_else(|| unknown(setup, name))?;
     let grown = match *request {
-        VmOperation::Grow(disk, mib)
-            if setup.config.is_some() && (disk as usize) < setup.answers.vms[number].disks().len() =>
-        {
-            Some(setup.edited(&answers_file::with_disk(setup.text()?, number, disk as usize, mib << 20)?, None))
+        VmOperation::Grow(disk, mib) if setup.config.is_some() => {
+            let place = setup.answers.vms[number].numbered_disks().position(|(own, _)| own == disk);
+            let text = place.map(|place| answers_file::with_disk(setup.text()?, number, place, mib << 20));
+            text.transpose()?.map(|text| setup.edited(&text, None))
         }
         _ => None,
     };

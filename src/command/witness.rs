@@ -46,7 +46,7 @@ impl NewWitness {
             return Err(WrongUsage("name the witness: hapair witness add USER@HOST".to_owned()).into());
         }
         // Host key and address of another machine don't apply.
-        let text = if old && self.login.is_some() { edit::remove_section(text, "witness")? } else { text.to_owned() };
+        let text = if old && self.login.is_some() { edit::remove_key(text, "witness")? } else { text.to_owned() };
         let values = [("ssh", &self.login), ("host_key", &self.host_key), ("address", &self.address)];
         let mut given = values.into_iter().filter_map(|(key, value)| Some((key, value.as_deref()?)));
         given.try_fold(text, |text, (key, value)| edit::set(&text, &format!("witness.{key}"), value))
@@ -108,7 +108,7 @@ pub fn remove(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         return Err(refused(None, what, next).into());
     }
     let text = setup.text()?;
-    let text = if setup.answers.witness.is_some() { edit::remove_section(text, "witness")? } else { text.to_owned() };
+    let text = if setup.answers.witness.is_some() { edit::remove_key(text, "witness")? } else { text.to_owned() };
     let mut without = setup.edited(&text, None)?;
     without.measure()?;
     let found = survey(setup, options)?;

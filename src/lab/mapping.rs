@@ -7,8 +7,8 @@ use super::machines::Sbd;
 use super::recorder;
 use crate::answers::load::{self, Secrets};
 use crate::answers::{
-    Accelerator, Answers, Bmc, Create, Disk, Fencing, FencingMethod, Firmware, HypervisorKind, Image, Interface,
-    LabProfile, Layout, Origin, Reach, Secret, Vm, VmSource, Witness,
+    Accelerator, Answers, Bmc, Create, Disk, DiskBus, Fencing, FencingMethod, Firmware, HypervisorKind, Image,
+    Interface, LabProfile, Layout, Origin, Reach, Secret, Vm, VmSource, Witness,
 };
 
 /// Cluster addresses of the machines.
@@ -47,7 +47,7 @@ pub struct Ground {
 
 /// The demo guest.
 fn demo() -> VmSource {
-    VmSource::plain(MEMORY_MIB, 1, Disk { bytes: DISK_BYTES, image: Image::Demo })
+    VmSource::plain(MEMORY_MIB, 1, Disk::new(DISK_BYTES, Image::Demo))
 }
 
 /// The tutorial's pair with one VM, as an answers file.
@@ -238,6 +238,12 @@ fn smaller(vm: &mut Vm, change: &mut dyn FnMut(String, String, &str)) {
     for iso in std::mem::take(&mut own.iso) {
         change(place("iso"), iso.path, "none");
     }
+    if let Some(cd) = vm.devices.cd.take() {
+        change(place("cd"), cd.path, "none");
+    }
+    if std::mem::take(&mut vm.devices.disk_bus) == DiskBus::Sata {
+        change(place("disk_bus"), "sata".to_owned(), "virtio");
+    }
     if let Some(cloud) = own.cloud_init.take() {
         change(place("cloud_init"), cloud.user, "none");
     }
@@ -279,7 +285,11 @@ fn smaller(vm: &mut Vm, change: &mut dyn FnMut(String, String, &str)) {
 /// Replaces a VM's network cards by one in the guests' network, or by none if it has no number there.
 fn connect(vm: &mut Vm, number: Option<u8>, change: &mut dyn FnMut(String, String, &str)) {
     let VmSource::Made { interfaces, .. } = &mut vm.source else { return };
-    let own = number.map(|number| Interface { bridge: recorder::BRIDGE.to_owned(), mac: Some(recorder::mac(number)) });
+    let own = number.map(|number| Interface {
+        bridge: recorder::BRIDGE.to_owned(),
+        mac: Some(recorder::mac(number)),
+        pci_bus: None,
+    });
     for card in std::mem::replace(interfaces, own.into_iter().collect()) {
         change(format!("vms.{}.bridge", vm.name), card.bridge, number.map_or("none", |_| recorder::BRIDGE));
     }

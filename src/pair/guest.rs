@@ -6,6 +6,7 @@
 
 mod domain;
 pub mod isolated;
+pub mod live;
 mod password;
 pub mod reach;
 pub mod taken;

@@ -12,6 +12,8 @@ pub const GROUP: &str = "hapair";
 pub const POOL: &str = "pool";
 /// Tag of a volume that has no DRBD metadata yet, so nothing was ever written to it.
 pub const NEW: &str = "hapair-new";
+/// Tag of a clone's volume until the snapshots on both nodes are known to be of the same moment.
+pub const CLONING: &str = "hapair-cloning";
 /// Tag of a volume to which an image still has to be copied.
 pub const EMPTY: &str = "hapair-empty";
 /// The share of the pool that the disks may take when they are full, in percent. The rest is for snapshots: a full pool stops
@@ -76,7 +78,12 @@ impl Volume {
 
     /// Whether it has no DRBD metadata yet.
     pub fn is_new(&self) -> bool {
-        self.tags.iter().any(|tag| tag == NEW)
+        self.has_tag(NEW)
+    }
+
+    /// Whether it has this tag.
+    pub fn has_tag(&self, tag: &str) -> bool {
+        self.tags.iter().any(|own| own == tag)
     }
 }
 

@@ -25,7 +25,7 @@ use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
 use crate::plan::step::when::Choices;
 
-pub(crate) use vm::{UEFI_VOLUME, UPLOADS, backing, vm_folder, vm_macs, volume_mib, volumes};
+pub(crate) use vm::{UEFI_VOLUME, UPLOADS, backing, card_mac, vm_folder, vm_macs, volume_mib, volumes};
 use vm::{image, mirrored, vm_variables};
 pub use vm::{mirror, uuid, vm_disk};
 
@@ -194,8 +194,11 @@ impl Source<'_> {
             return String::new();
         };
         let volumes = variables["volumes"].as_array().into_iter().flatten();
-        let disks: Vec<&str> =
-            volumes.filter(|volume| volume["disk"] == true).filter_map(|volume| volume["path"].as_str()).collect();
+        let mut disks = Vec::new();
+        for ((number, _), volume) in vm.numbered_disks().zip(volumes) {
+            disks.resize(number as usize, "");
+            disks.extend(volume["path"].as_str());
+        }
         let macs = vm_macs(self.answers, vm);
         let cards = vm.interfaces().iter().map(|card| card.bridge.as_str());
         let interfaces: Vec<(&str, &str)> = cards.zip(macs.iter().map(String::as_str)).collect();
@@ -277,6 +280,7 @@ impl Source<'_> {
             let flags = [
                 ("cloud_init", own.cloud_init.is_some()),
                 ("media", own.os.is_some() || own.cloud_init.is_some()),
+                ("cd", vm.devices.cd.is_some()),
                 ("tpm", answers.mirrors_tpm(vm)),
             ];
             choices.extend(flags.map(|(key, value)| (key.to_owned(), value.to_string())));

@@ -3,6 +3,7 @@
 mod disk;
 mod gone;
 mod preconditions;
+mod volumes;
 
 use serde_json::json;
 

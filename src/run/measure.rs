@@ -38,6 +38,23 @@ impl Setup {
         Ok(pair.insert(known).at(at).exec(read))
     }
 
+    /// Makes sure that these files are CDs.
+    ///
+    /// # Errors
+    /// A [`Failure`](super::failure::Failure) with exit code 4 when one is not.
+    pub fn inspect_cds<'a>(&self, vm: &Vm, cds: impl IntoIterator<Item = &'a Origin>) -> Result<()> {
+        let mut pair = None;
+        let refuse = |(what, next): image::Problem| refused(None, format!("{}: {what}", vm.name), &next);
+        for iso in cds {
+            let read = Cmd::read_sh(image::READ, [iso.path.as_str()]);
+            let Ok(output) = self.read_where(iso.machine, &mut pair, &read)? else { continue };
+            let missing =
+                (format!("there is no file {}", iso.written(&self.answers.nodes)), "correct the path".to_owned());
+            File::parse(&output).ok_or(missing).and_then(|file| file.require_cd(&iso.path)).map_err(refuse)?;
+        }
+        Ok(())
+    }
+
     /// Makes sure that the images and CDs of a new VM can be copied. An image or a node that isn't there is left to the preflight.
     ///
     /// # Errors
@@ -45,13 +62,7 @@ impl Setup {
     pub fn inspect_images(&self, vm: &Vm) -> Result<()> {
         let mut pair = None;
         let refuse = |(what, next): image::Problem| refused(None, format!("{}: {what}", vm.name), &next);
-        for iso in &vm.provisioning.iso {
-            let read = Cmd::read_sh(image::READ, [iso.path.as_str()]);
-            let Ok(output) = self.read_where(iso.machine, &mut pair, &read)? else { continue };
-            let missing =
-                (format!("there is no file {}", iso.written(&self.answers.nodes)), "correct the path".to_owned());
-            File::parse(&output).ok_or(missing).and_then(|file| file.require_cd(&iso.path)).map_err(refuse)?;
-        }
+        self.inspect_cds(vm, vm.provisioning.iso.iter().chain(&vm.devices.cd))?;
         for disk in vm.disks() {
             let Image::From(origin) = &disk.image else { continue };
             let mut run = |read: &Cmd| self.read_where(origin.machine, &mut pair, read).map(Result::ok);
@@ -79,7 +90,7 @@ impl Setup {
         let mut pair = None;
         for (index, vm) in self.answers.vms.clone().iter().enumerate() {
             for (number, disk) in vm.disks().iter().enumerate() {
-                let Disk { bytes: 0, image: Image::From(origin) } = disk else { continue };
+                let Disk { bytes: 0, image: Image::From(origin), .. } = disk else { continue };
                 if origin.download.is_some() && !Path::new(&origin.path).exists() {
                     continue;
                 }

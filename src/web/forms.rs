@@ -80,8 +80,15 @@ const CHANGE: &[Field] = &[
     BRIDGE,
     PREFER,
     option("shutdown-timeout", "Seconds to shut down", "120"),
+    option("disk-bus", "Disk bus", "virtio or sata"),
+    option("nic-model", "Model of its network cards", "virtio, e1000 or e1000e"),
+    option("cd", "Put a CD in", "a file or NODE:/path"),
     flag("eject", "Take its CDs out"),
 ];
+
+const NIC: &[Field] = &[argument("bridge", "Bridge", "br0"), option("mac", "MAC address, if it matters", "")];
+const CLONE: &[Field] =
+    &[argument("new", "Name of the clone", "web-copy"), option("snapshot", "Snapshot to clone, if any", ""), BRIDGE];
 
 const GROW: &[Field] = &[argument("size", "New size", "40G"), option("disk", "Which disk", "1")];
 
@@ -125,6 +132,11 @@ const FORMS: &[Form] = &[
     },
     Form { given: &["name", "label"], ..form("vm-rollback", "Roll back", &["vm", "rollback"]) },
     Form { fields: GROW, ..form("vm-grow", "Grow disk", &["vm", "grow"]) },
+    Form { fields: &[argument("size", "Size", "20G")], ..form("vm-disk-add", "Add disk", &["vm", "disk", "add"]) },
+    Form { given: &["name", "number"], ..form("vm-disk-remove", "Delete disk", &["vm", "disk", "remove"]) },
+    Form { fields: NIC, ..form("vm-nic-add", "Add network card", &["vm", "nic", "add"]) },
+    Form { given: &["name", "card"], ..form("vm-nic-remove", "Remove network card", &["vm", "nic", "remove"]) },
+    Form { fields: CLONE, ..form("vm-clone", "Clone", &["vm", "clone"]) },
     Form { fields: CHANGE, ..form("vm-change", "Change", &["vm", "change"]) },
     Form { given: &[], fields: ADD, ..form("vm-add", "Add VM", &["vm", "add"]) },
     Form {
@@ -209,7 +221,13 @@ mod tests {
     fn every_form_is_a_valid_command() {
         for form in FORMS {
             let names = form.given.iter().copied().chain(form.fields.iter().map(|field| field.name));
-            let values: Vec<_> = names.map(|name| (name, if name == "os" { "linux" } else { "1" })).collect();
+            let value = |name| match name {
+                "os" => "linux",
+                "disk-bus" | "nic-model" => "virtio",
+                "size" => "1G",
+                _ => "1",
+            };
+            let values: Vec<_> = names.map(|name| (name, value(name))).collect();
             let line = format!("hapair {}", arguments(form.id, &values).expect("complete"));
             crate::cli::command().try_get_matches_from(line.split(' ')).expect(&line);
         }

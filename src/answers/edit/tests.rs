@@ -142,7 +142,7 @@ fn a_section_is_removed_in_any_style() {
         (r#"{"witness": {"ssh": "w"}, "a": 1}"#, r#"{"a": 1}"#),
         (r#"{"a": 1, "witness": {"ssh": "w"}}"#, r#"{"a": 1}"#),
     ] {
-        assert_eq!(remove_section(source, "witness").expect("removed"), left);
+        assert_eq!(remove_key(source, "witness").expect("removed"), left);
     }
-    assert!(remove_section("a: 1\n", "witness").is_err());
+    assert!(remove_key("a: 1\n", "witness").is_err());
 }

@@ -3,7 +3,7 @@
 use super::read::Reader;
 use super::{form, release, value};
 use crate::answers::tree::Node;
-use crate::answers::{Answers, FencingMethod, HypervisorKind, edit, ids, provisioning, witness};
+use crate::answers::{Answers, FencingMethod, HypervisorKind, devices, edit, ids, provisioning, witness};
 
 /// The platform whose cluster runs Heartbeat 2.
 pub(crate) const HEARTBEAT: &str = "ubuntu-7.10";
@@ -92,7 +92,7 @@ impl Reader<'_> {
             alerts,
             backup,
         };
-        for (path, message) in provisioning::conflicts(&answers) {
+        for (path, message) in provisioning::conflicts(&answers).into_iter().chain(devices::conflicts(&answers)) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);
         }
         for (path, message) in witness::conflicts(&answers, file.has("witness")) {

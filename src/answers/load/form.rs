@@ -105,6 +105,10 @@ forms! {
     DISK_FORMAT: "`raw` or `auto`", OneOf(&["raw", "auto"]), |text| DISK_FORMAT.choice(text);
     MEMBER: "the name of a file", Any, value::line;
     OS: "`linux` or `windows`", OneOf(&["linux", "windows"]), |text| OS.choice(text);
+    DISK_BUS: "`virtio` or `sata`", OneOf(&["virtio", "sata"]), |text| DISK_BUS.choice(text);
+    NIC_MODEL: "`virtio`, `e1000` or `e1000e`", OneOf(&["virtio", "e1000", "e1000e"]), |text| NIC_MODEL.choice(text);
+    DISK_NUMBER: "the number of a disk", Integer(1, 16), value::disk_number;
+    PCI_BUS: "a PCI bus", Integer(1, 12), value::pci_bus;
     FLAG: "`true` or `false`", Flag, value::flag;
     USER: "a user name", Pattern("^[a-z][a-z0-9_-]{0,31}$"), value::user;
     SSH_KEY: "a public SSH key", Pattern("^[a-z0-9@.-]+ +AAAA"), super::public_key::parse;

@@ -157,6 +157,16 @@ pub(crate) fn timeout(text: &str) -> Result<u64, String> {
     decimal(text, 10, 7200).map(u64::from).ok_or_else(wrong)
 }
 
+pub(crate) fn disk_number(text: &str) -> Result<u32, String> {
+    decimal(text, 1, 16)
+        .map(u32::from)
+        .ok_or_else(|| format!("{} is not the number of a disk; use 1 to 16", quote(text)))
+}
+
+pub(crate) fn pci_bus(text: &str) -> Result<u16, String> {
+    decimal(text, 1, 12).ok_or_else(|| format!("{} is not a PCI bus of a guest; use 1 to 12", quote(text)))
+}
+
 pub(crate) fn priority(text: &str) -> Result<u16, String> {
     decimal(text, 0, 100).ok_or_else(|| format!("{} is not a priority; use 0 to 100", quote(text)))
 }

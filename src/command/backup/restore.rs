@@ -4,12 +4,13 @@ use anyhow::{Context as _, Result};
 use serde_json::json;
 
 use super::choice::Choice;
-use super::new_vm::{self, Naming};
 use super::{configured, describe, jobs};
 use crate::answers::load::value;
 use crate::answers::{Layout, Vm};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
-use crate::command::vm::described::{refuse_other_file, steps_for_all_vms};
+use crate::command::vm::copy::{self, Naming};
+use crate::command::vm::definition::steps_for_all_vms;
+use crate::command::vm::described::refuse_other_file;
 use crate::command::{install, say, vm};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
@@ -98,7 +99,9 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
         }
         Some(vm) => restore.overwrite(setup, vm),
         None => {
-            let (text, beside) = new_vm::add(&setup.answers, setup.text()?, &restore.manifest, &restore.naming(setup))?;
+            let (description, sizes) =
+                (&restore.manifest.description, copy::disks_mib(&setup.answers, &restore.manifest));
+            let (text, beside) = copy::add(&setup.answers, setup.text()?, description, &sizes, &restore.naming(setup))?;
             let mut next = setup
                 .edited(&text, beside.as_ref())
                 .with_context(|| format!("{name} would not be valid on this pair"))?;

@@ -113,6 +113,9 @@ pub(in crate::command) struct VmOverview {
     pub(in crate::command) mirror: Graded,
     memory: Option<String>,
     disks: Vec<String>,
+    disk_numbers: Vec<u32>,
+    /// The bridge of each.
+    cards: Vec<String>,
     /// `None` without `backup` in the answers.
     pub(in crate::command) backup: Option<Graded>,
     /// How many there are, and when one has booted.
@@ -322,5 +325,7 @@ pub(in crate::command) fn of_vm(
         pending: vm.pending.clone(),
         memory: vm.memory_mib.map(size),
         disks: own.into_iter().flat_map(Vm::disks).map(|disk| size(disk.bytes >> 20)).collect(),
+        disk_numbers: own.into_iter().flat_map(Vm::numbered_disks).map(|(number, _)| number + 1).collect(),
+        cards: own.into_iter().flat_map(Vm::interfaces).map(|card| card.bridge.clone()).collect(),
     }
 }

@@ -2,24 +2,22 @@
 
 use anyhow::{Context as _, Result};
 
+use super::definition::{self, Origin, steps_for_all_vms};
 use super::existing::{self, Existing};
 use super::keys::{self, Files, Keys};
 use super::{network, query};
-use crate::answers::load::LoadError;
-use crate::answers::{Interface, UNMIRRORED_TPM, Vm, edit};
+use crate::answers::load::{self, LoadError};
+use crate::answers::{UNMIRRORED_TPM, Vm, edit};
 use crate::command::answers_file::with_vm;
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::{first_login, install, say, undo};
 use crate::encoding;
 use crate::exit::{self, WrongUsage};
-use crate::plan::action::State;
 use crate::plan::secrets::Secrets;
 use crate::plan::vm::disk_is_gone;
-use crate::plan::{Plan, PlannedStep};
 use crate::run::config::Beside;
 use crate::run::failure::refused;
 use crate::run::measure;
-use crate::run::session::Session;
 use crate::run::setup::Setup;
 
 /// What to do with a VM.
@@ -79,13 +77,13 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
                 let given = [given.clone(), vec![("bridge".to_owned(), bridge)]].concat();
                 return run(setup, vm, &VmEdit::Add(given, files.clone()), options);
             }
-            let Some(Existing { keys: own, file: definition }) = existing else {
+            let Some(Existing { keys: own, file }) = existing else {
                 return apply(&request, &written, user_data.as_ref());
             };
             let given: Vec<_> = keys.iter().filter(|(key, _)| !existing::replaced(key)).cloned().collect();
             let written = with_vm(&with_vm(&named, number, &given)?, number, &own)?;
             // The lines of a complaint would be those of a text that nobody has seen.
-            apply(&request, &written, definition.or(user_data).as_ref()).map_err(|error| match error.downcast_ref() {
+            apply(&request, &written, file.or(user_data).as_ref()).map_err(|error| match error.downcast_ref() {
                 Some(LoadError::Problems(_)) => {
                     let read: Vec<String> = own.iter().map(|(key, value)| format!("{key}: {value}")).collect();
                     error.context(format!(
@@ -99,7 +97,13 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
         (VmEdit::Change { keys, eject }, Some(number)) => {
             let cds = if *eject { vms[number].provisioning.iso.len() } else { 0 };
             let text = (0..cds).try_fold(text, |text, _| edit::remove(&text, &format!("vms[{number}].iso[0]")))?;
-            let keys = keys.iter().map(|(key, value)| Ok((key_of_card(&text, number, key, value)?, value.clone())));
+            let text = match (&vms[number], keys::get(keys, "cd")) {
+                (own, None) if *eject && own.devices.cd.is_some() => edit::remove_key(&text, &format!("vms[{number}].cd"))?,
+                (own, Some(_)) if own.provisioning.os.is_none() && own.definition().is_none() => with_vm(&text, number, &[("os", "linux".to_owned())])?,
+                _ => text,
+            };
+            let written = |key: &str, value: &str| if key == "cd" { load::with_machine(value) } else { value.to_owned() };
+            let keys = keys.iter().map(|(key, value)| Ok((key_of_card(&text, number, key, value)?, written(key, value))));
             apply(&request, &with_vm(&text, number, &keys.collect::<Result<Vec<_>>>()?)?, None)
         }
         (VmEdit::Remove { disk }, Some(number)) => {
@@ -121,7 +125,7 @@ fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> 
         return Ok(key.to_owned());
     }
     if has_card(1) || value == "none" {
-        let next = "edit `interfaces` of this VM in the answers file, and run hapair install";
+        let next = "use hapair vm nic add and hapair vm nic remove";
         return Err(WrongUsage(format!("--{key} {value} can only change the one network card of a VM; {next}")).into());
     }
     Ok(format!("interfaces[0].{key}"))
@@ -155,45 +159,19 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     if let (VmEdit::Add(..), Some(new)) = (change, next.answers.vms.last()) {
         next.inspect_images(new)?;
     }
+    if before.is_some_and(|before| before.devices.cd != after.devices.cd) {
+        next.inspect_cds(after, &after.devices.cd)?;
+    }
     let next = install::with_sizes(next)?;
-    // By then the VM is in the answers, so an install continues with it.
-    let ignored: String = next.ignore.iter().map(|check| format!(" --ignore {check}")).collect();
-    let options = Options {
-        resume: next.command(&format!("install{ignored}")),
-        retry: Some(options.resume.clone()),
-        ..options.clone()
-    };
-    let verb = if matches!(change, VmEdit::Add(..)) { "add" } else { "change" };
+    let options = definition::resumed_by_install(&next, options);
+    let (verb, origin) = if before.is_none() { ("add", Origin::New) } else { ("change", Origin::Existing) };
     let runner = Runner::begin(&next, &format!("vm {verb} {vm}"), &options)?;
-    let (session, _) = runner.survey()?;
-    session.refuse_restoring(vm)?;
-    if before.is_none() && session.survey.found.defined.contains(vm) {
-        return Err(WrongUsage(format!(
-            "there is already a VM {vm} in the cluster, which the answers lack; choose another name"
-        ))
-        .into());
-    }
-    // The cluster has to answer.
-    query(&session, vm)?;
-    let (whole, _) = runner.install_plan(&session)?;
-    install::check(&session, true, &[], &|text| runner.note(text))?;
+    let (session, plan) = definition::plan(&runner, vm, origin)?;
     let own = next.answers.vm(vm).context("the VM is not in the answers")?;
-    if own.provisioning.tpm || !own.provisioning.iso.is_empty() {
-        require_current_agent(&session, &whole)?;
-    }
-    // The preflight accepts a bridge of `networks`, but only an install creates it.
-    let exists =
-        |bridge: &str| session.survey.facts.iter().all(|facts| facts.links.iter().any(|link| link.name == bridge));
-    let planned = |card: &&Interface| next.answers.networks.iter().any(|network| network.bridge == card.bridge);
-    if let Some(card) = own.interfaces().iter().filter(planned).find(|card| !exists(&card.bridge)) {
-        return Err(refused(
-            None,
-            format!("the bridge {} has not been created yet", card.bridge),
-            "run hapair install first",
-        )
-        .into());
-    }
-    let later = |(key, _): &(String, String)| !Vm::OF_THE_CLUSTER.contains(&key.as_str());
+    let lacks_drive = own.devices.cd.is_some() && definition::live(setup, vm)?.is_some_and(|live| !live.has_cd_drive());
+    let later = |(key, _): &(String, String)| {
+        if key == "cd" { lacks_drive } else { !Vm::OF_THE_CLUSTER.contains(&key.as_str()) }
+    };
     let summary = match change {
         VmEdit::Change { keys, .. } => {
             keys.iter().any(later).then(|| format!("The change takes effect at the next start: hapair vm restart {vm}"))
@@ -204,31 +182,12 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
         }
         _ => first_login::advice(&next, own),
     };
-    let mut plan = whole.of_vm(vm);
-    plan.steps.extend(steps_for_all_vms(&next, &whole));
     let code =
         runner.execute(&session, Operation { edit: Some(Edit::Before(&next)), ..Operation::new(plan, summary) })?;
     if code == exit::DONE && !options.dry_run {
         measure::forget_downloads(own);
     }
     Ok(code)
-}
-
-/// The steps that depend on the list of VMs. The alerts of an earlier release have such a list too, which their step replaces.
-pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<PlannedStep> {
-    let ids = setup.answers.alerts.as_ref().map(|_| "alerts").into_iter().chain(["order", "health"]);
-    ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect()
-}
-
-/// The agent of an earlier release knows neither installers nor the TPM. Only an install replaces it, together with what it relies on.
-fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
-    let path = format!("{}/vm", session.survey.platform.path("agents"));
-    let agent = plan.only(|action| action.any().is_some_and(|it| it.files().iter().any(|file| file.path == path)));
-    if session.judge(&agent)?.iter().all(|judged| judged.state == State::Satisfied) {
-        return Ok(());
-    }
-    let what = "the nodes have another release's agent for the VMs".to_owned();
-    Err(refused(None, what, "run hapair install first; it restarts no guest").into())
 }
 
 fn remove(request: &Request<'_>, disk: bool, next: &Setup) -> Result<u8> {

@@ -40,7 +40,7 @@ pub(super) fn complete(
     files: &Files,
 ) -> Result<(Keys, Option<Beside>), WrongUsage> {
     let mut keys = given.clone();
-    for (_, value) in keys.iter_mut().filter(|(key, _)| key == "from") {
+    for (_, value) in keys.iter_mut().filter(|(key, _)| key == "from" || key == "cd") {
         *value = load::with_machine(value);
     }
     keys.extend(files.iso.iter().enumerate().map(|(index, iso)| (format!("iso[{index}]"), load::with_machine(iso))));
@@ -74,6 +74,7 @@ pub(super) fn complete(
         );
         defaults.extend(get(&keys, "from").is_none().then_some(("image", "blank")));
     }
+    defaults.extend(get(&keys, "cd").map(|_| ("os", "linux")));
     if installer || cloud {
         defaults.push(("memory", "2G"));
         if let [only] = super::network::bridges(answers)[..] {

@@ -54,10 +54,10 @@ mod tests {
     #[test]
     fn the_warning_names_a_bridge_that_another_vm_has() {
         let mut answers = crate::judge::preflight::samples::answers();
-        let lonely = Vm::new("web", VmSource::plain(128, 1, Disk { bytes: 1 << 30, image: Image::Blank }));
+        let lonely = Vm::new("web", VmSource::plain(128, 1, Disk::new(1 << 30, Image::Blank)));
         let mut connected = lonely.clone();
         if let VmSource::Made { interfaces, .. } = &mut connected.source {
-            interfaces.push(Interface { bridge: "lan".to_owned(), mac: None });
+            interfaces.push(Interface { bridge: "lan".to_owned(), mac: None, pci_bus: None });
         }
         (answers.networks, answers.vms) = (Vec::new(), vec![connected.clone(), connected.clone()]);
         assert_eq!((bridges(&answers), warning(&answers, &connected)), (vec!["lan"], None));

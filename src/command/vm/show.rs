@@ -68,21 +68,33 @@ fn hardware(answers: &Answers, vm: &Vm) -> Vec<Property> {
     let sizes: Vec<u64> = disks.iter().map(|disk| disk.bytes).collect();
     // A size that the answers leave to the image is 0 there.
     let size = |bytes: &u64| if *bytes == 0 { "as large as its image".to_owned() } else { written::size(*bytes) };
+    let numbers: Vec<u32> = vm.numbered_disks().map(|(number, _)| number + 1).collect();
+    let disks = numbered(numbers.iter().copied().zip(sizes.iter().map(size)).collect());
     let cards: Vec<_> = interfaces.iter().map(|card| &card.bridge).zip(vm_macs(answers, vm)).collect();
-    let network: Vec<String> = cards.iter().map(|(bridge, mac)| format!("{bridge} ({mac})")).collect();
-    let network = if network.is_empty() { "none".to_owned() } else { network.join(", ") };
+    let network = numbered((1..).zip(cards.iter().map(|(bridge, mac)| format!("{bridge} ({mac})"))).collect());
+    let network = if network.is_empty() { "none".to_owned() } else { network };
     let cards: Vec<Value> = cards.iter().map(|(bridge, mac)| json!({"bridge": bridge, "mac": mac})).collect();
-    let cds: Vec<String> = own.iso.iter().map(|cd| cd.written(&answers.nodes)).collect();
+    let cds: Vec<String> = own.iso.iter().chain(&vm.devices.cd).map(|cd| cd.written(&answers.nodes)).collect();
     vec![
         property("memory", written::size(memory_mib << 20), "memory_mib", memory_mib),
         property("processors", vcpus.to_string(), "vcpus", vcpus),
         property("firmware", if *firmware == Firmware::Uefi { "uefi" } else { "bios" }, "firmware", firmware),
         property("os", if own.os == Some(Os::Windows) { "windows" } else { "" }, "os", own.os),
         property("TPM", if own.tpm { "yes" } else { "" }, "tpm", own.tpm),
-        property("disks", sizes.iter().map(size).collect::<Vec<_>>().join(", "), "disk_bytes", &sizes),
+        property("disks", disks, "disk_bytes", &sizes),
+        property("", "", "disk_numbers", numbers),
+        property("disk bus", vm.devices.disk_bus.word(), "disk_bus", vm.devices.disk_bus),
         property("CDs", cds.join(", "), "cds", &cds),
         property("network", network, "interfaces", cards),
+        property("card model", vm.devices.nic_model.word(), "nic_model", vm.devices.nic_model),
     ]
+}
+
+/// With the numbers that `vm disk` and `vm nic` take, if there are several.
+fn numbered(all: Vec<(u32, String)>) -> String {
+    let is_one = all.len() == 1;
+    let text = |(number, text)| if is_one { text } else { format!("{number}: {text}") };
+    all.into_iter().map(text).collect::<Vec<_>>().join(", ")
 }
 
 /// How the cluster treats it.

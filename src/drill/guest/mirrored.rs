@@ -52,7 +52,7 @@ pub struct Counter {
 }
 
 fn vm() -> Vm {
-    let source = VmSource::plain(0, 0, Disk { bytes: BYTES, image: Image::Blank });
+    let source = VmSource::plain(0, 0, Disk::new(BYTES, Image::Blank));
     Vm::new(ID, source)
 }
 

@@ -73,7 +73,7 @@ fn images(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Images, (At, 
     if answers.storage.layout == Layout::DrbdPerVm {
         return Ok(Images::default());
     }
-    let disks = answers.vms.iter().flat_map(|vm| vm.disks().iter().enumerate().map(move |disk| (vm, disk)));
+    let disks = answers.vms.iter().flat_map(|vm| vm.numbered_disks().map(move |disk| (vm, disk)));
     let copied: Vec<(Machine, &String, String)> = disks
         .filter_map(|(vm, (number, disk))| {
             let (machine, path) = match &disk.image {
@@ -81,7 +81,7 @@ fn images(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Images, (At, 
                 Image::From(Origin { machine, path, .. }) => (*machine, path),
                 _ => return None,
             };
-            Some((machine, path, variables::vm_disk(answers, &vm.name, number)))
+            Some((machine, path, variables::vm_disk(answers, &vm.name, number as usize)))
         })
         .collect();
     if copied.is_empty() {

@@ -1,14 +1,16 @@
 //! The changes that wait for a guest's restart: where the answers differ from what libvirt runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::answers::{Answers, Firmware, Os, Vm, VmSource, written};
+use crate::answers::{Answers, DiskBus, Firmware, Os, Vm, VmSource, written};
 use crate::node::Cmd;
-use crate::plan::variables::vm_macs;
+use crate::pair::drbd::VOLUMES;
+use crate::pair::guest::live::CD_DRIVE;
+use crate::plan::variables::{UEFI_VOLUME, vm_macs};
 
 /// From libvirt's own files, which move with a guest. Only these parts: the whole may hold the password of a screen.
 const READ: &str = r#"cd /run/libvirt/qemu 2>/dev/null && grep -sHoE -e "<memory unit='KiB'>[0-9]+" -e '<vcpu [^>]*>[0-9]+' \
-	-e "<(mac address|source bridge|clock offset)='[^']*" -e '<(loader|tpm) ' -- *.xml"#;
+	-e "<(mac address|source bridge|source dev|target dev|model type|clock offset)='[^']*" -e '<(loader|tpm) ' -- *.xml"#;
 
 /// The hardware of a running guest.
 #[derive(Debug, Clone, Default)]
@@ -20,6 +22,10 @@ pub struct Domain {
     has_local_clock: bool,
     /// Bridge and MAC address.
     cards: Vec<(String, String)>,
+    /// The numbers of its disks on a mirror, from 1.
+    disks: BTreeSet<u32>,
+    /// The names of its drives, and the models of its devices.
+    parts: BTreeSet<String>,
 }
 
 pub(super) fn read() -> Cmd {
@@ -39,6 +45,11 @@ pub(super) fn parse(text: &str) -> BTreeMap<String, Domain> {
             "tpm" => domain.has_tpm = true,
             "clock" => domain.has_local_clock = value == "localtime",
             "mac" => mac = value,
+            "target" | "model" => drop(domain.parts.insert(value.to_owned())),
+            "source" if tag.starts_with("source dev") => {
+                let number = value.strip_prefix("/dev/drbd").and_then(|minor| minor.parse::<u32>().ok());
+                domain.disks.extend(number.map(|minor| minor / VOLUMES + 1).filter(|number| *number <= UEFI_VOLUME));
+            }
             _ => domain.cards.push((value.to_owned(), mac.to_owned())),
         }
     }
@@ -63,9 +74,23 @@ pub(super) fn changes(answers: &Answers, vm: &Vm, live: &Domain) -> Vec<String> 
         ("processors", [live.vcpus, *vcpus].map(|count| count.to_string())),
         ("network", [cards(&live.cards), cards(&wanted)]),
     ];
+    if !live.disks.is_empty() {
+        let numbers = |all: BTreeSet<u32>| all.iter().map(u32::to_string).collect::<Vec<_>>().join(" and ");
+        all.push((
+            "disks",
+            [live.disks.clone(), vm.numbered_disks().map(|(number, _)| number + 1).collect()].map(numbers),
+        ));
+    }
     // A guest that was taken over may have these without a key that says so.
     if definition.is_none() {
+        let has = |part: &str| live.parts.contains(part);
+        let model = ["e1000", "e1000e"].into_iter().find(|model| has(model)).unwrap_or("virtio");
+        all.extend(
+            (!live.cards.is_empty()).then(|| ("card model", [model, vm.devices.nic_model.word()].map(str::to_owned))),
+        );
+        all.extend(vm.devices.cd.as_ref().map(|_| ("CD drive", either([has(CD_DRIVE), true], ["no", "yes"]))));
         all.extend([
+            ("disk bus", either([has("sda") && !has("vda"), vm.devices.disk_bus == DiskBus::Sata], ["virtio", "sata"])),
             ("firmware", either([live.has_uefi, *firmware == Firmware::Uefi], ["bios", "uefi"])),
             ("TPM", either([live.has_tpm, vm.provisioning.tpm], ["no", "yes"])),
             ("os", either([live.has_local_clock, vm.provisioning.os == Some(Os::Windows)], ["linux", "windows"])),
@@ -84,7 +109,7 @@ mod tests {
     const RUNNING: &str = "<domstatus state='running' reason='booted' pid='7'>\n<vcpus>\n<vcpu id='0' pid='8'/>\n</vcpus>\n\
         <domain type='kvm' id='1'>\n<memory unit='KiB'>1048576</memory>\n<currentMemory unit='KiB'>524288</currentMemory>\n\
         <vcpu placement='static'>1</vcpu>\n<clock offset='utc'/>\n<interface type='bridge'>\n<mac address='52:54:00:00:00:01'/>\n\
-        <source bridge='br0'/>\n</interface>\n<graphics type='vnc' passwd='secret'/>\n</domain>\n</domstatus>\n";
+        <source bridge='br0'/>\n</interface>\n<source dev='/dev/drbd3'/>\n<source dev='/dev/drbd16003'/>\n<target dev='vda'/>\n<graphics type='vnc' passwd='secret'/>\n</domain>\n</domstatus>\n";
 
     fn pending(change: impl Fn(&mut Vm)) -> Vec<String> {
         let folder = tempfile::tempdir().expect("a folder");
@@ -92,9 +117,13 @@ mod tests {
         let script = READ.replace("/run/libvirt/qemu", &folder.path().to_string_lossy());
         let text = Local::new().exec(&Cmd::read_sh(&script, [""; 0])).expect("an output").text();
         assert!(!text.contains("secret"));
-        let mut vm = Vm::new("web", VmSource::plain(1024, 1, Disk { bytes: 1 << 30, image: Image::Blank }));
+        let mut vm = Vm::new("web", VmSource::plain(1024, 1, Disk::new(1 << 30, Image::Blank)));
         if let VmSource::Made { interfaces, .. } = &mut vm.source {
-            interfaces.push(Interface { bridge: "br0".to_owned(), mac: Some("52:54:00:00:00:01".to_owned()) });
+            interfaces.push(Interface {
+                bridge: "br0".to_owned(),
+                mac: Some("52:54:00:00:00:01".to_owned()),
+                pci_bus: None,
+            });
         }
         change(&mut vm);
         changes(&crate::judge::status::tests::answers(), &vm, &parse(&text)["web"])
@@ -109,6 +138,16 @@ mod tests {
         };
         let network = "network: br0 (52:54:00:00:00:01), then none";
         assert_eq!(pending(other), ["memory: 1G, then 1536M", "processors: 1, then 2", network, "TPM: no, then yes"]);
+        let hardware = |vm: &mut Vm| {
+            (vm.devices.disk_bus, vm.devices.nic_model) = (DiskBus::Sata, crate::answers::NicModel::E1000);
+            if let VmSource::Made { disks, .. } = &mut vm.source {
+                disks.push(Disk { number: Some(3), ..disks[0].clone() });
+            }
+        };
+        assert_eq!(
+            pending(hardware),
+            ["disks: 1, then 1 and 3", "card model: virtio, then e1000", "disk bus: virtio, then sata"]
+        );
         assert_eq!(pending(|vm| vm.source = VmSource::Config { path: "/web.xml".to_owned() }), [""; 0]);
     }
 }

@@ -12,7 +12,7 @@ use crate::answers::load::value;
 const MOST_BYTES: u64 = 1 << 48;
 
 /// The keys that a backup writes, with `[]` for an index. Others, such as `from` and `iso`, would name files of the pair.
-const KEYS: [&str; 28] = [
+const KEYS: [&str; 32] = [
     "name",
     "memory",
     "vcpus",
@@ -20,6 +20,10 @@ const KEYS: [&str; 28] = [
     "definition",
     "image",
     "disks[].image",
+    "disks[].number",
+    "disk_bus",
+    "nic_model",
+    "interfaces[].pci_bus",
     "bridge",
     "mac",
     "interfaces[].bridge",

@@ -42,7 +42,7 @@ pub struct Place<'a> {
     pub memory_mib: u64,
     /// Virtual CPUs.
     pub vcpus: u32,
-    /// Paths of its disks.
+    /// Paths of its disks; an empty one for each that was removed.
     pub disks: &'a [&'a str],
     /// The disks are block devices, not files.
     pub block: bool,

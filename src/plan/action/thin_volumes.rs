@@ -69,6 +69,12 @@ impl ThinVolumes {
         }
         let mut missing = Vec::new();
         for (name, asked) in self.wanted() {
+            if found.iter().any(|lvm| lvm.volume(&name).is_some_and(|volume| volume.has_tag(lvm::CLONING))) {
+                return Err(State::preflight(
+                    format!("{GROUP}/{name} is left of a clone that was interrupted, and its two copies may differ"),
+                    format!("run that `hapair vm clone` again, or delete it on both nodes: lvremove {GROUP}/{name}"),
+                ));
+            }
             let there = found.each_ref().map(|lvm| lvm.volume(&name).filter(|volume| !volume.is_new()));
             if let [Some(first), Some(second)] = there
                 && first.bytes != second.bytes
@@ -201,6 +207,12 @@ mod tests {
         let (state, _) = judge("vm-web 100", [grown, "volume=vm-web|104857600|Vwi-aotz--||1|\n"]);
         let State::Refused(refusal) = state else { panic!("{state:?}") };
         assert_eq!(refusal.next, "on node2: lvextend -L 209715200b hapair/vm-web");
+    }
+
+    #[test]
+    fn half_a_clone_is_never_declared_equal() {
+        let half = "volume=vm-web|104857600|Vwi-aotz--|hapair-new,hapair-cloning|1|\n";
+        assert!(matches!(judge("vm-web 100", [half, ""]), (State::Refused(_), orders) if orders.is_empty()));
     }
 
     #[test]

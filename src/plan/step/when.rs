@@ -52,6 +52,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("firmware", &["bios", "uefi"]),
     ("guest_packages", &["true", "false"]),
     ("cloud_init", &["true", "false"]),
+    ("cd", &["true", "false"]),
     ("media", &["true", "false"]),
     ("tpm", &["true", "false"]),
     ("networks", &["none", "set"]),

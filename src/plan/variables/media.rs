@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use crate::answers::{Answers, CloudInit, HypervisorKind, Layout, Machine, Vm};
+use crate::answers::{Answers, CloudInit, DiskBus, HypervisorKind, Layout, Machine, PCI_PORTS, Vm};
+use crate::pair::guest::live::CD_DRIVE;
 
 /// On both nodes. Not below /var/lib/hapair, which QEMU's user can't enter, nor /etc, which libvirt's AppArmor profiles exclude.
 pub(super) const FOLDER: &str = "/var/lib/hapair-media";
@@ -22,7 +23,13 @@ pub(super) fn tpm_socket(answers: &Answers, vm: &Vm) -> Option<String> {
 /// Adds them to the variables of a VM, which has its UUID and MAC address by then.
 pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
     let (own, folder) = (&vm.provisioning, format!("{FOLDER}/{}", vm.name));
-    let cds = own.iso.iter().zip("abcd".chars().zip("cdef".chars())).map(|(iso, (kvm, xen))| {
+    let letters = match (answers.hypervisor.kind, vm.devices.disk_bus) {
+        (HypervisorKind::Xen, _) => "cdef",
+        (_, DiskBus::Virtio) => "abcd",
+        (_, DiskBus::Sata) => "detu",
+    };
+    let in_drive = vm.devices.cd.iter().zip(CD_DRIVE.chars().next_back());
+    let cds = own.iso.iter().zip(letters.chars()).chain(in_drive).map(|(iso, letter)| {
         // Another CD is another file, which the running guest does not have open.
         let name = format!("{:x}", Sha256::digest(iso.written(&answers.nodes)));
         json!({
@@ -30,10 +37,15 @@ pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
             "source": iso.path,
             "on_second": iso.machine == Machine::Second,
             "here": iso.machine == Machine::Here,
-            "letter": if answers.hypervisor.kind == HypervisorKind::Xen { xen } else { kvm },
+            "letter": letter,
         })
     });
     variables["cds"] = cds.collect();
+    let cd = variables["cds"].as_array().and_then(|cds| cds.last()).filter(|_| vm.devices.cd.is_some());
+    variables["cd"] = cd.map_or(json!(""), |cd| cd["path"].clone());
+    variables["cd_drive"] = json!(CD_DRIVE);
+    let needs_ports = variables["screen"] == true || vm.interfaces().iter().any(|card| card.pci_bus.is_some());
+    variables["pci_ports"] = (1..=PCI_PORTS).filter(|_| needs_ports).collect();
     variables["installing"] = json!(!own.iso.is_empty());
     variables["os"] = own.os.map_or(json!(""), |os| json!(os));
     variables["tpm"] = json!(own.tpm);

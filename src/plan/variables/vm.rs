@@ -3,7 +3,9 @@
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use crate::answers::{Answers, Disk, Firmware, HypervisorKind, Image, Machine, Origin, Vm, VmSource};
+use crate::answers::{
+    Answers, Disk, DiskBus, Firmware, HypervisorKind, Image, Machine, NicModel, Origin, Vm, VmSource,
+};
 use crate::pair::drbd::VOLUMES;
 use crate::pair::image::Reading;
 
@@ -20,13 +22,14 @@ pub fn vm_disk(answers: &Answers, vm: &str, number: usize) -> String {
 
 /// MAC addresses of the network cards that hapair gives a VM: the user's, or those derived from the names of cluster and VM.
 pub(crate) fn vm_macs(answers: &Answers, vm: &Vm) -> Vec<String> {
-    let derived = |number: usize| {
-        // The first card has had this address since before a VM could have several.
-        let card = if number == 0 { vm.name.clone() } else { format!("{}/{number}", vm.name) };
-        mac(&answers.cluster, &card)
-    };
     let cards = vm.interfaces().iter().enumerate();
-    cards.map(|(number, card)| card.mac.clone().unwrap_or_else(|| derived(number))).collect()
+    cards.map(|(number, card)| card.mac.clone().unwrap_or_else(|| card_mac(answers, vm, number))).collect()
+}
+
+/// The address that is derived for the card at this place.
+pub(crate) fn card_mac(answers: &Answers, vm: &Vm, place: usize) -> String {
+    // The first card has had this address since before a VM could have several.
+    mac(&answers.cluster, &if place == 0 { vm.name.clone() } else { format!("{}/{place}", vm.name) })
 }
 
 /// Where a file from the machine where hapair runs is kept on the first node, until its disk is copied.
@@ -40,20 +43,25 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm) -> Value {
     };
     let other =
         vm.prefer.as_ref().and_then(|name| answers.nodes.iter().map(|node| &node.name).find(|node| *node != name));
-    let disks = vm.disks().iter().enumerate();
-    let mut volumes: Vec<Value> = disks.map(|(number, disk)| volume(answers, vm, number, disk)).collect();
+    let mut volumes: Vec<Value> =
+        vm.numbered_disks().map(|(number, disk)| volume(answers, vm, number as usize, disk)).collect();
     let variables = if keeps_variables(answers, vm) { format!("{dir}/{}_VARS.fd", vm.name) } else { String::new() };
     if !variables.is_empty() {
         volumes.push(store(answers, vm, &variables));
     }
     if answers.mirrors_tpm(vm) {
-        let mut state = volume(answers, vm, TPM_VOLUME as usize, &Disk { bytes: TPM_BYTES, image: Image::Blank });
+        let mut state = volume(answers, vm, TPM_VOLUME as usize, &Disk::new(TPM_BYTES, Image::Blank));
         state["disk"] = json!(false);
         volumes.push(state);
     }
     let first = |key: &str| volumes.first().map_or_else(|| json!(""), |volume| volume[key].clone());
     let macs = vm_macs(answers, vm);
-    let cards = vm.interfaces().iter().zip(&macs);
+    let model = vm.devices.nic_model;
+    let cards = vm.interfaces().iter().zip(&macs).zip(vm.pci_buses()).map(|((card, mac), bus)| {
+        // libvirt would put an e1000 behind a bridge, where its place depends on the other devices.
+        let bus = if card.pci_bus.is_some() || model == NicModel::E1000 { bus } else { 0 };
+        json!({"bridge": card.bridge, "mac": mac, "model": model, "pci_bus": bus})
+    });
     json!({
         "name": vm.name,
         "memory_mib": memory_mib,
@@ -65,7 +73,9 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm) -> Value {
             VmSource::Made { .. } => first("source"),
         },
         "bridge": vm.interfaces().first().map_or("", |card| card.bridge.as_str()),
-        "interfaces": cards.map(|(card, mac)| json!({ "bridge": card.bridge, "mac": mac })).collect::<Vec<_>>(),
+        "interfaces": cards.collect::<Vec<_>>(),
+        "disk_bus": vm.devices.disk_bus,
+        "nic_model": model,
         "prefer": vm.prefer.clone().unwrap_or_default(),
         "shutdown_timeout": vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT),
         "other": other.cloned().unwrap_or_default(),
@@ -88,12 +98,20 @@ fn volume(answers: &Answers, vm: &Vm, number: usize, disk: &Disk) -> Value {
         Image::From(origin) => Some(origin),
         _ => None,
     };
+    let letter = char::from(b'a' + u8::try_from(number).unwrap_or(25).min(25));
+    let target = match vm.devices.disk_bus {
+        DiskBus::Virtio => format!("vd{letter}"),
+        // The rest of the first controller is for CDs.
+        DiskBus::Sata => format!("sd{}", "abcghijklmnopqrs".chars().nth(number).unwrap_or('z')),
+    };
     json!({
         "id": id,
         "number": number,
         // Whether the guest sees it as a disk.
         "disk": true,
-        "letter": char::from(b'a' + u8::try_from(number).unwrap_or(25).min(25)).to_string(),
+        "letter": letter,
+        "target": target,
+        "bus": vm.devices.disk_bus,
         "path": vm_disk(answers, &vm.name, number),
         "mib": disk.bytes.div_ceil(1 << 20),
         "image": image_of(&disk.image),
@@ -118,7 +136,7 @@ fn store(answers: &Answers, vm: &Vm, path: &str) -> Value {
         VmSource::Config { .. } => None,
     };
     let image = origin.map_or(Image::Blank, Image::From);
-    let mut store = volume(answers, vm, UEFI_VOLUME as usize, &Disk { bytes: 0, image });
+    let mut store = volume(answers, vm, UEFI_VOLUME as usize, &Disk::new(0, image));
     store["disk"] = json!(false);
     store["path"] = json!(path);
     if store["image"] == "blank" {
@@ -151,8 +169,8 @@ const TPM_BYTES: u64 = 4 << 20;
 
 /// Numbers of the volumes of a VM's DRBD resource.
 pub(crate) fn volumes(answers: &Answers, vm: &Vm) -> Vec<u32> {
-    let disks = (0..).take(vm.disks().len());
-    disks
+    vm.numbered_disks()
+        .map(|(number, _)| number)
         .chain(keeps_variables(answers, vm).then_some(UEFI_VOLUME))
         .chain(answers.mirrors_tpm(vm).then_some(TPM_VOLUME))
         .collect()

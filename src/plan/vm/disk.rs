@@ -18,7 +18,7 @@ const FULL: u8 = 90;
 
 impl VmState<'_> {
     /// The VM's disks, if both copies of each are equal. `why` says what needs that.
-    fn synced_disks(&self, why: &str) -> Result<&Disks, Refusal> {
+    pub(super) fn synced_disks(&self, why: &str) -> Result<&Disks, Refusal> {
         let Some(disks) = &self.disks else {
             return refuse(
                 format!(
@@ -54,12 +54,12 @@ impl VmState<'_> {
     }
 
     /// The node where the VM's mirror is Primary, or the first node if it is Primary nowhere.
-    fn writer(disks: &Disks) -> At {
+    pub(super) fn writer(disks: &Disks) -> At {
         let primary = |at: &At| disks.drbd[*at].iter().flatten().any(|device| device.role == "Primary");
         At::BOTH.into_iter().find(primary).unwrap_or(At::First)
     }
 
-    fn holder(&self, label: &str) -> Result<At, Refusal> {
+    pub(super) fn holder(&self, label: &str) -> Result<At, Refusal> {
         let all = self.snapshots();
         if let Some((at, _)) = all.iter().find(|(_, known)| *known == label) {
             return Ok(*at);
@@ -162,7 +162,7 @@ impl VmState<'_> {
         if !disks.volumes.contains(&number) || number >= variables::UEFI_VOLUME {
             return refuse(
                 format!("{name} has no disk {}", number + 1),
-                "`disks` in the answers lists its disks; the first is 1",
+                format!("`hapair vm show {name}` lists its disks"),
             );
         }
         if disks.drbd.iter().flatten().flatten().any(|device| device.connection.starts_with("Verify")) {

@@ -60,7 +60,10 @@ fn edited(text: &str, place: &Place<'_>) -> Result<String> {
     tree.prune(devices, &["emulator"])?;
     plain_memory(&mut tree, domain, devices, is_resized)?;
     disks(&mut tree, devices, place)?;
-    let cards = place.interfaces.iter().map(|(bridge, mac)| json!({"card": {"bridge": bridge, "mac": mac}}));
+    let cards = place
+        .interfaces
+        .iter()
+        .map(|(bridge, mac)| json!({"card": {"bridge": bridge, "mac": mac, "model": "virtio", "pci_bus": 0}}));
     let old = tree.children(devices, &["interface"]);
     renew(&mut tree, devices, old, INTERFACE, cards.collect(), &["mac", "source", "target", "alias"], "model")?;
     tpm(&mut tree, devices, place)?;
@@ -197,8 +200,12 @@ fn disks(tree: &mut Tree, devices: Node, place: &Place<'_>) -> Result<()> {
     let free = ('a'..='z').filter(|letter| !taken.contains(&format!("vd{letter}").as_str()));
     let letters = old.iter().map(|_| 'a').chain(free);
     let storage = json!({"layout": if place.block { "drbd-per-vm" } else { "ocfs2" }});
-    let volume = |(path, letter)| json!({"storage": storage, "volume": {"path": path, "letter": letter}});
-    let volumes = place.disks.iter().zip(letters).map(volume).collect();
+    let volume = |(path, letter)| json!({"storage": storage, "volume": {"path": path, "target": format!("vd{letter}"), "bus": "virtio"}});
+    let volumes = place.disks.iter().zip(letters).filter(|(path, _)| !path.is_empty()).map(volume).collect();
+    let is_removed = |number: &usize| place.disks.get(*number) == Some(&"");
+    let (removed, old): (Vec<_>, Vec<_>) = old.into_iter().enumerate().partition(|(number, _)| is_removed(number));
+    tree.remove(removed.into_iter().map(|(_, drive)| drive))?;
+    let old = old.into_iter().map(|(_, drive)| drive).collect();
     // A CD is on one node only.
     removable.into_iter().try_for_each(|drive| tree.prune(drive, &["source"]))?;
     let gone = ["driver", "source", "backingStore", "mirror", "alias", "auth", "encryption"];

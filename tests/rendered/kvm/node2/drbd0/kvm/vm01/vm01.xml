@@ -25,6 +25,25 @@
     </disk>
     <serial type="pty"/>
     <console type="pty"/>
+    <disk type="file" device="cdrom">
+      <driver name="qemu" type="raw"/>
+      <target dev="sdf" bus="sata"/>
+      <readonly/>
+    </disk>
+    <!-- Each disk or card that is added to the running guest takes a free port. -->
+    <controller type="pci" index="0" model="pcie-root"/>
+    <controller type="pci" index="1" model="pcie-root-port"/>
+    <controller type="pci" index="2" model="pcie-root-port"/>
+    <controller type="pci" index="3" model="pcie-root-port"/>
+    <controller type="pci" index="4" model="pcie-root-port"/>
+    <controller type="pci" index="5" model="pcie-root-port"/>
+    <controller type="pci" index="6" model="pcie-root-port"/>
+    <controller type="pci" index="7" model="pcie-root-port"/>
+    <controller type="pci" index="8" model="pcie-root-port"/>
+    <controller type="pci" index="9" model="pcie-root-port"/>
+    <controller type="pci" index="10" model="pcie-root-port"/>
+    <controller type="pci" index="11" model="pcie-root-port"/>
+    <controller type="pci" index="12" model="pcie-root-port"/>
     <!-- On a socket that only root can open: `hapair vm console` relays it. -->
     <graphics type="vnc"><listen type="socket"/></graphics>
     <video><model type="vga"/></video>

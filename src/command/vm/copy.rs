@@ -1,29 +1,30 @@
-//! The entry in the answers for a VM that is restored from a backup.
+//! The entry in the answers for a VM that is made after another one: restored from a backup, or cloned.
 
 use anyhow::Result;
 
 use crate::answers::{Answers, Layout, edit};
 use crate::command::answers_file::{with_disk, with_vm};
-use crate::pair::backup::manifest::Manifest;
+use crate::pair::backup::manifest::{Description, Manifest};
 use crate::plan::variables::UEFI_VOLUME;
 
 /// Who the new VM is to be.
-pub(super) struct Naming<'a> {
-    pub(super) name: &'a str,
+pub(in crate::command) struct Naming<'a> {
+    pub(in crate::command) name: &'a str,
     /// For all its network cards, or `none`.
-    pub(super) bridge: Option<&'a str>,
+    pub(in crate::command) bridge: Option<&'a str>,
     /// The computer that was saved, and not a second one beside it.
-    pub(super) is_same_computer: bool,
+    pub(in crate::command) is_same_computer: bool,
 }
 
 /// The text of the answers with the VM, and the name and content of the file that it has beside them.
-pub(super) fn add(
+pub(in crate::command) fn add(
     answers: &Answers,
     text: &str,
-    manifest: &Manifest,
+    description: &Description,
+    disks_mib: &[u64],
     naming: &Naming<'_>,
 ) -> Result<(String, Option<(String, String)>)> {
-    let (description, number) = (&manifest.description, answers.vms.len());
+    let number = answers.vms.len();
     let Naming { name, bridge, is_same_computer } = *naming;
     // A second computer with the first one's addresses would disturb it.
     let bridge = bridge.or((!is_same_computer).then_some("none"));
@@ -36,7 +37,7 @@ pub(super) fn add(
             // A copy would be judged by the answers of the original.
             "check" | "check_timeout" | "on_hang" if !is_same_computer => {}
             after if after.starts_with("after[") => needs.extend(answers.vm(value).map(|_| value.as_str())),
-            "bridge" | "address" | "gateway" | "dns" if bridge == Some("none") => {}
+            "bridge" | "pci_bus" | "address" | "gateway" | "dns" if bridge == Some("none") => {}
             "bridge" => {
                 keys.push((key.clone(), bridge.unwrap_or(value).to_owned()));
                 keys.extend(macs.next().map(|mac| (key.replace("bridge", "mac"), mac.clone())));
@@ -58,18 +59,23 @@ pub(super) fn add(
     }
     // With the id of a new UUID, cloud-init would set the restored system up again.
     let has = |start| description.values(start).next().is_some();
-    if !is_same_computer && has("cloud_init.") && !has("cloud_init.instance_id") {
+    if !is_same_computer && has("cloud_init.") && !has("cloud_init.instance_id") && !description.uuid.is_empty() {
         keys.push(("cloud_init.instance_id".to_owned(), description.uuid.clone()));
     }
     keys.extend(needs.iter().enumerate().map(|(index, vm)| (format!("after[{index}]"), (*vm).to_owned())));
     let mut text = with_vm(&edit::set(text, &format!("vms[{number}].name"), name)?, number, &keys)?;
-    for volume in manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME) {
-        // A mirror is a little larger than the answers say; this gives one of exactly the old size.
-        let mirrored = description.mirrored && answers.storage.layout == Layout::DrbdPerVm;
-        let mib = if mirrored { (volume.bytes >> 20).saturating_sub(1) } else { volume.bytes.div_ceil(1 << 20) };
-        text = with_disk(&text, number, volume.number as usize, mib << 20)?;
+    for (place, mib) in disks_mib.iter().enumerate() {
+        text = with_disk(&text, number, place, mib << 20)?;
     }
     Ok((text, beside))
+}
+
+/// The size that each disk of a backup gets in the answers.
+pub(in crate::command) fn disks_mib(answers: &Answers, manifest: &Manifest) -> Vec<u64> {
+    // A mirror is a little larger than the answers say; this gives one of exactly the old size.
+    let mirrored = manifest.description.mirrored && answers.storage.layout == Layout::DrbdPerVm;
+    let mib = |bytes: u64| if mirrored { (bytes >> 20).saturating_sub(1) } else { bytes.div_ceil(1 << 20) };
+    manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME).map(|volume| mib(volume.bytes)).collect()
 }
 
 fn is_uuid(line: &str) -> bool {
@@ -85,7 +91,7 @@ mod tests {
 
     use super::*;
     use crate::answers::{Secret, Vm, load, written};
-    use crate::pair::backup::manifest::{Description, Volume};
+    use crate::pair::backup::manifest::Volume;
     use crate::plan::variables::volume_mib;
 
     const PAIR: &str = "cluster: office\nnodes:\n  - { name: a, ssh: root@a, address: 10.0.0.1 }\n  - { name: b, ssh: root@b, address: 10.0.0.2 }\n\
@@ -114,7 +120,8 @@ mod tests {
             .map(|number| Volume { number, bytes, snapshot: String::new(), pieces: None })
             .collect();
         let manifest = Manifest { description, vms: None, volumes, config: String::new() };
-        let (text, file) = add(&read(PAIR, None), PAIR, &manifest, naming).expect("a VM");
+        let pair = read(PAIR, None);
+        let (text, file) = add(&pair, PAIR, &manifest.description, &disks_mib(&pair, &manifest), naming).expect("a VM");
         read(&text, file).vms.remove(0)
     }
 

@@ -1,0 +1,72 @@
+//! The subcommands of `hapair vm disk` and `hapair vm nic`.
+
+use clap::Subcommand;
+
+use crate::answers::load::size;
+use crate::command::vm::devices::DeviceEdit;
+
+/// The VM's name, the edit, and the confirmation.
+pub type Parsed = (String, DeviceEdit, Option<String>);
+
+/// What to do with a disk.
+#[derive(Debug, Clone, Subcommand)]
+pub enum Disk {
+    /// Give a VM an empty disk
+    Add {
+        /// Name of the VM
+        name: String,
+        /// Size of the disk, such as 20G
+        #[arg(value_parser = size::disk)]
+        size: u64,
+    },
+    /// Take a disk from a VM, and delete it
+    Remove {
+        /// Name of the VM
+        name: String,
+        /// Number of the disk, as `vm show` lists it
+        number: u32,
+        /// Confirm without a prompt: the name of the VM
+        #[arg(long, value_name = "VM")]
+        confirm: Option<String>,
+    },
+}
+
+/// What to do with a network card.
+#[derive(Debug, Clone, Subcommand)]
+pub enum Nic {
+    /// Give a VM a network card
+    Add {
+        /// Name of the VM
+        name: String,
+        /// A bridge that exists on both nodes
+        bridge: String,
+        /// Its MAC address [default: one of its own]
+        #[arg(long, value_name = "ADDRESS")]
+        mac: Option<String>,
+    },
+    /// Take a network card from a VM
+    Remove {
+        /// Name of the VM
+        name: String,
+        /// Number or MAC address of the card, as `vm show` lists it
+        card: String,
+    },
+}
+
+impl From<Disk> for Parsed {
+    fn from(order: Disk) -> Self {
+        match order {
+            Disk::Add { name, size } => (name, DeviceEdit::AddDisk(size), None),
+            Disk::Remove { name, number, confirm } => (name, DeviceEdit::RemoveDisk(number), confirm),
+        }
+    }
+}
+
+impl From<Nic> for Parsed {
+    fn from(order: Nic) -> Self {
+        match order {
+            Nic::Add { name, bridge, mac } => (name, DeviceEdit::AddCard(bridge, mac), None),
+            Nic::Remove { name, card } => (name, DeviceEdit::RemoveCard(card), None),
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! `hapair vm clone`: a second computer with the disks of another VM, or of one of its snapshots.
+
+use anyhow::{Context as _, Result};
+
+use super::copy::{self, Naming};
+use super::definition::{self, Origin};
+use super::described::refuse_other_file;
+use super::{query, unknown};
+use crate::answers::load::value;
+use crate::answers::{HypervisorKind, Layout, Vm, written};
+use crate::command::operation::{Edit, Operation, Options, Runner};
+use crate::exit::{self, WrongUsage};
+use crate::pair::backup::manifest::Description;
+use crate::pair::facts::vm_identity::VmIdentity;
+use crate::pair::refusal::Refusal;
+use crate::run::failure::refused;
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+
+/// What to clone, and as what.
+#[derive(Debug, Clone, clap::Args)]
+pub struct Request {
+    /// Name of the VM
+    name: String,
+    /// Name of the clone
+    new: String,
+    /// Take the disks from this snapshot
+    #[arg(long, value_name = "LABEL")]
+    snapshot: Option<String>,
+    /// The bridge for its network cards [default: no cards, since the guest may have the addresses of the original]
+    #[arg(long)]
+    bridge: Option<String>,
+}
+
+/// Runs it, and returns the exit code.
+///
+/// # Errors
+/// An unknown VM, or a name that is in use (2); a pair that can't do it now (4).
+pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
+    let (answers, Request { name, new, snapshot, bridge }) = (&setup.answers, request);
+    let original = answers.vm(name).ok_or_else(|| unknown(setup, name))?;
+    value::vm_name(new).map_err(WrongUsage)?;
+    if answers.vm(new).is_some() {
+        let next = "choose another name; if cloning it was interrupted: hapair install";
+        return Err(WrongUsage(format!("there is already a VM {new}; {next}")).into());
+    }
+    if answers.hypervisor.kind != HypervisorKind::Kvm || answers.storage.layout != Layout::DrbdPerVm {
+        let next = format!("copy it through a backup: hapair backup restore {name} --as {new}");
+        return Err(refused(None, "only KVM with `layout: drbd-per-vm` can clone a VM".to_owned(), &next).into());
+    }
+    let refusal = |refusal: Refusal| refused(None, refusal.what, &refusal.next);
+    let (command, snapshot) = (format!("vm clone {name}"), snapshot.as_deref());
+    let sizes = {
+        let runner = Runner::begin(setup, &command, options)?;
+        let session = runner.live(&Setup::connect, Needs::Both("a clone needs both nodes"))?;
+        query(&session, name)?.copy_disks(new, snapshot).map_err(refusal)?.0
+    };
+    let naming = Naming { name: new, bridge: bridge.as_deref(), is_same_computer: false };
+    let (mut text, beside) = copy::add(answers, setup.text()?, &description(setup, original)?, &sizes, &naming)?;
+    if let Some(bridge) = bridge.as_ref().filter(|_| original.interfaces().is_empty()) {
+        text = crate::command::answers_file::with_vm(&text, answers.vms.len(), &[("bridge", bridge.clone())])?;
+    }
+    let next = setup.edited(&text, beside.as_ref()).with_context(|| format!("{new} would not be valid"))?;
+    refuse_other_file(setup, new, beside.as_ref())?;
+
+    // The answers name the clone only when its disks exist: an install would make empty ones.
+    let runner = Runner::begin(&next, &command, options)?;
+    let (session, _) = definition::plan(&runner, new, Origin::New)?;
+    session.refuse_restoring(name)?;
+    let identity =
+        VmIdentity { uuid: None, ..session.survey.found.vm_identities.get(name).cloned().unwrap_or_default() };
+    let (_, copying) = query(&session, name)?.copy_disks(new, snapshot).map_err(refusal)?;
+    let code = runner.execute(&session, Operation::load(&next, &copying)?)?;
+    if code != exit::DONE {
+        return Ok(code);
+    }
+    drop(runner);
+
+    let options = definition::resumed_by_install(&next, options);
+    let runner = Runner::begin(&next, &command, &options)?;
+    let (session, plan) = definition::plan(&runner, new, Origin::Copy(identity))?;
+    let summary = if bridge.is_some() {
+        format!("{new} runs. If {name} has a fixed address inside the guest, so has its clone: change that now.")
+    } else {
+        format!(
+            "{new} runs, without a network card. Check its addresses with `hapair vm console {new}`, then: hapair vm nic add {new} BRIDGE"
+        )
+    };
+    runner.execute(&session, Operation { edit: Some(Edit::Before(&next)), ..Operation::new(plan, Some(summary)) })
+}
+
+/// Without what makes cloud-init take the clone for the original.
+fn description(setup: &Setup, original: &Vm) -> Result<Description> {
+    let mut keys = written::vm_keys(&original.for_restore(), &setup.answers.nodes)?;
+    keys.retain(|(key, _)| {
+        !matches!(key.strip_prefix("cloud_init."), Some("address" | "gateway" | "dns" | "instance_id"))
+    });
+    let file = original.own_file().map(|file| file.text.clone());
+    Ok(Description { keys, file, hypervisor: "kvm".to_owned(), ..Description::default() })
+}

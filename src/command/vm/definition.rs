@@ -1,0 +1,101 @@
+//! The part of an install that gives the pair one VM as the answers describe it.
+
+use anyhow::{Context as _, Result};
+
+use super::query;
+use crate::answers::{HypervisorKind, Interface};
+use crate::command::install;
+use crate::command::operation::{Options, Runner};
+use crate::exit::WrongUsage;
+use crate::pair::facts::vm_identity::VmIdentity;
+use crate::pair::guest::live::Live;
+use crate::plan::action::State;
+use crate::plan::{Plan, PlannedStep};
+use crate::run::failure::{refused, unanswered};
+use crate::run::session::Session;
+use crate::run::setup::Setup;
+
+/// What the pair knows of the VM.
+#[derive(Debug, Clone)]
+pub(super) enum Origin {
+    /// The cluster has it.
+    Existing,
+    /// Nothing yet.
+    New,
+    /// It gets this hardware of another VM.
+    Copy(VmIdentity),
+}
+
+/// For an operation that stores the answers first: from then on an install continues it.
+pub(super) fn resumed_by_install<'a>(next: &Setup, options: &Options<'a>) -> Options<'a> {
+    let ignored: String = next.ignore.iter().map(|check| format!(" --ignore {check}")).collect();
+    Options {
+        resume: next.command(&format!("install{ignored}")),
+        retry: Some(options.resume.clone()),
+        ..options.clone()
+    }
+}
+
+/// Checks the runner's answers against the pair, and returns the steps for this VM.
+pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, origin: Origin) -> Result<(Session<'a>, Plan)> {
+    let (mut session, _) = runner.survey()?;
+    let next = session.setup;
+    session.refuse_restoring(vm)?;
+    if !matches!(origin, Origin::Existing) && session.survey.found.defined.contains(vm) {
+        let why = format!("there is already a VM {vm} in the cluster, which the answers lack; choose another name");
+        return Err(WrongUsage(why).into());
+    }
+    if let Origin::Copy(identity) = origin {
+        session.survey.found.vm_identities.insert(vm.to_owned(), identity);
+    }
+    // The cluster has to answer.
+    query(&session, vm)?;
+    let (whole, _) = runner.install_plan(&session)?;
+    install::check(&session, true, &[], &|text| runner.note(text))?;
+    let own = next.answers.vm(vm).context("the VM is not in the answers")?;
+    if own.provisioning.tpm || !own.provisioning.iso.is_empty() {
+        require_current_agent(&session, &whole)?;
+    }
+    // The preflight accepts a bridge of `networks`, but only an install creates it.
+    let exists =
+        |bridge: &str| session.survey.facts.iter().all(|facts| facts.links.iter().any(|link| link.name == bridge));
+    let planned = |card: &&Interface| next.answers.networks.iter().any(|network| network.bridge == card.bridge);
+    if let Some(card) = own.interfaces().iter().filter(planned).find(|card| !exists(&card.bridge)) {
+        let what = format!("the bridge {} has not been created yet", card.bridge);
+        return Err(refused(None, what, "run hapair install first").into());
+    }
+    let mut plan = whole.of_vm(vm);
+    plan.steps.extend(steps_for_all_vms(next, &whole));
+    Ok((session, plan))
+}
+
+/// The steps that depend on the list of VMs. The alerts of an earlier release have such a list too, which their step replaces.
+pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<PlannedStep> {
+    let ids = setup.answers.alerts.as_ref().map(|_| "alerts").into_iter().chain(["order", "health"]);
+    ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect()
+}
+
+/// The agent of an earlier release knows neither installers nor the TPM. Only an install replaces it, together with what it relies on.
+fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
+    let path = format!("{}/vm", session.survey.platform.path("agents"));
+    let agent = plan.only(|action| action.any().is_some_and(|it| it.files().iter().any(|file| file.path == path)));
+    if session.judge(&agent)?.iter().all(|judged| judged.state == State::Satisfied) {
+        return Ok(());
+    }
+    let what = "the nodes have another release's agent for the VMs".to_owned();
+    Err(refused(None, what, "run hapair install first; it restarts no guest").into())
+}
+
+/// The definition that the guest runs with; `None` if it is off, or no guest of KVM.
+pub(super) fn live(setup: &Setup, vm: &str) -> Result<Option<Live>> {
+    if setup.answers.hypervisor.kind != HypervisorKind::Kvm {
+        return Ok(None);
+    }
+    let (pair, read) = (setup.connect(false)?, [Live::read(vm)]);
+    let outputs = pair.read_both([&read, &read]).map_err(unanswered(&pair))?;
+    if let Some(failed) = outputs.iter().map(|outputs| &outputs[0]).find(|output| !output.ok()) {
+        let what = format!("libvirt does not tell the devices of {vm}: {}", failed.errors().trim());
+        return Err(refused(None, what, "`hapair status` says what to do").into());
+    }
+    Ok(outputs.iter().map(|outputs| outputs[0].text()).find(|text| !text.is_empty()).map(Live))
+}

@@ -1,0 +1,201 @@
+//! `hapair vm disk` and `hapair vm nic`: add and remove a device, in the answers and in the running guest.
+
+use anyhow::{Context as _, Result};
+use serde_json::json;
+
+use super::definition::{self, Origin};
+use super::lists::Entry;
+use super::{query, unknown};
+use crate::answers::{Answers, HypervisorKind, Layout, PCI_PORTS, Vm, written};
+use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
+use crate::exit::WrongUsage;
+use crate::node::At;
+use crate::pair::drbd::VOLUMES;
+use crate::pair::guest::live::{Device, Live};
+use crate::plan::action::Action;
+use crate::plan::operation::Invocation;
+use crate::plan::variables::{card_mac, vm_macs};
+use crate::plan::{Plan, PlannedStep};
+use crate::run::failure::refused;
+use crate::run::setup::Setup;
+
+/// What to do.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum DeviceEdit {
+    /// Add an empty disk of so many bytes.
+    AddDisk(u64),
+    /// Delete the disk with this number, from 1.
+    RemoveDisk(u32),
+    /// Add a card on this bridge, with this MAC address or one of its own.
+    AddCard(String, Option<String>),
+    /// Remove the card with this number, from 1, or this MAC address.
+    RemoveCard(String),
+}
+
+struct Request<'a> {
+    setup: &'a Setup,
+    vm: &'a Vm,
+    options: &'a Options<'a>,
+}
+
+/// Runs it, and returns the exit code.
+///
+/// # Errors
+/// No such VM or device (2); answers that would be invalid (3); a pair or a guest that refuses the change (4); no consent (6).
+pub fn run(setup: &Setup, name: &str, edit: &DeviceEdit, options: &Options<'_>) -> Result<u8> {
+    let answers = &setup.answers;
+    let index = answers.vms.iter().position(|vm| vm.name == name).ok_or_else(|| unknown(setup, name))?;
+    let (vm, entry) = (&answers.vms[index], Entry { answers, index, text: setup.text()?.to_owned() });
+    if let Some(path) = vm.config() {
+        let what = format!("{name} has a configuration of your own");
+        return Err(refused(None, what, &format!("edit {path} on the first node, and run hapair install")).into());
+    }
+    let request = Request { setup, vm, options };
+    match edit {
+        DeviceEdit::AddDisk(bytes) => request.add_disk(&setup.edited(&entry.with_disk(*bytes)?, None)?),
+        DeviceEdit::RemoveDisk(number) => request.remove_disk(entry, *number),
+        DeviceEdit::AddCard(bridge, mac) => request.add_card(entry, bridge, mac.clone()),
+        DeviceEdit::RemoveCard(which) => request.remove_card(entry, which),
+    }
+}
+
+/// Whether the devices of a running guest can change on this pair.
+fn can_plug(answers: &Answers) -> bool {
+    answers.hypervisor.kind == HypervisorKind::Kvm && answers.storage.layout == Layout::DrbdPerVm
+}
+
+impl Request<'_> {
+    fn live(&self) -> Result<Option<Live>> {
+        definition::live(self.setup, &self.vm.name)
+    }
+
+    fn steps(&self, invocation: &Invocation) -> Result<Vec<PlannedStep>> {
+        Ok(Operation::load(self.setup, &invocation.clone().with(json!({"vm": self.vm.name})))?.plan.steps)
+    }
+
+    fn add_disk(&self, next: &Setup) -> Result<u8> {
+        let number = next.answers.vm(&self.vm.name).and_then(|vm| Some(vm.numbered_disks().last()?.0)).unwrap_or(0);
+        let device = |minor: u32| Device::Disk(format!("/dev/drbd{}", number * VOLUMES + minor));
+        self.add(next, self.live()?, &format!("disk {}", number + 1), device)
+    }
+
+    fn add_card(&self, entry: Entry<'_>, bridge: &str, mac: Option<String>) -> Result<u8> {
+        let (Self { setup, vm, .. }, live) = (self, self.live()?);
+        let taken = vm_macs(&setup.answers, vm);
+        let mut own = (taken.len()..=2 * taken.len()).map(|number| card_mac(&setup.answers, vm, number));
+        let mac = mac.or_else(|| own.find(|mac| !taken.contains(mac))).context("no MAC address is free")?;
+        // The guest names a card after its bus, so it has to find it there again at its next start. The low ones go to other devices.
+        let free = live.as_ref().and_then(Live::free_ports).unwrap_or_default();
+        let mut buses = (1..=PCI_PORTS).chain(free.into_iter().filter(|bus| *bus <= PCI_PORTS)).rev();
+        let has_buses = setup.answers.hypervisor.kind == HypervisorKind::Kvm && vm.definition().is_none();
+        let bus = buses.find(|bus| has_buses && !vm.pci_buses().contains(bus));
+        let next = setup.edited(&entry.with_card(bridge, &mac, bus)?, None)?;
+        let mac = next.answers.vm(&vm.name).and_then(|vm| vm_macs(&next.answers, vm).pop()).unwrap_or(mac);
+        self.add(&next, live, &format!("card {} ({mac})", taken.len() + 1), |_| Device::Card(mac.clone()))
+    }
+
+    /// `device` gets the minor number of the VM.
+    fn add(&self, next: &Setup, live: Option<Live>, what: &str, device: impl Fn(u32) -> Device) -> Result<u8> {
+        let (name, options) = (self.vm.name.as_str(), definition::resumed_by_install(next, self.options));
+        let runner = Runner::begin(next, &format!("vm change {name}"), &options)?;
+        let (session, mut plan) = definition::plan(&runner, name, Origin::Existing)?;
+        let state = query(&session, name)?;
+        let device = device(state.disks.as_ref().map_or(0, |disks| disks.minor));
+        let path = format!("/{name}/{name}.xml");
+        let text = plan
+            .files(At::First)
+            .into_iter()
+            .find(|file| file.path.ends_with(&path))
+            .and_then(|file| String::from_utf8(file.content).ok());
+        let obstacle = match (&live, &text) {
+            _ if state.runs_on().is_none() => "it is off",
+            (Some(live), Some(text)) if can_plug(&next.answers) => {
+                if device.is_fixed_in(text) {
+                    "SATA can't change while it runs"
+                } else if live.free_ports().is_some_and(|free| free.is_empty()) {
+                    "it has no free PCI port now"
+                } else {
+                    let element = device.element(text).context("the definition lacks the new device")?;
+                    let variables = json!({"what": what, "id": device.id(), "element": element});
+                    plan.steps.extend(self.steps(&Invocation::new("vm-attach", variables))?);
+                    ""
+                }
+            }
+            _ => "only KVM with `layout: drbd-per-vm` adds devices to a running guest",
+        };
+        let summary = match obstacle {
+            "" => format!("{name} has its {what}. Now set it up inside the guest."),
+            why => format!("{name} gets its {what} at its next start, since {why}: hapair vm restart {name}"),
+        };
+        runner.execute(&session, Operation { edit: Some(Edit::Before(next)), ..Operation::new(plan, Some(summary)) })
+    }
+
+    /// Comes first, so that nothing has changed if the guest keeps the device.
+    fn detach(&self, what: &str, device: &Device) -> Result<Vec<PlannedStep>> {
+        let name = &self.vm.name;
+        if self.live()?.is_some_and(|live| device.is_fixed_in(&live.0)) {
+            let what = format!("{what} of {name} is on SATA or IDE, which can't change while it runs");
+            return Err(refused(None, what, &format!("hapair vm stop {name}")).into());
+        }
+        self.steps(&Invocation::new("vm-detach", json!({"what": what, "id": device.id()})))
+    }
+
+    fn remove_card(&self, entry: Entry<'_>, which: &str) -> Result<u8> {
+        let (Self { setup, vm, options }, name) = (self, self.vm.name.as_str());
+        let macs = vm_macs(&setup.answers, vm);
+        let is_meant = |place: &usize| which == (place + 1).to_string() || which.eq_ignore_ascii_case(&macs[*place]);
+        let missing = || WrongUsage(format!("{name} has no card {which}; `hapair vm show {name}` lists its cards"));
+        let place = (0..macs.len()).find(is_meant).ok_or_else(missing)?;
+        if let Some(own) = vm.definition().filter(|_| place + 1 < macs.len()) {
+            let what = format!("the later cards of {name} would take the places of the earlier ones in {}", own.path);
+            return Err(refused(None, what, "delete this card there and in the answers, and run hapair install").into());
+        }
+        let next = setup.edited(&entry.without_card(place)?, None)?;
+        let runner = Runner::begin(&next, &format!("vm change {name}"), options)?;
+        let (session, mut plan) = definition::plan(&runner, name, Origin::Existing)?;
+        let what = format!("card {} ({} on {})", place + 1, macs[place], vm.interfaces()[place].bridge);
+        let summary = if can_plug(&next.answers) {
+            plan.steps.splice(..0, self.detach(&what, &Device::Card(macs[place].clone()))?);
+            format!("{name} no longer has its {what}.")
+        } else {
+            format!("{name} loses its {what} at its next start: hapair vm restart {name}")
+        };
+        runner.execute(&session, Operation { edit: Some(Edit::After(&next)), ..Operation::new(plan, Some(summary)) })
+    }
+
+    fn remove_disk(&self, entry: Entry<'_>, number: u32) -> Result<u8> {
+        let (Self { setup, vm, options }, name) = (self, self.vm.name.as_str());
+        let missing = || WrongUsage(format!("{name} has no disk {number}; `hapair vm show {name}` lists its disks"));
+        let place = vm.numbered_disks().position(|(own, _)| own + 1 == number).ok_or_else(missing)?;
+        if place == 0 {
+            let next = format!("to delete the whole VM: hapair vm remove {name} --delete-disk");
+            return Err(refused(None, format!("{name} boots from disk 1"), &next).into());
+        }
+        if !can_plug(&setup.answers) {
+            let what = "only KVM with `layout: drbd-per-vm` can remove a single disk".to_owned();
+            return Err(refused(None, what, "empty it inside the guest instead").into());
+        }
+        let next = setup.edited(&entry.without_disk(place)?, None)?;
+        let runner = Runner::begin(&next, &format!("vm change {name}"), options)?;
+        let (session, rest) = definition::plan(&runner, name, Origin::Existing)?;
+        let state = query(&session, name)?;
+        let (minor, deletion) = state.delete_disk(number - 1).map_err(|it| refused(None, it.what, &it.next))?;
+        let what = format!("disk {number} ({})", written::size(vm.disks()[place].bytes));
+        // Nothing may name the volume when it goes, and DRBD must not be adjusted before: on one node alone that would break the link.
+        let only = |is_adjust: bool| {
+            rest.only(|action| matches!(action.any(), Some(Action::DrbdConnection(_))) == is_adjust).steps
+        };
+        let detach = self.detach(&what, &Device::Disk(format!("/dev/drbd{minor}")))?;
+        let plan = Plan { steps: [detach, only(false), self.steps(&deletion)?, only(true)].concat(), ..rest.clone() };
+        let question = format!(
+            "All on {what} of {name} is deleted, also in its snapshots; its backups stay. Type the VM's name to continue"
+        );
+        let operation = Operation {
+            consent: Some(Consent { name, whose: "the VM", question, replan: None }),
+            edit: Some(Edit::After(&next)),
+            sequential: true,
+            ..Operation::new(plan, Some(format!("{name} no longer has its {what}. The others keep their numbers.")))
+        };
+        runner.execute(&session, operation)
+    }
+}

@@ -1,0 +1,86 @@
+//! Volumes that come and go while a VM exists: those of a disk that is removed, and those of a clone.
+
+use std::collections::BTreeSet;
+
+use serde_json::json;
+
+use super::{VmState, refuse};
+use crate::node::At;
+use crate::pair::device::bytes;
+use crate::pair::drbd::VOLUMES;
+use crate::pair::lvm::{self, CLONING, GROUP, PROMISED, Volume};
+use crate::pair::refusal::Refusal;
+use crate::plan::operation::{Invocation, run_id};
+use crate::plan::variables::{UEFI_VOLUME, backing, mirror};
+
+impl VmState<'_> {
+    /// The minor number of a volume that the answers no longer have, and its deletion.
+    ///
+    /// # Errors
+    /// The other volumes have no two equal copies.
+    pub fn delete_disk(&self, number: u32) -> Result<(u32, Invocation), Refusal> {
+        let (name, disks) = (self.name, self.synced_disks("the removal of a disk")?);
+        let is_its = |volume: &&str| match volume.split('+').collect::<Vec<_>>()[..] {
+            ["_backup", vm, own, _] => vm == name && own == number.to_string(),
+            [vm, label, _] => vm == name && *volume == lvm::snapshot(name, label, number),
+            _ => *volume == backing(name, number),
+        };
+        let all = disks.lvm.iter().flat_map(|lvm| &lvm.volumes).map(|volume| volume.name.as_str());
+        let volumes: BTreeSet<String> = all.filter(is_its).map(|volume| format!("{GROUP}/{volume}")).collect();
+        let minor = disks.minor + number * VOLUMES;
+        Ok((
+            minor,
+            Invocation::new("vm-disk-remove", json!({"number": number + 1, "minor": minor, "volumes": volumes})),
+        ))
+    }
+
+    /// The size in MiB of each disk of a clone, and the thin snapshots that become its volumes.
+    ///
+    /// # Errors
+    /// Copies that differ, no such snapshot, volumes of that name, or too little room.
+    pub fn copy_disks(&self, new: &str, label: Option<&str>) -> Result<(Vec<u64>, Invocation), Refusal> {
+        let (name, disks) = (self.name, self.synced_disks("a clone")?);
+        let at = label.map_or(Ok(Self::writer(disks)), |label| self.holder(label))?;
+        let (mut sizes, mut pairs, mut total) = (Vec::new(), Vec::new(), 0);
+        for &number in &disks.volumes {
+            let source = label.map_or_else(|| backing(name, number), |label| lvm::snapshot(name, label, number));
+            let Some(volume) = disks.lvm[at].volume(&source) else {
+                return refuse(format!("{name} has got a disk since that snapshot"), "choose a later one, or none");
+            };
+            // The inverse of `volume_mib`.
+            let mib = volume.bytes >> 20;
+            sizes.extend((number < UEFI_VOLUME).then(|| mib.saturating_sub(1 + mib.div_ceil(32 << 10))));
+            total += volume.bytes;
+            pairs.extend([source, backing(new, number)]);
+        }
+        for at in At::BOTH {
+            let (node, lvm) = (self.nodes[at], &disks.lvm[at]);
+            let has_its_name = |it: &&Volume| it.name.split('+').next() == Some(&mirror(new));
+            let is_unused = |it: &Volume| it.is_new() || it.has_tag(CLONING);
+            if let Some(old) = lvm.volumes.iter().filter(has_its_name).find(|it| !is_unused(it)) {
+                let next = format!("choose another name, or delete it on both nodes: lvremove {GROUP}/{}", old.name);
+                return refuse(format!("{node} has the disk of an earlier VM {new}"), next);
+            }
+            let (all, pool) = (lvm.promised() + total, lvm.pool().map_or(0, |pool| pool.bytes));
+            if !lvm::fits(all, pool) {
+                let (all, pool) = (bytes(all), bytes(pool));
+                return refuse(
+                    format!(
+                        "with the clone, the disks would take {all} of the {pool} in the pool on {node}, and they may take at most {PROMISED} %"
+                    ),
+                    "add a disk to the pool with `hapair pool grow DEVICE`",
+                );
+            }
+        }
+        let variables = json!({
+            "vm": name,
+            "new": new,
+            "label": label.unwrap_or_default(),
+            "node": self.nodes[at],
+            "peer": self.nodes[at.peer()],
+            "run": run_id(),
+            "volumes": pairs,
+        });
+        Ok((sizes, Invocation::new("vm-clone", variables)))
+    }
+}

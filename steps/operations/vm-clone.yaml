@@ -1,0 +1,19 @@
+usage: hapair vm clone VM NEW [--snapshot LABEL] [--bridge BRIDGE]
+title: "Copy the disks of {{ vm }} for {{ new }}"
+why: |
+  Takes thin snapshots on both nodes, for which a running guest stands still for a moment. They become
+  the disks of the clone, which is then added like any VM. A snapshot of a VM is on one node only, so
+  for a clone of that, DRBD copies the disks to the other one.
+refused:
+  - the pair has no KVM with a mirror for each VM, a node is down, or the two copies are not equal
+  - the name is in use, or a removed VM of that name has left its disk
+  - the disks of all VMs would take more than 80 % of the pool
+example: { new: copy, label: "", run: "1", volumes: [] }
+actions:
+  - on: "{{ node }}"
+    script:
+      title: "{% if label %}snapshot {{ vm }}+{{ label }}{% else %}pause {{ vm }} if it runs, and snapshot its disks on both nodes{% endif %}"
+      files: [device.sh, clone.sh]
+      args: ["{{ vm }}", "{{ new }}", "{{ run }}", "{{ peer }}", "{{ label }}"]
+      more_args: volumes
+      timeout: 900
