@@ -10,6 +10,10 @@ on_both() {
 	wait $! && [ $there = 0 ]
 }
 
+clear_unused() {
+	on_both "lvremove -q -y -S 'vg_name=hapair && lv_name=~\"^vm-${new}([+]|\$)\" && lv_tags={hapair-new || hapair-cloning}'"
+}
+
 # Nothing is written meanwhile, and both copies are equal.
 stands_still() {
 	! drbdadm dstate "vm-$vm" | grep -qvx UpToDate/UpToDate || return 1
@@ -34,10 +38,9 @@ apply() {
 		take="${take}lvcreate -q -s -kn $tags --addtag hapair-cloning -n $2 hapair/$1; " volumes="$volumes hapair/$2"
 		shift 2
 	done
-	clear="lvremove -q -y -S 'vg_name=hapair && lv_name=~\"^vm-${new}([+]|\$)\" && lv_tags={hapair-new || hapair-cloning}'"
 	finish="lvchange -q --deltag hapair-cloning $volumes"
-	on_both "$clear" || exit 1
-	trap 'go_on; on_both "$clear"' EXIT
+	clear_unused || exit 1
+	trap 'go_on; clear_unused' EXIT
 	trap 'exit 1' HUP INT TERM
 	if [ -n "$label" ]; then
 		sh -ec "$take$finish" || exit 1
