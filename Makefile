@@ -149,7 +149,7 @@ part-own-configuration:
 part-office:
 	$(SCENARIO) NAME='failed-move drained-split several-vms daily-work'
 part-devices:
-	$(SCENARIO) NAME=devices
+	$(SCENARIO) NAME='devices usage'
 part-backups:
 	$(SCENARIO) NAME='backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed'
 part-backup-rounds:

@@ -232,6 +232,20 @@ pub enum Command {
         #[arg(long, value_enum, default_value = "text")]
         format: Format,
     },
+    /// Write the state and the events to a file, for someone who helps
+    ///
+    /// It has no password and no key.
+    Report {
+        /// The answers file
+        #[command(flatten)]
+        answers: AnswersArg,
+        /// The file to create [default: one with the pair's name and the time]
+        #[arg(long, value_name = "FILE")]
+        out: Option<PathBuf>,
+        /// How far the events go back
+        #[arg(long, value_name = "COUNT", default_value_t = 30, value_parser = clap::value_parser!(u16).range(1..=3650))]
+        days: u16,
+    },
     /// Watch and manage the pair in a browser
     ///
     /// Listens on 127.0.0.1 until Ctrl-C, and prints an address with a token. Whoever has that address is root on both nodes.
@@ -418,6 +432,9 @@ pub enum Command {
         #[arg(long, value_name = "VM")]
         wait: Option<String>,
     },
+    /// On a node: note what it and its guests use
+    #[command(hide = true)]
+    Sample,
     /// Print the completion script for a shell
     #[command(hide = true)]
     Completions {

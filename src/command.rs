@@ -23,6 +23,8 @@ mod prove;
 pub mod recover;
 pub mod render;
 pub mod replace;
+pub mod report;
+pub mod sample;
 pub mod script;
 pub mod status;
 pub mod step;

@@ -9,6 +9,7 @@ use hapair::cli::alerts::AlertsCommand;
 use hapair::cli::backup::BackupCommand;
 use hapair::cli::config::ConfigCommand;
 use hapair::cli::node::NodeRequest;
+use hapair::cli::recover::Case;
 use hapair::cli::witness::WitnessCommand;
 use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
 use hapair::command::ask::{self, Then};
@@ -135,8 +136,12 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = load_live(&needed(answers.answers, &places, "events")?, places, Vec::new(), &[])?;
             command::events::run(&setup, vm.as_deref(), days, format).map(|()| exit::DONE)
         }
+        Command::Report { answers, out, days } => {
+            let setup = load_live(&needed(answers.answers, &places, "report")?, places, Vec::new(), &[])?;
+            command::report::run(&setup, out, days).map(|()| exit::DONE)
+        }
         Command::Web { answers, options } => {
-            hapair::web::run(&needed(answers.answers, &places, "web")?, places, options)
+            hapair::web::run(&needed(answers.answers, &places, "web")?, places, options, &cli::command())
         }
         Command::Config { args, order } => config(&args, places, order),
         Command::Vm { args, ignore, order } => vm(&args, places, ignore, order),
@@ -199,7 +204,12 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Recover { args, case } => {
             let source = needed(args.answers.clone(), &places, "recover")?;
             let setup = load_live(&source, places, Vec::new(), &[])?;
-            let (request, confirm) = case.request();
+            let (request, confirm) = match case {
+                Case::Retry { resource } => {
+                    return operate(&source, &args, None, |how| command::recover::retry::run(&setup, &resource, how));
+                }
+                Case::Grave(case) => case.request(),
+            };
             operate(&source, &args, confirm, |how| command::recover::run(&setup, &request, how))
         }
         Command::Drill { args, only, report, confirm } => {
@@ -219,6 +229,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Rehearse(args) => lab::run(&args, places, &args),
         Command::Schema => print(&format!("{:#}\n", hapair::answers::schema::schema())),
         Command::Build => print(&format!("{}\n", hapair::plan::action::own_program::BUILD)),
+        Command::Sample => command::sample::run().map(|()| exit::DONE),
         Command::GuestCheck { wait } => command::guest_check::run(wait.as_deref()).map(|()| exit::DONE),
         Command::Completions { shell } => print(&cli::completions::text(shell)),
         Command::Man { dir } => {

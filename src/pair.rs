@@ -11,6 +11,7 @@ pub mod guest_check;
 pub mod health;
 pub mod image;
 pub mod lvm;
+pub mod metrics;
 pub mod network;
 pub mod refusal;
 pub mod unfit;

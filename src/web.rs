@@ -2,8 +2,10 @@
 
 mod app;
 mod assets;
+mod buttons;
 mod console;
 mod forms;
+mod graphs;
 mod guard;
 mod history;
 mod operations;
@@ -47,8 +49,8 @@ pub struct Options {
 ///
 /// # Errors
 /// Invalid answers (3), a port that is in use (2).
-pub fn run(source: &Source, places: GlobalOptions, options: Options) -> Result<u8> {
-    let app = Arc::new(App::new(source, places, options.read_only)?);
+pub fn run(source: &Source, places: GlobalOptions, options: Options, cli: &clap::Command) -> Result<u8> {
+    let app = Arc::new(App::new(source, places, options.read_only, cli)?);
     let listener = listen(options.port)?;
     let port = listener.local_addr()?.port();
     listener.set_nonblocking(true)?;

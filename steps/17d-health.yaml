@@ -4,7 +4,7 @@ section: Monitoring tool
 why: |
   To the cluster, a guest that hangs still runs, and DRBD notices a failing disk only when it has failed. So each node
   asks its disks for their SMART state once an hour, and each of its guests that has a `check` every 20 seconds.
-  `hapair status` and the alerts report what they find.
+  `hapair status` and the alerts report what they find. Once a minute it notes what it and its guests use, for the graphs.
 tutorial: |
   The page checks neither.
 trouble:
@@ -21,6 +21,11 @@ actions:
   - file: { path: /etc/systemd/system/hapair-smart.timer, template: health/smart.timer.tera }
     on_rejoin: messaging
   - service: { name: hapair-smart.timer, enabled: "true", active: "true" }
+  - file: { path: /etc/systemd/system/hapair-sample.service, template: health/sample.service.tera }
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-sample.timer, template: health/sample.timer.tera }
+    on_rejoin: messaging
+  - service: { name: hapair-sample.timer, enabled: "true", active: "true" }
   - own-program: { path: /usr/local/bin/hapair }
     when: &set { checks: set }
   # Written first and removed last: by it, an install knows that there is something to remove.

@@ -7,6 +7,19 @@ use crate::command::recover::Request;
 /// What to recover from.
 #[derive(Debug, Subcommand)]
 pub enum Case {
+    /// Clear the failures of a VM or another resource, so that the cluster tries it again
+    Retry {
+        /// Its name, as `status` has it
+        resource: String,
+    },
+    /// Those that need a decision
+    #[command(flatten)]
+    Grave(Grave),
+}
+
+/// What can cost data.
+#[derive(Debug, Subcommand)]
+pub enum Grave {
     /// Run the VMs on one node while the other is gone
     ///
     /// For a node that has booted and waits for a peer that won't come back soon. Make sure that the peer is switched off. Refuses if
@@ -34,7 +47,7 @@ pub enum Case {
     },
 }
 
-impl Case {
+impl Grave {
     /// What to do, and the confirmation.
     pub fn request(self) -> (Request, Option<String>) {
         match self {

@@ -9,7 +9,7 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Set up", &["ask", "install", "step", "schema"]),
     ("Inspect", &["check", "plan", "render", "steps", "explain"]),
     ("Try out", &["rehearse"]),
-    ("Operate", &["status", "events", "web", "vm", "node", "recover", "drill"]),
+    ("Operate", &["status", "events", "report", "web", "vm", "node", "recover", "drill"]),
     (BY_NAME, &["config", "backup", "update", "pool", "shutdown", "startup", "alerts", "witness"]),
     ("Remove", &["undo"]),
 ];

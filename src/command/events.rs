@@ -22,6 +22,32 @@ const NO_VMS: [&str; 3] = ["watchdog", "stonith-ssh", DRILL_COUNTER];
 /// # Errors
 /// A VM that neither the pair nor the journals know (2), a node without systemd's journal (4), neither node answers (5).
 pub fn run(setup: &Setup, vm: Option<&str>, days: u16, format: Format) -> Result<()> {
+    let (answers, (mut events, away)) = (&setup.answers, query(setup)?);
+    if let Some(name) = vm {
+        if answers.vm(name).is_none() && !events.iter().any(|event| event.vm.as_deref() == vm) {
+            return Err(WrongUsage(format!("there is no VM {name}; hapair vm list shows them")).into());
+        }
+        events.retain(|event| event.vm.is_none() || event.vm.as_deref() == vm);
+    }
+    let since = Timestamp::now() - SignedDuration::from_hours(24 * i64::from(days));
+    events.retain(|event| event.time >= since);
+    if format == Format::Json {
+        return print_json(&format!("{:#}\n", json!({"events": events, "unreachable": away})));
+    }
+    for node in away {
+        say(&format!("warning: {node} can't be reached; what only its journal has is missing"));
+    }
+    if events.is_empty() {
+        say("The nodes' journals have no event in that time; --days looks further back.");
+    }
+    print(&events.iter().map(|event| describe(event).join("  ") + "\n").collect::<String>())
+}
+
+/// All events, oldest first, and the node that can't be reached.
+///
+/// # Errors
+/// As [`run`].
+pub fn query(setup: &Setup) -> Result<(Vec<Event>, Vec<&str>)> {
     let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
     let reads = [journal::reads(), vec![("cluster", Cmd::read(CRM_MON))]].concat();
     let replies = At::both(|at| pair.at(at).read_named(reads.clone()));
@@ -45,28 +71,12 @@ pub fn run(setup: &Setup, vm: Option<&str>, days: u16, format: Format) -> Result
     // A VM that was removed since is still one.
     let is_other = |id: &str| others.contains(&id) || id.starts_with("fence-") || NO_VMS.contains(&id);
     let is_vm = |id: &str| answers.vm(id).is_some() || view.is_some() && !is_other(id);
-    let mut events = timeline::events(answers.names(), replies.each_ref().map(|it| it.as_ref().ok()), is_vm);
-    if let Some(name) = vm {
-        if answers.vm(name).is_none() && !events.iter().any(|event| event.vm.as_deref() == vm) {
-            return Err(WrongUsage(format!("there is no VM {name}; hapair vm list shows them")).into());
-        }
-        events.retain(|event| event.vm.is_none() || event.vm.as_deref() == vm);
-    }
-    let since = Timestamp::now() - SignedDuration::from_hours(24 * i64::from(days));
-    events.retain(|event| event.time >= since);
-    if format == Format::Json {
-        return print_json(&format!("{:#}\n", json!({"events": events, "unreachable": away})));
-    }
-    for node in away {
-        say(&format!("warning: {node} can't be reached; what only its journal has is missing"));
-    }
-    if events.is_empty() {
-        say("The nodes' journals have no event in that time; --days looks further back.");
-    }
-    print(&events.iter().map(line).collect::<String>())
+    let events = timeline::events(answers.names(), replies.each_ref().map(|it| it.as_ref().ok()), is_vm);
+    Ok((events, away))
 }
 
-fn line(event: &Event) -> String {
+/// Its time and its sentence.
+pub fn describe(event: &Event) -> [String; 2] {
     let time = event.time.to_zoned(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S %Z");
     let outage = event.outage.map(|Outage { cause, seconds }| {
         let length = words::seconds(seconds);
@@ -79,5 +89,5 @@ fn line(event: &Event) -> String {
             Cause::NodeDown => format!(", at most {length} after its node went down"),
         }
     });
-    format!("{time}  {}{}\n", event.text, outage.unwrap_or_default())
+    [time.to_string(), format!("{}{}", event.text, outage.unwrap_or_default())]
 }

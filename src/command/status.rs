@@ -2,6 +2,7 @@
 
 pub mod checkpoints;
 mod drift;
+pub mod figures;
 mod json;
 pub mod monitor;
 pub mod overview;

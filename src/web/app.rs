@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use tera::{Context, Tera};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::forms::Form;
 use super::poller::Poller;
 use super::runs::Runs;
 use crate::random;
@@ -28,6 +29,7 @@ pub(super) struct App {
     pub(super) read_only: bool,
     pub(super) poller: Arc<Poller>,
     pub(super) runs: Runs,
+    pub(super) forms: Vec<Form>,
     /// The options with which a command finds this pair.
     pub(super) pair_options: Vec<String>,
     slots: Arc<Semaphore>,
@@ -59,7 +61,7 @@ impl IntoResponse for Refusal {
 }
 
 impl App {
-    pub(super) fn new(source: &Source, places: GlobalOptions, read_only: bool) -> Result<Self> {
+    pub(super) fn new(source: &Source, places: GlobalOptions, read_only: bool, cli: &clap::Command) -> Result<Self> {
         let mut tera = Tera::new();
         tera.autoescape_on(vec![".html"]);
         let pages = PAGES.files().filter_map(|file| Some((file.path().to_str()?, file.contents_utf8()?)));
@@ -70,6 +72,7 @@ impl App {
             pair_options: places.options(source),
             poller: Arc::new(Poller::new(source, places)?),
             runs: Runs::default(),
+            forms: Form::all(cli),
             slots: Arc::new(Semaphore::new(SLOTS)),
             tera,
         })

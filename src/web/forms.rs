@@ -1,174 +1,105 @@
-//! The operations that have a button, and the command line that a filled-in form stands for.
+//! The form of a button, and the command line that it stands for once it is filled in.
 
 use std::collections::BTreeMap;
 
+use clap::{Arg, Command};
 use serde::Serialize;
 
+use super::buttons::{BUTTONS, Button};
+
 pub(super) type Values = BTreeMap<String, String>;
+
+/// The server sets these, or asks for them in the preview. A check is only waived on the command line.
+const NO_FIELDS: [&str; 5] = ["answers", "format", "dry-run", "confirm", "ignore"];
 
 #[derive(Debug, Serialize)]
 pub(super) struct Form {
     pub(super) id: &'static str,
-    /// The label of the button that runs it.
     verb: &'static str,
     #[serde(skip)]
-    command: &'static [&'static str],
-    /// The arguments that come from the button, in order. The first is the VM or the node.
+    command: Vec<&'static str>,
     #[serde(skip)]
     given: &'static [&'static str],
     /// What the user fills in.
-    pub(super) fields: &'static [Field],
+    pub(super) fields: Vec<Field>,
 }
 
 #[derive(Debug, Serialize)]
 pub(super) struct Field {
-    name: &'static str,
-    label: &'static str,
-    example: &'static str,
+    name: String,
+    label: String,
+    help: String,
+    choices: Vec<String>,
     kind: Kind,
+    required: bool,
+    is_usual: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 enum Kind {
-    /// Required, and passed by position.
+    /// Passed by position.
     Argument,
     /// `--name VALUE`, unless it is empty.
     Option,
+    /// `--name=VALUE`, the same.
+    Joined,
     /// `--name`.
     Flag,
 }
 
-const fn argument(name: &'static str, label: &'static str, example: &'static str) -> Field {
-    Field { name, label, example, kind: Kind::Argument }
+impl Field {
+    fn of(arg: &Arg, usual: &str) -> Self {
+        let name = arg.get_long().unwrap_or(arg.get_id().as_str()).to_owned();
+        let kind = match arg {
+            _ if arg.is_positional() => Kind::Argument,
+            _ if !arg.get_action().takes_values() => Kind::Flag,
+            _ if arg.is_require_equals_set() => Kind::Joined,
+            _ => Kind::Option,
+        };
+        let word = |word: &str| match word {
+            "cd" | "iso" | "mac" | "nic" | "os" | "tpm" | "dns" | "ssh" | "bmc" | "vm" | "sha256" => {
+                word.to_uppercase()
+            }
+            "vcpus" => "processors".to_owned(),
+            _ => word.to_owned(),
+        };
+        let mut label = name.split(['-', '_']).map(word).collect::<Vec<_>>().join(" ");
+        label[..1].make_ascii_uppercase();
+        Self {
+            label,
+            help: arg.get_help().map(ToString::to_string).unwrap_or_default().replace('`', ""),
+            choices: arg.get_possible_values().iter().map(|value| value.get_name().to_owned()).collect(),
+            kind,
+            required: arg.is_required_set(),
+            is_usual: usual.is_empty() || usual.split(' ').any(|word| word == name),
+            name,
+        }
+    }
 }
-
-const fn option(name: &'static str, label: &'static str, example: &'static str) -> Field {
-    Field { name, label, example, kind: Kind::Option }
-}
-
-const fn flag(name: &'static str, label: &'static str) -> Field {
-    Field { name, label, example: "", kind: Kind::Flag }
-}
-
-const MEMORY: Field = option("memory", "Memory", "2G");
-const VCPUS: Field = option("vcpus", "Virtual CPUs", "2");
-const BRIDGE: Field = option("bridge", "Bridge", "br0");
-const PREFER: Field = option("prefer", "Preferred node", "");
-
-const ADD: &[Field] = &[
-    argument("name", "Name", "web"),
-    option("from", "Cloud image, disk or definition", "a file, NODE:/path or a URL"),
-    option("sha256", "SHA-256 of the download", ""),
-    option("disk-format", "Format of that disk", "raw or auto"),
-    flag("other-files", "Also read the files that an image on a node names"),
-    option("iso", "Or the CD of an installer", "a file or NODE:/path"),
-    option("os", "System", "linux or windows"),
-    MEMORY,
-    VCPUS,
-    option("disk", "Disk", "20G"),
-    BRIDGE,
-    PREFER,
-    option("ssh-key", "File with a public SSH key", "/root/.ssh/id_ed25519.pub"),
-    option("address", "Address", "192.0.2.10/24"),
-    option("gateway", "Gateway", "192.0.2.1"),
-];
-
-const CHANGE: &[Field] = &[
-    MEMORY,
-    VCPUS,
-    BRIDGE,
-    PREFER,
-    option("shutdown-timeout", "Seconds to shut down", "120"),
-    option("disk-bus", "Disk bus", "virtio or sata"),
-    option("nic-model", "Model of its network cards", "virtio, e1000 or e1000e"),
-    option("cd", "Put a CD in", "a file or NODE:/path"),
-    flag("eject", "Take its CDs out"),
-];
-
-const NIC: &[Field] = &[argument("bridge", "Bridge", "br0"), option("mac", "MAC address, if it matters", "")];
-const CLONE: &[Field] =
-    &[argument("new", "Name of the clone", "web-copy"), option("snapshot", "Snapshot to clone, if any", ""), BRIDGE];
-
-const GROW: &[Field] = &[argument("size", "New size", "40G"), option("disk", "Which disk", "1")];
-
-const DEVICE: Field = option("device", "Partition for the mirror, if its name differs", "/dev/sda3");
-const ERASE: Field = option("erase", "Serial number of its disk, to destroy what it holds", "");
-const MACHINE: &[Field] = &[
-    option("host-key", "Fingerprint of the new host key", "SHA256:…"),
-    DEVICE,
-    ERASE,
-    option("bmc-address", "Address of its BMC, if it differs", "192.0.2.12"),
-    option("bmc-user", "User of its BMC, if it differs", ""),
-    option("bmc-password", "File with the password of its BMC, if it differs", "file:/root/bmc"),
-];
-const POOL: &[Field] = &[argument("device", "Empty disk or partition, on both nodes", "/dev/sdb")];
-const WITNESS: &[Field] = &[
-    argument("login", "Login to a third Debian machine", "root@192.0.2.9"),
-    option("host-key", "Fingerprint of its host key", "SHA256:…"),
-    option("address", "Where the nodes reach it, if that differs", "192.0.2.9"),
-];
-const ID: Field = option("id", "Id of the backup, if not the latest", "0ff78386");
-const AS: Field = option("as", "Name of a new VM", "web-copy");
-const RELEASE: Field = option("release", "Next release, for an upgrade to it", "debian-13");
-
-const fn form(id: &'static str, verb: &'static str, command: &'static [&'static str]) -> Form {
-    Form { id, verb, command, given: &["name"], fields: &[] }
-}
-
-const FORMS: &[Form] = &[
-    form("vm-start", "Start", &["vm", "start"]),
-    form("vm-stop", "Shut down", &["vm", "stop"]),
-    form("vm-power-off", "Cut power", &["vm", "stop", "--force"]),
-    form("vm-restart", "Restart", &["vm", "restart"]),
-    Form { given: &["name", "node"], ..form("vm-move", "Move", &["vm", "move"]) },
-    Form {
-        fields: &[argument("label", "Name of the snapshot", "")],
-        ..form("vm-snapshot", "Take snapshot", &["vm", "snapshot"])
-    },
-    Form {
-        given: &["name", "label"],
-        ..form("vm-snapshot-remove", "Remove snapshot", &["vm", "snapshot", "--remove"])
-    },
-    Form { given: &["name", "label"], ..form("vm-rollback", "Roll back", &["vm", "rollback"]) },
-    Form { fields: GROW, ..form("vm-grow", "Grow disk", &["vm", "grow"]) },
-    Form { fields: &[argument("size", "Size", "20G")], ..form("vm-disk-add", "Add disk", &["vm", "disk", "add"]) },
-    Form { given: &["name", "number"], ..form("vm-disk-remove", "Delete disk", &["vm", "disk", "remove"]) },
-    Form { fields: NIC, ..form("vm-nic-add", "Add network card", &["vm", "nic", "add"]) },
-    Form { given: &["name", "card"], ..form("vm-nic-remove", "Remove network card", &["vm", "nic", "remove"]) },
-    Form { fields: CLONE, ..form("vm-clone", "Clone", &["vm", "clone"]) },
-    Form { fields: CHANGE, ..form("vm-change", "Change", &["vm", "change"]) },
-    Form { given: &[], fields: ADD, ..form("vm-add", "Add VM", &["vm", "add"]) },
-    Form {
-        fields: &[flag("delete-disk", "Also delete its disk, on both nodes")],
-        ..form("vm-remove", "Remove", &["vm", "remove"])
-    },
-    form("node-drain", "Drain", &["node", "drain"]),
-    form("node-resume", "Resume", &["node", "resume"]),
-    form("node-reboot", "Reboot", &["node", "reboot"]),
-    Form { fields: MACHINE, ..form("node-replace", "Replace machine", &["node", "replace"]) },
-    Form { fields: &[DEVICE, ERASE], ..form("node-replace-disk", "Replace disk", &["node", "replace-disk"]) },
-    Form { given: &[], fields: &[RELEASE], ..form("update", "Update", &["update"]) },
-    Form { given: &[], ..form("backup-run", "Back up all VMs", &["backup", "run"]) },
-    form("backup-vm", "Back up", &["backup", "run"]),
-    Form { fields: &[ID], ..form("backup-verify", "Verify a backup", &["backup", "verify"]) },
-    Form { fields: &[ID, AS, BRIDGE], ..form("backup-restore", "Restore", &["backup", "restore"]) },
-    Form {
-        given: &[],
-        fields: &[argument("name", "Name of the VM in the backup", "web"), ID, AS, BRIDGE],
-        ..form("backup-restore-any", "Restore", &["backup", "restore"])
-    },
-    Form { given: &[], ..form("alerts-test", "Test the alerts", &["alerts", "test"]) },
-    Form { given: &[], fields: POOL, ..form("pool-grow", "Grow pool", &["pool", "grow"]) },
-    Form { given: &[], fields: WITNESS, ..form("witness-add", "Add witness", &["witness", "add"]) },
-    Form { given: &[], ..form("witness-remove", "Remove witness", &["witness", "remove"]) },
-    Form { given: &[], ..form("shutdown", "Shut the pair down", &["shutdown"]) },
-    Form { given: &[], ..form("startup", "Start the pair", &["startup"]) },
-];
 
 impl Form {
-    pub(super) fn named(id: &str) -> Option<&'static Self> {
-        FORMS.iter().find(|form| form.id == id)
+    /// Those of all buttons.
+    pub(super) fn all(cli: &Command) -> Vec<Self> {
+        BUTTONS.iter().filter_map(|button| Self::of(button, cli)).collect()
+    }
+
+    fn of(button: &Button, cli: &Command) -> Option<Self> {
+        let words: Vec<&str> = button.command.split(' ').collect();
+        let mut path = words.iter().filter(|word| !word.starts_with('-'));
+        let command = path.try_fold(cli, |command, word| command.find_subcommand(word))?;
+        let options = command.get_arguments().filter(|arg| !arg.is_positional() && !arg.is_hide_set());
+        let mut fields: Vec<Field> = command
+            .get_positionals()
+            .skip(button.given.len())
+            .chain(options)
+            .map(|arg| Field::of(arg, button.usual))
+            .collect();
+        let fixed = words.iter().filter_map(|word| word.strip_prefix("--"));
+        let left_out: Vec<&str> = button.left_out.split(' ').chain(NO_FIELDS).chain(fixed).collect();
+        fields.retain(|field| !left_out.contains(&field.name.as_str()));
+        fields.sort_by_key(|field| button.usual.split(' ').position(|name| name == field.name));
+        Some(Self { id: button.id, verb: button.verb, command: words, given: button.given, fields })
     }
 
     /// `Move: web`
@@ -181,30 +112,53 @@ impl Form {
         values.iter().filter(|(name, _)| self.given.contains(&name.as_str())).collect()
     }
 
+    /// The name and kind of each value, and whether it is required.
+    fn parts(&self) -> impl Iterator<Item = (&str, Kind, bool)> {
+        let given = self.given.iter().map(|name| (*name, Kind::Argument, true));
+        given.chain(self.fields.iter().map(|field| (field.name.as_str(), field.kind, field.required)))
+    }
+
     /// The words after `hapair`. Whether the values make sense is for that command to say.
     pub(super) fn arguments(&self, values: &Values) -> Result<Vec<String>, String> {
-        let given = self.given.iter().map(|name| (*name, Kind::Argument));
-        let fields = self.fields.iter().map(|field| (field.name, field.kind));
-        let all: Vec<_> = given.chain(fields).chain([("confirm", Kind::Option)]).collect();
-        if let Some(name) = values.keys().find(|name| !all.iter().any(|(known, _)| known == name)) {
+        let all: Vec<_> = self.parts().chain([("confirm", Kind::Option, false)]).collect();
+        if let Some(name) = values.keys().find(|name| !all.iter().any(|(known, ..)| known == name)) {
             return Err(format!("{} has no field {name:?}", self.id));
         }
         let mut words: Vec<String> = self.command.iter().map(|word| (*word).to_owned()).collect();
-        for (name, kind) in all {
+        for (name, kind, is_required) in all {
             let value = values.get(name).map_or("", |value| value.trim());
             // It would be taken for an option.
             if value.starts_with('-') || value.contains(char::is_control) {
                 return Err(format!("{name}: a value can't begin with a hyphen, or contain control characters"));
             }
             match kind {
-                Kind::Argument if value.is_empty() => return Err(format!("{name} is missing")),
-                Kind::Argument => words.push(value.to_owned()),
+                _ if value.is_empty() && is_required => return Err(format!("{name} is missing")),
                 _ if value.is_empty() => {}
+                Kind::Argument => words.push(value.to_owned()),
                 Kind::Option => words.extend([format!("--{name}"), value.to_owned()]),
+                Kind::Joined => words.push(format!("--{name}={value}")),
                 Kind::Flag => words.push(format!("--{name}")),
             }
         }
         Ok(words)
+    }
+
+    /// The other way: the values with which this form is that command line, without the options that find the pair.
+    pub(super) fn values(&self, line: &str) -> Option<Values> {
+        let mut words = line.strip_prefix("hapair ")?.strip_prefix(&self.command.join(" "))?.split(' ');
+        words.next().filter(|rest| rest.is_empty())?;
+        let (mut values, mut arguments) = (Values::new(), self.parts().filter(|(_, kind, _)| *kind == Kind::Argument));
+        while let Some(word) = words.next() {
+            let (name, value) = match word.strip_prefix("--") {
+                None => (arguments.next()?.0, word),
+                Some(option) => match self.parts().find(|(name, ..)| *name == option)? {
+                    (name, Kind::Flag, _) => (name, "on"),
+                    (name, ..) => (name, words.next()?),
+                },
+            };
+            values.insert(name.to_owned(), value.to_owned());
+        }
+        self.given.iter().all(|name| values.contains_key(*name)).then_some(values)
     }
 }
 
@@ -214,22 +168,21 @@ mod tests {
 
     fn arguments(id: &str, values: &[(&str, &str)]) -> Result<String, String> {
         let values = values.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        Form::named(id).expect("a form").arguments(&values).map(|words| words.join(" "))
+        let form = Form::all(&crate::cli::command()).into_iter().find(|form| form.id == id).expect(id);
+        form.arguments(&values).map(|words| words.join(" "))
     }
 
     #[test]
-    fn every_form_is_a_valid_command() {
-        for form in FORMS {
-            let names = form.given.iter().copied().chain(form.fields.iter().map(|field| field.name));
-            let value = |name| match name {
-                "os" => "linux",
-                "disk-bus" | "nic-model" => "virtio",
-                "size" => "1G",
-                _ => "1",
-            };
-            let values: Vec<_> = names.map(|name| (name, value(name))).collect();
+    fn every_button_is_a_valid_command() {
+        let forms = Form::all(&crate::cli::command());
+        assert_eq!(forms.len(), BUTTONS.len());
+        for (form, button) in forms.iter().zip(BUTTONS) {
+            let required = form.parts().filter(|(name, _, is_required)| *is_required || *name == "vm");
+            let values: Vec<_> = required.map(|(name, ..)| (name, if name == "size" { "1G" } else { "1" })).collect();
             let line = format!("hapair {}", arguments(form.id, &values).expect("complete"));
             crate::cli::command().try_get_matches_from(line.split(' ')).expect(&line);
+            let shown = form.fields.iter().filter(|field| field.is_usual).map(|field| field.name.as_str());
+            assert!(button.usual.is_empty() || shown.eq(button.usual.split(' ')), "{}", form.id);
         }
     }
 
@@ -239,9 +192,31 @@ mod tests {
             arguments("vm-grow", &[("name", "web"), ("size", " 4G"), ("disk", "")]).as_deref(),
             Ok("vm grow web 4G")
         );
+        assert_eq!(
+            arguments("vm-change", &[("name", "web"), ("tpm", "false")]).as_deref(),
+            Ok("vm change web --tpm=false")
+        );
         for bad in [("name", "--steps-dir=/tmp"), ("name", " -h"), ("name", "a\nb"), ("name", "")] {
             assert!(arguments("vm-stop", &[bad]).is_err(), "{bad:?}");
         }
-        assert!(arguments("vm-stop", &[("name", "web"), ("ignore", "pool-reserve")]).is_err());
+        assert!(arguments("update", &[("ignore", "resync")]).is_err());
+    }
+
+    #[test]
+    fn a_remedy_gets_a_button_only_if_that_runs_the_same_command() {
+        let forms = Form::all(&crate::cli::command());
+        let again = |line: &str| {
+            let (form, values) = forms.iter().find_map(|form| Some((form, form.values(line)?)))?;
+            Some(format!("hapair {}", form.arguments(&values).ok()?.join(" ")))
+        };
+        for line in
+            ["install", "node replace-disk node2", "backup restore web --id 0f --copy --as db", "recover retry web"]
+        {
+            assert_eq!(again(&format!("hapair {line}")), Some(format!("hapair {line}")));
+        }
+        for line in ["hapair vm console web", "hapair backup run a b", "hapair vm start", "hapair installer", "reboot"]
+        {
+            assert_eq!(again(line), None);
+        }
     }
 }

@@ -10,8 +10,8 @@ use super::app::{App, Refusal, Reply};
 use super::forms::{Form, Values};
 use crate::node::{child, quote};
 
-fn find(id: &str) -> Reply<&'static Form> {
-    Form::named(id).ok_or_else(|| Refusal::not_found("There is no such operation."))
+fn find<'a>(app: &'a App, id: &str) -> Reply<&'a Form> {
+    app.forms.iter().find(|form| form.id == id).ok_or_else(|| Refusal::not_found("There is no such operation."))
 }
 
 /// The words after `hapair`, and the whole line as it would be typed.
@@ -25,19 +25,20 @@ fn command(app: &App, form: &Form, values: &Values) -> Reply<(Vec<String>, Strin
 
 /// Goes straight to the preview if there is nothing to fill in.
 pub(super) async fn form(State(app): State<Arc<App>>, Path(id): Path<String>, Posted(values): Posted<Values>) -> Reply {
-    let form = find(&id)?;
+    let form = find(&app, &id)?;
     if form.fields.is_empty() {
-        return preview(State(app), Path(id), Posted(values)).await;
+        return preview(State(Arc::clone(&app)), Path(id), Posted(values)).await;
     }
     let field = |field| {
         let mut field = json!(field);
         field["value"] = json!(field["name"].as_str().and_then(|name| values.get(name)).cloned().unwrap_or_default());
         field
     };
-    let fields: Vec<Value> = form.fields.iter().map(field).collect();
+    let (fields, more): (Vec<Value>, Vec<Value>) =
+        form.fields.iter().map(field).partition(|field| field["is_usual"] == true);
     app.render(
         "form.html",
-        json!({"form": form, "title": form.title(&values), "hidden": form.given(&values), "fields": fields}),
+        json!({"form": form, "title": form.title(&values), "hidden": form.given(&values), "fields": fields, "more": more}),
     )
 }
 
@@ -46,7 +47,7 @@ pub(super) async fn preview(
     Path(id): Path<String>,
     Posted(values): Posted<Values>,
 ) -> Reply {
-    let (form, slot) = (find(&id)?, app.slot()?);
+    let (form, slot) = (find(&app, &id)?, app.slot()?);
     let (mut words, line) = command(&app, form, &values)?;
     words.push("--dry-run".to_owned());
     let output = tokio::task::spawn_blocking(move || (child::output(&words), slot).0).await??;
@@ -71,7 +72,7 @@ pub(super) async fn run(
     Path(id): Path<String>,
     Posted(values): Posted<Values>,
 ) -> Reply<(StatusCode, String)> {
-    let (form, slot) = (find(&id)?, app.slot()?);
+    let (form, slot) = (find(&app, &id)?, app.slot()?);
     let (words, line) = command(&app, form, &values)?;
     let poller = Arc::clone(&app.poller);
     let id = app.runs.start(form.title(&values), line, &words, move || {

@@ -1,12 +1,15 @@
 //! Asks the nodes in the background. All tabs get the last result, so no request waits for a node.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use serde_json::{Value, json};
 
+use super::graphs::{self, Subject};
 use crate::answers::load::Secrets;
+use crate::command::events;
 use crate::command::status::monitor::Monitor;
 use crate::command::status::overview::Overview;
 use crate::command::vm::list;
@@ -18,14 +21,36 @@ use crate::run::setup::{GlobalOptions, Purpose, Setup};
 const INTERVAL: Duration = Duration::from_secs(2);
 /// After a look, slow nodes rest three times as long as it took, up to this.
 const LONGEST_REST: Duration = Duration::from_secs(15);
-/// Between two reads of the snapshots and addresses, which are only made while the page of a VM is open.
-const LIST_INTERVAL: Duration = Duration::from_secs(60);
+/// Between two reads of a [`Detail`].
+const DETAIL_INTERVAL: Duration = Duration::from_secs(60);
+/// More than the pages that anybody has open.
+const MOST_DETAILS: usize = 200;
+/// On the history's page.
+const MOST_EVENTS: usize = 300;
 const TICK: Duration = Duration::from_millis(200);
 
 pub(super) struct Poller {
     source: Source,
     places: GlobalOptions,
     latest: Mutex<Latest>,
+    details: Mutex<BTreeMap<Detail, Kept>>,
+}
+
+/// What is only read while a page shows it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Detail {
+    /// As `vm list` has it.
+    Listing,
+    Graphs(Subject),
+    /// As `events` has them, the latest first.
+    Events,
+}
+
+#[derive(Default)]
+struct Kept {
+    value: Arc<Value>,
+    is_wanted: bool,
+    read: Option<Instant>,
 }
 
 #[derive(Clone)]
@@ -35,11 +60,7 @@ pub(super) struct Latest {
     pub(super) answers_error: Option<String>,
     /// An [`Overview`], and when it was made; `None` before the first.
     pub(super) overview: Option<(Arc<Value>, Instant)>,
-    /// As `vm list` has it; null if it is unknown.
-    pub(super) listing: Arc<Value>,
     is_outdated: bool,
-    listing_is_wanted: bool,
-    listed: Option<Instant>,
 }
 
 impl Poller {
@@ -48,16 +69,13 @@ impl Poller {
             setup: load(source, &places, Purpose::Offline)?,
             answers_error: None,
             overview: None,
-            listing: Arc::default(),
             is_outdated: false,
-            listing_is_wanted: false,
-            listed: None,
         };
-        Ok(Self { source: source.clone(), places, latest: Mutex::new(latest) })
+        Ok(Self { source: source.clone(), places, latest: Mutex::new(latest), details: Mutex::default() })
     }
 
     pub(super) fn start(poller: &Arc<Self>) {
-        for poll in [Self::poll_health, Self::poll_listing] {
+        for poll in [Self::poll_health, Self::poll_details] {
             let poller = Arc::clone(poller);
             std::thread::spawn(move || poll(&poller));
         }
@@ -67,14 +85,25 @@ impl Poller {
         self.lock().clone()
     }
 
-    pub(super) fn want_listing(&self) {
-        self.lock().listing_is_wanted = true;
+    /// The last result, or null; and has it read if that is old.
+    pub(super) fn detail(&self, detail: Detail) -> Arc<Value> {
+        let mut all = self.details();
+        if all.len() > MOST_DETAILS {
+            all.clear();
+        }
+        let kept = all.entry(detail).or_default();
+        kept.is_wanted = true;
+        Arc::clone(&kept.value)
     }
 
     /// After a run: has the nodes asked again at once.
     pub(super) fn refresh(&self) {
-        let mut latest = self.lock();
-        (latest.is_outdated, latest.listed) = (true, None);
+        self.lock().is_outdated = true;
+        self.details().values_mut().for_each(|kept| kept.read = None);
+    }
+
+    fn details(&self) -> MutexGuard<'_, BTreeMap<Detail, Kept>> {
+        self.details.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn lock(&self) -> MutexGuard<'_, Latest> {
@@ -128,23 +157,38 @@ impl Poller {
         (latest.setup, latest.overview) = (Arc::clone(setup), Some((overview, looked)));
     }
 
-    fn poll_listing(&self) {
+    fn poll_details(&self) {
         loop {
             std::thread::sleep(TICK);
-            let mut latest = self.lock();
-            if !std::mem::take(&mut latest.listing_is_wanted)
-                || latest.listed.is_some_and(|at| at.elapsed() < LIST_INTERVAL)
-            {
-                continue;
+            let is_due = |(detail, kept): (&Detail, &mut Kept)| {
+                let is_due =
+                    std::mem::take(&mut kept.is_wanted) && kept.read.is_none_or(|at| at.elapsed() >= DETAIL_INTERVAL);
+                is_due.then(|| {
+                    kept.read = Some(Instant::now());
+                    detail.clone()
+                })
+            };
+            let due: Vec<Detail> = self.details().iter_mut().filter_map(is_due).collect();
+            for detail in due {
+                let value = Arc::new(
+                    detail.read(&self.latest().setup).unwrap_or_else(|why| json!({"error": format!("{why:#}")})),
+                );
+                self.details().entry(detail).or_default().value = value;
             }
-            latest.listed = Some(Instant::now());
-            let setup = Arc::clone(&latest.setup);
-            drop(latest);
-            // The overview says why the nodes don't answer.
-            let pair = setup.connect_what_answers().ok();
-            let listing = json!(pair.and_then(|pair| list::query(&setup.answers, &pair).ok()));
-            self.lock().listing = Arc::new(listing);
         }
+    }
+}
+
+impl Detail {
+    fn read(&self, setup: &Setup) -> Result<Value> {
+        Ok(match self {
+            Self::Listing => json!(list::query(&setup.answers, &setup.connect_what_answers()?)?),
+            Self::Graphs(subject) => graphs::read(&setup.connect_what_answers()?, subject),
+            Self::Events => {
+                let (all, away) = events::query(setup)?;
+                json!({"lines": all.iter().rev().take(MOST_EVENTS).map(events::describe).collect::<Vec<_>>(), "away": away})
+            }
+        })
     }
 }
 

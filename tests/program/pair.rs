@@ -192,10 +192,15 @@ impl Pair {
             .spawn()
             .unwrap();
         fs::write(root.with_extension("pid"), machine.id().to_string()).unwrap();
-        // Its /run is seen from within only.
-        let booted = format!("/proc/{}/root{}/run/booted", machine.id(), root.display());
+        let booted = self.run_folder(number).join("booted");
         self.machines.push(machine);
-        until("the machine is up", || Path::new(&booted).exists());
+        until("the machine is up", || booted.exists());
+    }
+
+    /// Its /run, which is seen from within only.
+    pub(crate) fn run_folder(&self, number: usize) -> PathBuf {
+        let pid = fs::read_to_string(self.root(number).with_extension("pid")).unwrap();
+        format!("/proc/{pid}/root{}/run", self.root(number).display()).into()
     }
 
     /// Writes a program by a process of its own: what this one writes may still be open in what another test starts, and can't be run then.

@@ -2,16 +2,18 @@
 
 use serde::Serialize;
 
-use super::{Drift, Shown, complete_advice, text};
+use super::{Drift, Shown, complete_advice, figures, text};
 use crate::answers::{Layout, Vm};
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::guest::GuestState;
+use crate::judge::status::node::NodeStatus;
 use crate::judge::status::proof::{Proved, State};
 use crate::judge::status::trouble::Trouble;
 use crate::judge::status::vm::VmStatus;
 use crate::node::At;
 use crate::pair::cluster::NodeView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
+use crate::pair::metrics::{Usage, whole};
 use crate::run::setup::Setup;
 
 /// More VMs than this are only counted, if the same holds for all of them.
@@ -56,6 +58,21 @@ struct Gauge {
     label: String,
     percent: u64,
     text: String,
+}
+
+/// A number to sort by, and its words.
+#[derive(Debug, Serialize)]
+struct Figure {
+    value: f64,
+    text: String,
+}
+
+/// Processor, memory, disks and network.
+fn figures_of(usage: Usage) -> [Figure; 4] {
+    let figure = |value: f64, words: fn(f64) -> String| Figure { value, text: words(value) };
+    let [disks, network] =
+        [usage.read + usage.written, usage.received + usage.sent].map(|it| figure(it, figures::rate));
+    [figure(usage.cpu, figures::percent), figure(usage.memory, figures::size), disks, network]
 }
 
 /// The whole pair.
@@ -122,6 +139,8 @@ pub(in crate::command) struct VmOverview {
     backup_history: Option<Graded>,
     backup_copy: Option<Graded>,
     pending: Vec<String>,
+    /// Empty without a sample.
+    usage: Vec<Figure>,
 }
 
 impl Overview {
@@ -197,10 +216,20 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
         percent: (memory.total_mib.saturating_sub(memory.free_mib) * 100).checked_div(memory.total_mib).unwrap_or(0),
         text: format!("{} of {} free", size(memory.free_mib), size(memory.total_mib)),
     });
+    let sample = node.and_then(NodeStatus::sample).unwrap_or_default();
+    let cpu = sample.node.map(|usage| Gauge {
+        label: "Processor".to_owned(),
+        percent: whole(usage.cpu * 100.0),
+        text: format!("{} busy", figures::percent(usage.cpu)),
+    });
     let pool = node.and_then(|node| node.pool).map(|room| {
-        let text = if room.metadata > room.data { "% of its metadata" } else { "% full" };
         let percent = room.data.max(room.metadata);
-        Gauge { label: "Pool".to_owned(), percent, text: format!("{percent} {text}") }
+        let text = match sample.pool {
+            _ if room.metadata > room.data && percent >= 50 => format!("{percent} % of its metadata"),
+            Some(pool) => figures::of_pool(pool),
+            None => format!("{percent} % full"),
+        };
+        Gauge { label: "Pool".to_owned(), percent, text }
     });
     let (loss, other) = (&status.losses[at], &status.losses[at.peer()]);
     let is_alone = loss.lost_already || other.lost_already;
@@ -209,7 +238,7 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
         state,
         standby: member.is_some_and(|node| node.standby),
         detail,
-        gauges: memory.into_iter().chain(pool).collect(),
+        gauges: cpu.into_iter().chain(memory).chain(pool).collect(),
         loss: match status.view {
             None => Grade::Idle.with(format!("if {name} is lost: unknown, since the cluster does not answer")),
             Some(_) if is_alone => Grade::Bad.with(text::of_loss(loss, other)),
@@ -323,6 +352,11 @@ pub(in crate::command) fn of_vm(
                 .with(copy.words())
         }),
         pending: vm.pending.clone(),
+        usage: host
+            .and_then(|at| status.nodes[at].as_ref().ok()?.sample()?.vms.remove(&vm.name))
+            .into_iter()
+            .flat_map(figures_of)
+            .collect(),
         memory: vm.memory_mib.map(size),
         disks: own.into_iter().flat_map(Vm::disks).map(|disk| size(disk.bytes >> 20)).collect(),
         disk_numbers: own.into_iter().flat_map(Vm::numbered_disks).map(|(number, _)| number + 1).collect(),

@@ -7,6 +7,7 @@ use super::Shown;
 use crate::exit;
 use crate::judge::status::witness::Connection;
 use crate::node::At;
+use crate::pair::metrics::{Sample, whole};
 
 const HELP: &[(&str, &str)] = &[
     ("healthy", "Whether hapair status finds nothing wrong."),
@@ -18,6 +19,13 @@ const HELP: &[(&str, &str)] = &[
     ("link_up", "Whether the node reaches its peer over this link of Corosync."),
     ("witness_up", "Whether the node is connected to the witness."),
     ("pool_used_ratio", "How full the data or the metadata of the thin pool is."),
+    ("pool_used_bytes", "Data in the thin pool."),
+    ("pool_size_bytes", "Room for data in the thin pool."),
+    ("pool_full_in_seconds", "When the thin pool is full, if it keeps growing as in the last week."),
+    ("cpu_ratio", "The share of its processors that the VM, or without one the node, has used in the last minute."),
+    ("memory_used_bytes", "The node's memory that the VM, or without one the whole node, takes."),
+    ("disk_bytes_per_second", "What the VM or the node has read or written in the last minute."),
+    ("network_bytes_per_second", "What the VM or the node has received or sent in the last minute."),
     ("mirror_healthy", "Whether both copies are connected and up to date."),
     ("vm_running", "Whether the cluster runs the VM on this node."),
     ("vm_failover_ready", "Whether the running VM would start on the other node if its own were lost."),
@@ -39,6 +47,28 @@ impl Gauges<'_> {
         };
         let labels: Vec<String> = [("cluster", self.cluster)].iter().chain(labels).map(label).collect();
         let _ = writeln!(self.samples.entry(name).or_default(), "hapair_{name}{{{}}} {value}", labels.join(","));
+    }
+
+    fn sample(&mut self, node: (&str, &str), sample: &Sample) {
+        let vms = sample.vms.iter().map(|(vm, usage)| (vm.as_str(), usage));
+        for (vm, usage) in sample.node.iter().map(|usage| ("", usage)).chain(vms) {
+            self.set("cpu_ratio", &[node, ("vm", vm)], format!("{:.3}", usage.cpu));
+            self.set("memory_used_bytes", &[node, ("vm", vm)], whole(usage.memory));
+            for (name, direction, rate) in [
+                ("disk_bytes_per_second", "read", usage.read),
+                ("disk_bytes_per_second", "written", usage.written),
+                ("network_bytes_per_second", "received", usage.received),
+                ("network_bytes_per_second", "sent", usage.sent),
+            ] {
+                self.set(name, &[node, ("vm", vm), ("direction", direction)], whole(rate));
+            }
+        }
+        let Some(pool) = sample.pool else { return };
+        self.set("pool_used_bytes", &[node], pool.used);
+        self.set("pool_size_bytes", &[node], pool.size);
+        if let Some(days) = pool.full_in_days {
+            self.set("pool_full_in_seconds", &[node], days.saturating_mul(24 * 3600));
+        }
     }
 
     fn flag(&mut self, name: &'static str, labels: &[(&str, &str)], value: bool) {
@@ -79,6 +109,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
             gauges.flag("vm_failover_ready", &[("vm", vm)], loss.would_start.contains(vm));
         }
         let Ok(reported) = &status.nodes[at] else { continue };
+        gauges.sample(node, &reported.sample().unwrap_or_default());
         if let Some(memory) = reported.memory {
             gauges.set("node_memory_free_bytes", &[node], memory.free_mib << 20);
         }

@@ -123,9 +123,8 @@ fn not_mounted(seen: CheckContext<'_>, name: &str) -> Trouble {
     let answers = seen.answers;
     let what = format!("{} is not mounted on {name}", answers.storage.mount);
     if answers.storage.start == Start::Cluster {
-        return Trouble::new("not-mounted", Some(name), what).mend(
-            "either node",
-            format!("crm_resource --cleanup -r fs-{}", answers.storage.resource),
+        return Trouble::new("not-mounted", Some(name), what).hapair(
+            &format!("recover retry fs-{}", answers.storage.resource),
             "none: the cluster retries what failed",
         );
     }
@@ -224,11 +223,7 @@ fn check_resources(view: &ClusterView, vms: &[VmStatus], found: &mut Vec<Trouble
         found.push(if view.resources.iter().any(|resource| resource.top() == id && busy(resource)) {
             trouble
         } else {
-            trouble.mend(
-                "either node",
-                format!("crm_resource --cleanup -r {id}"),
-                "none: the cluster retries what failed",
-            )
+            trouble.hapair(&format!("recover retry {id}"), "none: the cluster retries what failed")
         });
     }
     for failure in &view.failures {
@@ -239,9 +234,8 @@ fn check_resources(view: &ClusterView, vms: &[VmStatus], found: &mut Vec<Trouble
                 failure.resource
             );
         }
-        found.push(Trouble::new("action-failed", Some(&failure.node), what).about(&failure.resource).mend(
-            "either node",
-            failure.cleanup(),
+        found.push(Trouble::new("action-failed", Some(&failure.node), what).about(&failure.resource).hapair(
+            &format!("recover retry {}", failure.resource),
             "none: the cluster forgets the failure and checks the resource again",
         ));
     }

@@ -19,6 +19,7 @@ use crate::pair::drbd;
 use crate::pair::fencing;
 use crate::pair::health::{self, Mount};
 use crate::pair::lvm::usage::{self, Room};
+use crate::pair::metrics::{INTERVAL, Sample};
 use crate::plan::secrets;
 
 /// crm_mon with the last result of each action, which [`crate::pair::cluster::CRM_MON`] leaves out.
@@ -113,6 +114,12 @@ impl NodeStatus {
             node.hypervisor = "qemu".to_owned();
         }
         Ok(node)
+    }
+
+    /// What it and its guests use, unless the last sample is old.
+    pub fn sample(&self) -> Option<Sample> {
+        let sample: Sample = serde_json::from_str(self.notes.get("metrics")?).ok()?;
+        self.seconds_since(&sample.time.to_string()).is_some_and(|age| age < 3 * INTERVAL).then_some(sample)
     }
 
     /// Why the hypervisor did not answer.

@@ -35,3 +35,13 @@ pub fn parse(output: &Output) -> Option<Room> {
     let data = percent()?;
     Some(Room { data, metadata, read_only: words.any(|word| word == "ro") })
 }
+
+/// The bytes of data that are in use, and of all, from the same line.
+pub fn bytes(output: &Output) -> Option<[u64; 2]> {
+    let text = output.text();
+    let words: Vec<&str> = text.split_whitespace().collect();
+    let [_, sectors, "thin-pool", _, _, data, ..] = words[..] else { return None };
+    let (used, all) = data.split_once('/')?;
+    let size = sectors.parse::<u64>().ok()?.checked_mul(512)?;
+    Some([size.checked_div(all.parse().ok()?)?.checked_mul(used.parse().ok()?)?, size])
+}

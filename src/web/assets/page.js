@@ -49,7 +49,7 @@ async function keepUpToDate() {
   for (;;) {
     await sleep(INTERVAL_MS);
     try {
-      const page = await load(location.pathname);
+      const page = await load(location.pathname + location.search);
       for (const part of document.querySelectorAll("[data-live]")) morph(part, page.getElementById(part.id) ?? part);
       document.title = page.title;
       offline.hidden = true;

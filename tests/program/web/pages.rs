@@ -50,6 +50,47 @@ fn the_overview_follows_the_pair_until_both_nodes_are_gone() {
 }
 
 #[test]
+fn usage_is_sorted_drawn_and_exported_and_a_failure_has_a_button() {
+    let (cluster, browser) = (Cluster::new(), Browser::start());
+    cluster.add_samples();
+    let metrics = cluster.pair.hapair(&["status", "--health", "--format", "prometheus"]).1;
+    assert!(metrics.contains(r#"node="node1",vm="web",direction="written"} 900000"#), "{metrics}");
+    let server = cluster.serve(&[]);
+    browser.open(&server.url("?sort=Processor"));
+    browser.wait_for("#vm-table tbody tr:first-child", "archive");
+    browser.wait_for(NODE1, "820 GiB used, 1.1 TiB free; full in 140 days");
+
+    // Its history is on the node that it has left.
+    cluster.edit_state("vm web node1", "vm web node2");
+    browser.open(&server.url("vm/web?span=month"));
+    browser.wait_for("#graphs", "written 878.9 KiB/s");
+    assert_eq!(browser.value("document.querySelectorAll('#graphs path').length"), 6);
+
+    cluster.edit_state("", "failure no luck\n");
+    browser.open(&server.url(""));
+    browser.click("Try again…");
+    browser.wait_for("dialog", "hapair recover retry web");
+    browser.run("Try again");
+    assert_eq!(cluster.calls("--cleanup --resource web"), 1);
+    assert_eq!(browser.errors(), [""; 0]);
+}
+
+#[test]
+fn a_report_has_what_the_nodes_tell_and_no_password() {
+    let cluster = Cluster::new();
+    cluster.edit_state("", "failure no luck with geheim-eins\n");
+    cluster.lose_node2();
+    let file = cluster.pair.place().join("report.txt");
+    let report = ["report", "--out", file.to_str().unwrap()];
+    assert_eq!([cluster.pair.hapair(&report).0, cluster.pair.hapair(&report).0], [0, 2]);
+    let text = std::fs::read_to_string(&file).unwrap();
+    assert!(
+        text.contains("no luck with ********") && text.contains("===== node1: DRBD") && !text.contains("geheim"),
+        "{text}"
+    );
+}
+
+#[test]
 fn a_move_by_keyboard_is_previewed_takes_the_lock_and_outlives_its_tab() {
     let (cluster, browser) = (Cluster::new(), Browser::start());
     let server = cluster.serve(&[]);
@@ -94,7 +135,7 @@ fn consent_and_refusals_are_those_of_the_command_line() {
     browser.type_keys(ESCAPE);
 
     browser.click("Grow disk…");
-    browser.wait_for("dialog", "New size");
+    browser.wait_for("dialog", "New total size");
     browser.type_keys(&format!("<b>1G{ENTER}"));
     browser.wait_for("dialog", "This can't be done");
     assert!(browser.text("dialog .log").contains("<b>1G"));

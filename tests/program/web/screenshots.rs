@@ -23,6 +23,7 @@ fn take() {
         }
     };
     let cluster = Cluster::new();
+    cluster.add_samples();
     let server = cluster.serve(&[]);
     browser.open(&server.url(""));
     save("healthy");
@@ -37,6 +38,7 @@ fn take() {
     cluster.edit_state("vm archive -", "vm archive node1");
     browser.open(&server.url("vm/web"));
     browser.set_size(1200, 720);
+    browser.wait_for("#graphs", "Network");
     browser.click("Serial console");
     browser.wait_for("#console", "login:");
     save("vm");
@@ -58,9 +60,12 @@ fn take() {
     browser.wait_for("#verdict", "neither");
     save("unreachable");
 
-    let large = Cluster::with_vms(50);
-    let server = large.serve(&[]);
-    browser.open(&server.url(""));
-    save("50-vms");
+    for count in [1, 12, 50] {
+        let cluster = Cluster::with_vms(count);
+        cluster.add_samples();
+        let server = cluster.serve(&[]);
+        browser.open(&server.url(""));
+        save(&format!("{count}-vms"));
+    }
     println!("the pictures are in {}", folder.display());
 }

@@ -5,6 +5,9 @@ use std::io::Write as _;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
+use hapair::pair::metrics::history::{History, SPANS};
+use hapair::pair::metrics::{Pool, Sample, Usage};
+
 use super::server::Server;
 use crate::pair::Pair;
 use crate::sshd::until;
@@ -104,6 +107,51 @@ impl Cluster {
             };
             let lines: String = self.vms.iter().enumerate().map(line).collect();
             write(&self.pair.root(number), "srv/proc/drbd", &format!("version: 8.4.11 (api:1/proto:86-101)\n{lines}"));
+        }
+    }
+
+    /// A month of samples in which each VM is busier than the one before it, and the pools grow.
+    pub(super) fn add_samples(&self) {
+        let now = jiff::Timestamp::now().as_second();
+        let usage = |index: u32, time: i64| {
+            let load =
+                (f64::from(index % 12 + 1) + 0.4 * f64::from(i32::try_from(time / 60 % 97).unwrap()).sin()) / 14.0;
+            Usage {
+                cpu: load,
+                memory: 1.5e9 + 2e8 * load,
+                read: 2e6 * load,
+                written: 9e5,
+                received: 4e5 * load,
+                sent: 3e4,
+            }
+        };
+        for number in [1, 2] {
+            let root = self.pair.root(number);
+            let own = || (0..).zip(&self.vms).filter(|(_, (_, node))| *node == format!("node{number}"));
+            let pool = Pool { used: 820 << 30, size: 2000 << 30, full_in_days: Some(140) };
+            let vms = own().map(|(index, (vm, _))| (vm.clone(), usage(index, now))).collect();
+            let sample = Sample { time: now, node: Some(usage(3, now)), vms, pool: Some(pool) };
+            write(
+                &self.pair.run_folder(number),
+                "hapair/metrics",
+                &format!("{}\n", serde_json::to_string(&sample).unwrap()),
+            );
+            for (index, name) in
+                own().take(4).map(|(index, (vm, _))| (index, format!("vm-{vm}"))).chain([(3, "node".into())])
+            {
+                let times = SPANS.iter().rev().flat_map(|span| {
+                    (0..)
+                        .take(span.slots)
+                        .map(|back: i64| now - back * span.seconds)
+                        .collect::<Vec<_>>()
+                        .into_iter()
+                        .rev()
+                });
+                for time in times {
+                    History::add(&root.join("var/lib/hapair/metrics").join(&name), time, usage(index, time).values())
+                        .unwrap();
+                }
+            }
         }
     }
 

@@ -11,7 +11,7 @@ fn a_missing_mount_is_fixed_by_whatever_mounts_it() {
         let trouble = status.troubles.into_iter().find(|trouble| trouble.name == "not-mounted").unwrap();
         trouble.mend.into_iter().map(|mend| mend.command).collect::<Vec<_>>()
     };
-    assert_eq!(typed(crate::answers::Start::Cluster), ["crm_resource --cleanup -r fs-r0"]);
+    assert_eq!(typed(crate::answers::Start::Cluster), ["hapair recover retry fs-r0 --answers FILE"]);
     assert_eq!(
         typed(crate::answers::Start::Script),
         ["systemctl status mountdrbd", "systemctl start mountdrbd pacemaker",]

@@ -1,0 +1,34 @@
+//! `hapair recover retry`: the cluster forgets that something has failed, and tries it again.
+
+use anyhow::Result;
+use serde_json::json;
+
+use crate::command::operation::{Operation, Options, Runner};
+use crate::exit::WrongUsage;
+use crate::judge::status::ClusterStatus;
+use crate::plan::operation::{Invocation, run_id};
+use crate::run::failure::refused;
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+
+/// Runs it, and returns the exit code.
+///
+/// # Errors
+/// An unknown resource (2), a cluster that does not answer (4), a held lock (7).
+pub fn run(setup: &Setup, resource: &str, options: &Options<'_>) -> Result<u8> {
+    let runner = Runner::begin(setup, &format!("recover retry {resource}"), options)?;
+    let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
+    let (status, _) = ClusterStatus::quick_look(&setup.answers, &session.pair, None);
+    let silent = || refused(None, "the cluster does not answer".to_owned(), "`hapair status` says what to do");
+    let (at, view) = status.cluster().ok_or_else(silent)?;
+    let is_known = view.resources.iter().any(|it| it.id == resource || it.top() == resource)
+        || view.failures.iter().any(|failure| failure.resource == resource);
+    if !is_known {
+        return Err(WrongUsage(format!(
+            "the cluster has no resource {resource}; `hapair status` names what has failed"
+        ))
+        .into());
+    }
+    let variables = json!({"resource": resource, "cluster_node": setup.answers.names()[at], "run": run_id()});
+    runner.execute(&session, Operation::load(setup, &Invocation::new("recover-retry", variables))?)
+}

@@ -1,0 +1,70 @@
+//! `hapair report`: what somebody who helps has to know, in one file. It is built from a list of what may be in it: the CIB and the logs of
+//! Pacemaker hold the passwords of the BMCs.
+
+use std::fs::OpenOptions;
+use std::io::Write as _;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::PathBuf;
+
+use anyhow::{Context as _, Result};
+
+use super::{print, say};
+use crate::exit::WrongUsage;
+use crate::node::{At, Cmd, Output, child};
+use crate::plan::action::own_program::BUILD;
+use crate::run::setup::Setup;
+
+const OF_A_NODE: [(&str, &str); 10] = [
+    ("system", "uname -a; cat /etc/debian_version /proc/uptime; date; free -m; df -hl -x tmpfs -x devtmpfs"),
+    (
+        "packages",
+        "dpkg-query -W corosync pacemaker drbd-utils lvm2 libvirt-daemon qemu-system-x86 'xen-hypervisor-*' restic 2>/dev/null",
+    ),
+    ("failed units", "systemctl --failed --plain --no-legend"),
+    ("addresses", "ip -brief address"),
+    ("links", "corosync-cfgtool -s; corosync-quorumtool -s"),
+    ("resources", "crm_mon -1 --inactive --failcounts"),
+    ("constraints", "cibadmin -Q -o constraints"),
+    ("DRBD", "cat /proc/drbd /proc/mdstat"),
+    ("volumes", "lvs -a hapair"),
+    ("the kernel on DRBD", "journalctl -q -o short-iso _TRANSPORT=kernel --grep 'drbd|thin' -n 300"),
+];
+
+/// Writes the report, and prints its path. What a node does not tell is said in it.
+///
+/// # Errors
+/// A file that exists, or can't be written (2).
+pub fn run(setup: &Setup, out: Option<PathBuf>, days: u16) -> Result<()> {
+    let (cluster, now) = (&setup.answers.cluster, jiff::Zoned::now());
+    let path = out.unwrap_or_else(|| format!("hapair-report-{cluster}-{}.txt", now.strftime("%Y%m%d-%H%M%S")).into());
+    let options = &setup.config()?.options;
+    let mut file =
+        OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(|why| {
+            WrongUsage(format!("{} can't be created: {why}; name a new file with --out", path.display()))
+        })?;
+    let mut text = format!("The pair {cluster} on {}, by hapair {BUILD}\n", now.strftime("%Y-%m-%d %H:%M:%S %Z"));
+    let mut add = |title: &str, content: &str| text.extend(["\n===== ", title, "\n\n", content.trim_end(), "\n"]);
+    let both = |output: &Output| output.text() + &output.errors();
+    for command in ["status --health", &format!("events --days {days}"), "config show", "config history"] {
+        let words: Vec<String> = command.split(' ').map(str::to_owned).chain(options.iter().cloned()).collect();
+        add(&format!("hapair {command}"), &both(&child::output(&words)?));
+    }
+    let pair = setup.connect_what_answers()?;
+    let reads = OF_A_NODE.map(|(title, script)| (title, Cmd::read_sh(script, [""; 0]))).to_vec();
+    for (node, reply) in setup.answers.names().into_iter().zip(At::both(|at| pair.at(at).read_named(reads.clone()))) {
+        match reply {
+            Ok(outputs) => {
+                OF_A_NODE.iter().for_each(|(title, _)| add(&format!("{node}: {title}"), &both(&outputs[title])))
+            }
+            Err(lost) => add(node, &lost.to_string()),
+        }
+    }
+    // An agent may quote what it was given.
+    let mut answers = setup.answers.clone();
+    for (_, secret) in answers.secrets().into_iter().filter(|(_, secret)| secret.reveal().len() >= 4) {
+        text = text.replace(secret.reveal(), "********");
+    }
+    file.write_all(text.as_bytes()).with_context(|| format!("writing {}", path.display()))?;
+    say("It has no password and no key, but the names and addresses of your machines. Read it before you pass it on.");
+    print(&format!("{}\n", path.display()))
+}

@@ -1,0 +1,78 @@
+//! `hapair sample`, on a node: notes what it and its guests have used. A timer runs it. It needs neither the answers nor the other node.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+
+use crate::node::local::Local;
+use crate::node::{Cmd, Transport as _};
+use crate::pair::lvm::usage;
+use crate::pair::metrics::counters::{self, Counters, DOMSTATS};
+use crate::pair::metrics::history::{FOLDER, History};
+use crate::pair::metrics::{LATEST, Pool, Sample, real};
+
+const READINGS: &str = "/run/hapair/counters";
+
+/// Longer than the longest graph.
+const KEPT: Duration = Duration::from_secs(32 * 24 * 3600);
+
+/// Takes one sample.
+///
+/// # Errors
+/// When /proc can't be read, or the result can't be written.
+pub fn run() -> Result<()> {
+    let node = counters::of_node(Path::new("/")).context("/proc does not tell what this node uses")?;
+    let ask =
+        |read: Cmd| Local::new().exec(&read.timeout(Duration::from_secs(40))).ok().filter(crate::node::Output::ok);
+    let text = Path::new("/run/libvirt/qemu").exists().then(|| ask(Cmd::read(DOMSTATS)));
+    let earlier: Option<(Counters, BTreeMap<String, Counters>)> =
+        fs::read(READINGS).ok().and_then(|text| serde_json::from_slice(&text).ok());
+    let mut sample = Sample { time: jiff::Timestamp::now().as_second(), ..Sample::default() };
+    sample.node = earlier.as_ref().and_then(|(then, _)| node.since(then));
+    // If libvirt does not answer, the next sample covers this minute too.
+    let mut guests = earlier.clone().map(|(_, guests)| guests).unwrap_or_default();
+    if let Some(output) = text.flatten() {
+        let all = counters::of_guests(&output.text(), node.uptime);
+        guests.retain(|name, _| all.contains_key(name));
+        // The copy that a test of a backup boots is no VM.
+        for (name, now) in all.into_iter().filter(|(name, _)| !name.starts_with('_') && !name.contains('/')) {
+            let Some(now) = now else { continue };
+            let then =
+                guests.insert(name.clone(), now).or(earlier.as_ref().map(|(then, _)| Counters::zero(then.uptime)));
+            sample.vms.extend(then.and_then(|then| now.since(&then)).map(|usage| (name, usage)));
+        }
+    }
+    let add = |name: &str, values: [f64; 6]| {
+        History::add(&Path::new(FOLDER).join(name), sample.time, values)
+            .with_context(|| format!("writing {FOLDER}/{name}"))
+    };
+    sample.node.map(|usage| add("node", usage.values())).transpose()?;
+    sample.vms.iter().try_for_each(|(name, usage)| add(&format!("vm-{name}"), usage.values()).map(drop))?;
+    let pool = Path::new("/dev/hapair").exists().then(|| ask(usage::read())).flatten();
+    let pool = pool.as_ref().and_then(usage::bytes).map(|[used, size]| {
+        let history = add("pool", [real(used), real(size), 0.0, 0.0, 0.0, 0.0])?;
+        anyhow::Ok(Pool { used, size, full_in_days: history.days_until(sample.time, real(used), real(size)) })
+    });
+    sample.pool = pool.transpose()?;
+    replace(READINGS, &serde_json::to_string(&(node, guests))?)?;
+    replace(LATEST, &serde_json::to_string(&sample)?)?;
+    forget_removed_vms();
+    Ok(())
+}
+
+fn replace(path: &str, line: &str) -> Result<()> {
+    fs::create_dir_all("/run/hapair")?;
+    crate::run::atomic::write(Path::new(path), format!("{line}\n").as_bytes(), 0o644)
+        .with_context(|| format!("writing {path}"))
+}
+
+fn forget_removed_vms() {
+    for file in fs::read_dir(FOLDER).into_iter().flatten().flatten() {
+        if file.metadata().and_then(|it| it.modified()).is_ok_and(|time| time.elapsed().is_ok_and(|age| age > KEPT)) {
+            let _ = fs::remove_file(file.path());
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! What guests and nodes use, in words.
+
+use crate::pair::device::bytes;
+use crate::pair::metrics::{Pool, whole};
+
+/// A share from 0 to 1.
+pub fn percent(share: f64) -> String {
+    format!("{} %", whole(share * 100.0))
+}
+
+/// Bytes.
+pub fn size(number: f64) -> String {
+    bytes(whole(number))
+}
+
+/// Bytes a second.
+pub fn rate(number: f64) -> String {
+    if number < 1024.0 { format!("{} B/s", whole(number)) } else { format!("{}/s", size(number)) }
+}
+
+/// `40 GiB used, 60 GiB free; full in 12 days at this rate`
+pub(super) fn of_pool(pool: Pool) -> String {
+    let forecast = match pool.full_in_days {
+        Some(0 | 1) => "; full within a day at this rate".to_owned(),
+        Some(days @ ..=730) => format!("; full in {days} days at this rate"),
+        _ => String::new(),
+    };
+    format!("{} used, {} free{forecast}", bytes(pool.used), bytes(pool.size.saturating_sub(pool.used)))
+}

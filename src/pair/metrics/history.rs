@@ -1,0 +1,165 @@
+//! The history of one guest, node or pool on one node: a file of fixed size, with a ring of averages for each [`Span`].
+//!
+//! A slot has its number since 1970, the number of its samples, and six averages; each four bytes, little-endian.
+
+use std::fs::{self, File};
+use std::io::{self, Read as _};
+use std::os::unix::fs::FileExt as _;
+use std::path::Path;
+
+use base64::Engine as _;
+
+use super::{real, whole};
+use crate::node::Cmd;
+
+/// On each node. A file is called `node`, `pool` or `vm-NAME`.
+pub const FOLDER: &str = "/var/lib/hapair/metrics";
+
+const SLOT_BYTES: usize = 32;
+const DAY: i64 = 24 * 3600;
+
+/// What one graph covers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Span {
+    /// `hour`, `day` or `month`.
+    pub name: &'static str,
+    /// The length of each slot.
+    pub seconds: i64,
+    /// Their number.
+    pub slots: usize,
+    /// The place of the first one in the file.
+    start: usize,
+}
+
+/// In the order of the file.
+pub const SPANS: [Span; 3] = [
+    Span { name: "hour", seconds: 60, slots: 60, start: 0 },
+    Span { name: "day", seconds: 600, slots: 144, start: 60 },
+    Span { name: "month", seconds: 4 * 3600, slots: 180, start: 204 },
+];
+
+const FILE_BYTES: usize = (SPANS[2].start + SPANS[2].slots) * SLOT_BYTES;
+
+impl Span {
+    fn number(self, time: i64) -> u32 {
+        u32::try_from(time / self.seconds).unwrap_or(0)
+    }
+
+    fn offset(self, number: u32) -> usize {
+        (self.start + number as usize % self.slots) * SLOT_BYTES
+    }
+}
+
+/// The content of one file. One that is short or missing has no samples there.
+#[derive(Debug, Clone, Default)]
+pub struct History(Vec<u8>);
+
+impl History {
+    /// The read for [`History::parse`].
+    pub fn read(name: &str) -> Cmd {
+        Cmd::read(["base64", "-w0", &format!("{FOLDER}/{name}")])
+    }
+
+    /// From the output of [`History::read`].
+    pub fn parse(text: &str) -> Self {
+        Self(base64::engine::general_purpose::STANDARD.decode(text.trim()).unwrap_or_default())
+    }
+
+    /// The number of samples and their averages, unless the slot is from an earlier round of its ring, or damaged.
+    fn slot(&self, span: Span, number: u32) -> Option<(u32, [f64; 6])> {
+        let (words, _) = self.0.get(span.offset(number)..)?.get(..SLOT_BYTES)?.as_chunks::<4>();
+        let [own, count] = [words[0], words[1]].map(u32::from_le_bytes);
+        let values = [2, 3, 4, 5, 6, 7].map(|place| f64::from(f32::from_le_bytes(words[place])));
+        (own == number && count > 0 && values.iter().all(|it| (0.0..1e18).contains(it))).then_some((count, values))
+    }
+
+    /// Adds a sample to a file, and returns what that then holds. Nothing is synced: a power cut costs a few minutes of a graph.
+    ///
+    /// # Errors
+    /// When it can't be written.
+    pub fn add(path: &Path, time: i64, values: [f64; 6]) -> io::Result<Self> {
+        path.parent().map_or(Ok(()), fs::create_dir_all)?;
+        let file = File::options().read(true).write(true).create(true).truncate(false).open(path)?;
+        let mut history = Self::default();
+        (&file).take(FILE_BYTES as u64).read_to_end(&mut history.0)?;
+        history.0.resize(FILE_BYTES, 0);
+        for span in SPANS {
+            let number = span.number(time);
+            let (count, old) = history.slot(span, number).unwrap_or_default();
+            #[allow(clippy::cast_possible_truncation, reason = "seven digits are enough")]
+            let mean = |(old, new): (f64, f64)| ((old + (new - old) / (f64::from(count) + 1.0)) as f32).to_le_bytes();
+            let head = [number, count.saturating_add(1)].map(u32::to_le_bytes);
+            let slot: Vec<u8> = head.into_iter().chain(old.into_iter().zip(values).map(mean)).flatten().collect();
+            file.write_all_at(&slot, span.offset(number) as u64)?;
+            history.0[span.offset(number)..][..SLOT_BYTES].copy_from_slice(&slot);
+        }
+        Ok(history)
+    }
+
+    /// When the first value reaches `limit`, by a line through its last week.
+    pub fn days_until(&self, time: i64, now: f64, limit: f64) -> Option<u64> {
+        let span = SPANS[2];
+        let week = (1..=7 * DAY / span.seconds).rev();
+        let (back, then) = week
+            .filter_map(|back| Some((back, self.slot(span, span.number(time - back * span.seconds))?.1[0])))
+            .next()?;
+        let days = real((back * span.seconds).unsigned_abs()) / real(DAY.unsigned_abs());
+        (days >= 1.0 && now > then).then(|| whole((limit - now) / (now - then) * days))
+    }
+}
+
+/// The averages of a span up to this time, oldest first, from all nodes that have seen the guest.
+pub fn series(histories: &[History], span: Span, time: i64) -> Vec<Option<[f64; 6]>> {
+    let at = |number: u32| {
+        let slots: Vec<_> = histories.iter().filter_map(|history| history.slot(span, number)).collect();
+        let samples: f64 = slots.iter().map(|(count, _)| f64::from(*count)).sum();
+        let mean = |it: usize| slots.iter().map(|(count, values)| f64::from(*count) * values[it] / samples).sum();
+        (!slots.is_empty()).then(|| [0, 1, 2, 3, 4, 5].map(mean))
+    };
+    let mut all: Vec<_> = (0..=span.number(time)).rev().take(span.slots).map(at).collect();
+    all.reverse();
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const START: i64 = 20_000 * DAY;
+
+    fn firsts(histories: &[History], span: Span, time: i64) -> Vec<Option<u64>> {
+        series(histories, span, time).into_iter().map(|values| values.map(|it| whole(it[0]))).collect()
+    }
+
+    #[test]
+    fn a_move_leaves_no_gap() {
+        let folder = tempfile::tempdir().unwrap();
+        let add = |node: &str, minute: i64, value: f64| {
+            History::add(&folder.path().join(node), START + 60 * minute, [value; 6]).unwrap()
+        };
+        let both = [(0..8).map(|minute| add("a", minute, 10.0)).fold(History::default(), |_, it| it), {
+            add("b", 8, 60.0);
+            add("b", 9, 60.0)
+        }];
+        assert_eq!(
+            firsts(&both, SPANS[0], START + 540)[49..],
+            [vec![None], vec![Some(10); 8], vec![Some(60); 2]].concat()
+        );
+        assert_eq!(firsts(&both, SPANS[1], START + 540)[142..], [None, Some(20)]);
+        // The ring has come round, and nothing was written since.
+        assert_eq!(firsts(&both, SPANS[0], START + 540 + 3600), [None; 60]);
+    }
+
+    #[test]
+    fn the_file_never_grows_and_tells_when_a_pool_is_full() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(file.path(), [0xff; 999]).unwrap();
+        let mut days = Vec::new();
+        for hour in 0..24 * 70 {
+            let (time, used) = (START + i64::from(hour) * 3600, f64::from(hour));
+            days.push(History::add(file.path(), time, [used; 6]).unwrap().days_until(time, used, 2400.0));
+        }
+        assert_eq!((days[20], days[24 * 10 + 2], days[24 * 69 + 2]), (None, Some(90), Some(31)));
+        assert_eq!(file.path().metadata().unwrap().len(), FILE_BYTES as u64);
+    }
+}

@@ -1,0 +1,105 @@
+//! The histories of a VM or a node as lines for SVG.
+
+use std::fmt::Write as _;
+
+use serde_json::{Value, json};
+
+use crate::command::status::figures::{percent, rate, size};
+use crate::node::{At, Pair};
+use crate::pair::metrics::history::{History, SPANS, series};
+use crate::pair::metrics::real;
+
+/// Of a graph's `viewBox`; its width is the number of slots.
+const HEIGHT: f64 = 100.0;
+
+struct Graph {
+    title: &'static str,
+    /// The place of each value in a slot, and its name.
+    lines: &'static [(usize, &'static str)],
+    words: fn(f64) -> String,
+    /// The top is never lower, so that a guest without work shows no mountains.
+    least: f64,
+}
+
+const OF_A_MACHINE: &[Graph] = &[
+    Graph { title: "Processor", lines: &[(0, "")], words: percent, least: 1.0 },
+    Graph { title: "Memory", lines: &[(1, "")], words: size, least: 1_048_576.0 },
+    Graph { title: "Disks", lines: &[(2, "read"), (3, "written")], words: rate, least: 65_536.0 },
+    Graph { title: "Network", lines: &[(4, "received"), (5, "sent")], words: rate, least: 65_536.0 },
+];
+
+const OF_A_POOL: &[Graph] = &[Graph { title: "Pool", lines: &[(0, "used"), (1, "size")], words: size, least: 1.0 }];
+
+/// Whose graphs.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Subject {
+    Vm(String),
+    /// The first or the second.
+    Node(usize),
+}
+
+/// For each span its graphs. A node that does not answer leaves gaps.
+pub(super) fn read(pair: &Pair, subject: &Subject) -> Value {
+    let of = |at: At, name: &str| {
+        pair.at(at).exec(&History::read(name)).map(|it| History::parse(&it.text())).unwrap_or_default()
+    };
+    let sources = match subject {
+        Subject::Vm(name) => vec![(At::both(|at| of(at, &format!("vm-{name}"))).to_vec(), OF_A_MACHINE)],
+        Subject::Node(number) => [("node", OF_A_MACHINE), ("pool", OF_A_POOL)]
+            .map(|(name, graphs)| (vec![of(At::BOTH[*number], name)], graphs))
+            .to_vec(),
+    };
+    let now = jiff::Timestamp::now().as_second();
+    let spans = SPANS.map(|span| {
+        let drawn = sources.iter().flat_map(|(histories, graphs)| {
+            let slots = series(histories, span, now);
+            graphs.iter().filter_map(move |graph| graph.draw(&slots))
+        });
+        json!({"name": span.name, "width": span.slots, "graphs": drawn.collect::<Vec<_>>()})
+    });
+    json!(spans)
+}
+
+impl Graph {
+    fn draw(&self, slots: &[Option<[f64; 6]>]) -> Option<Value> {
+        let last = slots.iter().rev().flatten().next()?;
+        let values = |place: usize| slots.iter().flatten().map(move |slot| slot[place]);
+        let highest = self.lines.iter().flat_map(|(place, _)| values(*place)).fold(self.least, f64::max);
+        let top = highest.log2().ceil().exp2();
+        let line = |(place, name): &(usize, &str)| {
+            let peak = values(*place).fold(0.0, f64::max);
+            json!({"name": name, "path": path(slots, *place, top), "last": (self.words)(last[*place]), "peak": (self.words)(peak)})
+        };
+        Some(
+            json!({"title": self.title, "top": (self.words)(top), "lines": self.lines.iter().map(line).collect::<Vec<_>>()}),
+        )
+    }
+}
+
+/// Lifts the pen where no node has a sample.
+fn path(slots: &[Option<[f64; 6]>], place: usize, top: f64) -> String {
+    let (mut text, mut is_down) = (String::new(), false);
+    for (left, slot) in (0..).map(real).zip(slots) {
+        if let Some(y) = slot.map(|values| HEIGHT - values[place] / top * HEIGHT) {
+            let _ = if is_down { write!(text, "L{} {y:.1}", left + 1.0) } else { write!(text, "M{left} {y:.1}h1") };
+        }
+        is_down = slot.is_some();
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_gap_stays_a_gap_and_nothing_leaves_the_frame() {
+        let slots = [Some([0.5; 6]), Some([1.0; 6]), None, Some([0.0; 6]), None];
+        let graph = OF_A_MACHINE[0].draw(&slots).expect("a graph");
+        assert_eq!(
+            graph["lines"][0],
+            json!({"name": "", "path": "M0 50.0h1L2 0.0M3 100.0h1", "last": "0 %", "peak": "100 %"})
+        );
+        assert_eq!(OF_A_MACHINE[0].draw(&[None]), None);
+    }
+}
