@@ -67,6 +67,13 @@ pub const MASK: &str = "********";
 pub struct Secret(zeroize::Zeroizing<String>);
 
 impl Secret {
+    /// `env:NAME` and `file:PATH` stay: they are not secret.
+    fn mask(&mut self) {
+        if !["env:", "file:"].iter().any(|kind| self.reveal().starts_with(kind)) {
+            *self = Self::new(MASK);
+        }
+    }
+
     /// Wraps `text`.
     pub fn new(text: impl Into<String>) -> Self {
         Self(zeroize::Zeroizing::new(text.into()))
@@ -140,6 +147,11 @@ impl Answers {
     /// The VM with this name.
     pub fn vm(&self, name: &str) -> Option<&Vm> {
         self.vms.iter().find(|vm| vm.name == name)
+    }
+
+    /// Puts a placeholder in the place of each secret that is not just a reference to one.
+    pub fn mask_secrets(&mut self) {
+        self.secrets().into_iter().for_each(|(_, secret)| secret.mask());
     }
 
     /// Each secret, with a description.

@@ -102,13 +102,14 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             Ok(exit::DONE)
         }
         Command::Render { answers, out } => {
-            let setup = as_it_is(&needed(answers.answers, &places, "render")?, places)?;
+            let mut setup = as_it_is(&needed(answers.answers, &places, "render")?, places)?;
+            setup.answers.mask_secrets();
             warn(&setup);
             let count = command::render::run(&setup, &out)?;
             say(&format!("{count} files in {}", out.display()));
             say(
                 "They contain no working keys or passwords: `hapair install` creates the keys of the cluster and of DRBD, and passwords \
-                 from the answers are not looked up. A file that needs one has a note in its place.",
+                 from the answers are left out. A file that needs one has a note in its place.",
             );
             Ok(exit::DONE)
         }

@@ -12,6 +12,7 @@ mod operations;
 mod pages;
 mod poller;
 mod runs;
+mod server;
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
@@ -59,9 +60,9 @@ pub fn run(source: &Source, places: GlobalOptions, options: Options, cli: &clap:
         let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
         poller::Poller::start(&app.poller);
         announce(&app, port)?;
-        let server = axum::serve(tokio::net::TcpListener::from_std(listener)?, router(&app));
+        let server = server::serve(tokio::net::TcpListener::from_std(listener)?, router(&app));
         tokio::select! {
-            result = server.into_future() => result?,
+            () = server => {}
             _ = interrupt.recv() => {}
             _ = terminate.recv() => {}
         }

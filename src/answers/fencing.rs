@@ -8,7 +8,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use super::written::File;
-use super::{MASK, NodeAnswers, Secret};
+use super::{NodeAnswers, Secret};
 
 pub(crate) use agent::{limits, no_secret};
 pub use bmc::Bmc;
@@ -121,11 +121,7 @@ impl FencingMethod {
     /// A copy with placeholders for its secrets, for display. `env:NAME` and `file:PATH` stay: they are not secret.
     #[must_use]
     pub fn masked(mut self) -> Self {
-        for (_, secret) in self.secrets() {
-            if !["env:", "file:"].iter().any(|kind| secret.reveal().starts_with(kind)) {
-                *secret = Secret::new(MASK);
-            }
-        }
+        self.secrets().into_iter().for_each(|(_, secret)| secret.mask());
         self
     }
 

@@ -122,6 +122,14 @@ impl Reader<'_> {
             let place = Got { value: value::from(&from.value).ok()?, at: from.at, path: from.path };
             return Some(Origin { member, format, other_files: other_files.is_some(), ..self.origin(&place)? });
         }
+        let host = from.value.strip_prefix("http://").and_then(|rest| rest.split(['/', ':']).next());
+        if !section.has("sha256") && host.is_some_and(|host| !["127.0.0.1", "localhost"].contains(&host)) {
+            self.warn(
+                from.at,
+                &from.path,
+                "anyone on the way can replace a download over plain HTTP; add `sha256`, or use https",
+            );
+        }
         let download = Download { url: from.value, sha256: sha256.map(|got| got.value) };
         let path = self.cached(&download).to_string_lossy().into_owned();
         Some(Origin { machine: Machine::Here, path, member, format, other_files: false, download: Some(download) })

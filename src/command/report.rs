@@ -54,7 +54,9 @@ pub fn run(setup: &Setup, out: Option<PathBuf>, days: u16) -> Result<()> {
     for (node, reply) in setup.answers.names().into_iter().zip(At::both(|at| pair.at(at).read_named(reads.clone()))) {
         match reply {
             Ok(outputs) => {
-                OF_A_NODE.iter().for_each(|(title, _)| add(&format!("{node}: {title}"), &both(&outputs[title])))
+                for (title, _) in OF_A_NODE {
+                    add(&format!("{node}: {title}"), &both(&outputs[title]));
+                }
             }
             Err(lost) => add(node, &lost.to_string()),
         }

@@ -1,7 +1,8 @@
 //! Fetches an image with curl, which has this machine's proxies and certificates. An interrupted download continues.
 
 use std::fs;
-use std::io::{self, IsTerminal as _};
+use std::io::{self, IsTerminal as _, Write as _};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -31,7 +32,10 @@ pub fn fetch(download: &Download, path: &Path) -> Result<()> {
     }
     let (url, part, headers) = (&download.url, path.with_extension("part"), path.with_extension("headers"));
     let folder = super::atomic::folder(path);
-    fs::create_dir_all(folder).with_context(|| format!("creating {}", folder.display()))?;
+    // An image may hold keys, and its URL a signature.
+    fs::create_dir_all(folder)
+        .and_then(|()| fs::set_permissions(folder, fs::Permissions::from_mode(0o700)))
+        .with_context(|| format!("creating {}", folder.display()))?;
     let mut output = Output::default();
     for _ in 0..TRIES {
         let before = size(&part);
@@ -106,7 +110,10 @@ fn curl(download: &Download, part: &Path, headers: &Path) -> Result<Output> {
     if download.url.split(['/', ':']).nth(3).is_some_and(|host| ["127.0.0.1", "localhost"].contains(&host)) {
         words.extend(["--noproxy", "*"].map(str::to_owned));
     }
-    words.extend(["--url".to_owned(), download.url.clone()]);
+    // Every user can read the arguments of a process.
+    let mut config = tempfile::NamedTempFile::new()?;
+    writeln!(config, "url = \"{}\"", download.url.replace('\\', "\\\\").replace('"', "\\\""))?;
+    words.extend(["--config".to_owned(), config.path().to_string_lossy().into_owned()]);
     let offset = if resumes { size(part) } else { 0 };
     let style =
         ProgressStyle::with_template("downloading {wide_bar} {bytes}/{total_bytes} {bytes_per_sec}, {eta} left")?;

@@ -80,6 +80,20 @@ fn undo_asks_first_and_takes_back_what_was_done() {
 
 /// What the program writes is what the golden files hold.
 #[test]
+fn render_writes_no_secret_of_the_answers() {
+    let folder = tempfile::tempdir().unwrap();
+    let answers = "cluster: office\nnodes: [{ name: a, ssh: root@a, address: 10.0.0.1 }, { name: b, ssh: root@b, address: 10.0.0.2 }]\n\
+        storage: { layout: drbd-per-vm, device: /dev/sdb }\nhypervisor: { kind: kvm }\nvms: [{ name: web }]\n\
+        fencing: { method: ipmi, a: { address: c, user: u, password: MARK1 }, b: { address: d, user: u, password: MARK2 } }\n\
+        alerts: { mail: me@example.org, smtp: 'smtps://me:MARK3@example.org', webhook: 'https://example.org/MARK4' }\n\
+        backup: { repository: 'rest:https://example.org/', login: 'me:MARK5', password: MARK6, copy: { repository: /mnt, password: MARK7 } }\n";
+    fs::write(folder.path().join("hapair.yaml"), answers).unwrap();
+    duct::cmd!(env!("CARGO_BIN_EXE_hapair"), "render", "--out", "out").dir(folder.path()).stderr_null().run().unwrap();
+    assert!(folder.path().join("out/a/etc/hapair/backup/wanted").exists());
+    assert_eq!(duct::cmd!("grep", "-r", "MARK", "out").dir(folder.path()).unchecked().read().unwrap(), "");
+}
+
+#[test]
 fn render_writes_every_file_and_asks_no_node() {
     fn files(folder: &Path, from: &Path, all: &mut Vec<(PathBuf, Vec<u8>)>) {
         for entry in fs::read_dir(folder).unwrap() {

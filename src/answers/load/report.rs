@@ -181,8 +181,11 @@ pub(super) fn secrets(node: &Node, pattern: &str, found: &mut Vec<Hidden>) {
                 secrets(item, &pattern, found);
             }
         }
-        // A URL with a password is refused, and the message would show it.
-        Value::Scalar(text) if (text.contains("://") && text.contains('@')) || masked(text) != *text => {
+        // A URL with a password is refused, and the message would show it. One under an unknown key may be a webhook.
+        Value::Scalar(text)
+            if text.contains("://") && (text.contains('@') || fields::find(pattern).is_none())
+                || masked(text) != *text =>
+        {
             found.push(Hidden { at: node.origin.unwrap_or(node.at), rest: true });
         }
         Value::Null | Value::Scalar(_) | Value::Flawed => {}

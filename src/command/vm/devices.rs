@@ -76,7 +76,7 @@ impl Request<'_> {
     fn add_disk(&self, next: &Setup) -> Result<u8> {
         let number = next.answers.vm(&self.vm.name).and_then(|vm| Some(vm.numbered_disks().last()?.0)).unwrap_or(0);
         let device = |minor: u32| Device::Disk(format!("/dev/drbd{}", number * VOLUMES + minor));
-        self.add(next, self.live()?, &format!("disk {}", number + 1), device)
+        self.add(next, self.live()?.as_ref(), &format!("disk {}", number + 1), device)
     }
 
     fn add_card(&self, entry: Entry<'_>, bridge: &str, mac: Option<String>) -> Result<u8> {
@@ -91,11 +91,11 @@ impl Request<'_> {
         let bus = buses.find(|bus| has_buses && !vm.pci_buses().contains(bus));
         let next = setup.edited(&entry.with_card(bridge, &mac, bus)?, None)?;
         let mac = next.answers.vm(&vm.name).and_then(|vm| vm_macs(&next.answers, vm).pop()).unwrap_or(mac);
-        self.add(&next, live, &format!("card {} ({mac})", taken.len() + 1), |_| Device::Card(mac.clone()))
+        self.add(&next, live.as_ref(), &format!("card {} ({mac})", taken.len() + 1), |_| Device::Card(mac.clone()))
     }
 
     /// `device` gets the minor number of the VM.
-    fn add(&self, next: &Setup, live: Option<Live>, what: &str, device: impl Fn(u32) -> Device) -> Result<u8> {
+    fn add(&self, next: &Setup, live: Option<&Live>, what: &str, device: impl Fn(u32) -> Device) -> Result<u8> {
         let (name, options) = (self.vm.name.as_str(), definition::resumed_by_install(next, self.options));
         let runner = Runner::begin(next, &format!("vm change {name}"), &options)?;
         let (session, mut plan) = definition::plan(&runner, name, Origin::Existing)?;
@@ -107,7 +107,7 @@ impl Request<'_> {
             .into_iter()
             .find(|file| file.path.ends_with(&path))
             .and_then(|file| String::from_utf8(file.content).ok());
-        let obstacle = match (&live, &text) {
+        let obstacle = match (live, &text) {
             _ if state.runs_on().is_none() => "it is off",
             (Some(live), Some(text)) if can_plug(&next.answers) => {
                 if device.is_fixed_in(text) {

@@ -99,10 +99,9 @@ impl History {
     /// When the first value reaches `limit`, by a line through its last week.
     pub fn days_until(&self, time: i64, now: f64, limit: f64) -> Option<u64> {
         let span = SPANS[2];
-        let week = (1..=7 * DAY / span.seconds).rev();
-        let (back, then) = week
-            .filter_map(|back| Some((back, self.slot(span, span.number(time - back * span.seconds))?.1[0])))
-            .next()?;
+        let mut week = (1..=7 * DAY / span.seconds).rev();
+        let (back, then) =
+            week.find_map(|back| Some((back, self.slot(span, span.number(time - back * span.seconds))?.1[0])))?;
         let days = real((back * span.seconds).unsigned_abs()) / real(DAY.unsigned_abs());
         (days >= 1.0 && now > then).then(|| whole((limit - now) / (now - then) * days))
     }

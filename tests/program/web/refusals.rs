@@ -67,6 +67,20 @@ fn read_only_is_enforced_by_the_server() {
 }
 
 #[test]
+fn connections_that_say_nothing_are_closed() {
+    use std::io::{Read as _, Write as _};
+    let cluster = Cluster::new();
+    let server = cluster.serve(&[]);
+    let mut idle: Vec<_> = (0..130).map(|_| std::net::TcpStream::connect(&server.host).unwrap()).collect();
+    idle[0].write_all(b"GET / HT").unwrap();
+    assert_eq!(server.get("").status, 200);
+    for stream in &mut idle {
+        stream.set_read_timeout(Some(std::time::Duration::from_secs(120))).unwrap();
+        stream.read_to_end(&mut Vec::new()).unwrap();
+    }
+}
+
+#[test]
 fn bad_input_starts_nothing() {
     let cluster = Cluster::new();
     let server = cluster.serve(&[]);
