@@ -12,10 +12,10 @@ use crate::exit::WrongUsage;
 use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::guest::live::{Device, Live};
+use crate::plan::PlannedStep;
 use crate::plan::action::Action;
 use crate::plan::operation::Invocation;
 use crate::plan::variables::{card_mac, vm_macs};
-use crate::plan::{Plan, PlannedStep};
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
 
@@ -181,12 +181,10 @@ impl Request<'_> {
         let state = query(&session, name)?;
         let (minor, deletion) = state.delete_disk(number - 1).map_err(|it| refused(None, it.what, &it.next))?;
         let what = format!("disk {number} ({})", written::size(vm.disks()[place].bytes));
-        // Nothing may name the volume when it goes, and DRBD must not be adjusted before: on one node alone that would break the link.
-        let only = |is_adjust: bool| {
-            rest.only(|action| matches!(action.any(), Some(Action::DrbdConnection(_))) == is_adjust).steps
-        };
-        let detach = self.detach(&what, &Device::Disk(format!("/dev/drbd{minor}")))?;
-        let plan = Plan { steps: [detach, only(false), self.steps(&deletion)?, only(true)].concat(), ..rest.clone() };
+        // Nothing may name the volume when it goes. `drbdadm adjust` would take it away on one node first, which breaks the link.
+        let mut plan = rest.only(|action| !matches!(action.any(), Some(Action::DrbdConnection(_))));
+        plan.steps.splice(..0, self.detach(&what, &Device::Disk(format!("/dev/drbd{minor}")))?);
+        plan.steps.extend(self.steps(&deletion)?);
         let question = format!(
             "All on {what} of {name} is deleted, also in its snapshots; its backups stay. Type the VM's name to continue"
         );

@@ -196,6 +196,12 @@ pub static CHECKS: &[Check] = &[
         "With a single link, one unplugged cable separates the nodes, and one of them is fenced.",
     ),
     check(
+        "address-leased",
+        Warning,
+        "Whether an address of the cluster comes from DHCP.",
+        "DRBD and Corosync stay bound to the old address. With a new lease the link is cut, and a node may be fenced.",
+    ),
+    check(
         "link-shared",
         Warning,
         "Whether the address for DRBD and OCFS2 is on the interface of the default route.",

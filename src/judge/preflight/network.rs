@@ -39,6 +39,14 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 let next = "give both ends of the link addresses in the same network";
                 found.push(Finding::error("address", Some(name), what, next));
             }
+            if link.dhcp && link.addresses.len() == 1 && !e.answers.throw_away() {
+                let what = format!(
+                    "{address} (`{key}`) is a lease of DHCP on {}, and this link ends when that changes",
+                    link.name
+                );
+                let next = "give the interface a static address, or reserve this one in the DHCP server";
+                found.push(Finding::warning("address-leased", Some(name), what, next));
+            }
             if link.carrier == Some(false) || link.state == "down" {
                 let what = format!("{} ({address}) has no link", link.name);
                 let next = "plug the cable in, and make sure that the other end is switched on";

@@ -28,10 +28,7 @@ impl VmState<'_> {
         let all = disks.lvm.iter().flat_map(|lvm| &lvm.volumes).map(|volume| volume.name.as_str());
         let volumes: BTreeSet<String> = all.filter(is_its).map(|volume| format!("{GROUP}/{volume}")).collect();
         let minor = disks.minor + number * VOLUMES;
-        Ok((
-            minor,
-            Invocation::new("vm-disk-remove", json!({"number": number + 1, "minor": minor, "volumes": volumes})),
-        ))
+        Ok((minor, Invocation::new("disk-remove", json!({"number": number + 1, "minor": minor, "volumes": volumes}))))
     }
 
     /// The size in MiB of each disk of a clone, and the thin snapshots that become its volumes.

@@ -1,7 +1,7 @@
 //! Questions about the devices that DRBD mirrors: chosen from what was found; one that holds data must be confirmed by its serial.
 
 use super::Known;
-use super::question::{Choice, Question, Values};
+use super::question::{Choice, Question, Take, Values};
 use crate::answers::Create;
 use crate::pair::device::{SMALLEST, bytes, names_one_disk};
 use crate::pair::drbd::dialect;
@@ -51,7 +51,13 @@ pub(super) fn devices(known: &Known<'_>) -> Option<Question> {
             }
             let text =
                 format!("No free device was found on {}. Path of the device that DRBD should mirror", known.name(n));
-            return Some(Question::text(path, PART, text, None).because(why));
+            let reason = |choice: &Choice| match &choice.take {
+                Take::Not(why) => Some(format!("{}: {why}.", choice.label)),
+                Take::Values(_) => None,
+            };
+            let reasons: Vec<String> = choices.iter().filter_map(reason).collect();
+            let hint = if reasons.is_empty() { why.0 } else { reasons.join(" ") };
+            return Some(Question::text(path, PART, text, None).because((hint, why.1)));
         }
         if let Some(question) = consent(known, n) {
             return Some(question);

@@ -180,3 +180,11 @@ fn packet_filters_and_missing_bridges_are_reported() {
     let findings = sample.find();
     assert_eq!((findings[0].name, findings[0].what.as_str()), ("bridge", "there is no bridge br0, which vm01 needs"));
 }
+
+#[test]
+fn a_lease_never_becomes_an_address_of_the_cluster_unnoticed() {
+    let mut sample = Sample::default();
+    sample.facts[1].links[0].dhcp = true;
+    let findings: Vec<_> = sample.find().iter().map(|finding| (finding.name, finding.error)).collect();
+    assert_eq!(findings, [("address-leased", false)]);
+}

@@ -100,7 +100,9 @@ fn sources(err: &[&str]) -> Words {
 /// the source as trusted is no way around it: anyone in between would be trusted too.
 pub fn source_advice(said: &str) -> &'static str {
     let says = |words: &[&str]| words.iter().any(|word| said.contains(word));
-    if says(&["not valid yet"]) {
+    if says(&["cdrom:"]) {
+        "the installer has left its DVD as a source: delete the `cdrom:` line in /etc/apt/sources.list and add Debian's own sources there, or set packages.mirror to http://deb.debian.org/debian"
+    } else if says(&["not valid yet"]) {
         "the node's clock is behind: set it (`timedatectl`, chrony), then continue"
     } else if says(&["is expired", "is not valid anymore"]) {
         "compare the node's clock with another one, and set it; if it is right, the mirror is behind and no longer updated: name another one in packages.mirror"
@@ -312,5 +314,11 @@ mod tests {
     fn anything_else_is_shown_as_it_is() {
         let (what, _) = said("E: something new", "", "");
         assert_eq!(what, "apt-get failed with exit code 100\n  E: something new");
+    }
+
+    #[test]
+    fn the_installers_dvd_is_no_mirror_to_sign() {
+        let said = "The repository 'cdrom://[Debian GNU/Linux 12.5.0] bookworm Release' does not have a Release file.";
+        assert!(source_advice(said).contains("delete the `cdrom:` line"));
     }
 }
