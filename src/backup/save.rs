@@ -44,8 +44,9 @@ struct Source {
 /// Returns the backup's id, and how the guest was.
 pub(super) fn run(job: &Job<'_>) -> Result<String> {
     let (vm, restic) = (Vm::read(job.vm)?, Restic::open(Which::First)?);
-    let is_half_written =
-        ["restore", "rollback"].iter().any(|work| note::read(&format!("{work}-{}", job.vm)).ends_with(" begun"));
+    let is_half_written = ["restore", "rollback"]
+        .iter()
+        .any(|work| note::read(&format!("{work}-{}", job.vm)).split(' ').any(|word| word == "begun"));
     ensure!(!is_half_written, "its disks are half restored; see hapair status");
     let _busy = busy::keep_from_pruning(job.host, busy::BACKUP)?;
     job.check_space()?;

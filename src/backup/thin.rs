@@ -9,8 +9,6 @@ use anyhow::{Context as _, Result, bail, ensure};
 use super::busy;
 use super::host::{self, RUN};
 use super::pieces::PieceSet;
-use crate::node::Transport as _;
-use crate::node::local::Local;
 use crate::node::process::Process;
 use crate::pair::lvm::{GROUP, POOL, usage};
 
@@ -59,8 +57,7 @@ fn pool() -> String {
 
 /// Of the pool's data or its metadata, whichever is fuller. A pool that has failed counts as empty: using it gives the better error.
 pub(super) fn percent_used() -> u64 {
-    let room = Local::new().exec(&usage::read()).ok().as_ref().and_then(usage::parse);
-    room.map_or(0, |room| room.data.max(room.metadata))
+    usage::parse(&Process::new(["dmsetup", "status", &pool()]).output()).map_or(0, |room| room.data.max(room.metadata))
 }
 
 /// The blocks of a volume beside those of an earlier one.

@@ -299,7 +299,9 @@ impl<'a> Runner<'a> {
         let claim = session.claim(log);
         let (both, keys) = (session.absent.is_none().then_some(&session.pair), self.keys.get());
         let has_begun = AtomicBool::new(false);
-        let locks = RunLocks { setup, options, log, claim: &claim, both, edit, keys, is_urgent, has_begun };
+        let ends_with_job = edit.is_none() && plan.steps.iter().map(|step| step.actions.len()).sum::<usize>() == 1;
+        let locks =
+            RunLocks { setup, options, log, claim: &claim, both, edit, keys, is_urgent, ends_with_job, has_begun };
         let memory = session.memory.clone().into();
         let engine = Engine { continuation, locks: Some(&locks), memory, ..self.engine(&session.pair, log) };
         let ended = claim.renewed_during(options.cancel, || {

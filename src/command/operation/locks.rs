@@ -30,6 +30,8 @@ pub(super) struct RunLocks<'a> {
     pub(super) keys: Option<&'a Secrets>,
     /// It takes the locks from any other run.
     pub(super) is_urgent: bool,
+    /// Once its job has ended it changes nothing more, so it does not take the locks back.
+    pub(super) ends_with_job: bool,
     pub(super) has_begun: AtomicBool,
 }
 
@@ -108,6 +110,10 @@ impl Locks for RunLocks<'_> {
     }
 
     fn resume(&self) -> Result<(), Failure> {
+        if self.ends_with_job {
+            self.resume_journal();
+            return Ok(());
+        }
         let mut is_told = false;
         while self.options.sequence.is_none()
             && let Err(other) = self.try_resume()?

@@ -351,7 +351,9 @@ impl Engine<'_> {
                 continue;
             }
             // On a slow node a check is work in itself. Most of the node's time must go to what the run is waiting for.
-            std::thread::sleep(BETWEEN.max(pause));
+            // The sign of a job does the waiting itself, and notices its end at once.
+            let is_job = action.on(at).is_some_and(|it| it.goes_on_alone());
+            std::thread::sleep(if is_job { BETWEEN / 10 } else { BETWEEN.max(pause) });
             self.until_a_sign(action, at);
         }
     }
