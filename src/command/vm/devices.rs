@@ -41,7 +41,7 @@ struct Request<'a> {
 /// Runs it, and returns the exit code.
 ///
 /// # Errors
-/// No such VM or device (2); answers that would be invalid (3); a pair or a guest that refuses the change (4); no consent (6).
+/// No such VM or device (2); answers that would be invalid (3); a pair or a guest that refuses the change (4).
 pub fn run(setup: &Setup, name: &str, edit: &DeviceEdit, options: &Options<'_>) -> Result<u8> {
     let answers = &setup.answers;
     let index = answers.vms.iter().position(|vm| vm.name == name).ok_or_else(|| unknown(setup, name))?;

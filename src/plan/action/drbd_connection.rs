@@ -156,9 +156,13 @@ impl Act for DrbdConnection {
         vec![script(title, r#"drbdadm down "$1""#, NONE, [&self.resource, &self.minor.to_string()])]
     }
 
-    fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let args = [self.resource.clone(), self.minor.to_string()];
-        Ok(Order::both(&Cmd::write_sh(&format!("{MANAGED}{ADJUST}"), args)).to_vec())
+        let adjust = Order::both(&Cmd::write_sh(&format!("{MANAGED}{ADJUST}"), args));
+        // A volume that joins a connected resource gets the default rates from its peer, which has not attached its own disk yet.
+        let is_connected = |view: &View| view.device.as_ref().is_some_and(drbd::Device::connected);
+        let passes = if views(seen, &self.resource, self.minor).iter().all(is_connected) { 2 } else { 1 };
+        Ok(std::iter::repeat_n(adjust, passes).flatten().collect())
     }
 
     fn can_be_batched(&self) -> bool {
