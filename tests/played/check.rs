@@ -361,6 +361,7 @@ fn the_golden_texts_show_nearly_every_check() {
         "fencing-privilege",
         "hosts-owner",
         "link-shared",
+        "address-leased",
         "package-security",
         "release-unproved",
         "root-login",

@@ -161,7 +161,8 @@ impl Act for DrbdConnection {
         let adjust = Order::both(&Cmd::write_sh(&format!("{MANAGED}{ADJUST}"), args));
         // A volume that joins a connected resource gets the default rates from its peer, which has not attached its own disk yet.
         let is_connected = |view: &View| view.device.as_ref().is_some_and(drbd::Device::connected);
-        let passes = if views(seen, &self.resource, self.minor).iter().all(is_connected) { 2 } else { 1 };
+        let may_grow = self.minor != drbd::MINOR && views(seen, &self.resource, self.minor).iter().all(is_connected);
+        let passes = if may_grow { 2 } else { 1 };
         Ok(std::iter::repeat_n(adjust, passes).flatten().collect())
     }
 
