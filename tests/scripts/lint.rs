@@ -18,7 +18,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "vm": { "name": "web", "media": "/var/lib/hapair-media/web" },
         "platform": { "paths": { "fence_peer": "/usr/local/sbin/hapair-fence-peer" } },
         "node": { "name": "node1", "number": 0, "id": 1 },
-        "peer": { "name": "node2", "id": 2 },
+        "peer": { "name": "node2", "id": 2, "address": "10.0.0.2" },
         "drbd": { "volumes": 1000 },
         "timing": { "fast": true },
     });

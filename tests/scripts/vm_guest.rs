@@ -22,7 +22,7 @@ impl Node {
         let values = json!({
             "version": "test",
             "platform": { "paths": { "fence_peer": "true" } },
-            "peer": { "name": "node2" },
+            "peer": { "name": "node2", "address": "10.0.0.2" },
             "drbd": { "volumes": 1000 },
         });
         let mut agent = Templates::load(None).unwrap().render("vm/agent.tera", &values).unwrap();
