@@ -9,8 +9,8 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Set up", &["ask", "install", "step", "schema"]),
     ("Inspect", &["check", "plan", "render", "steps", "explain"]),
     ("Try out", &["rehearse"]),
-    ("Operate", &["status", "events", "report", "web", "vm", "node", "recover", "drill"]),
-    (BY_NAME, &["config", "backup", "update", "pool", "shutdown", "startup", "alerts", "witness"]),
+    ("Operate", &["status", "events", "web", "vm", "node", "recover", "drill"]),
+    (BY_NAME, &["config", "backup", "update", "pool", "shutdown", "startup", "alerts", "witness", "report"]),
     ("Remove", &["undo"]),
 ];
 
@@ -35,7 +35,7 @@ fn commands(cli: &Command, short: bool) -> String {
     let mut text = format!("{}\nUsage: hapair [COMMAND] [OPTIONS]      without a command: the wizard\n", about(cli));
     for (group, names) in GROUPS {
         if short && *group == BY_NAME {
-            let _ = writeln!(text, "{group:13} {}", names.join(", "));
+            let _ = writeln!(text, "{group:13} {}", names.join(" "));
             continue;
         }
         let commands = names.iter().filter_map(|name| cli.find_subcommand(name));
