@@ -15,7 +15,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "backup": { "schedule": "daily", "at": "02:00", "keep": "--keep-last 1", "freeze": true },
         "storage": { "resource": "r0", "shared_mount": "" },
         "hypervisor": { "kind": "kvm" },
-        "vm": { "name": "web", "media": "/var/lib/hapair-media/web" },
+        "vm": { "cd_drive": "sdf", "name": "web", "media": "/var/lib/hapair-media/web" },
         "platform": { "paths": { "fence_peer": "/usr/local/sbin/hapair-fence-peer" } },
         "node": { "name": "node1", "number": 0, "id": 1 },
         "peer": { "name": "node2", "id": 2, "address": "10.0.0.2" },
