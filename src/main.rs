@@ -209,7 +209,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                 Case::Retry { resource } => {
                     return operate(&source, &args, None, |how| command::recover::retry::run(&setup, &resource, how));
                 }
-                Case::Grave(case) => case.request(),
+                Case::Repair(case) => case.request(),
             };
             operate(&source, &args, confirm, |how| command::recover::run(&setup, &request, how))
         }

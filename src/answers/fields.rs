@@ -316,25 +316,10 @@ pub static FIELDS: &[Field] = &[
     text("vms[].disks[].member", &form::MEMBER, Optional, "As `member` of a VM with one disk."),
     text("vms[].disks[].format", &form::DISK_FORMAT, Optional, "As `format` of a VM with one disk."),
     text("vms[].disks[].other_files", &form::FLAG, Optional, "As `other_files` of a VM with one disk."),
-    text(
-        "vms[].disks[].number",
-        &form::DISK_NUMBER,
-        Optional,
-        "Written by `vm disk remove`, so that a later disk keeps its data.",
-    ),
-    text(
-        "vms[].disk_bus",
-        &form::DISK_BUS,
-        Default("virtio"),
-        "With KVM, `sata` is for a guest without virtio drivers.",
-    ),
+    text("vms[].disks[].number", &form::DISK_NUMBER, Optional, "Set by `vm disk remove`; leave it as it is."),
+    text("vms[].disk_bus", &form::DISK_BUS, Default("virtio"), "With KVM: `sata` if it lacks virtio drivers."),
     text("vms[].nic_model", &form::NIC_MODEL, Default("virtio"), "The same for its network cards."),
-    text(
-        "vms[].cd",
-        &form::FROM,
-        Optional,
-        "With KVM: a CD in its drive, from which it does not boot. It is copied to both nodes.",
-    ),
+    text("vms[].cd", &form::FROM, Optional, "With KVM: a CD in its drive, from which it does not boot."),
     text(
         "vms[].os",
         &form::OS,
@@ -401,12 +386,7 @@ pub static FIELDS: &[Field] = &[
         Optional,
         "MAC address of this network card, as `mac` of a VM with one.",
     ),
-    text(
-        "vms[].interfaces[].pci_bus",
-        &form::PCI_BUS,
-        Optional,
-        "Written by `vm nic`, so that the card keeps its name in the guest.",
-    ),
+    text("vms[].interfaces[].pci_bus", &form::PCI_BUS, Optional, "Set by `vm nic`: the card keeps its name."),
     text("vms[].prefer", &form::HOST_LABEL, Optional, "Name of the node that it runs on when both nodes are healthy."),
     text(
         "vms[].shutdown_timeout",

@@ -14,12 +14,12 @@ pub enum Case {
     },
     /// Those that need a decision
     #[command(flatten)]
-    Grave(Grave),
+    Repair(Repair),
 }
 
 /// What can cost data.
 #[derive(Debug, Subcommand)]
-pub enum Grave {
+pub enum Repair {
     /// Run the VMs on one node while the other is gone
     ///
     /// For a node that has booted and waits for a peer that won't come back soon. Make sure that the peer is switched off. Refuses if
@@ -47,7 +47,7 @@ pub enum Grave {
     },
 }
 
-impl Grave {
+impl Repair {
     /// What to do, and the confirmation.
     pub fn request(self) -> (Request, Option<String>) {
         match self {

@@ -178,18 +178,18 @@ impl Restore<'_> {
             .find(|at| jobs[*at].as_ref().is_some_and(|job| job.token == token))
             .unwrap_or(At::First);
         let variables = json!({
-                   "vm": name,
-                   "id": self.saved.id,
-                   "source": self.saved.vm,
-                   "token": token,
-                   "node": answers.names()[at],
-                   "peer": answers.names()[at.peer()],
-                   "volumes": volumes,
-                   "peer_volumes": peer_volumes,
-                   "from_copy": self.request.choice.which == Which::Copy,
-        "is_new": is_new,
-                   "overwrites": !is_new,
-               });
+            "vm": name,
+            "id": self.saved.id,
+            "source": self.saved.vm,
+            "token": token,
+            "node": answers.names()[at],
+            "peer": answers.names()[at.peer()],
+            "volumes": volumes,
+            "peer_volumes": peer_volumes,
+            "from_copy": self.request.choice.which == Which::Copy,
+            "is_new": is_new,
+            "overwrites": !is_new,
+        });
         Ok(Operation {
             preview: Some(preview),
             ..Operation::load(setup, &Invocation::new("backup-restore", variables))?

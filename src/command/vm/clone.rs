@@ -3,7 +3,7 @@
 use anyhow::{Context as _, Result};
 
 use super::copy::{self, Naming};
-use super::definition::{self, Origin};
+use super::definition::{self, Subject};
 use super::described::refuse_other_file;
 use super::{query, unknown};
 use crate::answers::load::value;
@@ -65,7 +65,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
 
     // The answers name the clone only when its disks exist: an install would make empty ones.
     let runner = Runner::begin(&next, &command, options)?;
-    let (session, _) = definition::plan(&runner, new, Origin::New)?;
+    let (session, _) = definition::plan(&runner, new, Subject::New)?;
     session.refuse_restoring(name)?;
     let identity =
         VmIdentity { uuid: None, ..session.survey.found.vm_identities.get(name).cloned().unwrap_or_default() };
@@ -78,7 +78,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
 
     let options = definition::resumed_by_install(&next, options);
     let runner = Runner::begin(&next, &command, &options)?;
-    let (session, plan) = definition::plan(&runner, new, Origin::Copy(identity))?;
+    let (session, plan) = definition::plan(&runner, new, Subject::Copy(identity))?;
     let summary = if bridge.is_some() {
         format!("{new} runs. If {name} has a fixed address inside the guest, so has its clone: change that now.")
     } else {

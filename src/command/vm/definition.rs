@@ -15,9 +15,9 @@ use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 
-/// What the pair knows of the VM.
+/// The VM that is planned.
 #[derive(Debug, Clone)]
-pub(super) enum Origin {
+pub(super) enum Subject {
     /// The cluster has it.
     Existing,
     /// Nothing yet.
@@ -37,15 +37,15 @@ pub(super) fn resumed_by_install<'a>(next: &Setup, options: &Options<'a>) -> Opt
 }
 
 /// Checks the runner's answers against the pair, and returns the steps for this VM.
-pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, origin: Origin) -> Result<(Session<'a>, Plan)> {
+pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Result<(Session<'a>, Plan)> {
     let (mut session, _) = runner.survey()?;
     let next = session.setup;
     session.refuse_restoring(vm)?;
-    if !matches!(origin, Origin::Existing) && session.survey.found.defined.contains(vm) {
+    if !matches!(subject, Subject::Existing) && session.survey.found.defined.contains(vm) {
         let why = format!("there is already a VM {vm} in the cluster, which the answers lack; choose another name");
         return Err(WrongUsage(why).into());
     }
-    if let Origin::Copy(identity) = origin {
+    if let Subject::Copy(identity) = subject {
         session.survey.found.vm_identities.insert(vm.to_owned(), identity);
     }
     // The cluster has to answer.

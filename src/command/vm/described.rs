@@ -2,7 +2,7 @@
 
 use anyhow::{Context as _, Result};
 
-use super::definition::{self, Origin, steps_for_all_vms};
+use super::definition::{self, Subject, steps_for_all_vms};
 use super::existing::{self, Existing};
 use super::keys::{self, Files, Keys};
 use super::{network, query};
@@ -98,8 +98,12 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             let cds = if *eject { vms[number].provisioning.iso.len() } else { 0 };
             let text = (0..cds).try_fold(text, |text, _| edit::remove(&text, &format!("vms[{number}].iso[0]")))?;
             let text = match (&vms[number], keys::get(keys, "cd")) {
-                (own, None) if *eject && own.devices.cd.is_some() => edit::remove_key(&text, &format!("vms[{number}].cd"))?,
-                (own, Some(_)) if own.provisioning.os.is_none() && own.definition().is_none() => with_vm(&text, number, &[("os", "linux".to_owned())])?,
+                (own, None) if *eject && own.devices.cd.is_some() => {
+                    edit::remove_key(&text, &format!("vms[{number}].cd"))?
+                }
+                (own, Some(_)) if own.provisioning.os.is_none() && own.definition().is_none() => {
+                    with_vm(&text, number, &[("os", "linux".to_owned())])?
+                }
                 _ => text,
             };
             let written = |key: &str, value: &str| if key == "cd" { load::with_machine(value) } else { value.to_owned() };
@@ -164,9 +168,9 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     }
     let next = install::with_sizes(next)?;
     let options = definition::resumed_by_install(&next, options);
-    let (verb, origin) = if before.is_none() { ("add", Origin::New) } else { ("change", Origin::Existing) };
+    let (verb, subject) = if before.is_none() { ("add", Subject::New) } else { ("change", Subject::Existing) };
     let runner = Runner::begin(&next, &format!("vm {verb} {vm}"), &options)?;
-    let (session, plan) = definition::plan(&runner, vm, origin)?;
+    let (session, plan) = definition::plan(&runner, vm, subject)?;
     let own = next.answers.vm(vm).context("the VM is not in the answers")?;
     let lacks_drive = own.devices.cd.is_some() && definition::live(setup, vm)?.is_some_and(|live| !live.has_cd_drive());
     let later = |(key, _): &(String, String)| {

@@ -3,7 +3,7 @@
 use anyhow::{Context as _, Result};
 use serde_json::json;
 
-use super::definition::{self, Origin};
+use super::definition::{self, Subject};
 use super::lists::Entry;
 use super::{query, unknown};
 use crate::answers::{Answers, HypervisorKind, Layout, PCI_PORTS, Vm, written};
@@ -98,7 +98,7 @@ impl Request<'_> {
     fn add(&self, next: &Setup, live: Option<&Live>, what: &str, device: impl Fn(u32) -> Device) -> Result<u8> {
         let (name, options) = (self.vm.name.as_str(), definition::resumed_by_install(next, self.options));
         let runner = Runner::begin(next, &format!("vm change {name}"), &options)?;
-        let (session, mut plan) = definition::plan(&runner, name, Origin::Existing)?;
+        let (session, mut plan) = definition::plan(&runner, name, Subject::Existing)?;
         let state = query(&session, name)?;
         let device = device(state.disks.as_ref().map_or(0, |disks| disks.minor));
         let path = format!("/{name}/{name}.xml");
@@ -152,7 +152,7 @@ impl Request<'_> {
         }
         let next = setup.edited(&entry.without_card(place)?, None)?;
         let runner = Runner::begin(&next, &format!("vm change {name}"), options)?;
-        let (session, mut plan) = definition::plan(&runner, name, Origin::Existing)?;
+        let (session, mut plan) = definition::plan(&runner, name, Subject::Existing)?;
         let what = format!("card {} ({} on {})", place + 1, macs[place], vm.interfaces()[place].bridge);
         let summary = if can_plug(&next.answers) {
             plan.steps.splice(..0, self.detach(&what, &Device::Card(macs[place].clone()))?);
@@ -177,7 +177,7 @@ impl Request<'_> {
         }
         let next = setup.edited(&entry.without_disk(place)?, None)?;
         let runner = Runner::begin(&next, &format!("vm change {name}"), options)?;
-        let (session, rest) = definition::plan(&runner, name, Origin::Existing)?;
+        let (session, rest) = definition::plan(&runner, name, Subject::Existing)?;
         let state = query(&session, name)?;
         let (minor, deletion) = state.delete_disk(number - 1).map_err(|it| refused(None, it.what, &it.next))?;
         let what = format!("disk {number} ({})", written::size(vm.disks()[place].bytes));
