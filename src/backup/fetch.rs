@@ -155,7 +155,7 @@ impl Target<'_> {
                 self.file.write_all_at(new, at).with_context(|| format!("{name} can't be written at byte {at}"))?;
             }
         }
-        (self.next, self.unsynced) = (self.next + 1, (self.unsynced + 1) % 16);
+        (self.next, self.unsynced) = (self.next + 1, (self.unsynced + 1) % 64);
         if self.unsynced == 0 {
             self.file.sync_data().with_context(|| format!("{name} can't be written"))?;
             let _ = fadvise(&self.file, 0, None, Advice::DontNeed);

@@ -1,4 +1,4 @@
-//! A disk as restic sees it: a folder with a file for every 4 MiB that hold data. The date of a file is that of the last backup in which
+//! A disk as restic sees it: a folder with a file for every MiB that holds data. The date of a file is that of the last backup in which
 //! its piece had changed, so restic takes all others from the parent backup without opening them.
 
 use std::fs::File;
@@ -9,13 +9,13 @@ use rustix::fs::{SeekFrom, seek};
 use serde::{Deserialize, Serialize};
 
 /// Larger pieces make each change cost more; smaller ones make restic walk more files.
-pub(super) const PIECE: u64 = 4 << 20;
+pub(super) const PIECE: u64 = 1 << 20;
 
 /// Of OCFS2.
 const LARGEST_CLUSTER: u64 = 1 << 20;
 
 /// The pieces in each folder.
-pub(super) const GROUP: u64 = 256;
+pub(super) const GROUP: u64 = 1024;
 
 /// The path of a piece below the folder of its disk.
 pub(super) fn path(piece: u64) -> String {

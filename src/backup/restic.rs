@@ -98,8 +98,9 @@ impl Restic {
             return Process::new(limit.chain(["restic"]).chain(arguments.iter().copied())).env(variables);
         };
         let script = r#"hostname "$0" && PATH=/usr/local/lib/hapair/backup:$PATH exec restic "$@""#;
-        // restic's buffers grow with the processors that it uses, and Go would let its heap double.
-        let usual = [("RESTIC_CACHE_DIR", "/var/cache/hapair-backup"), ("GOMAXPROCS", "2"), ("GOGC", "25")];
+        // restic's buffers grow with the processors that it uses, more threads than processors slow it down, and Go would let its heap double.
+        let processors = if std::thread::available_parallelism().is_ok_and(|it| it.get() == 1) { "1" } else { "2" };
+        let usual = [("RESTIC_CACHE_DIR", "/var/cache/hapair-backup"), ("GOMAXPROCS", processors), ("GOGC", "25")];
         Process::new(limit.chain(["unshare", "--uts", "sh", "-c", script, host]).chain(arguments.iter().copied()))
             .env(variables)
             .env(usual)

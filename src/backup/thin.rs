@@ -162,7 +162,7 @@ mod tests {
     use super::super::pieces::PIECE;
     use super::*;
 
-    const DELTA: &str = r#"<superblock uuid="" time="2" transaction="4" data_block_size="128" nr_data_blocks="0">
+    const DELTA: &str = r#"<superblock uuid="" time="2" transaction="4" data_block_size="32" nr_data_blocks="0">
   <diff left="3" right="4">
     <same begin="0" length="65"/>
     <left_only begin="65" length="1"/>
@@ -176,10 +176,10 @@ mod tests {
 
     #[test]
     fn a_discard_is_a_change_and_drbds_metadata_is_none() {
-        let found = parse(&mut DELTA.as_bytes(), 5 * PIECE - (64 << 10)).unwrap();
+        let found = parse(&mut DELTA.as_bytes(), 5 * PIECE - (16 << 10)).unwrap();
         let pieces = |set: &PieceSet| (0..5).filter(|piece| set.has(*piece)).collect::<Vec<_>>();
         assert_eq!((pieces(&found.allocated), pieces(&found.changed)), (vec![0, 1, 3, 4], vec![1, 2, 3]));
-        assert_eq!(found.sectors, [70 * 128, 68 * 128]);
+        assert_eq!(found.sectors, [70 * 32, 68 * 32]);
     }
 
     #[test]

@@ -9,8 +9,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result};
 use fuser::{
-    BackgroundSession, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, LockOwner,
-    MountOption, OpenFlags, ReplyAttr, ReplyData, ReplyDirectory, ReplyEntry, ReplyOpen, Request,
+    BackgroundSession, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, InitFlags,
+    KernelConfig, LockOwner, MountOption, OpenFlags, ReplyAttr, ReplyData, ReplyDirectoryPlus, ReplyEntry, ReplyOpen,
+    Request,
 };
 
 use super::host;
@@ -27,7 +28,9 @@ pub(super) trait Content: Send + Sync + 'static {
     /// The size and the date of a file; `None` for a folder.
     fn file(&self, inode: u64) -> Option<(u64, u32)>;
     fn find(&self, folder: u64, name: &str) -> Option<u64>;
-    fn list(&self, folder: u64) -> Vec<(u64, String)>;
+    /// The inodes in a folder, in the same order each time.
+    fn list(&self, folder: u64) -> Vec<u64>;
+    fn name(&self, inode: u64) -> String;
     /// Fills the buffer, which does not reach beyond the file.
     fn read(&self, inode: u64, offset: u64, buffer: &mut [u8]) -> io::Result<()>;
 }
@@ -106,6 +109,10 @@ impl<C: Content> Server<C> {
 }
 
 impl<C: Content> Filesystem for Server<C> {
+    fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
+        config.add_capabilities(InitFlags::FUSE_DO_READDIRPLUS).map_err(|_| io::ErrorKind::Unsupported.into())
+    }
+
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         match name.to_str().and_then(|name| self.content.find(parent.0, name)) {
             Some(inode) => reply.entry(&VALID, &self.attributes(inode), Generation(0)),
@@ -144,9 +151,11 @@ impl<C: Content> Filesystem for Server<C> {
         }
     }
 
-    fn readdir(&self, _: &Request, folder: INodeNo, _: FileHandle, offset: u64, mut reply: ReplyDirectory) {
-        for (next, (inode, name)) in (1..).zip(self.content.list(folder.0)).skip(index(offset)) {
-            let is_full = reply.add(INodeNo(inode), next, self.attributes(inode).kind, name);
+    /// With the attributes, which the kernel would otherwise ask for one by one.
+    fn readdirplus(&self, _: &Request, folder: INodeNo, _: FileHandle, offset: u64, mut reply: ReplyDirectoryPlus) {
+        for (next, inode) in (1..).zip(self.content.list(folder.0)).skip(index(offset)) {
+            let name = self.content.name(inode);
+            let is_full = reply.add(INodeNo(inode), next, name, &VALID, &self.attributes(inode), Generation(0));
             if is_full {
                 break;
             }

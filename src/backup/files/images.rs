@@ -30,11 +30,15 @@ impl Content for Images {
     }
 
     fn find(&self, _folder: u64, name: &str) -> Option<u64> {
-        self.list(ROOT).into_iter().find(|(_, own)| own == name).map(|(inode, _)| inode)
+        self.list(ROOT).into_iter().find(|inode| self.name(*inode) == name)
     }
 
-    fn list(&self, _folder: u64) -> Vec<(u64, String)> {
-        (0..self.0.len() as u64).map(|number| (ROOT + 1 + number, number.to_string())).collect()
+    fn list(&self, _folder: u64) -> Vec<u64> {
+        (0..self.0.len() as u64).map(|number| ROOT + 1 + number).collect()
+    }
+
+    fn name(&self, inode: u64) -> String {
+        (inode - ROOT - 1).to_string()
     }
 
     fn read(&self, inode: u64, mut offset: u64, mut buffer: &mut [u8]) -> io::Result<()> {

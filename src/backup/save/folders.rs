@@ -64,20 +64,26 @@ impl Content for Folders {
         }
     }
 
-    fn list(&self, folder: u64) -> Vec<(u64, String)> {
-        let part = |piece: u64, part: usize| pieces::path(piece).split('/').nth(part).unwrap_or_default().to_owned();
+    fn list(&self, folder: u64) -> Vec<u64> {
         match self.split(folder) {
             Some((index, disk, DISK, _)) => {
                 let groups = (0..disk.dates.bytes.div_ceil(GROUP * PIECE))
                     .filter(|group| pieces_in(disk, *group).next().is_some());
-                groups.map(|group| (inode(index, GROUP_OF_PIECES, group), part(group * GROUP, 0))).collect()
+                groups.map(|group| inode(index, GROUP_OF_PIECES, group)).collect()
             }
             Some((index, disk, GROUP_OF_PIECES, group)) => {
-                pieces_in(disk, group).map(|piece| (inode(index, ONE_PIECE, piece), part(piece, 1))).collect()
+                pieces_in(disk, group).map(|piece| inode(index, ONE_PIECE, piece)).collect()
             }
-            _ => {
-                self.disks.iter().enumerate().map(|(index, disk)| (inode(index, DISK, 0), disk.name.clone())).collect()
-            }
+            _ => (0..self.disks.len()).map(|index| inode(index, DISK, 0)).collect(),
+        }
+    }
+
+    fn name(&self, inode: u64) -> String {
+        let part = |piece: u64, part: usize| pieces::path(piece).split('/').nth(part).unwrap_or_default().to_owned();
+        match self.split(inode) {
+            Some((_, _, ONE_PIECE, piece)) => part(piece, 1),
+            Some((_, _, GROUP_OF_PIECES, group)) => part(group * GROUP, 0),
+            disk => disk.map(|(_, disk, ..)| disk.name.clone()).unwrap_or_default(),
         }
     }
 

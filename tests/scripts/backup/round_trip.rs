@@ -13,7 +13,7 @@ fn holes_are_neither_read_nor_written_and_the_manual_restores_without_hapair() {
     // Across the end of a piece, and in a last one that is short.
     let disk = node.fill(41 * MIB + 512, &[3 * MIB + 4096, 40 * MIB + 512]);
     let result = node.job("backup", "").unwrap();
-    assert!(result.ends_with(&format!(" off\nread {}\n", 9 * MIB + 512)), "{result}");
+    assert!(result.ends_with(&format!(" off\nread {}\n", 3 * MIB + 512)), "{result}");
     assert!(node.restored(First).unwrap() == disk);
     assert!(node.path(DISK).metadata().unwrap().blocks() * 512 < 3 * MIB);
     assert_eq!(fs::read_dir(node.path("shared")).unwrap().count(), 1);
