@@ -5,8 +5,7 @@ why: |
   To the cluster, a guest that hangs still runs, and DRBD notices a failing disk only when it has failed. So each node
   asks its disks for their SMART state once an hour, and each of its guests that has a `check` every 20 seconds.
   `hapair status` and the alerts report what they find. Once a minute it notes what it and its guests use, for the graphs.
-tutorial: |
-  The page checks neither.
+  Under KVM it also notes when a guest reboots itself, for `hapair events`.
 trouble:
   - "A guest that works is reported as hung: its node has no route to that port, or qemu-guest-agent is not installed in it."
 verify: "`systemctl list-timers 'hapair-*'`, and `ls /run/hapair/smart`"
@@ -26,6 +25,11 @@ actions:
   - file: { path: /etc/systemd/system/hapair-sample.timer, template: health/sample.timer.tera }
     on_rejoin: messaging
   - service: { name: hapair-sample.timer, enabled: "true", active: "true" }
+  - file: { path: /etc/systemd/system/hapair-guest-reboots.service, template: health/guest-reboots.service.tera }
+    when: { hypervisor: kvm }
+    on_rejoin: messaging
+  - service: { name: hapair-guest-reboots.service, enabled: "true", active: "true" }
+    when: { hypervisor: kvm }
   - own-program: { path: /usr/local/bin/hapair }
     when: &set { checks: set }
   # Written first and removed last: by it, an install knows that there is something to remove.

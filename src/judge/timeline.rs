@@ -17,8 +17,11 @@ use crate::node::named::Outputs;
 const SECOND: i64 = 1_000_000;
 /// Both nodes are asked at once, so a smaller difference of their clocks is only that of their answers.
 const SKEW: i64 = 5 * SECOND;
-/// What both nodes note within this time has happened once.
+/// What both nodes note within this time has happened once. The firmware of a guest also repeats its reset.
 const ECHO: i64 = 15 * SECOND;
+/// A start that nobody has asked for this soon after the peer was fenced is part of the takeover.
+const TAKEOVER: i64 = 600 * SECOND;
+const REBOOTED: &str = "vm-rebooted";
 
 /// Why a guest was off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -77,6 +80,9 @@ struct Timeline<'a> {
     guests: BTreeMap<String, Guest>,
     /// When each node has left the cluster, until it gets a guest again. It may boot before its fencing is noted.
     left: [Option<i64>; 2],
+    /// When each node was lost and when it was fenced, until the next command.
+    fenced: [Option<(i64, i64)>; 2],
+    has_journal: [bool; 2],
     events: Vec<Event>,
 }
 
@@ -90,7 +96,14 @@ pub fn events(names: [&str; 2], outputs: [Option<&Outputs>; 2], is_vm: impl Fn(&
     }
     signs.retain(|(.., sign)| !matches!(sign, Sign::Result { resource, .. } if !is_vm(resource)));
     signs.sort_by_key(|(time, ..)| *time);
-    let mut timeline = Timeline { names, guests: BTreeMap::new(), left: [None; 2], events: Vec::new() };
+    let mut timeline = Timeline {
+        names,
+        guests: BTreeMap::new(),
+        left: [None; 2],
+        fenced: [None; 2],
+        has_journal: outputs.map(|it| it.is_some()),
+        events: Vec::new(),
+    };
     for (time, at, sign) in signs {
         timeline.read(time, at, sign);
     }
@@ -126,6 +139,7 @@ impl Timeline<'_> {
             Sign::Fenced { victim, failure: None } => {
                 if let Some(lost) = named(&victim) {
                     let since = self.left[lost].take().unwrap_or(time);
+                    self.fenced[lost] = Some((since, time));
                     self.lose(lost, since, Cause::NodeLost);
                 }
                 self.add(time, "node-fenced", named(&victim), None, format!("{victim} was fenced"));
@@ -135,7 +149,14 @@ impl Timeline<'_> {
                 let text = format!("{vm} does not answer its check on {name}, so its power is cut");
                 self.add(time, "vm-hung", Some(at), Some(vm), text);
             }
-            Sign::Run { host, command } => self.add(time, "run", None, None, format!("run on {host}: {command}")),
+            Sign::Rebooted(vm) => {
+                let text = format!("{vm} has rebooted itself on {name}");
+                self.add(time, REBOOTED, Some(at), Some(vm), text);
+            }
+            Sign::Run { host, command } => {
+                self.fenced = [None; 2];
+                self.add(time, "run", None, None, format!("run on {host}: {command}"));
+            }
             Sign::Result { operation, resource, failure } => self.result(time, at, &operation, resource, failure),
         }
     }
@@ -154,8 +175,14 @@ impl Timeline<'_> {
         let guest = self.guests.entry(vm.clone()).or_default();
         let (kind, text) = match (operation, failure) {
             ("start", None) => {
-                let outage =
-                    guest.off.map(|(since, cause)| Outage { cause, seconds: ((time - since) / SECOND).unsigned_abs() });
+                // Only the victim's journal may have the start that was there.
+                let takeover = self.fenced[at.peer()].filter(|(_, fenced)| time - fenced < TAKEOVER);
+                let is_outdated =
+                    |since: i64| !self.has_journal[at.peer()] && takeover.is_some_and(|(lost, _)| since < lost);
+                let known = guest.off.filter(|(since, _)| !is_outdated(*since));
+                let outage = known
+                    .or(takeover.map(|(lost, _)| (lost, Cause::NodeLost)))
+                    .map(|(since, cause)| Outage { cause, seconds: ((time - since) / SECOND).unsigned_abs() });
                 self.left[at] = None;
                 *guest = Guest { host: Some(at), ..Guest::default() };
                 self.add(time, "vm-started", Some(at), Some(vm.clone()), format!("{vm} was started on {name}"));
@@ -204,7 +231,7 @@ impl Timeline<'_> {
 
     fn add(&mut self, micros: i64, kind: &'static str, at: Option<At>, vm: Option<String>, text: String) {
         let mut recent = self.events.iter().rev().take_while(|event| micros - event.time.as_microsecond() < ECHO);
-        if vm.is_none() && recent.any(|event| event.text == text) {
+        if (vm.is_none() || kind == REBOOTED) && recent.any(|event| event.text == text) {
             return;
         }
         let (time, node) =

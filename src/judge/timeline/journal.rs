@@ -8,7 +8,7 @@ use crate::node::named::{Outputs, Reads};
 /// The most lines that are read from a node: the latest.
 const MOST_LINES: &str = "20000";
 const WANTED: &str = "Result of (start|stop|migrate_to|migrate_from) operation|Result of monitor operation .*: (?!ok|OK|Cancelled)|\
-    Node .* state is now lost|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped";
+    Node .* state is now lost|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'";
 /// A boot whose journal ends this many microseconds after `Journal stopped`, or sooner, was shut down.
 const LAST_WORDS: i64 = 10_000_000;
 
@@ -34,6 +34,8 @@ pub(super) enum Sign {
     },
     /// The guest check cuts the power of this VM.
     Hung(String),
+    /// This VM has reset itself, of which the cluster sees nothing.
+    Rebooted(String),
     /// A command of hapair has locked the node.
     Run {
         host: String,
@@ -95,6 +97,10 @@ fn sign(message: &str) -> Option<Sign> {
         ["Peer", victim, "was", "terminated", ..] => Sign::Fenced { victim: victim.to_owned(), failure: None },
         ["Peer", victim, "was", "not", ..] => Sign::Fenced { victim: victim.to_owned(), failure },
         [vm, "has", "not", "answered", ..] => Sign::Hung(vm.to_owned()),
+        // The copy that tests a backup is no VM.
+        ["event", "'reboot'", "for", "domain", vm] if !vm.starts_with("'_") => {
+            Sign::Rebooted(vm.trim_matches('\'').to_owned())
+        }
         ["process", _, "on", host, ..] => {
             Sign::Run { host: host.trim_end_matches(',').to_owned(), command: tail.to_owned() }
         }

@@ -58,6 +58,24 @@ fn a_takeover_counts_from_the_loss_also_if_the_clocks_differ_or_the_victim_is_st
 }
 
 #[test]
+fn a_takeover_is_explained_although_only_the_victim_knows_that_it_had_the_guest() {
+    let loss = [(100, " notice: Node b state is now lost "), (110, FENCED), (130, "start OK")];
+    let told_after = |earlier: &[(i64, &str)]| told(&journal(1000, &[], &[earlier, &loss].concat()), None);
+    for earlier in [&[][..], &[(10, "start ok"), (20, "stop ok")]] {
+        assert!(told_after(earlier).ends_with("node-fenced vm-started(NodeLost 30)"), "{earlier:?}");
+    }
+    let by_hand = [(20, "stop ok"), (120, "process 7 on desk, since 2026-01-01T10:00:00Z: hapair vm start web")];
+    assert!(told_after(&by_hand).ends_with("vm-started(Stopped 110)"));
+}
+
+#[test]
+fn a_reboot_inside_a_guest_is_told_once() {
+    let (own, of_a_backup) = ("event 'reboot' for domain 'web'", "event 'reboot' for domain '_verify.web'");
+    let lines = [(10, own), (11, own), (50, of_a_backup), (90, own)];
+    assert_eq!(told(&journal(1000, &[], &lines), None), "vm-rebooted vm-rebooted");
+}
+
+#[test]
 fn the_winner_of_a_split_has_no_outage() {
     let lines = [
         (10, "start ok"),
