@@ -93,7 +93,7 @@ pub struct RunArgs {
     /// Show what would be done, and change nothing
     #[arg(long)]
     pub dry_run: bool,
-    /// Skip this preflight check; can be repeated
+    /// Skip the preflight check with this name, which its error shows; can be repeated
     #[arg(long, value_name = "NAME")]
     pub ignore: Vec<String>,
     /// Allow VMs even though fencing was never tested; confirm with the cluster's name. `status` keeps reminding you
@@ -243,7 +243,7 @@ pub enum Command {
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
         /// How far the events go back
-        #[arg(long, value_name = "COUNT", default_value_t = 30, value_parser = clap::value_parser!(u16).range(1..=3650))]
+        #[arg(long, value_name = "COUNT", default_value_t = crate::command::report::DAYS, value_parser = clap::value_parser!(u16).range(1..=3650))]
         days: u16,
     },
     /// Watch and manage the pair in a browser

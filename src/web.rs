@@ -102,6 +102,7 @@ fn router(app: &Arc<App>) -> Router {
         ("vm/{name}", get(pages::vm)),
         ("node/{name}", get(pages::node)),
         ("history", get(pages::history)),
+        ("report", get(pages::report)),
         ("runs/{id}", get(pages::run)),
         ("form/{operation}", post(operations::form)),
         ("preview/{operation}", post(operations::preview)),

@@ -14,6 +14,9 @@ use crate::node::{At, Cmd, Output, child};
 use crate::plan::action::own_program::BUILD;
 use crate::run::setup::Setup;
 
+/// How far back its events go, unless the user says.
+pub const DAYS: u16 = 30;
+
 const OF_A_NODE: [(&str, &str); 10] = [
     ("system", "uname -a; cat /etc/debian_version /proc/uptime; date; free -m; df -hl -x tmpfs -x devtmpfs"),
     (
@@ -35,13 +38,27 @@ const OF_A_NODE: [(&str, &str); 10] = [
 /// # Errors
 /// A file that exists, or can't be written (2).
 pub fn run(setup: &Setup, out: Option<PathBuf>, days: u16) -> Result<()> {
-    let (cluster, now) = (&setup.answers.cluster, jiff::Zoned::now());
-    let path = out.unwrap_or_else(|| format!("hapair-report-{cluster}-{}.txt", now.strftime("%Y%m%d-%H%M%S")).into());
-    let options = &setup.config()?.options;
+    let path = out.unwrap_or_else(|| file_name(setup).into());
     let mut file =
         OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(|why| {
             WrongUsage(format!("{} can't be created: {why}; name a new file with --out", path.display()))
         })?;
+    file.write_all(text(setup, days)?.as_bytes()).with_context(|| format!("writing {}", path.display()))?;
+    say("It has no password and no key, but the names and addresses of your machines. Read it before you pass it on.");
+    print(&format!("{}\n", path.display()))
+}
+
+/// For a report that is made now.
+pub fn file_name(setup: &Setup) -> String {
+    format!("hapair-report-{}-{}.txt", setup.answers.cluster, jiff::Zoned::now().strftime("%Y%m%d-%H%M%S"))
+}
+
+/// The report, with the events of so many days.
+///
+/// # Errors
+/// When hapair can't start itself.
+pub fn text(setup: &Setup, days: u16) -> Result<String> {
+    let (cluster, now, options) = (&setup.answers.cluster, jiff::Zoned::now(), &setup.config()?.options);
     let mut text = format!("The pair {cluster} on {}, by hapair {BUILD}\n", now.strftime("%Y-%m-%d %H:%M:%S %Z"));
     let mut add = |title: &str, content: &str| text.extend(["\n===== ", title, "\n\n", content.trim_end(), "\n"]);
     let both = |output: &Output| output.text() + &output.errors();
@@ -66,7 +83,5 @@ pub fn run(setup: &Setup, out: Option<PathBuf>, days: u16) -> Result<()> {
     for (_, secret) in answers.secrets().into_iter().filter(|(_, secret)| secret.reveal().len() >= 4) {
         text = text.replace(secret.reveal(), "********");
     }
-    file.write_all(text.as_bytes()).with_context(|| format!("writing {}", path.display()))?;
-    say("It has no password and no key, but the names and addresses of your machines. Read it before you pass it on.");
-    print(&format!("{}\n", path.display()))
+    Ok(text)
 }

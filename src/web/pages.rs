@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::{Form as Query, Path, State};
+use axum::http::StatusCode;
+use axum::http::header::{CONTENT_DISPOSITION, HeaderName};
 use serde_json::{Value, json};
 
 use super::app::{App, Refusal, Reply};
@@ -12,6 +14,7 @@ use super::graphs::Subject;
 use super::guard::Nonce;
 use super::poller::Detail;
 use super::{assets, history};
+use crate::command::report;
 use crate::command::vm::label;
 use crate::node::quote;
 
@@ -118,6 +121,18 @@ pub(super) async fn history(State(app): State<Arc<App>>, Extension(nonce): Exten
     page["events"] = json!(*app.poller.detail(Detail::Events));
     page["started_here"] = json!(app.runs.all());
     app.render("history.html", page)
+}
+
+/// A download.
+pub(super) async fn report(State(app): State<Arc<App>>) -> Reply<([(HeaderName, String); 1], String)> {
+    // It has the whole configuration, which no page shows.
+    if app.read_only {
+        return Err(Refusal(StatusCode::FORBIDDEN, "This page was started with --read-only.".to_owned()));
+    }
+    let (setup, slot) = (app.poller.latest().setup, app.slot()?);
+    let file = format!("attachment; filename=\"{}\"", report::file_name(&setup));
+    let text = tokio::task::spawn_blocking(move || (report::text(&setup, report::DAYS), slot).0).await??;
+    Ok(([(CONTENT_DISPOSITION, file)], text))
 }
 
 pub(super) async fn run(
