@@ -8,6 +8,7 @@ use anyhow::Result;
 
 use crate::exit;
 use crate::node::{At, Lost, Pair};
+use crate::pair::backup::Job;
 use crate::pair::facts::Depth;
 use crate::plan::action::Memory;
 use crate::plan::secrets::Secrets;
@@ -192,6 +193,21 @@ impl<S> Session<'_, S> {
                 format!("a restore is writing the disks of {vm}"),
                 "wait for it",
             ));
+        }
+        Ok(())
+    }
+
+    /// For a change to the volumes that a backup may be reading.
+    ///
+    /// # Errors
+    /// A job for that VM runs on a node (7).
+    pub fn refuse_during_job(&self, vm: &str) -> Result<(), Failure> {
+        for node in At::BOTH.map(|at| self.pair.at(at)) {
+            let job = node.exec(&Job::read(vm)).ok().and_then(|output| Job::parse(&output.text()));
+            if let Some(Job { kind, .. }) = job.filter(|job| job.runs(&job.kind)) {
+                let what = format!("a {kind} of {vm} is running");
+                return Err(Failure::new(exit::LOCKED, Some(&node.name), what, "wait for it"));
+            }
         }
         Ok(())
     }

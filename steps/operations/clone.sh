@@ -27,7 +27,16 @@ stands_still() {
 go_on() {
 	[ -z "$paused" ] || libvirt resume --domain "$vm"
 	[ -z "$frozen" ] || libvirt domfsthaw --domain "$vm"
+	systemctl -q stop "hapair-wake-$vm.timer" 2>/dev/null 8>&-
 	paused='' frozen=''
+}
+
+# For the case that this script is killed, or that the peer keeps it waiting.
+wake_later() {
+	systemctl -q stop "hapair-wake-$vm.timer" 2>/dev/null 8>&-
+	virsh="virsh -q -c qemu:///system"
+	systemd-run -q --collect --unit "hapair-wake-$vm" --on-active=60 --timer-property=AccuracySec=1s \
+		sh -c "$virsh resume --domain $vm; $virsh domfsthaw --domain $vm; :" 8>&-
 }
 
 apply() {
@@ -47,6 +56,7 @@ apply() {
 	else
 		keep_here "$vm"
 		if runs_here "$vm" && ! stands_still; then
+			wake_later || exit 1
 			frozen=$(libvirt domfsfreeze --domain "$vm" >/dev/null 2>&1 && echo yes)
 			# So that `hapair status` does not take it for a fault.
 			date +%s >"/run/hapair/backup-paused-$vm"

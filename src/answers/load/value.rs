@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::answers::{Image, MASK};
+use crate::answers::{Image, MASK, PCI_PORTS};
 
 pub(crate) const MIB: u64 = 1024 * 1024;
 
@@ -164,7 +164,8 @@ pub(crate) fn disk_number(text: &str) -> Result<u32, String> {
 }
 
 pub(crate) fn pci_bus(text: &str) -> Result<u16, String> {
-    decimal(text, 1, 12).ok_or_else(|| format!("{} is not a PCI bus of a guest; use 1 to 12", quote(text)))
+    decimal(text, 1, PCI_PORTS)
+        .ok_or_else(|| format!("{} is not a PCI bus of a guest; use 1 to {PCI_PORTS}", quote(text)))
 }
 
 pub(crate) fn priority(text: &str) -> Result<u16, String> {

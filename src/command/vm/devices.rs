@@ -178,6 +178,7 @@ impl Request<'_> {
         let next = setup.edited(&entry.without_disk(place)?, None)?;
         let runner = Runner::begin(&next, &format!("vm change {name}"), options)?;
         let (session, rest) = definition::plan(&runner, name, Subject::Existing)?;
+        session.refuse_during_job(name)?;
         let state = query(&session, name)?;
         let (minor, deletion) = state.delete_disk(number - 1).map_err(|it| refused(None, it.what, &it.next))?;
         let what = format!("disk {number} ({})", written::size(vm.disks()[place].bytes));

@@ -66,6 +66,8 @@ esac
 
 const FULL: &str = r#"
 if [ "$2" = 8.0 ]; then exec drbdadm -- --overwrite-data-of-peer primary "$1"; fi
+# DRBD 8.4 has a role for each volume, so a new one can be forced while its guest runs on the peer.
+case $2.$3.$1 in 8.4.true.*/*) drbdadm primary --force "$1" && drbdadm secondary "$1"; exit ;; esac
 resource=${1%%/*}
 case $3.$(drbdadm role "$resource" | head -n 1) in
 true.Secondary*) drbdadm primary --force "$resource" && drbdadm secondary "$resource" ;;
