@@ -138,9 +138,17 @@ fn is_planned(event: Event) -> bool {
     match event {
         Event::Update(run) | Event::Shutdown(run) | Event::PoolGrow(run) => run == Run::Straight,
         Event::Scenario(scenario, run) => run == Run::Straight && scenario.is_planned_work(),
-        Event::Move | Event::Grow | Event::Snapshot | Event::Install | Event::NodeReboot(_) | Event::GuestReboot => {
-            true
-        }
+        Event::VmRestart
+        | Event::VmKill
+        | Event::Clone
+        | Event::Attach(_)
+        | Event::Detach(_)
+        | Event::Move
+        | Event::Grow
+        | Event::Snapshot
+        | Event::Install
+        | Event::NodeReboot(_)
+        | Event::GuestReboot => true,
         _ => false,
     }
 }

@@ -58,6 +58,13 @@ impl Strike {
     }
 }
 
+/// What the first guest gets and loses while it runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Device {
+    Disk,
+    Card,
+}
+
 /// docs/soak.md says what each one does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Event {
@@ -88,6 +95,11 @@ pub(crate) enum Event {
     Move,
     Grow,
     Snapshot,
+    VmRestart,
+    VmKill,
+    Clone,
+    Attach(Device),
+    Detach(Device),
     GuestReboot,
     GuestPause,
     GuestBusy,
@@ -106,6 +118,7 @@ impl Event {
     pub(crate) fn is_aimed_at_a_guest(self) -> bool {
         use Event::{During, Grow, GuestBusy, GuestPause, GuestReboot, Move, Resync, Snapshot, SplitBrain};
         matches!(self, Move | Grow | Snapshot | GuestReboot | GuestPause | GuestBusy | Resync | SplitBrain)
+            || matches!(self, Event::VmRestart | Event::VmKill | Event::Clone)
             || matches!(self, During(Work::Move | Work::Backup | Work::Grow, _))
     }
 }
@@ -163,6 +176,13 @@ fn table() -> Vec<(Event, String, u64)> {
         (Event::Move, "move", 8),
         (Event::Grow, "grow", 5),
         (Event::Snapshot, "snapshot", 5),
+        (Event::VmRestart, "vm-restart", 3),
+        (Event::VmKill, "vm-kill", 3),
+        (Event::Clone, "clone", 3),
+        (Event::Attach(Device::Disk), "disk-add", 4),
+        (Event::Detach(Device::Disk), "disk-remove", 8),
+        (Event::Attach(Device::Card), "nic-add", 4),
+        (Event::Detach(Device::Card), "nic-remove", 8),
         (Event::GuestReboot, "guest-reboot", 4),
         (Event::GuestPause, "guest-pause", 3),
         (Event::GuestBusy, "guest-busy", 2),
@@ -251,6 +271,7 @@ pub(crate) struct Faults {
     pub(crate) loaded: bool,
     /// The last event has left a command unfinished, so the repair comes next.
     interrupted: bool,
+    pub(crate) devices: BTreeSet<Device>,
 }
 
 impl Faults {
@@ -269,6 +290,11 @@ impl Faults {
     pub(crate) fn apply(&mut self, event: Event) {
         self.interrupted = matches!(event, Event::During(..));
         let event = if let Event::During(_, strike) = event { strike.event() } else { event };
+        match event {
+            Event::Attach(device) => self.devices.extend([device]),
+            Event::Detach(device) => self.devices.retain(|it| *it != device),
+            _ => {}
+        }
         let (opened, closed) = match event {
             Event::FillRoot(at) => (Some(Fault::FullRoot(at)), vec![]),
             Event::FreeRoot(at) => (None, vec![Fault::FullRoot(at)]),
@@ -356,13 +382,17 @@ impl Faults {
             Event::Blackout(_)
             | Event::NodeReboot(_)
             | Event::Resync
+            | Event::VmRestart
+            | Event::VmKill
             | Event::GuestPause
             | Event::GuestBusy
             | Event::Update(_)
             | Event::Shutdown(_)
             | Event::Scenario(..)
             | Event::Install => self.is_empty(),
-            Event::SplitBrain | Event::PoolGrow(_) => per_vm && self.is_empty(),
+            Event::SplitBrain | Event::PoolGrow(_) | Event::Clone => per_vm && self.is_empty(),
+            Event::Attach(device) => per_vm && self.is_empty() && !self.devices.contains(&device),
+            Event::Detach(device) => self.is_empty() && self.devices.contains(&device),
             Event::Grow | Event::Snapshot => per_vm && At::BOTH.into_iter().all(member),
             Event::Move => At::BOTH.into_iter().all(member),
             Event::GuestReboot => self.open.len() < 2,
@@ -383,20 +413,29 @@ impl Faults {
     }
 }
 
-/// At least `count` events, of which the last ones repair whatever is open.
-pub(crate) fn draw(seed: u64, count: usize, setup: Setup) -> Vec<Event> {
-    let (mut faults, mut events, rows) = (Faults::default(), Vec::new(), table());
+/// At least `count` events, of which the last ones repair whatever is open. Those in `with` come in their order, each at the first
+/// chance after a drawn one.
+pub(crate) fn draw(seed: u64, count: usize, setup: Setup, mut with: &[Event]) -> Result<Vec<Event>> {
+    let (mut faults, mut events, rows, mut was_drawn) = (Faults::default(), Vec::new(), table(), false);
     loop {
-        let event = if events.len() + faults.open.len() < count {
-            let possible = rows.iter().filter(|row| faults.allow(row.0, setup));
+        let has_room = events.len() + faults.open.len() + with.len() < count;
+        let wanted = with.split_first().filter(|(event, _)| (was_drawn || !has_room) && faults.allow(**event, setup));
+        was_drawn = wanted.is_none();
+        let event = if let Some((event, rest)) = wanted {
+            with = rest;
+            *event
+        } else if has_room {
+            let possible = rows.iter().filter(|row| faults.allow(row.0, setup) && !with.contains(&row.0));
             let urn: Vec<Event> = possible.flat_map(|row| (0..row.2).map(|_| row.0)).collect();
             // A hash, because no generator of a library promises the same numbers in its next version.
             let hash = Sha256::digest(format!("{seed}/{}", events.len()));
             urn[usize::from(u16::from_be_bytes([hash[0], hash[1]])) % urn.len()]
         } else if let Some(repair) = faults.next_repair() {
             repair
+        } else if let Some(event) = with.first() {
+            bail!("{event} can't happen on this pair, or not in that order; take it out of WITH");
         } else {
-            return events;
+            return Ok(events);
         };
         faults.apply(event);
         events.push(event);
@@ -404,10 +443,22 @@ pub(crate) fn draw(seed: u64, count: usize, setup: Setup) -> Vec<Event> {
 }
 
 #[test]
+fn the_events_that_are_asked_for_come_in_their_order() {
+    let (setup, with) =
+        (Setup { per_vm: true, witness: false, office: true }, parse("disk-add clone disk-remove").unwrap());
+    for seed in 0..50 {
+        let mut events = draw(seed, 10, setup, &with).unwrap().into_iter();
+        assert!(with.iter().all(|wanted| events.any(|event| event == *wanted)), "{seed}");
+    }
+    assert!(draw(1, 10, Setup { per_vm: false, ..setup }, &with).is_err());
+}
+
+#[test]
 fn every_seed_keeps_a_good_copy_ends_repaired_and_can_be_replayed() {
     let mut drawn = BTreeSet::new();
     for seed in 0..400 {
-        let events = draw(seed, 30, Setup { per_vm: seed % 2 == 0, witness: seed % 4 == 0, office: seed % 3 != 0 });
+        let setup = Setup { per_vm: seed % 2 == 0, witness: seed % 4 == 0, office: seed % 3 != 0 };
+        let events = draw(seed, 30, setup, &[]).unwrap();
         assert_eq!(parse(&line(&events)).unwrap(), events);
         let mut faults = Faults::default();
         for event in &events {

@@ -7,7 +7,7 @@ use crate::event::{Event, Fault, Faults, Link};
 use crate::lab::{self, CLUSTER, Lab, NODES, Vm};
 use crate::observe::{PairState, until};
 use crate::rules::Snapshot;
-use crate::{advice, guest, maintenance, witness};
+use crate::{advice, daily, guest, maintenance, witness};
 
 const GROWTH_MIB: u64 = 4;
 /// Takes the blocks that are reserved for root too. The second file gets what `fallocate` has left.
@@ -93,6 +93,11 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
             let label = format!("soak{}", jiff::Timestamp::now().as_second());
             operate(lab, before, &format!("vm snapshot {name} {label}")).map(drop)
         }
+        Event::VmRestart => daily::restart(lab, before, &[format!("vm restart {name}")]),
+        Event::VmKill => daily::restart(lab, before, &[format!("vm stop {name} --force"), format!("vm start {name}")]),
+        Event::Clone => daily::clone(lab, before),
+        Event::Attach(device) => daily::attach(lab, device),
+        Event::Detach(device) => daily::detach(lab, device),
         Event::GuestReboot => {
             let old = until("the guest", || guest::ask(vm, "reboot"))?.boot_id;
             until("the guest's reboot", || {

@@ -1,9 +1,10 @@
-//! Ordinary events in any order on a real pair with real guests, with five rules checked throughout: docs/soak.md.
+//! Ordinary events in any order on a real pair with real guests, with six rules checked throughout: docs/soak.md.
 //! `tests/lab/run` starts the pair, and this inside its network.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 mod advice;
 mod alerts;
+mod daily;
 mod event;
 mod guest;
 mod inject;
@@ -11,6 +12,7 @@ mod lab;
 mod maintenance;
 mod observe;
 mod overlap;
+mod restarts;
 mod rules;
 mod scenario;
 mod server;
@@ -26,6 +28,7 @@ use guest::Guest;
 use lab::{Lab, NODES};
 use observe::{PairState, until};
 use overlap::Interrupted;
+use restarts::LastBoot;
 use rules::{Checker, Snapshot};
 
 fn variable(name: &str) -> Result<String> {
@@ -41,7 +44,7 @@ fn sequence() -> Result<Vec<Event>> {
     let count: u8 = variable("EVENTS")?.parse().context("EVENTS must be a number up to 255")?;
     let witness = variable("WITNESS").is_ok_and(|method| !method.is_empty());
     let setup = event::Setup { per_vm: variable("LAYOUT")? != "ocfs2", witness, office: lab::vms().len() > 1 };
-    Ok(event::draw(seed, count.into(), setup))
+    event::draw(seed, count.into(), setup, &event::parse(&variable("WITH").unwrap_or_default())?)
 }
 
 #[test]
@@ -88,9 +91,10 @@ fn no_event_breaks_a_rule() -> Result<()> {
 
 struct Soak {
     lab: Lab,
-    /// These three have an item for each guest.
+    /// These four have an item for each guest.
     guests: Vec<Guest>,
     checkers: Vec<Checker>,
+    boots: Vec<LastBoot>,
     now: Vec<Snapshot>,
     /// The guest that the last event was aimed at.
     subject: usize,
@@ -98,6 +102,8 @@ struct Soak {
     inbox: Option<Inbox>,
     /// What the alerts of the last event have named.
     alerts: Vec<String>,
+    /// The guests that it has restarted, with the cause that hapair names.
+    restarts: Vec<String>,
 }
 
 impl Soak {
@@ -107,7 +113,8 @@ impl Soak {
         let now = snapshots(&lab, &guests, &Faults::default())?;
         let inbox = (vms.len() > 1).then(Inbox::open).transpose()?;
         let checkers = vms.iter().map(|_| Checker::default()).collect();
-        Ok(Self { lab, guests, checkers, now, subject: 0, interrupted: None, inbox, alerts: Vec::new() })
+        let (boots, alerts, restarts) = (now.iter().map(LastBoot::of).collect(), Vec::new(), Vec::new());
+        Ok(Self { lab, guests, checkers, boots, now, subject: 0, interrupted: None, inbox, alerts, restarts })
     }
 
     fn step(&mut self, event: Event) -> Result<()> {
@@ -115,6 +122,7 @@ impl Soak {
         let was_loaded = faults.loaded;
         faults.apply(event);
         self.alerts.clear();
+        self.restarts.clear();
         // A guest that is busy, or whose mirror is, is also the one to move.
         if event.is_aimed_at_a_guest() && !was_loaded {
             self.subject = (self.subject + 1) % self.guests.len();
@@ -169,7 +177,9 @@ impl Soak {
             }
             let event = self.seen_by(guest, event)?;
             self.checkers[guest].check(before, event, now).context(now.vm.name)?;
+            self.restarts.extend(self.boots[guest].check(&self.lab, event, now).context(now.vm.name)?);
         }
+        daily::check_devices(&before[0].faults, &self.now[0])?;
         if let Some(inbox) = &mut self.inbox {
             self.alerts.extend(inbox.check(&self.lab, &before, event, &self.now)?);
         }
@@ -189,6 +199,7 @@ impl Soak {
             troubles.filter(|it| it["because"].is_null()).filter_map(|it| it["name"].as_str()).collect();
         let mut parts = vec![if causes.is_empty() { "healthy".to_owned() } else { causes.join(", ") }];
         parts.extend((!self.alerts.is_empty()).then(|| format!("alerts: {}", self.alerts.join(", "))));
+        parts.extend((!self.restarts.is_empty()).then(|| format!("restarts: {}", self.restarts.join(", "))));
         parts.extend(self.now.iter().map(|now| format!("{} {}", now.vm.name, guest(now))));
         parts.join(if self.now.len() > 1 { "\n        " } else { "; " })
     }

@@ -1,5 +1,5 @@
 //! The checker: compares the pair before and after an event, and what `hapair status` said with what happened.
-//! Each guest has its own. Rule 4 is in `advice.rs`, and rule 5 in `alerts.rs`.
+//! Each guest has its own. Rule 4 is in `advice.rs`, rule 5 in `alerts.rs`, and rule 6 in `restarts.rs`.
 
 use anyhow::{Result, ensure};
 use hapair::node::At;
@@ -90,9 +90,12 @@ impl Checker {
             | Event::Cut(Link::Cluster)
             | Event::Scenario(Scenario { restarts: Restarts::Anything, .. }, _)
             | Event::During(..)
+            | Event::VmKill
             | Event::GuestReboot => {}
             Event::Cut(Link::Second) if before.faults.has(Fault::Cut(Link::Cluster)) => {}
-            Event::Shutdown(_) | Event::Scenario(Scenario { restarts: Restarts::ThePair, .. }, _) => {
+            Event::Shutdown(_)
+            | Event::VmRestart
+            | Event::Scenario(Scenario { restarts: Restarts::ThePair, .. }, _) => {
                 let (old, new) = (before.guest.as_ref(), after.guest.as_ref());
                 let clean = old.is_none_or(|old| new.is_some_and(|new| new.shut_down.as_ref() == Some(&old.boot_id)));
                 ensure!(clean, "rule 2: the guest was not shut down cleanly, or has not started again");

@@ -6,11 +6,15 @@
 #     read N       the records below N that are on the disk
 #     shutdown     the boot id of the last boot that ended with a clean shutdown
 #     size         sectors of the disk
+#     disks, cards each with its size in MiB, rounded down to 8; or with its address, PCI bus and driver
+#     cd           the first word on the CD
 #     busy, idle   starts and ends rewriting memory without a pause
 #     reboot
 #
 # `write` and `read` take the name of another disk after the number.
-disk=/dev/vda
+first=vda
+[ ! -e /sys/block/sda ] || first=sda
+disk=/dev/$first
 # The demo guest's own tick is at the start of the disk.
 shutdown_sector=2040
 first_record=2048
@@ -22,13 +26,18 @@ get() { dd if="$disk" bs=4096 skip=$(($1 / 8)) count=$((($2 + 7) / 8)) iflag=dir
 case ${1-} in
 serve)
     read -r request number other
-    disk=/dev/${other:-vda}
+    disk=/dev/${other:-$first}
     echo "$boot_id"
     case $request in
     write) put $((first_record + number)) "record $number" ;;
     read) get $first_record "$number" ;;
     shutdown) get $shutdown_sector 1 ;;
-    size) cat /sys/block/vda/size ;;
+    size) cat /sys/block/$first/size ;;
+    disks) for it in /sys/block/[sv]d*; do echo "disk ${it##*/} $(($(cat "$it/size") / 2048 / 8 * 8))"; done ;;
+    cards) for it in /sys/class/net/eth*; do
+        echo "card $(cat "$it/address") $(readlink "$it" | grep -o '0000:..' | tail -n 1) $(basename "$(readlink "$it/device/driver")")"
+    done | sort ;;
+    cd) echo "cd $(head -c 64 /dev/sr0 2>/dev/null | cut -d ' ' -f 1)" ;;
     busy)
         for _ in 1 2 3 4 5; do cat /bin/busybox; done >/busy
         while [ -e /busy ]; do dd if=/busy of=/dirty bs=1M conv=notrunc; done </dev/null >/dev/null 2>&1 &
