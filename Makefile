@@ -61,7 +61,7 @@ SCENARIO = $(MAKE) --no-print-directory scenario
 STAND_INS = --engine uml --lab stand-in --preinstalled
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
-	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web \
+	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web web-daily \
 	everyday own-configuration office devices backups backup-rounds backup-fire backup-s3 maintenance release new-blocks witness cuts saturation
 
 .PHONY: soak scenario machines bench-list bench-backup bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
@@ -135,6 +135,10 @@ part-bridges part-first-vm: part-%:
 part-web:
 	$(CARGO) test --test program --no-run
 	$(LAB) --command $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines
+part-web-daily:
+	tests/lab/full-kernel
+	$(CARGO) test --test program --no-run
+	$(LAB) --command $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::daily
 part-new-blocks:
 	$(SCENARIO) LAYOUT=ocfs2 NAME=new-blocks
 part-witness:
@@ -191,7 +195,7 @@ matrix-xen: xen-guest
 soak:
 	tests/tools soak
 	$(CARGO) build
-	GUESTS="$(or $(GUESTS),4)" SEED="$(SEED)" EVENTS="$(EVENTS)" $(LAB) $(REPLAY)
+	GUESTS="$(or $(GUESTS),4)" SEED="$(SEED)" EVENTS="$(EVENTS)" WITH="$(WITH)" $(LAB) $(REPLAY)
 
 scenario:
 	$(if $(NAME),,$(error say which, such as NAME=backup; there are: $(notdir $(wildcard tests/scenarios/*))))tests/tools soak

@@ -230,6 +230,17 @@ has_records() {
 add_blank() { hapair vm add "$@" --image blank --memory 64M --disk 16M --bridge none --shutdown-timeout 10; }
 remove_vm() { hapair vm remove "$1" --delete-disk --confirm xencluster; }
 
+# full_kernel on|off: whether the demo guests that are made from now on get that of tests/lab/full-kernel.
+full_kernel() {
+	for node in 1 2; do
+		on $node 'rm -rf /boot/vmlinuz-9.9 /lib/modules/9.9'
+		[ "$1" = off ] || on $node 'tar -C / --keep-directory-symlink -x' <target/guests/full-kernel.tar
+	done
+}
+
+# cd_image FILE WORD: a guest that is asked for its `cd` says that word.
+cd_image() { { printf '%-32768s\001CD001' "$2" && head -c 100K /dev/zero; } >"$1"; }
+
 # host_of VM: 1 or 2.
 host_of() { on 1 "crm_resource --resource $1 --locate" | sed -n 's/.*running on: node\([12]\).*/\1/p'; }
 

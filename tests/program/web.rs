@@ -3,6 +3,10 @@
 
 mod bench;
 mod browser;
+mod daily;
+#[allow(dead_code, reason = "the soak uses the rest")]
+#[path = "../soak/lab.rs"]
+mod lab;
 mod machines;
 mod pages;
 mod refusals;

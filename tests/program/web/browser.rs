@@ -121,6 +121,14 @@ impl Browser {
         self.wait_until(&format!("[{find}].some((it) => it && !it.click())"));
     }
 
+    /// Sets fields of the dialog, by their names.
+    pub(super) fn fill(&self, values: &[(&str, &str)]) {
+        for (name, value) in values {
+            let field = format!("document.querySelector('dialog[open] [name={name}]:not([type=hidden])')");
+            self.wait_until(&format!("[{field}].some((it) => it && (it.value = {0}, it.value === {0}))", json!(value)));
+        }
+    }
+
     /// Presses the button of a preview, and waits until the run has succeeded.
     pub(super) fn run(&self, label: &str) {
         self.click(label);

@@ -1,17 +1,13 @@
 //! `make matrix PART=web`: Chromium against a pair of the lab with a real guest. `tests/lab/run` starts it in the pair's network.
 
-#[allow(dead_code, reason = "the soak uses the rest")]
-#[path = "../../soak/lab.rs"]
-mod lab;
-
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use hapair::lab::recorder::Recorder;
 use hapair::node::At;
 
-use self::lab::{CLUSTER, Lab, NODES, VMS};
-use super::browser::{Browser, CONTROL, ENTER, TAB};
+use super::browser::{Browser, CONTROL, ENTER};
+use super::lab::{CLUSTER, Lab, NODES, VMS};
 use super::server::Server;
 use crate::sshd::until;
 
@@ -25,7 +21,7 @@ const HAS_PICTURE: &str = "[...document.querySelectorAll('#console canvas')].som
 const ROWS: &str = r"document.querySelector('.xterm-rows').innerText.replace(/\s/g, '')";
 
 /// Has the guest sync a record, and returns its boot id.
-fn write(guest: &mut Recorder) -> String {
+pub(super) fn write(guest: &mut Recorder) -> String {
     let mut boot_id = None;
     until("the guest answers", || {
         boot_id = guest.write().ok();
@@ -34,22 +30,29 @@ fn write(guest: &mut Recorder) -> String {
     boot_id.unwrap()
 }
 
-#[test]
-#[ignore = "needs two machines: make matrix PART=web"]
-fn a_real_guest_is_managed_from_the_page() {
+/// The page of the lab's pair, once that is healthy, and its first guest.
+pub(super) fn begin() -> (Lab, Server, Browser, Recorder) {
     let lab = Lab::attach().unwrap();
+    if std::env::var_os("INSTALL_FIRST").is_some() {
+        until("the cluster answers", || lab.status().is_ok_and(|status| status["vms"][0]["node"].is_string()));
+        lab.hapair("install").unwrap();
+    }
     let mut web = Command::new(&lab.program);
     web.arg("web").args(&lab.options);
     let (server, mut browser, mut guest) = (Server::start(web), Browser::start(), Recorder::new(1));
     // On a busy host, these machines need more than five minutes for a new VM.
     browser.patience *= 3;
-    let healthy = format!("{CLUSTER}: healthy");
     browser.open(&server.url(""));
-    browser.wait_for("#verdict", &healthy);
-    if std::env::var_os("INSTALL_FIRST").is_some() {
-        lab.hapair("install").unwrap();
-    }
+    browser.wait_for("#verdict", &format!("{CLUSTER}: healthy"));
     until("the guest answers", || guest.resume().is_ok());
+    (lab, server, browser, guest)
+}
+
+#[test]
+#[ignore = "needs two machines: make matrix PART=web"]
+fn a_real_guest_is_managed_from_the_page() {
+    let (lab, server, browser, mut guest) = begin();
+    let healthy = format!("{CLUSTER}: healthy");
     let boot_id = write(&mut guest);
     let host = if lab.status().unwrap()["vms"][0]["node"] == NODES[0] { At::First } else { At::Second };
     let target = NODES[host.peer()];
@@ -138,8 +141,8 @@ fn a_real_guest_is_managed_from_the_page() {
     }
     browser.click("Overview");
     browser.click("Add VM…");
-    browser.wait_for("dialog", "Gateway");
-    browser.type_keys(&format!("second{}128M{TAB}{TAB}32M{ENTER}", TAB.repeat(5)));
+    browser.fill(&[("name", "second"), ("memory", "128M"), ("disk", "32M")]);
+    browser.click("Preview");
     browser.run("Add VM");
     browser.open(&server.url("vm/second"));
     browser.wait_for("#content", "runs on");
