@@ -5,8 +5,6 @@ why: |
   With the fencing method `watchdog`, a node that has lost quorum or hangs is reset by its own watchdog, and its peer only
   waits for that. Some mainboards offer a watchdog that never resets anything, and then both nodes could run the same VM.
   So each node lets its watchdog run out once. Only after that is SBD enabled, the daemon that feeds it.
-tutorial: |
-  The page has no watchdog.
 warnings:
   - Each node is reset once, without a shutdown.
 trouble:

@@ -6,8 +6,6 @@ why: |
   to one of them, and only that one may act. This step installs corosync-qnetd there, and gives the nodes a certificate
   for it: the connection is encrypted, and both sides know who the other is. The vote counts from the step messaging on.
   If you delete `witness`, this step removes it from the nodes again.
-tutorial: |
-  The page has no witness.
 warnings:
   - While the witness is down, the loss of one node stops the VMs of the other one too.
 trouble:

@@ -5,8 +5,6 @@ why: |
   A pair that has lost a node, a disk or a link goes on working, so nobody notices until the second failure. With `alerts`
   in the answers, each node gets a timer that judges the pair as `hapair status --health` does. Each
   change is reported once. If you delete `alerts`, this step removes it all again.
-tutorial: |
-  The page has no alerts.
 trouble:
   - "Nothing arrives: `hapair alerts test` shows the error of each node, and `journalctl -u hapair-alerts` that of the timer."
 verify: "`hapair alerts test`, and `systemctl list-timers 'hapair-*'` on both nodes"

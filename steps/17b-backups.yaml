@@ -5,8 +5,6 @@ why: |
   A mirror is no backup: what a guest deletes is deleted on both nodes. With `backup` in the answers, each node gets restic,
   the repository's password, and a timer. The repository is created unless it exists. If you delete `backup`, this step
   removes it all again; the repository stays as it is.
-tutorial: |
-  The page has no backups.
 warnings:
   - Keep a copy of the repository's password outside the pair. Without it, no backup can be read.
 trouble:

@@ -1,5 +1,5 @@
 //! A plan in the form of a manual: the commands that install a new pair, step by step, with what the reader has to wait for and
-//! to decide. `plan --format sh` and docs/tutorial.md are generated from this.
+//! to decide. `plan --format sh` and docs/walk-through.md are generated from this.
 //!
 //! Nothing is duplicated here: the commands, the check before them and the wait after them come from the action itself. What only
 //! a node can tell at that point ([`Told`]) is read from it there.

@@ -44,11 +44,15 @@ pub(crate) fn blocks(page: &str) -> Vec<Block> {
     found
 }
 
-/// The pages that people write; docs/tutorial.md is made of what an install does.
+/// The pages that people write; two are made of what an install does.
 fn pages() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let manual = fs::read_dir(root.join("docs")).unwrap().map(|entry| entry.unwrap().path());
-    let written = manual.filter(|path| path.extension().is_some_and(|it| it == "md") && !path.ends_with("tutorial.md"));
+    let written = manual.filter(|path| {
+        path.extension().is_some_and(|it| it == "md")
+            && !path.ends_with("tutorial.md")
+            && !path.ends_with("walk-through.md")
+    });
     ["README.md", "CONTRIBUTING.md"].map(|name| root.join(name)).into_iter().chain(written).collect()
 }
 

@@ -1,151 +1,23 @@
-//! Pages that repeat the steps are generated from them; this fails when they are stale (`make docs` writes them anew).
-//! Pages that name files of the repository name files that are there.
+//! The pages that people write name files, headings and troubles that are there.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::collections::BTreeSet;
-use std::fmt::Write as _;
 use std::path::Path;
 
 use hapair::answers::load::Secrets as Values;
-use hapair::command::manual::{self, shell::Shell};
-use hapair::node::At;
-use hapair::plan::platform::Platform;
-use hapair::plan::secrets::Secrets;
-use hapair::plan::step::{Step, Target};
-use hapair::plan::{Plan, PlannedStep};
-use hapair::run::setup::{GlobalOptions, Setup};
 
-fn root() -> &'static Path {
+pub(crate) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// The plan of an answers file, for a platform, without asking a node.
-fn plan(example: &str) -> (Plan, Platform) {
-    let answers = root().join(format!("tests/examples/{example}.yaml"));
-    let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
-    let (platform, found) = setup.offline().unwrap();
-    (setup.plan(&platform, &found, &Secrets::placeholders()).unwrap(), platform)
-}
-
-fn current(name: &str, page: &str) {
+/// `make docs` writes a generated page anew.
+pub(crate) fn current(name: &str, page: &str) {
     let path = root().join(name);
     if std::env::var_os("UPDATE_DOCS").is_some() {
         std::fs::write(&path, page).unwrap();
     }
     let written = std::fs::read_to_string(&path).unwrap_or_default();
     assert!(written == page, "{name} is stale: run `make docs`");
-}
-
-const INTRODUCTION: &str = "# The steps
-
-The steps of an install, in order, for the tutorial's own design: Xen on OCFS2 (`layout: ocfs2`). The recommended layout,
-[a mirror for each VM](storage.md#a-mirror-for-each-vm), goes through the same steps, but creates a thin pool and one DRBD resource per VM,
-and leaves out `o2cb`, `drbd-promote`, `mkfs` and `mount`. `hapair plan --offline --format sh` prints its commands, for example with
-[tests/examples/per-vm.yaml](../tests/examples/per-vm.yaml).
-
-This page follows the tutorial *Heartbeat2 Xen cluster with drbd8 and OCFS2*, with its mistakes repaired,
-on Ubuntu 7.10 and on Debian 12 side by side. Generated from `steps/`, `templates/` and `steps/platform/` by `make docs`; the files and
-commands come from two answers files, [tests/examples/tutorial.yaml](../tests/examples/tutorial.yaml) (Debian 12, fencing by
-IPMI) and [tests/examples/ubuntu-7.10.yaml](../tests/examples/ubuntu-7.10.yaml) (fencing by SSH, as in the tutorial).
-
-These are the commands that hapair runs on a fresh pair. `hapair plan --offline --format sh` prints them for your machines, with
-the functions that they call: `on both` runs something on both nodes, `on 1` on the first; `unless` skips what is already done;
-`wait_for` waits and `decide` asks you. `\"$(program NAME)\"` is one of the programs at the end of that script's first part, which check
-again before they write; here is [the script for Ubuntu 7.10](../tests/period/tutorial.sh). hapair itself checks before each command, does
-only what is missing, and checks the result. This page contains no keys: the script and the install generate them.
-[errata.md](errata.md) lists the tutorial's mistakes and their repairs, [platforms.md](platforms.md) what the nodes need.
-
-The pair: `node1` and `node2`, each with /dev/sda1 as `/`, /dev/sda2 as swap and /dev/sda3 for DRBD.
-";
-
-#[test]
-fn the_tutorial_is_current() {
-    let (debian, first) = plan("tutorial");
-    let (ubuntu, second) = plan("ubuntu-7.10");
-    let mut page = INTRODUCTION.to_owned();
-    let mut shell = Shell::new();
-    page.push('\n');
-    for (index, step) in debian.steps.iter().enumerate() {
-        let _ = writeln!(page, "{}. [{}](#{})", index + 1, step.step.title, anchor(index, &step.step));
-    }
-    for (index, (one, other)) in debian.steps.iter().zip(&ubuntu.steps).enumerate() {
-        let step = &one.step;
-        let _ = write!(page, "\n## {}. {}\n\n", index + 1, step.title);
-        let _ = writeln!(
-            page,
-            "`{}` · the tutorial's section *{}* · {}{}\n",
-            step.id,
-            step.section,
-            if step.on == Target::Both { "both nodes at the same time" } else { "one node after the other" },
-            step.takes.as_ref().map(|takes| format!(" · takes {}", takes.trim())).unwrap_or_default()
-        );
-        let _ = writeln!(page, "{}", step.why.trim());
-        for warning in &step.warnings {
-            let _ = writeln!(page, "\n> {}", warning.trim());
-        }
-        let _ = write!(
-            page,
-            "\n<table>\n<tr><th>{}</th><th>{}</th></tr>\n<tr valign=\"top\"><td>\n\n{}\n</td><td>\n\n{}\n</td></tr>\n</table>\n",
-            first.title,
-            second.title,
-            side(one, &mut shell),
-            side(other, &mut shell)
-        );
-        if let Some(verify) = &step.verify {
-            let _ = writeln!(page, "\n**How to see that it worked.** {}", verify.trim());
-        }
-        if !step.trouble.is_empty() {
-            page.push_str("\n**What goes wrong**\n\n");
-            for trouble in &step.trouble {
-                let _ = writeln!(page, "- {}", trouble.trim());
-            }
-        }
-        if let Some(tutorial) = &step.tutorial {
-            let _ = writeln!(page, "\n**What the page said, and what is done here.** {}", tutorial.trim());
-        }
-    }
-    current("docs/tutorial.md", &page);
-}
-
-/// As GitHub makes it from the heading.
-fn anchor(index: usize, step: &Step) -> String {
-    let plain = step.title.to_lowercase().replace(|c: char| !c.is_alphanumeric() && c != ' ' && c != '-', "");
-    format!("{}-{}", index + 1, plain.replace(' ', "-"))
-}
-
-/// What a step takes on one platform: whole files as they are, everything else as the printed script has it.
-fn side(step: &PlannedStep, shell: &mut Shell) -> String {
-    if let Some(why) = &step.skipped {
-        return format!("left out: {why}\n");
-    }
-    let mut text = String::new();
-    for (action, part) in manual::parts(step).unwrap() {
-        let _ = writeln!(text, "{}\n", part.title);
-        let files: Vec<_> = action.each().map(|(at, action)| (at, action.files())).collect();
-        let same = files.windows(2).all(|pair| pair[0].1 == pair[1].1);
-        for (at, file) in
-            files.iter().take(if same { 1 } else { 2 }).flat_map(|(at, all)| all.iter().map(move |one| (at, one)))
-        {
-            let whom = match at {
-                _ if same && !action.is_pair() => "both nodes",
-                At::First => "node1",
-                At::Second => "node2",
-            };
-            let _ = writeln!(text, "{whom}: `{}`, mode {:04o}\n", file.path, file.mode);
-            match std::str::from_utf8(&file.content).unwrap().trim_end() {
-                "" => text.push_str("(empty)\n\n"),
-                content => {
-                    let _ = writeln!(text, "```\n{content}\n```\n");
-                }
-            }
-        }
-        if files.iter().all(|(_, files)| files.is_empty()) {
-            let kind = action.any().unwrap().kind();
-            let lines: Vec<String> = part.items.iter().map(|item| shell.lines(kind, item, &part.told)).collect();
-            let _ = writeln!(text, "```sh\n{}\n```\n", lines.join("\n"));
-        }
-    }
-    if text.is_empty() { "Nothing is changed; hapair only looks.\n".to_owned() } else { text }
 }
 
 /// Everything that a page puts in backquotes and that begins with one of these folders.
@@ -226,13 +98,7 @@ fn heading(line: &str) -> String {
 
 #[test]
 fn the_page_of_the_checks_is_current() {
-    let page = hapair::judge::preflight::checks::page();
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/checks.md");
-    if std::env::var_os("UPDATE_DOCS").is_some() {
-        std::fs::write(&path, &page).unwrap();
-    }
-    let written = std::fs::read_to_string(&path).unwrap_or_default();
-    assert!(written == page, "docs/checks.md is stale: run `make docs`");
+    current("docs/checks.md", &hapair::judge::preflight::checks::page());
 }
 
 /// Names of the troubles that the sources of `hapair status` know.

@@ -15,3 +15,4 @@ mod recover;
 mod rejoin;
 mod released;
 mod render;
+mod walk_through;
