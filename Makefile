@@ -62,7 +62,7 @@ STAND_INS = --engine uml --lab stand-in --preinstalled
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web web-daily \
-	everyday own-configuration office devices backups backup-rounds backup-fire backup-s3 maintenance release new-blocks witness cuts saturation
+	everyday own-configuration office devices backups backup-rounds backup-fire backup-s3 redfish maintenance release new-blocks witness cuts saturation
 
 .PHONY: soak scenario machines bench-list bench-backup bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
@@ -163,6 +163,9 @@ part-backup-fire:
 	$(SCENARIO) NAME=after-the-fire
 part-backup-s3:
 	$(CARGO) test --test scripts -- --ignored backup::servers::s3
+part-redfish:
+	tests/lab/redfish-tools
+	$(CARGO) test --test scripts -- --ignored redfish::
 part-maintenance:
 	$(SCENARIO) NAME='update update-killed update-faults shutdown shutdown-killed disk-fail:1 replace-disk:1 power-cut:2 replace-node-killed:2 new-bmc'
 part-release:

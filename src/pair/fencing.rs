@@ -6,6 +6,7 @@
 mod configuration;
 pub mod login;
 pub mod object;
+pub mod redfish;
 pub mod sbd;
 
 use std::collections::BTreeMap;

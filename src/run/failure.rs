@@ -89,7 +89,9 @@ pub fn unreachable(node: &str, lost: &Lost) -> Failure {
     let next = match lost {
         Lost::HostKey(_) => "compare the fingerprint on the node's own console before you accept it",
         Lost::Sudo(_) => "allow this user to use sudo without a password there, or log in as root",
-        Lost::Auth(_) => "install your key with ssh-copy-id USER@HOST; hapair does not ask for passwords",
+        Lost::Auth(_) => {
+            "install your key with ssh-copy-id USER@HOST; for root on a fresh Debian, `hapair ask` does that through an ordinary user"
+        }
         _ => "make sure that the node is on, and that `ssh` reaches it from here",
     };
     Failure::new(exit::UNREACHABLE, Some(node), lost.to_string(), next)

@@ -5,6 +5,7 @@
 //! wizard accepts nothing that a file could not contain. An [`asker::Asker`] asks the questions.
 
 pub mod asker;
+mod bmc;
 mod bridges;
 mod cloud;
 mod disks;
@@ -13,6 +14,7 @@ mod fencing;
 mod hints;
 mod hosts;
 mod keys;
+mod login;
 pub mod machines;
 mod picture;
 mod prompt;
@@ -152,6 +154,9 @@ impl<'a> Wizard<'a> {
             }
             let Some(facts) = self.survey()? else { continue };
             self.take_names(&facts)?;
+            if !self.probe_bmc(&facts)? {
+                continue;
+            }
             let Some(question) = self.next(&facts) else { return Ok(facts) };
             self.put(&question)?;
         }
@@ -169,7 +174,11 @@ impl<'a> Wizard<'a> {
     }
 
     fn next(&self, facts: &[Facts; 2]) -> Option<Question> {
-        Known { draft: &self.draft, facts, catalog: self.catalog, lab: self.lab, new: self.new }.next()
+        self.known(facts).next()
+    }
+
+    fn known<'b>(&'b self, facts: &'b [Facts; 2]) -> Known<'b> {
+        Known { draft: &self.draft, facts, catalog: self.catalog, lab: self.lab, new: self.new }
     }
 
     /// Looks at both machines with the whole plan, while somebody waits.
@@ -239,7 +248,8 @@ impl<'a> Wizard<'a> {
             match self.meet(section, &reach)? {
                 Ok(()) => {
                     let accepted = self.draft.get(&format!("{section}.host_key"));
-                    self.entered.insert(name, accepted);
+                    // By now it may be root's login.
+                    self.entered.insert(format!("{:?}", self.reach(section).unwrap_or(reach)), accepted);
                 }
                 Err(why) => {
                     self.ask_again(&shown(&reach), &why, &Lost::Unreachable(why.clone()))?;
@@ -263,7 +273,7 @@ impl<'a> Wizard<'a> {
         let expected = self.draft.get(&format!("{section}.host_key"));
         let keys = match self.wait(&format!("connecting to {who}"), |machines| machines.meet(reach))? {
             Err(lost) => return Ok(Err(format!("{who} {lost}"))),
-            Ok(Meeting::Known) => return self.enter(reach, &who),
+            Ok(Meeting::Known) => return self.enter(section, reach),
             Ok(Meeting::Unknown(keys)) => keys,
         };
         let Some(best) = keys.first() else { return Ok(Err(format!("{who} offers no host key."))) };
@@ -290,7 +300,7 @@ impl<'a> Wizard<'a> {
             return Ok(Err(lost.to_string()));
         }
         self.keep_key(section, Some(compared.fingerprint.clone()))?;
-        self.enter(reach, &who)
+        self.enter(section, reach)
     }
 
     /// Adds an accepted key to the answers, so that the file also works when hapair runs somewhere else.
@@ -300,41 +310,6 @@ impl<'a> Wizard<'a> {
             self.draft = self.draft.with(&vec![(path, fingerprint)])?;
         }
         Ok(())
-    }
-
-    fn enter(&mut self, reach: &Reach, who: &str) -> Result<Result<(), String>> {
-        let mut offered = false;
-        loop {
-            match self.wait(&format!("logging in to {who}"), |machines| machines.enter(reach))? {
-                Ok(output) if output.ok() => return Ok(Ok(())),
-                Ok(_) => return Ok(Err(format!("The login to {who} works, but even `true` fails there."))),
-                Err(Lost::Sudo(why)) => {
-                    let here = std::env::var("USER").unwrap_or_else(|_| "YOUR-LOGIN".to_owned());
-                    let user = if let Reach::Ssh { user, .. } = reach { user } else { &here };
-                    self.asker.say(Tone::Bad, &format!("On {who}, {user} can't become root: {why}"));
-                    self.asker.say(
-                        Tone::Plain,
-                        &format!(
-                            "Run this there as root: echo '{user} ALL=(ALL:ALL) NOPASSWD: ALL' >/etc/sudoers.d/hapair"
-                        ),
-                    );
-                    if !self.confirm(&hosts::has_sudo(who, user))? {
-                        return Ok(Err(format!("hapair needs sudo without a password for {user} on {who}.")));
-                    }
-                }
-                Err(Lost::Auth(why)) if !offered => {
-                    offered = true;
-                    self.asker.say(Tone::Warning, &format!("{who} does not accept your SSH key yet: {why}"));
-                    if !self.confirm(&hosts::copies_key(who, self.machines.lacks_key(reach)))? {
-                        return Ok(Err(format!("hapair can't log in to {who} without an SSH key.")));
-                    }
-                    if let Err(error) = self.machines.copy_key(reach) {
-                        return Ok(Err(format!("{error:#}.")));
-                    }
-                }
-                Err(lost) => return Ok(Err(format!("{who} {lost}"))),
-            }
-        }
     }
 
     /// Inspects both machines, once. `None`: a question has to be asked again.

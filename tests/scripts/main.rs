@@ -16,6 +16,7 @@ mod node_record;
 mod o2cb_agent;
 mod policy_rc;
 mod quorum_device;
+mod redfish;
 mod room;
 mod shared_record;
 mod stand_in;

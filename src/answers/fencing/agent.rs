@@ -11,7 +11,7 @@ const OURS: [&str; 2] = ["pcmk_host_list", "pcmk_delay_base"];
 /// Whether a fence agent's parameter is certainly not a secret; any that is not listed here may be one. The names are those
 /// of the options that fence agents share (`fencing.py` of the package fence-agents).
 pub(crate) fn no_secret(parameter: &str) -> bool {
-    const NAMES: [&str; 33] = [
+    const NAMES: [&str; 35] = [
         "auth",
         "cipher",
         "delay",
@@ -31,6 +31,7 @@ pub(crate) fn no_secret(parameter: &str) -> bool {
         "power_timeout",
         "power_wait",
         "privlvl",
+        "redfish_uri",
         "retry_on",
         "secure",
         "shell_timeout",
@@ -42,6 +43,7 @@ pub(crate) fn no_secret(parameter: &str) -> bool {
         "ssl",
         "ssl_insecure",
         "ssl_secure",
+        "systems_uri",
         "switch",
         "telnet_over_ssh",
         "username",

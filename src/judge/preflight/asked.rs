@@ -10,6 +10,7 @@ use crate::answers::{Answers, Bmc, FencingMethod};
 use crate::node::{At, Cmd, Lost, Node, Output};
 use crate::pair::facts::{clock, hosts_owner};
 use crate::pair::fencing::login::{self, Login};
+use crate::pair::fencing::redfish;
 use crate::pair::fencing::sbd::SOFTDOG;
 
 const SOURCES: &str = concat!(include_str!("../../plan/action/packages/mirror.sh"), include_str!("sources.sh"));
@@ -98,6 +99,8 @@ fn targets(method: &FencingMethod, at: At) -> Vec<String> {
             targets
         }
         FencingMethod::Watchdog { watchdog } => vec![format!("char:{watchdog}"), format!("hard:{watchdog}")],
+        // Its login tells more than a ping.
+        FencingMethod::Agent { .. } if redfish_bmcs(method, at).next().is_some() => Vec::new(),
         FencingMethod::Agent { nodes, .. } => nodes[at.peer()]
             .iter()
             .filter(|(key, _)| key == "ip" || key == "ipaddr")
@@ -114,6 +117,22 @@ fn bmcs(method: &FencingMethod, at: At) -> impl Iterator<Item = &Bmc> {
         FencingMethod::Ipmi { nodes } => Some(&nodes[at.peer()]),
         _ => None,
     })
+}
+
+/// The same for those with Redfish, each with the read that tests it.
+fn redfish_bmcs(method: &FencingMethod, at: At) -> impl Iterator<Item = (redfish::Bmc<'_>, Cmd)> {
+    method.single().iter().filter_map(move |method| match method {
+        FencingMethod::Agent { name, nodes } if name == redfish::AGENT => {
+            let bmc = redfish::Bmc(&nodes[at.peer()]);
+            Some((bmc, bmc.read()?))
+        }
+        _ => None,
+    })
+}
+
+/// A read whose output ends with `yes` if that address answers IPMI's ping.
+pub fn ping_bmc(address: &str) -> Cmd {
+    Cmd::read_sh(&reach(), [format!("bmc:{address}")]).timeout(Duration::from_secs(30))
 }
 
 fn reach() -> String {
@@ -143,6 +162,7 @@ fn reads(answers: &Answers, packages: &[String], at: At) -> Vec<Cmd> {
             "",
         ));
     }
+    reads.extend(redfish_bmcs(&answers.fencing.method, at).map(|(_, read)| read));
     reads
 }
 
@@ -157,8 +177,12 @@ pub fn ask(node: &Node, answers: &Answers, packages: &[String], at: At) -> Resul
     let outputs = node.read_all(&reads(answers, packages, at))?;
     let mut asked = parse(&outputs);
     let peer = &answers.nodes[at.peer()].name;
-    for (bmc, output) in bmcs(&answers.fencing.method, at).zip(outputs.iter().skip(BEFORE_LOGINS)) {
+    let mut logins = outputs.iter().skip(BEFORE_LOGINS);
+    for (bmc, output) in bmcs(&answers.fencing.method, at).zip(&mut logins) {
         asked.logins.push(login::judge(output, &bmc.address, &bmc.user, peer));
+    }
+    for ((bmc, _), output) in redfish_bmcs(&answers.fencing.method, at).zip(logins) {
+        asked.logins.push(bmc.judge(output, peer));
     }
     for _ in 0..2 {
         let offset = offset(node)?;

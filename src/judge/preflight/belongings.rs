@@ -110,6 +110,18 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 }
                 // The BMCs of a rehearsal have only one user, and are removed after it.
                 Login::HasMore if !e.answers.throw_away() => found.push(has_more(e, at)),
+                Login::NoPython => {
+                    let what = format!(
+                        "the login to the BMC of {} has not been tried yet: python3 is not installed",
+                        e.name(at.peer())
+                    );
+                    found.push(Finding::warning(
+                        "fencing-login",
+                        Some(e.name(at)),
+                        what,
+                        "to try it now, install python3 on this node",
+                    ));
+                }
                 Login::Fails(..) | Login::Works | Login::HasMore | Login::NotTried => {}
             }
         }
@@ -133,7 +145,7 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             let (what, next) = match kind {
                 "bmc" => (
                     format!("the BMC of {peer} ({place}) does not answer on UDP port 623"),
-                    "enable IPMI over LAN in the BMC, and make sure that this node can reach it: `ipmitool -I lanplus -H ADDRESS ... power status`",
+                    "enable IPMI over LAN in the BMC, and make sure that this node can reach it: `ipmitool -I lanplus -H ADDRESS ... power status`; one that has only Redfish needs `method: agent` with `agent: fence_redfish`",
                 ),
                 "ping" => (
                     format!("the fencing device of {peer} ({place}) does not answer pings"),

@@ -15,6 +15,8 @@ pub enum Login {
     HasMore,
     /// The node can't test it yet, because it has no ipmitool.
     NotTried,
+    /// The same for Redfish, without python3.
+    NoPython,
     /// It does not work: why, and what to do.
     Fails(String, &'static str),
 }

@@ -1,32 +1,28 @@
 //! Questions about fencing: how a node switches off its peer when the peer no longer responds.
 
-use std::sync::Arc;
-
 use super::Known;
-use super::question::{Check, Choice, Kind, Question};
+use super::bmc::{self, PART, block, why};
+use super::question::{Choice, Question};
 use crate::answers::load::value;
 use crate::answers::{Timing, no_secret};
 use crate::pair::device::{bytes, names_one_disk};
-
-const PART: &str = "Fencing";
-
-/// Why a key of the section `fencing` is asked for.
-fn why(known: &Known<'_>, key: &str) -> (String, String) {
-    known.step("stonith", &format!("fencing.{key}"))
-}
 
 /// The next question about fencing.
 pub(super) fn fencing(known: &Known<'_>) -> Option<Question> {
     let draft = known.draft;
     let Some(method) = draft.get("fencing.method") else {
+        if draft.has(bmc::CHOSEN) {
+            return Some(bmc::first_address(known));
+        }
         let choices = [
-            ("IPMI: each machine has a BMC (iLO, iDRAC, IMM...) that can switch it off", "ipmi"),
+            ("BMC: each machine has one (iLO, iDRAC, IMM...), with IPMI or Redfish", "bmc"),
             ("another fence agent: a switched power strip, a hypervisor's API...", "agent"),
             ("SBD: a watchdog in each machine and a small shared disk", "sbd"),
             ("watchdog: no BMC; a watchdog in each machine, and a third small machine as witness", "watchdog"),
             ("SSH: only for trying things out, it can't stop a machine that hangs", "ssh"),
         ];
         let choice = |(label, value): (&str, &str)| match value {
+            "bmc" => Choice::value(label, bmc::CHOSEN, "yes"),
             "watchdog" if !is_per_vm(known) => Choice::not(label, "needs a mirror for each VM"),
             _ => Choice::value(label, "fencing.method", value),
         };
@@ -35,7 +31,8 @@ pub(super) fn fencing(known: &Known<'_>) -> Option<Question> {
         return Some(Question::choose("fencing.method", PART, text, choices).because(why(known, "method")));
     };
     match method.to_ascii_lowercase().as_str() {
-        "ipmi" => (0..2).find_map(|n| bmc(known, n)),
+        "ipmi" => (0..2).find_map(|n| bmc::login(known, n, ["address", "user"])),
+        "agent" if draft.has(bmc::CHOSEN) => (0..2).find_map(|n| bmc::login(known, n, ["ip", "username"])),
         "sbd" => sbd(known),
         "watchdog" => witness(known),
         "agent" => agent(known),
@@ -82,78 +79,6 @@ pub(super) fn timing(known: &Known<'_>) -> Option<Question> {
     let why = "The sooner a silent machine is switched off, the sooner its VMs run again; but one that was only held up is switched off too.";
     let question = Question::choose(KEY, "Takeover", "When does a silent machine count as lost?", choices);
     Some(question.because((why.to_owned(), known.step("messaging", KEY).1)))
-}
-
-/// The key of a node's block: the node's name, or `node1` or `node2` if the file already uses that.
-fn block(known: &Known<'_>, n: usize) -> String {
-    let plain = format!("fencing.node{}", n + 1);
-    if known.draft.has(&plain) { plain } else { format!("fencing.{}", known.name(n)) }
-}
-
-fn bmc(known: &Known<'_>, n: usize) -> Option<Question> {
-    let (block, name) = (block(known, n), known.name(n));
-    let of = |key: &str| format!("{block}.{key}");
-    if !known.draft.has(&of("address")) {
-        let text = format!("Address of the BMC of {name}");
-        return Some(Question::text(of("address"), PART, text, None).because(why(known, "<node>.address")));
-    }
-    if !known.draft.has(&of("user")) {
-        let text = format!("User name for the BMC of {name}");
-        let default = (n == 1).then(|| known.draft.get(&format!("{}.user", self::block(known, 0)))).flatten();
-        return Some(Question::text(of("user"), PART, text, default).because(why(known, "<node>.user")));
-    }
-    (!known.draft.has(&of("password"))).then(|| password(known, n, of("password")))
-}
-
-/// Asks for a BMC's password: first where to keep it, then for its value.
-fn password(known: &Known<'_>, n: usize, path: String) -> Question {
-    let why = why(known, "<node>.password");
-    let Some(keep) = known.draft.get("@keep") else {
-        let choices = [
-            ("in separate files next to the answers file, readable only by you (0600)", "file"),
-            ("in environment variables that you set before each run", "env"),
-            ("in the answers file, readable only by you (0600)", "clear"),
-        ];
-        let choices = choices.map(|(label, value)| Choice::value(label, "@keep", value)).to_vec();
-        return Question::choose("@keep", PART, "Where should the passwords be kept?", choices).because(why);
-    };
-    let text = format!("Password for the BMC of {}", known.name(n));
-    if keep == "env" {
-        let default = format!("BMC{}_PASSWORD", n + 1);
-        let text = format!("{text}: name of the environment variable");
-        let check = move |typed: &str| {
-            if std::env::var_os(typed).is_none_or(|value| value.is_empty()) {
-                return Err(format!(
-                    "{} is not set here. Quit with Ctrl-C, run `export {typed}=...` and start again, or go back with Esc and keep the password in a file.",
-                    value::quote(typed)
-                ));
-            }
-            Ok(vec![(path.clone(), format!("env:{typed}"))])
-        };
-        return Question::checked(format!("env of {text}"), PART, text, Some(default), check).because(why);
-    }
-    let name = format!("{}.{}.password", known.draft.get("cluster").unwrap_or_default(), known.name(n));
-    let key = path.clone();
-    let check: Check = Arc::new(move |typed: &str| {
-        value::line(typed).map_err(|why| format!("The password {why}"))?;
-        if typed.ends_with(char::is_whitespace) {
-            return Err(
-                "The password ends with a space, which Pacemaker cuts off: type it without the space, or set another password on the BMC."
-                    .to_owned(),
-            );
-        }
-        if keep == "file" {
-            return Ok(vec![(key.clone(), format!("file:{name}")), (format!("@secret:{name}"), typed.to_owned())]);
-        }
-        if typed.starts_with("env:") || typed.starts_with("file:") {
-            return Err(
-                "A password that begins with env: or file: would be taken for a reference; keep it in a separate file."
-                    .to_owned(),
-            );
-        }
-        Ok(vec![(key.clone(), typed.to_owned())])
-    });
-    Question::new(path, PART, text, Kind::Secret { check }).because(why)
 }
 
 fn sbd(known: &Known<'_>) -> Option<Question> {

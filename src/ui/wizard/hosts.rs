@@ -10,7 +10,7 @@ use crate::answers::load::net;
 use crate::pair::facts::Facts;
 use crate::pair::facts::link::Link;
 
-const PART: &str = "The two machines";
+pub(super) const PART: &str = "The two machines";
 const NETWORK: &str = "Network";
 
 /// How to log in to the nodes. Everything else is asked after they were inspected.
@@ -25,11 +25,11 @@ pub(super) fn reach(draft: &Draft) -> Option<Question> {
         ("How should hapair log in to the second machine? (user@host)", "The second machine of the pair.")
     };
     Some(Question::text(format!("nodes[{n}].ssh"), PART, text, None).because((
-        "hapair logs in with an SSH key, as root or as a user who can use sudo without a password.".to_owned(),
+        "Name root, or the user that Debian's installer has created.".to_owned(),
         format!(
-            "{more}\nType user@host or user@host:port, such as root@192.0.2.1. Host names and jump hosts from your ~/.ssh/config \
+            "{more}\nType user@host or user@host:port, such as admin@192.0.2.1. Host names and jump hosts from your ~/.ssh/config \
              work, and so does your SSH agent. If a host key is not known yet, you are shown it before anything is \
-             sent. If your SSH key is not on the machine yet, hapair offers to copy it with ssh-copy-id.\nType `local` \
+             sent. If your SSH key is not on the machine yet, hapair offers to install it.\nType `local` \
              for the machine that hapair itself runs on, if it is one of the two."
         ),
     )))
@@ -49,40 +49,6 @@ pub(super) fn is_its_key(who: &str, file: &str) -> Question {
          If they differ, or if you have nothing to compare with, answer no: nothing is sent to the machine."
         ),
     ))
-}
-
-/// Asks whether to copy the user's key to a machine that does not accept it.
-pub(super) fn copies_key(who: &str, made_first: bool) -> Question {
-    let text = if made_first {
-        format!("Create an SSH key with ssh-keygen and copy it to {who} with ssh-copy-id?")
-    } else {
-        format!("Copy your SSH key to {who} with ssh-copy-id?")
-    };
-    Question::confirm("@copy_key", PART, text, ["Yes", "No, I'll do it myself"], true).because((
-        "An install takes an hour and reboots the machines, so it can't ask for a password each time. ssh asks for it \
-         once, and hapair never sees it."
-            .to_owned(),
-        "ssh-copy-id logs in with the password, which ssh itself asks for on this terminal, and adds your \
-         public key to ~/.ssh/authorized_keys on the machine. Nothing else is changed. If you have no key yet, \
-         ssh-keygen first creates ~/.ssh/id_ed25519, without a passphrase: nobody could type one during an install.\n\
-         Answer no to copy the key yourself; then enter the machine again. To use another key, start hapair with --identity."
-            .to_owned(),
-    ))
-}
-
-/// Asks whether to retry a login that could not become root.
-pub(super) fn has_sudo(who: &str, user: &str) -> Question {
-    let labels = ["Yes, try again", "No, use another login"];
-    Question::confirm("@sudo", PART, format!("Can {user} use sudo on {who} without a password now?"), labels, true)
-        .because((
-            "Packages, disks and the cluster need root, and nobody can type a password for every command.".to_owned(),
-            format!(
-                "hapair runs every command there with `sudo -n`, which never asks for a password. The command above, run as \
-        root, allows that; `sudo -n true` as {user} shows whether it works. Once the pair is built, you can delete \
-        the file until you need hapair again.\n\
-         Or answer no and log in as root, if the machine allows that (Debian does, but only with a key)."
-            ),
-        ))
 }
 
 /// Asks for the nodes' names, only if the machines' own host names can't be used.

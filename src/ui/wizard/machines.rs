@@ -7,14 +7,39 @@ use anyhow::{Context as _, Result};
 
 use super::review::Review;
 use crate::answers::Reach;
+use crate::judge::preflight::asked;
 use crate::node::host_key::{self, HostKey, Meeting};
 use crate::node::local::Local;
 use crate::node::ssh::Ssh;
 use crate::node::target::Target;
 use crate::node::{At, Cmd, Lost, Output, ReadOnly, Transport, login};
 use crate::pair::facts::{self, Facts};
+use crate::pair::fencing::redfish;
 use crate::run::setup::{GlobalOptions, Setup};
 use crate::terminal;
+
+/// Who gets the user's SSH key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Account {
+    /// The one that logs in.
+    Own,
+    /// Root, by su or sudo.
+    Root,
+}
+
+/// How a BMC can be asked to switch the power.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Protocol {
+    /// IPMI over LAN, which needs far fewer packages and no certificate.
+    Ipmi,
+    /// Only Redfish.
+    Redfish {
+        /// Whether the machine trusts its certificate.
+        is_trusted: bool,
+    },
+    /// Neither answers.
+    Unknown,
+}
 
 /// What the wizard does with the machines. Only [`Machines::copy_key`] changes anything on them, and only after the user agreed.
 pub trait Machines {
@@ -39,11 +64,14 @@ pub trait Machines {
     /// Whether the user has no SSH key to copy yet, so that one has to be created.
     fn lacks_key(&self, reach: &Reach) -> bool;
 
-    /// Copies the user's SSH key to the machine; creates one first if there is none.
+    /// Logs in with a password, and copies the user's SSH key to that account or to root's; creates one first if there is none.
     ///
     /// # Errors
     /// When that fails.
-    fn copy_key(&mut self, reach: &Reach) -> Result<()>;
+    fn copy_key(&mut self, reach: &Reach, to: Account) -> Result<()>;
+
+    /// What the BMC at this address speaks, asked from that machine without a password.
+    fn probe_bmc(&mut self, from: &Reach, address: &str) -> Protocol;
 
     /// Inspects both machines at the same time, with one round trip each.
     ///
@@ -114,14 +142,24 @@ impl Machines for Real {
         self.target(reach).is_some_and(|target| !login::has_key(&target))
     }
 
-    fn copy_key(&mut self, reach: &Reach) -> Result<()> {
+    fn copy_key(&mut self, reach: &Reach, to: Account) -> Result<()> {
         let Some(mut target) = self.target(reach) else { return Ok(()) };
         // ssh asks for the password itself, and needs the terminal in its normal state.
         terminal::restore();
         if !login::has_key(&target) {
             target.key = Some(login::make_key()?);
         }
-        login::copy_key(&target)
+        if to == Account::Root { login::copy_key_to_root(&target) } else { login::copy_key(&target) }
+    }
+
+    fn probe_bmc(&mut self, from: &Reach, address: &str) -> Protocol {
+        let node = self.transport(from);
+        if node.exec(&asked::ping_bmc(address)).is_ok_and(|output| output.line().ends_with(" yes")) {
+            return Protocol::Ipmi;
+        }
+        let answers =
+            |verify: &bool| node.exec(&redfish::probe(address, *verify)).is_ok_and(|it| redfish::is_service(&it));
+        [true, false].into_iter().find(answers).map_or(Protocol::Unknown, |is_trusted| Protocol::Redfish { is_trusted })
     }
 
     fn survey(&mut self, reaches: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)> {

@@ -113,6 +113,8 @@ struct Toys {
     sudo: bool,
     lets_in: bool,
     surveys: usize,
+    copied: Vec<String>,
+    bmc: machines::Protocol,
     /// Fingerprints of the accepted host keys.
     kept: Vec<String>,
 }
@@ -138,11 +140,11 @@ impl Machines for Toys {
         Ok(())
     }
 
-    fn enter(&mut self, _: &Reach) -> Result<Output, Lost> {
+    fn enter(&mut self, reach: &Reach) -> Result<Output, Lost> {
         if !self.lets_in {
             return Err(Lost::Auth("Permission denied (publickey)".to_owned()));
         }
-        if !self.sudo {
+        if !self.sudo && !reach.to_string().starts_with("root@") {
             // The wording of the real transport: src/node/wrap.rs.
             return Err(Lost::Sudo("sudo: a password is required".to_owned()));
         }
@@ -153,9 +155,14 @@ impl Machines for Toys {
         false
     }
 
-    fn copy_key(&mut self, _: &Reach) -> anyhow::Result<()> {
+    fn copy_key(&mut self, reach: &Reach, to: machines::Account) -> anyhow::Result<()> {
         self.lets_in = true;
+        self.copied.push(format!("{reach} {to:?}"));
         Ok(())
+    }
+
+    fn probe_bmc(&mut self, _: &Reach, _: &str) -> machines::Protocol {
+        self.bmc
     }
 
     fn survey(&mut self, _: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)> {
@@ -207,6 +214,8 @@ fn toys() -> Toys {
         sudo: true,
         lets_in: true,
         surveys: 0,
+        copied: Vec::new(),
+        bmc: machines::Protocol::Ipmi,
         kept: Vec::new(),
     }
 }
@@ -415,22 +424,60 @@ fn strangers_are_shown_and_the_question_stays_when_they_are_refused() {
 }
 
 #[test]
-fn a_machine_that_refuses_the_login_gets_a_key_and_sudo_is_explained() {
-    let mut locked = toys();
-    locked.lets_in = false;
-    let mut person = script(&[&BOTH, &IPMI]);
-    run("", &mut locked, &mut person).unwrap();
-    assert!(person.asked.iter().any(|id| id == "@copy_key"), "{:?}", person.asked);
-    let mut weak = toys();
-    weak.sudo = false;
-    let mut person =
-        Person::new(&[("nodes[0].ssh", Say("admin@a")), ("@sudo", Enter), ("@sudo", Esc), ("nodes[0].ssh", CtrlC)]);
-    assert!(run("", &mut weak, &mut person).is_err());
-    assert!(person.said.iter().any(|text| text.contains("NOPASSWD")), "{:?}", person.said);
-    assert!(!person.said.iter().any(|text| text.contains("ssh-copy-id")), "the key is not the problem");
+fn a_key_reaches_root_through_an_ordinary_user() {
+    let admin = ("nodes[0].ssh", Say("admin@a:22"));
+    let root = ("nodes[0].ssh", Say("root@a:22"));
+    for (lets_in, sudo, first, copied, login) in [
+        (false, false, [admin.clone(), ("@root_key", Enter)], "admin@a:22 Root", "root@a:22"),
+        (true, false, [admin.clone(), ("@root_key", Enter)], "admin@a:22 Root", "root@a:22"),
+        (false, true, [admin.clone(), ("@root_key", Say("Only for admin"))], "admin@a:22 Own", "admin@a:22"),
+        (false, false, [root.clone(), ("@through", Say("admin"))], "admin@a:22 Root", "root@a:22"),
+        (false, false, [root, ("@through", Say("root"))], "root@a:22 Own", "root@a:22"),
+    ] {
+        let mut machines = Toys { sudo, lets_in, ..toys() };
+        let draft = run("", &mut machines, &mut script(&[&first, &BOTH[1..], &IPMI])).unwrap();
+        assert_eq!((machines.copied.concat().as_str(), draft.get("nodes[0].ssh").as_deref()), (copied, Some(login)));
+    }
+    for no in [Esc, Say("No")] {
+        let mut locked = Toys { lets_in: false, ..toys() };
+        assert!(
+            run("", &mut locked, &mut Person::new(&[admin.clone(), ("@root_key", no), ("nodes[0].ssh", CtrlC)]))
+                .is_err()
+        );
+        assert!(locked.copied.is_empty());
+    }
     let mut person = Person::new(&[("nodes[0].ssh", Say("root@nobody")), ("nodes[0].ssh", CtrlC)]);
     assert!(run("", &mut toys(), &mut person).is_err());
     assert!(person.said.iter().any(|text| text.contains("no SSH server at nobody")));
+}
+
+#[test]
+fn a_bmc_without_ipmi_gets_the_agent_for_redfish() {
+    let redfish: &[(&'static str, Act)] = &[
+        ("fencing.left.address", Say("10.9.0.1")),
+        ("@redfish", Say("No")),
+        ("fencing.left.address", Say("10.9.0.1")),
+        ("fencing.left.username", Say("admin")),
+        ("fencing.left.password", Say("one")),
+        ("fencing.right.ip", Say("10.9.0.2")),
+        ("fencing.right.password", Say("two")),
+    ];
+    for is_trusted in [true, false] {
+        let mut machines = Toys { bmc: machines::Protocol::Redfish { is_trusted }, ..toys() };
+        let draft = run("", &mut machines, &mut script(&[&BOTH, redfish, &IPMI[6..]])).unwrap();
+        assert!(draft.resolved().is_ok() && !draft.has("fencing.left.address"), "{}", draft.text());
+        let values = ["agent", "left.ip", "right.username"].map(|key| draft.get(&format!("fencing.{key}")).unwrap());
+        assert_eq!(values, ["fence_redfish", "10.9.0.1", "admin"]);
+        assert_eq!(draft.text().matches("ssl_insecure").count(), if is_trusted { 0 } else { 2 });
+    }
+}
+
+#[test]
+fn a_machine_without_hardware_virtualization_is_offered_emulation() {
+    let mut machines = toys();
+    machines.facts[1].cpu.flags.insert("sse2".to_owned());
+    let mut person = script(&[&BOTH, &IPMI[..6], &[("hypervisor.kind", Say("Emulation"))], &IPMI[6..]]);
+    assert_eq!(run("", &mut machines, &mut person).unwrap().get("hypervisor.accelerator").as_deref(), Some("tcg"));
 }
 
 #[test]

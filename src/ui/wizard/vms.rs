@@ -10,10 +10,26 @@ const PART: &str = "Virtual machines";
 /// Asks a new pair for its hypervisor.
 pub(super) fn hypervisor(known: &Known<'_>) -> Option<Question> {
     const KEY: &str = "hypervisor.kind";
-    let choices = vec![
+    let mut choices = vec![
         Choice::value("KVM: needs no reboot, and runs any guest, Windows with a TPM too", KEY, "kvm"),
         Choice::value("Xen, as in the tutorial: each machine reboots into it once", KEY, "xen"),
     ];
+    let is_unable = |n: &usize| {
+        let facts = &known.facts[*n];
+        !known.lab && !facts.dom0 && !facts.cpu.flags.is_empty() && !facts.cpu.virtualizes()
+    };
+    if let Some(n) = (0..2).find(is_unable) {
+        choices[0].label = format!("KVM, once you have enabled VT-x or AMD-V in the firmware of {}", known.name(n));
+        let values =
+            [(KEY, "kvm"), ("hypervisor.accelerator", "tcg")].map(|(key, value)| (key.to_owned(), value.to_owned()));
+        choices.insert(
+            1,
+            Choice::values(
+                "Emulation: works without that, but is many times slower; for trying things out",
+                values.to_vec(),
+            ),
+        );
+    }
     (known.new && !known.draft.has(KEY)).then(|| {
         Question::choose(KEY, PART, "Which hypervisor runs the virtual machines?", choices)
             .because(known.step("xen", KEY))

@@ -51,11 +51,10 @@ pub(crate) const QUESTIONS: &[Asked] = &[
 pub(crate) const ODD_QUESTIONS: &[Asked] = &[
     ("How should hapair log in to the first machine?", "left\r", "has no user", "admin@left\r"),
     ("Is this the host key of admin@left", ZZ, NOTHING, "yes\r"),
-    ("Copy your SSH key to admin@left", ZZ, NOTHING, "\r"),
-    ("Can admin use sudo on admin@left", ZZ, NOTHING, "\r"),
-    ("How should hapair log in to the second machine?", "admin@left\r", "same machine as the first", "root@right\r"),
+    ("Install your SSH key for root, through admin", ZZ, NOTHING, "\r"),
+    ("How should hapair log in to the second machine?", "root@left\r", "same machine as the first", "root@right\r"),
     ("Is this the host key of root@right", ZZ, NOTHING, "y\r"),
-    ("Copy your SSH key to root@right", ZZ, NOTHING, "\r"),
+    ("Which user logs in with a password", "admin@right\r", "without the machine", "admin\r"),
     ("Name of the first machine", "node_1\r", "has an underscore", "\r"),
     ("Name of the second machine", "node1\r", "also the name of the first node", "\r"),
     ("Name of the pair", "My_Pair\r", "is not a cluster name", "\r"),
@@ -89,8 +88,9 @@ pub(crate) fn at_length(question: &str) -> &'static str {
         "In which file should the answers be saved" => "mode 0600",
         question if question.contains("hapair log in to") => "agent",
         question if question.starts_with("Is this the host key") => "cloud-init",
-        question if question.starts_with("Copy your SSH key") => "authorized_keys",
-        question if question.starts_with("Can admin") => "Debian",
+        question if question.starts_with("Install your SSH key") || question.starts_with("Which user") => {
+            "authorized_keys"
+        }
         _ => "hapair explain",
     }
 }

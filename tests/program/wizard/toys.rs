@@ -10,7 +10,7 @@ use hapair::pair::facts::Facts;
 use hapair::pair::facts::disk::{Content, Disk, Gap, Part};
 use hapair::pair::facts::link::{Address, Link};
 use hapair::run::setup::Setup;
-use hapair::ui::wizard::machines::Machines;
+use hapair::ui::wizard::machines::{Account, Machines, Protocol};
 use hapair::ui::wizard::review::Review;
 
 /// Machines made of data: the terminal in front of them is real.
@@ -22,7 +22,10 @@ pub(crate) struct Toys {
     pub(crate) in_the_way: bool,
     pub(crate) accepted: Vec<String>,
     pub(crate) copied: Vec<String>,
-    pub(crate) refused: bool,
+}
+
+fn host(reach: &Reach) -> String {
+    reach.to_string().split('@').next_back().unwrap_or_default().to_owned()
 }
 
 impl Machines for Toys {
@@ -38,22 +41,20 @@ impl Machines for Toys {
         Ok(())
     }
     fn enter(&mut self, reach: &Reach) -> Result<Output, Lost> {
-        if self.odd && !self.copied.contains(&format!("{reach:?}")) {
+        if self.odd && !self.copied.contains(&host(reach)) {
             return Err(Lost::Auth("Permission denied (publickey)".to_owned()));
-        }
-        let Reach::Ssh { user, .. } = reach else { return Ok(Output::default()) };
-        if user != "root" && !std::mem::replace(&mut self.refused, true) {
-            // As the connection says it: src/node/wrap.rs.
-            return Err(Lost::Sudo("sudo: a password is required".to_owned()));
         }
         Ok(Output::default())
     }
     fn lacks_key(&self, _: &Reach) -> bool {
         false
     }
-    fn copy_key(&mut self, reach: &Reach) -> anyhow::Result<()> {
-        self.copied.push(format!("{reach:?}"));
+    fn copy_key(&mut self, reach: &Reach, _: Account) -> anyhow::Result<()> {
+        self.copied.push(host(reach));
         Ok(())
+    }
+    fn probe_bmc(&mut self, _: &Reach, _: &str) -> Protocol {
+        Protocol::Ipmi
     }
     fn survey(&mut self, _: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)> {
         if self.odd {

@@ -1,0 +1,26 @@
+# One GET over HTTPS: HOST PORT PATH verify|unchecked, and perhaps USER:PASSWORD on standard input. Prints the status and the body, or why not.
+import base64
+import http.client
+import ssl
+import sys
+
+
+def get(host: str, port: str, path: str, trust: str) -> str:
+    context = ssl.create_default_context()
+    if trust == "unchecked":
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+    login = sys.stdin.buffer.read()
+    headers = {"Authorization": "Basic " + base64.b64encode(login).decode()} if login else {}
+    try:
+        connection = http.client.HTTPSConnection(host, int(port), timeout=15, context=context)
+        connection.request("GET", path, headers={"Accept": "application/json", **headers})
+        response = connection.getresponse()
+        return f"{response.status}\n{response.read(1 << 16).decode('ascii', 'ignore')}"
+    except ssl.SSLCertVerificationError:
+        return "certificate"
+    except (OSError, ValueError, http.client.HTTPException):
+        return "silent"
+
+
+print(get(*sys.argv[1:]))

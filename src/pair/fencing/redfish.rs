@@ -1,0 +1,140 @@
+//! Asks a BMC over Redfish what `fence_redfish` will ask it, before that agent is installed.
+
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::login::Login;
+use crate::answers::Secret;
+use crate::node::{Cmd, Output};
+
+/// The fence agent.
+pub const AGENT: &str = "fence_redfish";
+
+const SERVICE: &str = "/redfish/v1";
+
+/// The agent's parameters for one node.
+#[derive(Debug, Clone, Copy)]
+pub struct Bmc<'a>(pub &'a [(String, Secret)]);
+
+fn get(host: &str, port: &str, path: &str, verify: bool) -> Cmd {
+    let arguments = [include_str!("redfish.py"), host, port, path, if verify { "verify" } else { "unchecked" }];
+    Cmd::read_sh(r#"command -v python3 >/dev/null || exit 0; exec python3 -c "$@""#, arguments)
+        .timeout(Duration::from_secs(60))
+}
+
+fn reply(output: &Output) -> (String, Value) {
+    let text = output.text();
+    let (status, body) = text.split_once('\n').unwrap_or((&text, ""));
+    (status.to_owned(), serde_json::from_str(body).unwrap_or_default())
+}
+
+/// The read for [`is_service`], which needs no password.
+pub fn probe(address: &str, verify: bool) -> Cmd {
+    get(address, "443", &format!("{SERVICE}/"), verify)
+}
+
+/// Whether that address speaks Redfish.
+pub fn is_service(output: &Output) -> bool {
+    reply(output).1["Systems"].is_object()
+}
+
+impl<'a> Bmc<'a> {
+    /// The agent also knows its parameters by their old names.
+    fn value(self, names: &[&str]) -> Option<&'a str> {
+        self.0
+            .iter()
+            .find(|(name, _)| names.contains(&name.replace('-', "_").as_str()))
+            .map(|(_, value)| value.reveal())
+    }
+
+    fn address(self) -> &'a str {
+        self.value(&["ip", "ipaddr"]).unwrap_or_default()
+    }
+
+    fn user(self) -> &'a str {
+        self.value(&["username", "login"]).unwrap_or_default()
+    }
+
+    /// The read that tests the login; `None` if a script has the password.
+    pub fn read(self) -> Option<Cmd> {
+        let password = self.value(&["password", "passwd"])?;
+        let port = self.value(&["ipport"]).unwrap_or("443");
+        let (host, port) =
+            self.address().split_once(':').filter(|(_, port)| !port.contains(':')).unwrap_or((self.address(), port));
+        let all = format!("{}/Systems", self.value(&["redfish_uri"]).unwrap_or(SERVICE).trim_end_matches('/'));
+        let is_unchecked =
+            self.value(&["ssl_insecure"]).is_some_and(|it| ["1", "yes", "on", "true"].contains(&&*it.to_lowercase()));
+        let read = get(host, port, self.value(&["systems_uri"]).unwrap_or(&all), !is_unchecked);
+        Some(read.stdin(format!("{}:{password}", self.user())).secret(true))
+    }
+
+    /// Interprets its output; `node` is the machine to which the BMC belongs.
+    pub fn judge(self, output: &Output, node: &str) -> Login {
+        let (bmc, user, (status, body)) =
+            (format!("the BMC of {node} ({})", self.address()), self.user(), reply(output));
+        let systems: Vec<&str> =
+            body["Members"].as_array().into_iter().flatten().filter_map(|it| it["@odata.id"].as_str()).collect();
+        let (what, next) = match status.as_str() {
+            "" if output.ok() => return Login::NoPython,
+            "200" if systems.len() == 1 || body["PowerState"].is_string() => return Login::Works,
+            "200" if systems.len() > 1 => (
+                format!(
+                    "{bmc} has several systems, and {AGENT} would switch off the last: {}",
+                    systems.join(", ").escape_debug()
+                ),
+                "write that of the node as `systems_uri` next to the password in the answers file",
+            ),
+            "401" => (
+                format!("{bmc} does not accept the user {user} with this password"),
+                "put the right password where the answers refer to (env: or file:)",
+            ),
+            "403" => (
+                format!("{bmc} does not let the user {user} use Redfish"),
+                "give that user the role Operator in the BMC",
+            ),
+            "certificate" => (
+                format!("{bmc} has a certificate that this node does not trust; the password was not sent"),
+                "install its CA on both nodes, or write `ssl_insecure: 1` next to the password in the answers file",
+            ),
+            "silent" | "" => (
+                format!("{bmc} does not answer HTTPS"),
+                "check that the BMC has this address, that Redfish is enabled in it, and that this node can reach its network",
+            ),
+            _ => (
+                format!("{bmc} shows no system over Redfish (HTTP status {status})"),
+                "check `systems_uri`, if the answers have one, and that Redfish is enabled in the BMC",
+            ),
+        };
+        Login::Fails(what, next)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bmc_of_several_machines_has_to_be_told_which() {
+        let parameters = [("ipaddr", "192.0.2.9:8443"), ("login", "fence"), ("passwd", "hidden-word")];
+        let parameters = parameters.map(|(name, value)| (name.to_owned(), Secret::new(value)));
+        let bmc = Bmc(&parameters);
+        let judge = |text: &str| bmc.judge(&Output { stdout: text.into(), ..Output::default() }, "node2");
+        assert_eq!(
+            [judge("200\n{\"Members\": [{\"@odata.id\": \"/a\"}]}"), judge("")],
+            [Login::Works, Login::NoPython]
+        );
+        for (text, words) in [
+            (
+                "200\n{\"Members\": [{\"@odata.id\": \"/a\"}, {\"@odata.id\": \"/b\"}]}",
+                "would switch off the last: /a, /b",
+            ),
+            ("200\n<html>", "shows no system"),
+            ("403\n", "does not let the user fence"),
+        ] {
+            assert!(matches!(judge(text), Login::Fails(what, _) if what.contains(words)), "{text}");
+        }
+        let read = bmc.read().expect("a read");
+        assert!(read.argv.contains(&"8443".to_owned()) && !read.argv.concat().contains("hidden-word"));
+    }
+}

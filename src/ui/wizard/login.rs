@@ -1,0 +1,107 @@
+//! From a login with a password to one that hapair can work with: a key, and root's rights without a prompt.
+
+use anyhow::Result;
+
+use super::hosts::PART;
+use super::machines::Account;
+use super::question::{Choice, Question, Reply};
+use super::{Wizard, shown};
+use crate::answers::Reach;
+use crate::answers::load::net;
+use crate::node::Lost;
+use crate::ui::report::style::Tone;
+
+const ROOT: &str = "root";
+
+impl Wizard<'_> {
+    /// Logs in, and offers once to install the key. The inner error is a message for the user.
+    pub(super) fn enter(&mut self, section: &str, reach: &Reach) -> Result<Result<(), String>> {
+        let who = shown(reach);
+        let (user, lacks_login) = match (self.try_login(reach)?, reach) {
+            (Ok(()), _) => return Ok(Ok(())),
+            (Err(Lost::Sudo(_)), Reach::Local) => {
+                return Ok(Err(
+                    "On this machine hapair needs root: quit, and start it again after `su -` or with sudo.".to_owned(),
+                ));
+            }
+            (Err(Lost::Auth(_)), Reach::Ssh { user, .. }) => (user, true),
+            (Err(Lost::Sudo(_)), Reach::Ssh { user, .. }) => (user, false),
+            (Err(lost), _) => return Ok(Err(format!("{who} {lost}"))),
+        };
+        let lack =
+            if lacks_login { "does not accept your SSH key yet" } else { "can't become root without a password" };
+        self.asker.say(Tone::Warning, &format!("{who} {lack}."));
+        let key = if self.machines.lacks_key(reach) { "a new SSH key" } else { "your SSH key" };
+        let question = if user == ROOT { through_whom(&who, key) } else { for_whom(user, key, lacks_login) };
+        let answer = match self.asker.ask(&question, &|_| Ok(()))? {
+            Reply::Values(values) => values.into_iter().next().map(|(_, value)| value),
+            Reply::Back => None,
+        };
+        let (login, account) = match (user == ROOT, answer.as_deref()) {
+            (true, Some(ROOT)) | (false, Some("own")) => (reach.clone(), Account::Own),
+            (true, Some(other)) => (with_user(reach, other), Account::Root),
+            (false, Some(ROOT)) => (reach.clone(), Account::Root),
+            _ => {
+                return Ok(Err(
+                    "hapair needs a key for root there, or for a user with sudo without a password.".to_owned()
+                ));
+            }
+        };
+        if let Err(error) = self.machines.copy_key(&login, account) {
+            return Ok(Err(format!("{error:#}.")));
+        }
+        let reach = if account == Account::Root { with_user(reach, ROOT) } else { login };
+        if let Err(lost) = self.try_login(&reach)? {
+            return Ok(Err(format!("The key is installed, but {} {lost}", shown(&reach))));
+        }
+        self.draft = self.draft.with(&vec![(format!("{section}.ssh"), reach.to_string())])?;
+        Ok(Ok(()))
+    }
+
+    fn try_login(&mut self, reach: &Reach) -> Result<Result<(), Lost>> {
+        Ok(match self.wait(&format!("logging in to {}", shown(reach)), |machines| machines.enter(reach))? {
+            Ok(output) if !output.ok() => Err(Lost::Dropped("even `true` fails there".to_owned())),
+            other => other.map(drop),
+        })
+    }
+}
+
+fn with_user(reach: &Reach, name: &str) -> Reach {
+    let mut reach = reach.clone();
+    if let Reach::Ssh { user, .. } = &mut reach {
+        name.clone_into(user);
+    }
+    reach
+}
+
+fn why() -> (String, String) {
+    (
+        "An install can't ask for a password each time. ssh, su and sudo ask for it once, and hapair never sees it.".to_owned(),
+        "Your public key is added to /root/.ssh/authorized_keys there, and from then on hapair logs in as root, which Debian allows \
+         with a key. Nothing else is changed, and no rule for sudo is left. To take it back, delete that line.\n\
+         If you have no key yet, ssh-keygen first creates ~/.ssh/id_ed25519, without a passphrase: nobody could type one during an \
+         install. To use another key, start hapair with --identity."
+            .to_owned(),
+    )
+}
+
+/// For an ordinary user.
+fn for_whom(user: &str, key: &str, lacks_login: bool) -> Question {
+    const ID: &str = "@root_key";
+    let own =
+        lacks_login.then(|| Choice::value(format!("Only for {user}, who has sudo without a password"), ID, "own"));
+    let choices = [Some(Choice::value("Yes", ID, ROOT)), own, Some(Choice::value("No, I'll do it myself", ID, "no"))];
+    let text = format!("Install {key} for root, through {user} and su or sudo?");
+    Question::choose(ID, PART, text, choices.into_iter().flatten().collect()).because(why())
+}
+
+/// Debian's sshd takes no password for root.
+fn through_whom(who: &str, key: &str) -> Question {
+    const ID: &str = "@through";
+    let check = |typed: &str| match net::reach(&format!("{typed}@host")) {
+        Ok(_) => Ok(vec![(ID.to_owned(), typed.to_owned())]),
+        Err(_) => Err("Type the name of a user, without the machine.".to_owned()),
+    };
+    let text = format!("Which user logs in with a password to install {key} for {who}? (on Debian, not root)");
+    Question::checked(ID, PART, text, None, check).because(why())
+}

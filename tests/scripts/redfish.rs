@@ -1,0 +1,108 @@
+//! `make matrix PART=redfish`: hapair's test of a login and Debian's `fence_redfish`, against the emulator of sushy-tools.
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
+
+use std::net::{TcpListener, TcpStream};
+use std::time::Duration;
+
+use hapair::answers::Secret;
+use hapair::node::Transport as _;
+use hapair::node::local::Local;
+use hapair::pair::fencing::login::Login;
+use hapair::pair::fencing::redfish::Bmc;
+
+/// What `tests/lab/redfish-tools` has made.
+const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/redfish");
+const PASSWORD: &str = "a b:c$d";
+
+struct Emulator {
+    process: duct::Handle,
+    port: u16,
+    _folder: tempfile::TempDir,
+}
+
+impl Emulator {
+    /// With so many machines that are on, and a certificate of its own.
+    fn start(machines: usize) -> Self {
+        const PREPARE: &str = r#"
+            openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=bmc -keyout key -out certificate 2>/dev/null
+            "$0/venv/bin/python" -c 'import bcrypt, sys; print("fence:" + bcrypt.hashpw(sys.argv[1].encode(), bcrypt.gensalt(4)).decode())' "$1" >users"#;
+        let folder = tempfile::tempdir().unwrap();
+        let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        duct::cmd!("sh", "-ec", PREPARE, TOOLS, PASSWORD).dir(folder.path()).run().unwrap();
+        let machine = |n: usize| {
+            format!("{{'uuid': '00000000-0000-0000-0000-00000000000{n}', 'name': 'm{n}', 'power_state': 'On'}}")
+        };
+        let (here, systems) = (folder.path().display(), (0..machines).map(machine).collect::<Vec<_>>().join(", "));
+        let config = format!(
+            "SUSHY_EMULATOR_AUTH_FILE = '{here}/users'\nSUSHY_EMULATOR_STATE_DIR = '{here}'\nSUSHY_EMULATOR_FAKE_SYSTEMS = [{systems}]\n"
+        );
+        std::fs::write(folder.path().join("config"), config).unwrap();
+        let options =
+            format!("--fake --config {here}/config -i 127.0.0.1 -p {port} --ssl-certificate certificate --ssl-key key");
+        let command = duct::cmd(format!("{TOOLS}/venv/bin/sushy-emulator"), options.split(' '));
+        let process = command.dir(folder.path()).stdout_null().stderr_null().unchecked().start().unwrap();
+        while TcpStream::connect(("127.0.0.1", port)).is_err() {
+            assert!(process.try_wait().unwrap().is_none(), "sushy-emulator has ended");
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        Self { process, port, _folder: folder }
+    }
+
+    /// As the wizard writes them; `changes` come first, and count.
+    fn parameters(&self, changes: &[(&str, &str)]) -> Vec<(String, Secret)> {
+        let port = self.port.to_string();
+        let usual = [
+            ("ip", "127.0.0.1"),
+            ("ipport", &port),
+            ("username", "fence"),
+            ("password", PASSWORD),
+            ("ssl_insecure", "1"),
+        ];
+        changes.iter().chain(&usual).map(|(name, value)| ((*name).to_owned(), Secret::new(*value))).collect()
+    }
+
+    fn login(&self, changes: &[(&str, &str)]) -> String {
+        let parameters = self.parameters(changes);
+        let bmc = Bmc(&parameters);
+        match bmc.judge(&Local::new().exec(&bmc.read().unwrap()).unwrap(), "node2") {
+            Login::Fails(what, _) => what,
+            other => format!("{other:?}"),
+        }
+    }
+
+    /// As Pacemaker calls it. Returns its exit code.
+    fn agent(&self, action: &str) -> Option<i32> {
+        let line = |(name, value): &(String, Secret)| format!("{name}={}\n", value.reveal());
+        let input: String = self.parameters(&[("action", action)]).iter().map(line).collect();
+        let agent = duct::cmd!(format!("{TOOLS}/venv/bin/python"), format!("{TOOLS}/agents/usr/sbin/fence_redfish"));
+        let agent = agent.env("PYTHONPATH", format!("{TOOLS}/agents/usr/share/fence")).env("no_proxy", "127.0.0.1");
+        agent.stdin_bytes(input).unchecked().run().unwrap().status.code()
+    }
+}
+
+impl Drop for Emulator {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+    }
+}
+
+#[test]
+#[ignore = "needs sushy-tools, which Debian 12 does not have: make matrix PART=redfish"]
+fn what_passes_the_test_of_the_login_lets_the_agent_switch_the_power() {
+    let bmc = Emulator::start(1);
+    for (change, words) in [
+        (("password", "wrong"), "does not accept the user fence"),
+        (("ssl_insecure", "0"), "does not trust"),
+        (("ipport", "1"), "does not answer"),
+        (("systems_uri", "/redfish/v1/Systems/nobody"), "shows no system"),
+    ] {
+        assert!(bmc.login(&[change]).contains(words), "{}", bmc.login(&[change]));
+    }
+    assert_eq!(bmc.login(&[]), "Works");
+    // `status` ends with 2 for a machine that is off.
+    assert_eq!(["status", "off", "status", "on", "status"].map(|action| bmc.agent(action)), [0, 0, 2, 0, 0].map(Some));
+
+    let chassis = Emulator::start(2);
+    assert!(chassis.login(&[]).contains("several systems"));
+    assert_eq!(chassis.login(&[("systems_uri", "/redfish/v1/Systems/00000000-0000-0000-0000-000000000000")]), "Works");
+}
