@@ -200,6 +200,9 @@ fn run(verb: Verb) -> Result<bool> {
 /// Starts a job in a unit of its own, which outlasts hapair and its connection. systemd runs [`clean`] however it ends.
 fn start(job: &Job<'_>, kind: Kind, token: &str, arguments: &[String], input: &str) -> Result<()> {
     let _alone = busy::exclusive(&format!("{}.lock", job.vm))?;
+    while job.is_active() && job.has_only_to_tidy_up() {
+        std::thread::sleep(std::time::Duration::from_millis(200));
+    }
     ensure!(!job.is_active(), "another job for {} is running: systemctl status {}", job.vm, job.unit());
     if job.has_leftovers() {
         clean(job);

@@ -2,6 +2,7 @@
 
 use std::io::Write as _;
 use std::path::Path;
+use std::sync::Mutex;
 use std::{fs, io};
 
 use anyhow::{Result, ensure};
@@ -39,6 +40,9 @@ impl Host {
 
     /// This program on the peer. The code is 255 if that does not answer.
     pub(super) fn ask_peer(&self, words: &[&str]) -> Output {
+        // Two at a time would both log in.
+        static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+        let _turn = ONE_AT_A_TIME.lock();
         let line = quote::line(&[PROGRAM].iter().chain(words).map(|word| (*word).to_owned()).collect::<Vec<_>>());
         let socket = format!("ControlPath={}", self.connection.as_deref().unwrap_or("none"));
         let options = [

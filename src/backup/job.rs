@@ -41,6 +41,12 @@ impl<'a> Job<'a> {
         host::is_active(&self.unit())
     }
 
+    /// Its backup is safe, and what is left is to drop the snapshots of the one before, which takes long for large disks.
+    pub(super) fn has_only_to_tidy_up(&self) -> bool {
+        let is_backup = self.recorded("").is_some_and(|head| head.ends_with(" backup"));
+        self.host.pair.mount.is_none() && is_backup && self.recorded("done ").is_some()
+    }
+
     /// A file that lasts as long as the job, or until the next boot.
     pub(super) fn file(&self, name: &str) -> PathBuf {
         Path::new(RUN).join(self.vm).join(name)
@@ -118,7 +124,7 @@ impl<'a> Job<'a> {
         // In this order: the job may end in between.
         let is_active = self.is_active();
         let Some(head) = self.recorded("") else { return String::new() };
-        if is_active {
+        if is_active && !self.has_only_to_tidy_up() {
             let progress = fs::read_to_string(self.file("progress")).unwrap_or_default();
             let mut numbers = progress.split_whitespace().filter_map(|word| word.parse::<i64>().ok());
             let [done, total] = [(); 2].map(|()| numbers.next().unwrap_or(0));

@@ -48,7 +48,9 @@ pub(super) fn run(job: &Job<'_>) -> Result<String> {
         .iter()
         .any(|work| note::read(&format!("{work}-{}", job.vm)).split(' ').any(|word| word == "begun"));
     ensure!(!is_half_written, "its disks are half restored; see hapair status");
-    let _busy = busy::keep_from_pruning(job.host, busy::BACKUP)?;
+    // The login to the peer takes as long as the snapshots, and only restic has to wait for it.
+    let host = job.host.clone();
+    let busy = std::thread::spawn(move || busy::keep_from_pruning(&host, busy::BACKUP));
     job.check_space()?;
     let config =
         fs::read_to_string(&vm.config).with_context(|| format!("the definition of {} can't be read", job.vm))?;
@@ -64,6 +66,7 @@ pub(super) fn run(job: &Job<'_>) -> Result<String> {
     let mut sources =
         taken.into_iter().map(|taken| source(taken, &pool, base.as_ref(), date)).collect::<Result<Vec<_>>>()?;
 
+    let _busy = busy.join().ok().context("the peer could not be asked; try again")??;
     let tags = format!("vm={},run={run},install={}", job.vm, host::install_id());
     let snapshot = loop {
         job.total.store(sources.iter().map(|it| it.dates.bytes_since(date)).sum(), Ordering::Relaxed);

@@ -80,8 +80,9 @@ pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<Taken>, &'s
 fn of_mirror(volume: &Volume, minor: u32, path: &str) -> Result<u64> {
     let sectors: u64 = fs::read_to_string(format!("/sys/block/drbd{minor}/size"))?.trim().parse()?;
     let (name, source) = (thin::name_of(path).unwrap_or_default(), volume.source.trim_start_matches("/dev/"));
-    // Active now, and not again after a boot.
-    host::run(&["lvcreate", "-q", "--snapshot", "--ignoreactivationskip", "--permission", "r", "--name", name, source])
+    // Active now, and not again after a boot. The guest may be waiting, and its pool is monitored already.
+    let options = ["-q", "--snapshot", "--ignoreactivationskip", "--ignoremonitoring", "--permission", "r", "--name"];
+    host::run(&[&["lvcreate"], &options[..], &[name, source]].concat())
         .with_context(|| format!("no snapshot of {}", volume.source))?;
     Ok(sectors * 512)
 }

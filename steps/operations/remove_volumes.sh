@@ -2,7 +2,8 @@
 apply() {
 	export LVM_SUPPRESS_FD_WARNINGS=1
 	for volume; do
-		! lvs "$volume" >/dev/null 2>&1 || lvremove -q -y "$volume" || exit 1
+		# A backup that has just ended may be removing it too.
+		! lvs "$volume" >/dev/null 2>&1 || lvremove -q -y "$volume" || ! lvs "$volume" >/dev/null 2>&1 || exit 1
 	done
 }
 

@@ -324,7 +324,8 @@ count() { grep -cE -e "$1" "$work/heard" || :; }
 # Neither node has a snapshot that the next backup does not need, a temporary disk, a guest that is held, or a guest of a job.
 nothing_left() {
 	for node in 1 2; do
-		left=$(on $node 'for volume in $(lvs --noheadings -o lv_name hapair 2>/dev/null | grep -E "_backup\+|(backup|verify)\."); do
+		left=$(on $node 'for _ in $(seq 60); do ls /run/systemd/units | grep -q hapair-backup-job || break; sleep 1; done
+			for volume in $(lvs --noheadings -o lv_name hapair 2>/dev/null | grep -E "_backup\+|(backup|verify)\."); do
 				grep -qsF "\"$volume\"" /var/lib/hapair/last-backup/* || echo "$volume"; done
 			grep hapair-backup /proc/mounts; dmsetup status hapair-pool-tpool 2>/dev/null | grep -v " - "
 			ls -d /drbd0/.backup.* /drbd0/.verify.* /var/lib/hapair/scratch-* /var/lib/hapair-media/_verify* /run/libvirt/qemu/_verify*.pid /run/hapair/backup-held-* 2>/dev/null; :')

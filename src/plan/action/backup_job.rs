@@ -68,11 +68,13 @@ impl Act for BackupJob {
         Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])
     }
 
-    /// Waits on the node, for a few seconds at most: asking for the state takes time from the job, and would notice its end late.
+    /// Waits on the node, for twelve seconds at most: asking for the state takes time from the job, and would notice its end late.
     fn sign(&self) -> Option<(At, Cmd)> {
-        const WAIT: &str = "for (1 .. 40) { -l $ARGV[0] or last; select undef, undef, undef, 0.2 }";
+        const WAIT: &str = r"for (1 .. 120) {
+            -l $ARGV[0] or last; open my $record, $ARGV[1]; read $record, my $text, 4096;
+            last if $text =~ /\A\S+ backup\n.*^done /ms; select undef, undef, undef, 0.1 }";
         let unit = format!("/run/systemd/units/invocation:hapair-backup-job-{}.service", self.vm);
-        Some((At::First, Cmd::read(["perl", "-e", WAIT, &unit])))
+        Some((At::First, Cmd::read(["perl", "-e", WAIT, &unit, &format!("/var/lib/hapair/job-{}", self.vm)])))
     }
 
     fn goes_on_alone(&self) -> bool {

@@ -26,9 +26,9 @@ for volume in $volumes; do
 	esac
 done
 "#;
-    // The next VM of this name is another guest, which has not crashed.
+    // The next VM of this name is another guest, which has not crashed. A backup that has just ended may be removing a snapshot too.
     const DELETE: &str = r#"rm -f "/var/lib/hapair/crashed-$vm"
-for volume; do lvremove -q -y "$group/$volume" || exit 1; done"#;
+for volume; do lvremove -q -y "$group/$volume" || ! lvs "$group/$volume" >/dev/null 2>&1 || exit 1; done"#;
     const DELETED: &str = r"[ $# -eq 0 ]";
     const FOLDER: &str = r#"grep -qF " $1 ocfs2 " /proc/mounts || { echo "$1 is not mounted" >&2; exit 1; }; "#;
     let command = match answers.storage.layout {
