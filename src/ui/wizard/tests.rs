@@ -1,6 +1,8 @@
 //! The wizard with a scripted user and scripted machines.
 #![allow(clippy::unwrap_used)]
 
+mod logins;
+
 use std::collections::VecDeque;
 use std::path::PathBuf;
 
@@ -420,55 +422,6 @@ fn strangers_are_shown_and_the_question_stays_when_they_are_refused() {
         assert!(run("", &mut unknown, &mut person).unwrap_err().is::<Interrupted>());
         assert_eq!(person.asked, ["nodes[0].ssh", "@host_key", "nodes[0].ssh"]);
         assert!(person.said.iter().any(|text| text.contains("was not accepted; nothing was sent")));
-    }
-}
-
-#[test]
-fn a_key_reaches_root_through_an_ordinary_user() {
-    let admin = ("nodes[0].ssh", Say("admin@a:22"));
-    let root = ("nodes[0].ssh", Say("root@a:22"));
-    for (lets_in, sudo, first, copied, login) in [
-        (false, false, [admin.clone(), ("@root_key", Enter)], "admin@a:22 Root", "root@a:22"),
-        (true, false, [admin.clone(), ("@root_key", Enter)], "admin@a:22 Root", "root@a:22"),
-        (false, true, [admin.clone(), ("@root_key", Say("Only for admin"))], "admin@a:22 Own", "admin@a:22"),
-        (false, false, [root.clone(), ("@through", Say("admin"))], "admin@a:22 Root", "root@a:22"),
-        (false, false, [root, ("@through", Say("root"))], "root@a:22 Own", "root@a:22"),
-    ] {
-        let mut machines = Toys { sudo, lets_in, ..toys() };
-        let draft = run("", &mut machines, &mut script(&[&first, &BOTH[1..], &IPMI])).unwrap();
-        assert_eq!((machines.copied.concat().as_str(), draft.get("nodes[0].ssh").as_deref()), (copied, Some(login)));
-    }
-    for no in [Esc, Say("No")] {
-        let mut locked = Toys { lets_in: false, ..toys() };
-        assert!(
-            run("", &mut locked, &mut Person::new(&[admin.clone(), ("@root_key", no), ("nodes[0].ssh", CtrlC)]))
-                .is_err()
-        );
-        assert!(locked.copied.is_empty());
-    }
-    let mut person = Person::new(&[("nodes[0].ssh", Say("root@nobody")), ("nodes[0].ssh", CtrlC)]);
-    assert!(run("", &mut toys(), &mut person).is_err());
-    assert!(person.said.iter().any(|text| text.contains("no SSH server at nobody")));
-}
-
-#[test]
-fn a_bmc_without_ipmi_gets_the_agent_for_redfish() {
-    let redfish: &[(&'static str, Act)] = &[
-        ("fencing.left.address", Say("10.9.0.1")),
-        ("@redfish", Say("No")),
-        ("fencing.left.address", Say("10.9.0.1")),
-        ("fencing.left.username", Say("admin")),
-        ("fencing.left.password", Say("one")),
-        ("fencing.right.ip", Say("10.9.0.2")),
-        ("fencing.right.password", Say("two")),
-    ];
-    for is_trusted in [true, false] {
-        let mut machines = Toys { bmc: machines::Protocol::Redfish { is_trusted }, ..toys() };
-        let draft = run("", &mut machines, &mut script(&[&BOTH, redfish, &IPMI[6..]])).unwrap();
-        assert!(draft.resolved().is_ok() && !draft.has("fencing.left.address"), "{}", draft.text());
-        let values = ["agent", "left.ip", "right.username"].map(|key| draft.get(&format!("fencing.{key}")).unwrap());
-        assert_eq!(values, ["fence_redfish", "10.9.0.1", "admin"]);
-        assert_eq!(draft.text().matches("ssl_insecure").count(), if is_trusted { 0 } else { 2 });
     }
 }
 
