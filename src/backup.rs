@@ -94,6 +94,9 @@ enum Verb {
     State {
         #[arg(value_parser = vm_name)]
         vm: String,
+        /// If it is running, wait some seconds for its end
+        #[arg(long)]
+        wait: bool,
     },
     #[command(hide = true)]
     Start { kind: Kind, vm: String, token: String, arguments: Vec<String> },
@@ -162,14 +165,20 @@ fn run(verb: Verb) -> Result<bool> {
         Verb::Check { all } => check::run(host, all)?,
         Verb::Adopt { which } => print(&prune::adopt(host, &which)?)?,
         Verb::Reset { vm } => base::give_up(&vm)?,
-        Verb::State { vm } => print(&Job::of(host, &vm).state())?,
+        Verb::State { vm, wait } => {
+            let job = Job::of(host, &vm);
+            if wait {
+                job.wait();
+            }
+            print(&job.state())?;
+        }
         Verb::Start { kind, vm, token, arguments } => {
             start(&Job::of(host, &vm), kind, &token, &arguments, &std::io::read_to_string(std::io::stdin())?)?;
         }
         Verb::Job { kind, vm, arguments } => Job::of(host, &vm).run(|job| match kind {
             Kind::Backup => save::run(job),
-            Kind::Restore => restore::run(job, &arguments),
-            Kind::Verify => boot::run(job, &arguments),
+            Kind::Restore => job.succeed(&restore::run(job, &arguments)?),
+            Kind::Verify => job.succeed(&boot::run(job, &arguments)?),
         })?,
         Verb::Clean { vm } => clean(&Job::of(host, &vm)),
         Verb::IsReader { vm } => return Ok(Vm::read(&vm).is_ok_and(|vm| reader::side(host, &vm).is_some())),

@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, mpsc};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, bail, ensure};
 
@@ -81,8 +81,8 @@ impl<'a> Job<'a> {
         self.host.start_unit(&self.unit(), &[format!("ExecStopPost={PROGRAM} clean {}", self.vm)], &words)
     }
 
-    /// Does the work, and records its result.
-    pub(super) fn run(self, work: impl FnOnce(&Job<'_>) -> Result<String>) -> Result<()> {
+    /// Does the work, and records a failure.
+    pub(super) fn run(self, work: impl FnOnce(&Job<'_>) -> Result<()>) -> Result<()> {
         // A job keeps its connection: the guest holds still until a second call has got through.
         let socket = format!("{RUN}/ssh-{}", std::process::id());
         let host = Host { connection: Some(socket.clone()), ..self.host.clone() };
@@ -94,10 +94,14 @@ impl<'a> Job<'a> {
             work(job)
         });
         let _ = fs::remove_file(socket);
-        job.add_to_record(
-            &result.as_ref().map_or_else(|error| format!("failed {error:#}"), |text| format!("done {text}")),
-        )?;
-        result.map(drop)
+        if let Err(error) = &result {
+            job.add_to_record(&format!("failed {error:#}"))?;
+        }
+        result
+    }
+
+    pub(super) fn succeed(&self, result: &str) -> Result<()> {
+        self.add_to_record(&format!("done {result}"))
     }
 
     /// Notes the progress, and ends the process when room runs out.
@@ -119,12 +123,24 @@ impl<'a> Job<'a> {
         }
     }
 
+    fn is_running(&self) -> bool {
+        self.is_active() && !self.has_only_to_tidy_up()
+    }
+
+    /// Returns when it has ended, or when it is time to report its progress.
+    pub(super) fn wait(&self) {
+        let began = Instant::now();
+        while self.is_running() && began.elapsed() < Duration::from_secs(12) {
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    }
+
     /// "TOKEN KIND", and then "running DONE ALL SECONDS", "done TEXT" or "failed TEXT"; empty if there has been no job.
     pub(super) fn state(&self) -> String {
         // In this order: the job may end in between.
-        let is_active = self.is_active();
+        let is_running = self.is_running();
         let Some(head) = self.recorded("") else { return String::new() };
-        if is_active && !self.has_only_to_tidy_up() {
+        if is_running {
             let progress = fs::read_to_string(self.file("progress")).unwrap_or_default();
             let mut numbers = progress.split_whitespace().filter_map(|word| word.parse::<i64>().ok());
             let [done, total] = [(); 2].map(|()| numbers.next().unwrap_or(0));

@@ -41,8 +41,8 @@ struct Source {
     thin: Option<(Thin, u64)>,
 }
 
-/// Returns the backup's id, and how the guest was.
-pub(super) fn run(job: &Job<'_>) -> Result<String> {
+/// Its result is the backup's id, and how the guest was.
+pub(super) fn run(job: &Job<'_>) -> Result<()> {
     let (vm, restic) = (Vm::read(job.vm)?, Restic::open(Which::First)?);
     let is_half_written = ["restore", "rollback"]
         .iter()
@@ -107,9 +107,10 @@ pub(super) fn run(job: &Job<'_>) -> Result<String> {
     let volumes = sources.into_iter().filter_map(kept).collect();
     Base { parent: snapshot, date, read_whole: base.map_or(began, |base| base.read_whole), volumes }.keep(job.vm)?;
     note_success(job.vm, began)?;
-    job.host.ask_peer(&["succeeded", job.vm, &began.to_string()]);
     job.add_to_record(&format!("read {}", job.done.load(Ordering::Relaxed)))?;
-    Ok(format!("{id:.8} {guest}"))
+    job.succeed(&format!("{id:.8} {guest}"))?;
+    job.host.ask_peer(&["succeeded", job.vm, &began.to_string()]);
+    Ok(())
 }
 
 /// In any doubt, every piece counts as changed; and if the pool can't be asked at all, as allocated.

@@ -21,6 +21,8 @@ use crate::node::{At, Cmd, Pair};
 use crate::pair::backup::catalog::{Saved, consistency};
 use crate::pair::backup::{Job, JobState, PROGRAM, Which};
 use crate::pair::device::bytes;
+use crate::plan::action::Action;
+use crate::plan::action::backup_job::BackupJob;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::{Plan, PlannedAction};
 use crate::run::failure::{Failure, refused};
@@ -53,13 +55,17 @@ fn running(jobs: &[Option<Job>; 2], kind: &str) -> Option<(At, String)> {
     At::BOTH.into_iter().find_map(|at| Some((at, jobs[at].as_ref().filter(|job| job.runs(kind))?.token.clone())))
 }
 
-/// The first word of a finished job's result, the rest, and how much it has read.
-fn result(pair: &Pair, at: At, vm: &str) -> Option<(String, String, Option<u64>)> {
-    let Job { state: JobState::Done(text), read, .. } = Job::parse(&pair.at(at).exec(&Job::read(vm)).ok()?.text())?
-    else {
-        return None;
+/// Gives the results of a plan's jobs after it has run: for each its VM, the first word, the rest, and how much it has read.
+fn results(plan: &Plan) -> impl FnOnce() -> Vec<(String, String, String, Option<u64>)> + use<> {
+    let actions = plan.steps.iter().flat_map(|step| &step.actions).flat_map(PlannedAction::each);
+    let jobs: Vec<BackupJob> = actions
+        .filter_map(|(_, action)| if let Action::BackupJob(job) = action { Some(job.clone()) } else { None })
+        .collect();
+    let result = |job: BackupJob| {
+        let Job { state: JobState::Done(text), read, .. } = job.finished.get()? else { return None };
+        text.split_once(' ').map(|(first, rest)| (job.vm.clone(), first.to_owned(), rest.to_owned(), *read))
     };
-    text.split_once(' ').map(|(first, rest)| (first.to_owned(), rest.to_owned(), read))
+    move || jobs.into_iter().filter_map(result).collect()
 }
 
 fn describe(saved: &Saved) -> String {
@@ -132,29 +138,28 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
     for vm in left_out {
         runner.note(format!("warning: {}; it is left out", own_config(&vm.name)))?;
     }
-    let (mut plan, mut readers) = (Plan { steps: Vec::new(), hash: run_id() }, Vec::new());
-    for vm in vms.iter().map(|vm| vm.name.as_str()) {
+    let mut plan = Plan { steps: Vec::new(), hash: run_id() };
+    for (number, vm) in (1..).zip(vms.iter().map(|vm| vm.name.as_str())) {
         let (at, token) = reader(&session.pair, vm)?;
         let variables = json!({"vm": vm, "node": answers.names()[at], "token": token});
         let mut steps = Operation::load(setup, &Invocation::new("backup-run", variables))?.plan.steps;
-        readers.push((vm, at));
         match plan.steps.first_mut() {
             None => plan.steps = steps,
             Some(step) => {
-                let id = format!("{}-backup", readers.len());
+                let id = format!("{number}-backup");
                 step.actions
                     .extend(steps.remove(0).actions.into_iter().map(|it| PlannedAction { id: id.clone(), ..it }));
             }
         }
     }
+    let results = results(&plan);
     let mut operation = Operation::new(plan, None);
-    if !readers.is_empty() {
-        let line = |(vm, at): &(&str, At)| {
-            let (id, guest, read) = result(&session.pair, *at, vm)?;
+    if !vms.is_empty() {
+        let line = |(vm, id, guest, read): (String, String, String, Option<u64>)| {
             let read = read.map(|read| format!("; {} read", bytes(read))).unwrap_or_default();
-            Some(format!("{vm}: backup {id}, {}{read}.", consistency(&guest)))
+            format!("{vm}: backup {id}, {}{read}.", consistency(&guest))
         };
-        operation.summary = Box::new(move |_| Ok(readers.iter().filter_map(line).collect()));
+        operation.summary = Box::new(move |_| Ok(results().into_iter().map(line).collect()));
     }
     runner.execute(&session, operation)
 }

@@ -379,6 +379,11 @@ pub trait Act {
     /// They must be harmless on any machine, whatever is installed there.
     fn reads(&self, at: At) -> Vec<Cmd>;
 
+    /// Takes the place of [`Act::reads`] once the orders are given. It has the same outputs, and may wait on the node until they change.
+    fn watches(&self, at: At) -> Vec<Cmd> {
+        self.reads(at)
+    }
+
     /// True if its reads test whether something else answers (a BMC, the peer's sshd): then [`Act::judge`] interprets a timeout
     /// ([`crate::node::Output::LATE`]). After a timeout nothing is known about any other action, so it is not judged.
     fn judges_silence(&self) -> bool {

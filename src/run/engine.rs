@@ -156,9 +156,11 @@ impl<'a> Engine<'a> {
                 Some(_) => failure.into(),
                 None => retry(failure.into()),
             })?;
-            // Another run may have changed something in the meantime.
-            looked = self.look(None, &all)?;
-            self.refusals(steps, &looked)?;
+            // Another run may have changed something in the meantime. What goes on without the locks can't rely on them anyway.
+            if !all.iter().flat_map(|action| action.each()).all(|(_, action)| action.goes_on_alone()) {
+                looked = self.look(None, &all)?;
+                self.refusals(steps, &looked)?;
+            }
         }
         let mut changed = 0;
         let mut first = 0;

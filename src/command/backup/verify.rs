@@ -4,7 +4,7 @@ use anyhow::Result;
 use serde_json::json;
 
 use super::choice::Choice;
-use super::{configured, describe, jobs, result, running};
+use super::{configured, describe, jobs, results, running};
 use crate::answers::{Answers, Layout};
 use crate::command::operation::{Operation, Options, Runner};
 use crate::judge::status::ClusterStatus;
@@ -75,11 +75,12 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
     let variables = json!({"vm": vm, "id": saved.id, "node": node, "token": token, "args": args, "config": config});
     let mut operation = Operation::load(setup, &Invocation::new("backup-verify", variables))?;
     operation.preview = Some(describe(&saved));
+    let results = results(&operation.plan);
     operation.summary = Box::new(|_| {
-        let line = |(seconds, sign, _)| {
+        let line = |(_, seconds, sign, _)| {
             format!("The backup {} of {vm} has come up on {node} after {seconds} s: {sign}.", saved.id)
         };
-        Ok(result(&session.pair, at, vm).map(line).into_iter().collect())
+        Ok(results().into_iter().map(line).collect())
     });
     runner.execute(&session, operation)
 }

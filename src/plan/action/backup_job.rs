@@ -1,5 +1,7 @@
 //! A job of `hapair-backup` on a node. It runs in a unit of its own: hapair starts it and watches, and may leave and come back.
 
+use std::sync::{Arc, OnceLock};
+
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +30,9 @@ pub struct BackupJob {
     /// Its standard input.
     #[serde(default)]
     pub input: String,
+    /// The job, once it was seen to have succeeded. On the node, the next job for the VM replaces its record.
+    #[serde(skip)]
+    pub finished: Arc<OnceLock<Job>>,
 }
 
 impl Act for BackupJob {
@@ -39,10 +44,18 @@ impl Act for BackupJob {
         vec![Job::read(&self.vm)]
     }
 
+    /// Asking again and again would take time from the job, and notice its end late.
+    fn watches(&self, _at: At) -> Vec<Cmd> {
+        vec![Job::wait(&self.vm)]
+    }
+
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let Some(job) = Job::parse(&seen.get(at, 0).text()) else { return State::drift(self.title()) };
-        match (job.token == self.token, job.state) {
-            (true, JobState::Done(_)) => State::Satisfied,
+        match (job.token == self.token, job.state.clone()) {
+            (true, JobState::Done(_)) => {
+                self.finished.get_or_init(|| job);
+                State::Satisfied
+            }
             (true, JobState::Running([done, all, seconds])) => {
                 State::Drift(Change::new(self.title()).progress(progress(done, all, seconds)))
             }
@@ -66,15 +79,6 @@ impl Act for BackupJob {
             .into_iter()
             .chain(self.args.iter().map(String::as_str));
         Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])
-    }
-
-    /// Waits on the node, for twelve seconds at most: asking for the state takes time from the job, and would notice its end late.
-    fn sign(&self) -> Option<(At, Cmd)> {
-        const WAIT: &str = r"for (1 .. 120) {
-            -l $ARGV[0] or last; open my $record, $ARGV[1]; read $record, my $text, 4096;
-            last if $text =~ /\A\S+ backup\n.*^done /ms; select undef, undef, undef, 0.1 }";
-        let unit = format!("/run/systemd/units/invocation:hapair-backup-job-{}.service", self.vm);
-        Some((At::First, Cmd::read(["perl", "-e", WAIT, &unit, &format!("/var/lib/hapair/job-{}", self.vm)])))
     }
 
     fn goes_on_alone(&self) -> bool {
@@ -105,7 +109,9 @@ mod tests {
             [judge(""), judge("6 backup\ndone aa off\n")],
             [(State::drift("save"), 1), (State::drift("save"), 1)]
         );
+        assert_eq!(job.finished.get(), None);
         assert_eq!(judge("7 backup\ndone aa off\n").0, State::Satisfied);
+        assert_eq!(job.finished.get().map(|it| &it.state), Some(&JobState::Done("aa off".to_owned())));
         assert!(matches!(judge("7 backup\nrunning 1 4 2\n"), (State::Drift(Change { progress: Some(_), .. }), 0)));
         assert_eq!(judge("7 backup\nfailed it is full; make room\n"), (State::failed("it is full", "make room"), 1));
         assert!(matches!(judge("6 verify\nrunning 1 4 2\n").0, State::Refused(_)));

@@ -3,7 +3,8 @@
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use super::{Engine, Looked, Stop, look};
+use super::look::watch;
+use super::{Engine, Looked, Stop};
 use crate::change::Change;
 use crate::exit;
 use crate::node::{At, Cmd, Lost, Output};
@@ -286,7 +287,7 @@ impl Engine<'_> {
         loop {
             let looking = Instant::now();
             let reconnected = if cuts_network { self.reconnect(at) } else { Ok(()) };
-            let looked = reconnected.and_then(|()| look(self.pair, &[action]));
+            let looked = reconnected.and_then(|()| watch(self.pair, action));
             let pause = if looked.is_ok() && !cuts_network {
                 (2 * looking.elapsed()).min(LONGEST_PAUSE)
             } else {
@@ -351,9 +352,8 @@ impl Engine<'_> {
                 continue;
             }
             // On a slow node a check is work in itself. Most of the node's time must go to what the run is waiting for.
-            // The sign of a job does the waiting itself, and notices its end at once.
-            let is_job = action.on(at).is_some_and(|it| it.goes_on_alone());
-            std::thread::sleep(if is_job { BETWEEN / 10 } else { BETWEEN.max(pause) });
+            let has_waited = action.on(at).is_some_and(|it| it.watches(at) != it.reads(at));
+            std::thread::sleep(if has_waited { BETWEEN.saturating_sub(looking.elapsed()) } else { BETWEEN.max(pause) });
             self.until_a_sign(action, at);
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::node::{At, Cmd, Lost, Output, Pair};
-use crate::plan::action::{Memory, ProbeOutputs, State};
+use crate::plan::action::{Action, Memory, ProbeOutputs, State};
 use crate::plan::{PlannedAction, PlannedStep};
 use crate::run::failure::{Failure, unanswered};
 
@@ -46,12 +46,21 @@ pub fn judge<'p>(
 /// # Errors
 /// The first node that could not be queried.
 pub fn look(pair: &Pair, actions: &[&PlannedAction]) -> Result<Looked, (At, Lost)> {
+    ask(pair, actions, |action, at| action.reads(at))
+}
+
+/// [`look`] for an action whose orders are given.
+pub(super) fn watch(pair: &Pair, action: &PlannedAction) -> Result<Looked, (At, Lost)> {
+    ask(pair, &[action], |action, at| action.watches(at))
+}
+
+fn ask(pair: &Pair, actions: &[&PlannedAction], of: impl Fn(&Action, At) -> Vec<Cmd>) -> Result<Looked, (At, Lost)> {
     let mut reads: [Vec<Cmd>; 2] = [Vec::new(), Vec::new()];
     let mut places = Vec::with_capacity(actions.len());
     for action in actions {
         places.push(At::BOTH.map(|at| {
             let Some(instance) = action.on(at) else { return Vec::new() };
-            instance.reads(at).into_iter().map(|read| place(&mut reads[at], read)).collect()
+            of(instance, at).into_iter().map(|read| place(&mut reads[at], read)).collect()
         }));
     }
     let mut outputs = pair.read_both([&reads[0], &reads[1]])?;
