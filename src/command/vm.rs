@@ -59,7 +59,7 @@ pub(super) fn run_on(
         }
         _ => None,
     };
-    let runner = Runner::begin(setup, &format!("vm {name}"), options)?;
+    let runner = Runner::begin(setup, &format!("vm {} {name}", request.verb()), options)?;
     let session = runner.live(connect, request.needs_both().map_or(Needs::Either, Needs::Both))?;
     if !matches!(request, VmOperation::Stop | VmOperation::PowerOff) {
         session.refuse_restoring(name)?;

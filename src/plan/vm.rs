@@ -49,6 +49,19 @@ pub enum VmOperation {
 }
 
 impl VmOperation {
+    /// The word after `hapair vm`.
+    pub fn verb(&self) -> &'static str {
+        match self {
+            Self::Start => "start",
+            Self::Stop | Self::PowerOff => "stop",
+            Self::Restart { .. } => "restart",
+            Self::Move(_) => "move",
+            Self::Snapshot(_) | Self::RemoveSnapshot(_) => "snapshot",
+            Self::Rollback(_) => "rollback",
+            Self::Grow(..) => "grow",
+        }
+    }
+
     /// Why it needs both nodes; `None` if one is enough.
     pub fn needs_both(&self) -> Option<&'static str> {
         match self {

@@ -11,7 +11,8 @@ apply() {
 	else
 		# libvirtd may hang along with the guest.
 		timeout -k 2 20 virsh -q -c qemu:///system destroy --domain "$1" || check "$@" || kill -KILL "$pid"
-	fi
+	fi || return
+	rm -f "/run/hapair/no-button-$1"
 }
 
 check() {

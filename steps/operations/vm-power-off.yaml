@@ -1,7 +1,7 @@
 usage: hapair vm stop VM --force
 title: "Cut the power of {{ vm }}"
 why: |
-  For a guest that hangs. It is not asked to shut down, so what it has not synced is lost. It stays off until you start
+  For a guest that hangs. It gets no time to shut down, so what it has not synced is lost. It stays off until you start
   it, and does not count as crashed.
 refused:
   - a pool is full, because the stop would hang and the node would be fenced
@@ -9,6 +9,12 @@ refused:
   - the cluster does not manage the VM, as in maintenance mode
 example: { limit: 900 }
 actions:
+  - on: "{{ host }}"
+    if: host
+    script:
+      title: "keep the cluster from asking {{ vm }} to shut down"
+      files: [no_button.sh]
+      args: ["{{ vm }}"]
   - on: "{{ cluster_node }}"
     script:
       title: "tell the cluster to keep {{ vm }} off"
