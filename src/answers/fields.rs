@@ -1,11 +1,13 @@
 //! The one table of the keys of an answers file.
 //!
 //! Unknown-key errors, defaults, the JSON Schema, the reference page and the questions of the wizard
-//! all come from [`FIELDS`]. In a path, `[]` stands for the items of a list, `<node>` for a key that is a
+//! all come from [`all`]. In a path, `[]` stands for the items of a list, `<node>` for a key that is a
 //! node's name and `<parameter>` for a key that the user chooses.
 
 mod field;
 mod lookup;
+mod services;
+mod vms;
 
 use Need::{Default, Optional, Required, When};
 
@@ -17,12 +19,14 @@ use super::load::form;
 pub use super::load::form::{Form, Shape};
 
 const BY_METHOD: Need = When("`method: ipmi` or `method: agent`");
-const BACKUP: Need = When("`backup`");
-const S3: Need = When("a repository on S3");
 const IPMI: Need = When("`method: ipmi`");
 
 /// Every key, in the order of the wizard's questions and of the reference page.
-pub static FIELDS: &[Field] = &[
+pub fn all() -> impl Iterator<Item = &'static Field> {
+    [PAIR, vms::FIELDS, services::FIELDS].into_iter().flatten()
+}
+
+static PAIR: &[Field] = &[
     text(
         "cluster",
         &form::CLUSTER,
@@ -238,254 +242,4 @@ pub static FIELDS: &[Field] = &[
         "The network card or existing bond that it is on, with the same name on both nodes. Its static addresses and its MAC address move to the bridge.",
     ),
     text("networks[].vlan", &form::VLAN, Optional, "A tagged VLAN on that interface, instead of its untagged network."),
-    field("vms", Kind::Sections, Optional, "The virtual machines; a pair can be set up without any."),
-    text("vms[].name", &form::VM_NAME, Required, "Name of the VM, and of its resource in the cluster."),
-    text(
-        "vms[].config",
-        &form::CONFIG,
-        Optional,
-        "OCFS2 only: your own configuration on the first node (file:PATH), instead of the keys below: an xl file, or with `kind: kvm` a libvirt domain. Its disks must be under `storage.mount`, and everything else that it names must exist on both nodes.",
-    ),
-    text("vms[].memory", &form::VM_MEMORY, Default("256M"), "Memory of the VM."),
-    text("vms[].vcpus", &form::VCPUS, Default("1"), "Virtual CPUs."),
-    text(
-        "vms[].firmware",
-        &form::FIRMWARE,
-        Default("bios"),
-        "What starts the guest. A guest that was installed with UEFI needs `uefi`.",
-    ),
-    text(
-        "vms[].uefi_variables",
-        &form::FROM,
-        Optional,
-        "With `firmware: uefi`: the file with an existing guest's variables, as `from`; without it the guest begins without boot entries.",
-    ),
-    text(
-        "vms[].definition",
-        &form::DEFINITION,
-        Optional,
-        "Configuration of an existing guest, beside this file; `hapair vm add --from` writes it. Everything that has no key here comes from it: UUID, machine type, devices.",
-    ),
-    text("vms[].disk", &form::DISK, Default("1G"), "Size of its disk."),
-    text(
-        "vms[].image",
-        &form::IMAGE,
-        Default("demo"),
-        "Initial content of the disk: `demo` (a tiny guest built from the node's own kernel), `blank`, or an image on the first node (file:PATH).",
-    ),
-    text(
-        "vms[].from",
-        &form::SOURCE,
-        Optional,
-        "An existing guest's disk image, instead of `image`, with the machine that it is on: NODE:/path, or here:/path for the machine where hapair runs, which also downloads a URL. It may be raw, qcow2, VMDK, VHD, VHDX, VDI or an OVA, also compressed; without `disk` the VM's disk is as large as the one in it.",
-    ),
-    text("vms[].sha256", &form::SHA256, Optional, "The checksum that the download of `from` must have."),
-    text("vms[].member", &form::MEMBER, Optional, "Which disk, if `from` is an OVA with several: its file name there."),
-    text(
-        "vms[].format",
-        &form::DISK_FORMAT,
-        Optional,
-        "`raw` copies `from` as it is; with `auto` its content tells the format. Without this key, a block device is raw, and so is a disk that `definition` gives no other format.",
-    ),
-    text(
-        "vms[].other_files",
-        &form::FLAG,
-        Optional,
-        "Allows a `from` on a node to bring the files that it names: a backing file, a data file, or the parts of a VMDK. The guest gets their content.",
-    ),
-    field(
-        "vms[].disks",
-        Kind::Sections,
-        Optional,
-        "All disks of a VM with more than one, instead of `disk`, `image` and `from`. The guest boots from the first.",
-    ),
-    text(
-        "vms[].disks[].size",
-        &form::DISK,
-        When("there is no `from`"),
-        "Size of the disk; with `from`, that of the disk in the image unless it is given.",
-    ),
-    text(
-        "vms[].disks[].image",
-        &form::IMAGE,
-        Default("blank"),
-        "Initial content, as `image` of a VM with one disk; `demo` is for the first disk only.",
-    ),
-    text("vms[].disks[].from", &form::SOURCE, Optional, "An existing disk image, as `from` of a VM with one disk."),
-    text("vms[].disks[].sha256", &form::SHA256, Optional, "As `sha256` of a VM with one disk."),
-    text("vms[].disks[].member", &form::MEMBER, Optional, "As `member` of a VM with one disk."),
-    text("vms[].disks[].format", &form::DISK_FORMAT, Optional, "As `format` of a VM with one disk."),
-    text("vms[].disks[].other_files", &form::FLAG, Optional, "As `other_files` of a VM with one disk."),
-    text("vms[].disks[].number", &form::DISK_NUMBER, Optional, "Set by `vm disk remove`; leave it as it is."),
-    text("vms[].disk_bus", &form::DISK_BUS, Default("virtio"), "With KVM: `sata` if it lacks virtio drivers."),
-    text("vms[].nic_model", &form::NIC_MODEL, Default("virtio"), "The same for its network cards."),
-    text("vms[].cd", &form::FROM, Optional, "With KVM: a CD in its drive, from which it does not boot."),
-    text(
-        "vms[].os",
-        &form::OS,
-        When("there is an `iso` or a `cd`"),
-        "Gives the VM a screen and the hardware for this system; with Xen it becomes an HVM guest. Under KVM, `windows` adds Hyper-V's enlightenments, a clock in local time, and with `firmware: uefi` Secure Boot.",
-    ),
-    field(
-        "vms[].iso",
-        Kind::Texts(&form::FROM),
-        Optional,
-        "CDs, the installer first; they are copied to both nodes. The VM boots from the first as long as its disk is empty.",
-    ),
-    text(
-        "vms[].tpm",
-        &form::FLAG,
-        Default("false"),
-        "A TPM 2.0, with KVM. With `drbd-per-vm` its state is mirrored like the disks.",
-    ),
-    field("vms[].cloud_init", Kind::Section, Optional, "What a cloud image is told at its first start."),
-    text("vms[].cloud_init.user", &form::USER, Default("cloud-user"), "The user who may log in and use sudo."),
-    field(
-        "vms[].cloud_init.ssh_keys",
-        Kind::Texts(&form::SSH_KEY),
-        When("there is no `user_data`"),
-        "That user's public keys.",
-    ),
-    text("vms[].cloud_init.address", &form::CIDR, Optional, "Address of the first network card; without it, DHCP."),
-    text("vms[].cloud_init.gateway", &form::SERVER, Optional, "With `address`: the default gateway."),
-    text("vms[].cloud_init.dns", &form::SERVER, Optional, "With `address`: the name server; without it, the gateway."),
-    text(
-        "vms[].cloud_init.user_data",
-        &form::DEFINITION,
-        Optional,
-        "Your own user-data, beside this file, of at most 64 KiB; what it sets counts more than the keys above.",
-    ),
-    text(
-        "vms[].cloud_init.instance_id",
-        &form::INSTANCE_ID,
-        Optional,
-        "With a new one, cloud-init starts over; by default the VM's UUID.",
-    ),
-    text(
-        "vms[].bridge",
-        &form::BRIDGE,
-        Default("none"),
-        "A bridge that exists on both nodes, or `none` for a VM without a network.",
-    ),
-    text(
-        "vms[].mac",
-        &form::MAC,
-        Optional,
-        "MAC address of its network card, for a guest whose network configuration or DHCP lease depends on it; by default it is derived from the names of the cluster and the VM.",
-    ),
-    field(
-        "vms[].interfaces",
-        Kind::Sections,
-        Optional,
-        "All network cards of a VM with more than one, instead of `bridge` and `mac`.",
-    ),
-    text("vms[].interfaces[].bridge", &form::BRIDGE, Required, "A bridge that exists on both nodes."),
-    text(
-        "vms[].interfaces[].mac",
-        &form::MAC,
-        Optional,
-        "MAC address of this network card, as `mac` of a VM with one.",
-    ),
-    text("vms[].interfaces[].pci_bus", &form::PCI_BUS, Optional, "Set by `vm nic`: the card keeps its name."),
-    text("vms[].prefer", &form::HOST_LABEL, Optional, "Name of the node that it runs on when both nodes are healthy."),
-    text(
-        "vms[].shutdown_timeout",
-        &form::TIMEOUT,
-        Default("200"),
-        "Seconds that the guest gets to shut down before its power is cut.",
-    ),
-    field("vms[].after", Kind::Texts(&form::VM_NAME), Optional, "VMs that start before it, and shut down after it."),
-    text("vms[].priority", &form::PRIORITY, Default("0"), "VMs with a higher one start earlier, and shut down later."),
-    text("vms[].check", &form::CHECK, Optional, "What a working guest answers: QEMU's guest agent, or a TCP port."),
-    text("vms[].check_timeout", &form::TIMEOUT, Default("300"), "Seconds for which it may not answer, also at a boot."),
-    text(
-        "vms[].on_hang",
-        &form::ON_HANG,
-        Default("report"),
-        "`restart` cuts the power of a guest that has stopped answering.",
-    ),
-    text(
-        "vms[].backup",
-        &form::SCHEDULE,
-        Optional,
-        "Instead of `backup.schedule`; with `never` it is backed up only by name.",
-    ),
-    field("alerts", Kind::Section, Optional, "Who is told when the pair is not healthy; a timer on each node checks."),
-    text("alerts.mail", &form::MAIL, Optional, "The address that gets a mail for each change."),
-    text("alerts.from", &form::MAIL, Optional, "Their sender; without it, the recipient."),
-    secret(
-        "alerts.smtp",
-        Optional,
-        "The mail server, as smtp://HOST or smtps://USER:PASSWORD@HOST; without it, `sendmail`.",
-    ),
-    secret("alerts.webhook", Optional, "A URL that gets each change as a POST."),
-    text(
-        "alerts.format",
-        &form::WEBHOOK_FORMAT,
-        Default("auto"),
-        "The service behind that URL; `auto` goes by its host.",
-    ),
-    secret(
-        "alerts.heartbeat",
-        Optional,
-        "A URL that is fetched every minute, for a service that notices when that stops.",
-    ),
-    text("alerts.verify", &form::VERIFY, Default("monthly"), "How often both copies of each mirror are compared."),
-    field("backup", Kind::Section, Optional, "Backups of all VMs with restic; a timer on each node runs them."),
-    text(
-        "backup.repository",
-        &form::REPOSITORY,
-        BACKUP,
-        "A folder that both nodes mount, sftp:USER@HOST:/folder, s3:URL/BUCKET, or rest:URL.",
-    ),
-    secret("backup.password", BACKUP, "What the backups are encrypted with; keep a copy outside the pair."),
-    text(
-        "backup.host_key",
-        &form::HOST_KEY,
-        Optional,
-        "Fingerprint of the SFTP server, unless root on both nodes knows its key.",
-    ),
-    secret("backup.access_key", S3, "The access key."),
-    secret("backup.secret_key", S3, "The secret key."),
-    secret("backup.login", Optional, "USER:PASSWORD for a REST server."),
-    text("backup.append_only", &form::FLAG, Default("false"), "The nodes remove nothing; another machine prunes."),
-    field("backup.copy", Kind::Section, Optional, "A second repository, which gets a copy of each backup."),
-    text("backup.copy.repository", &form::REPOSITORY, When("`backup.copy`"), "As `backup.repository`."),
-    secret("backup.copy.password", Optional, "Without it, `backup.password`."),
-    text("backup.copy.host_key", &form::HOST_KEY, Optional, "As `backup.host_key`."),
-    secret("backup.copy.access_key", S3, "The access key."),
-    secret("backup.copy.secret_key", S3, "The secret key."),
-    secret("backup.copy.login", Optional, "As `backup.login`."),
-    text("backup.copy.append_only", &form::FLAG, Default("false"), "As `backup.append_only`."),
-    text(
-        "backup.verify",
-        &form::TEST_SCHEDULE,
-        Default("monthly"),
-        "How often the repository is checked and each VM's backup is booted.",
-    ),
-    text("backup.memory", &form::JOB_MEMORY, Default("1G"), "The most that one job may take."),
-    text("backup.files", &form::FLAG, Default("false"), "Installs libguestfs on the nodes, for `hapair backup files`."),
-    text(
-        "backup.schedule",
-        &form::SCHEDULE,
-        Default("daily"),
-        "How often each VM is backed up; `weekly` is on Sundays.",
-    ),
-    text(
-        "backup.at",
-        &form::TIME,
-        Default("02:00"),
-        "When, by the nodes' clock; with `hourly` only the minute counts.",
-    ),
-    text(
-        "backup.freeze",
-        &form::FLAG,
-        Default("true"),
-        "Whether a guest agent freezes the guest's file systems for a moment.",
-    ),
-    field("backup.keep", Kind::Section, Optional, "Which backups of each VM are kept; one rule is enough to keep one."),
-    text("backup.keep.last", &form::COUNT, Default("3"), "So many of the latest."),
-    text("backup.keep.daily", &form::COUNT, Default("7"), "The last one of so many days."),
-    text("backup.keep.weekly", &form::COUNT, Default("4"), "The last one of so many weeks."),
-    text("backup.keep.monthly", &form::COUNT, Default("6"), "The last one of so many months."),
 ];

@@ -202,7 +202,7 @@ Everything hapair needs to know, in YAML. `hapair ask` asks for it and writes a 
 pub fn reference() -> String {
     let mut page = HEAD.to_owned();
     table(&mut page, "", "The file", "The top-level keys.");
-    for field in fields::FIELDS {
+    for field in fields::all() {
         match field.kind {
             Kind::Section => section(&mut page, field, field.path),
             // A level has the same keys as `fencing`, where they are documented.

@@ -11,7 +11,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use hapair::answers::fields::{FIELDS, Kind, Need};
+use hapair::answers::fields::{self, Kind, Need};
 use hapair::answers::{Answers, FencingMethod, LoadError, Loaded, Problems, Secrets, fields, load, schema};
 use hapair::command::plan;
 use hapair::run::setup::{GlobalOptions, Setup};
@@ -204,8 +204,8 @@ fn defaults_are_those_of_the_table() {
 
 #[test]
 fn the_table_agrees_with_itself() {
-    for field in FIELDS {
-        assert_eq!(FIELDS.iter().filter(|other| other.path == field.path).count(), 1);
+    for field in fields::all() {
+        assert_eq!(fields::all().filter(|other| other.path == field.path).count(), 1);
         assert!(field.doc.ends_with('.') && !field.doc.contains('|'), "{}", field.path);
         if let Need::Default(text) = field.need {
             let Kind::Text(form) = field.kind else { panic!("{} has a default", field.path) };
@@ -220,7 +220,7 @@ fn the_table_agrees_with_itself() {
 #[test]
 fn the_schema_has_every_key() {
     let schema = schema::schema();
-    for field in FIELDS {
+    for field in fields::all() {
         let mut pointer = String::new();
         for part in field.path.split('.') {
             let (key, list) = part.strip_suffix("[]").map_or((part, false), |key| (key, true));

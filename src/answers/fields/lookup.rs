@@ -1,15 +1,15 @@
 //! Finds fields by their path, their key, or a misspelling of it.
 
-use super::{FIELDS, Field};
+use super::{Field, all};
 
 /// The field at a path of the table, such as `nodes[].ssh`.
 pub fn find(path: &str) -> Option<&'static Field> {
-    FIELDS.iter().find(|field| field.path == path)
+    all().find(|field| field.path == path)
 }
 
 /// The fields with this key, in any section.
 pub(in crate::answers) fn named(key: &str) -> impl Iterator<Item = &'static Field> {
-    FIELDS.iter().filter(move |field| field.path.rsplit('.').next() == Some(key))
+    all().filter(move |field| field.path.rsplit('.').next() == Some(key))
 }
 
 /// The path of `key` inside `parent`, where the empty path is the whole file.
@@ -25,7 +25,7 @@ pub fn items(list: &str) -> String {
 
 /// The fields directly inside `parent`, with their keys.
 pub fn children(parent: &str) -> impl Iterator<Item = (&'static str, &'static Field)> {
-    FIELDS.iter().filter_map(move |field| {
+    all().filter_map(move |field| {
         let rest = field.path.strip_prefix(parent)?;
         let key = if parent.is_empty() { rest } else { rest.strip_prefix('.')? };
         let direct = !key.is_empty() && !key.contains(['.', '[']);

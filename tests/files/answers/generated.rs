@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use hapair::answers::fields::{FIELDS, Kind};
+use hapair::answers::fields::{self, Kind};
 use proptest::prelude::*;
 use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
 
@@ -107,7 +107,7 @@ fn any_text_never_panics() {
 #[test]
 fn any_value_never_panics() {
     generated("any value in each field", &"\\PC{0,30}", |value| {
-        for field in FIELDS {
+        for field in fields::all() {
             if let Kind::Text(form) | Kind::Texts(form) = field.kind
                 && let Err(message) = (form.check)(&value)
             {
