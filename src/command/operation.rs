@@ -18,9 +18,9 @@ use crate::answers::Answers;
 use crate::exit::{self, WrongUsage};
 use crate::node::{At, Cmd, Pair};
 use crate::pair::facts::Depth;
-use crate::plan::Plan;
 use crate::plan::operation::{Invocation, Library};
 use crate::plan::secrets::Secrets;
+use crate::plan::{Plan, PlannedAction};
 use crate::run::cancel::Cancel;
 use crate::run::engine::{Ended, Engine};
 use crate::run::event::Event;
@@ -299,9 +299,23 @@ impl<'a> Runner<'a> {
         let claim = session.claim(log);
         let (both, keys) = (session.absent.is_none().then_some(&session.pair), self.keys.get());
         let has_begun = AtomicBool::new(false);
-        let ends_with_job = edit.is_none() && plan.steps.iter().map(|step| step.actions.len()).sum::<usize>() == 1;
-        let locks =
-            RunLocks { setup, options, log, claim: &claim, both, edit, keys, is_urgent, ends_with_job, has_begun };
+        let actions = || plan.steps.iter().flat_map(|step| &step.actions);
+        let only_jobs = edit.is_none() && actions().flat_map(PlannedAction::each).all(|(_, it)| it.goes_on_alone());
+        let ends_with_job = edit.is_none() && actions().count() == 1;
+        let needs_none = only_jobs && !session.was_locked && options.sequence.is_none();
+        let locks = RunLocks {
+            setup,
+            options,
+            log,
+            claim: &claim,
+            both,
+            edit,
+            keys,
+            is_urgent,
+            ends_with_job,
+            needs_none,
+            has_begun,
+        };
         let memory = session.memory.clone().into();
         let engine = Engine { continuation, locks: Some(&locks), memory, ..self.engine(&session.pair, log) };
         let ended = claim.renewed_during(options.cancel, || {

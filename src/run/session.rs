@@ -48,6 +48,8 @@ pub struct Session<'a, S = Survey> {
     pub install: Install,
     /// What actions may know about the install, with the reboots that are still pending.
     pub memory: Memory,
+    /// A node had a lock, perhaps of a run that is long dead.
+    pub was_locked: bool,
     restoring: Vec<String>,
 }
 
@@ -102,8 +104,8 @@ impl<'a> Session<'a> {
 
     fn knowing(setup: &'a Setup, pair: Pair, survey: Survey, install: Install, lines: &[Line]) -> Self {
         let memory = Memory { rebooted: journal::rebooted(lines, &setup.names()), ..install.memory() };
-        let restoring = restoring(&survey.records);
-        Self { setup, pair, survey, install, memory, absent: None, restoring }
+        let (was_locked, restoring) = (is_locked(&survey.records), restoring(&survey.records));
+        Self { setup, pair, survey, install, memory, absent: None, was_locked, restoring }
     }
 
     /// The plan to compare with the nodes. It has the pair's keys, or placeholders for those that don't exist yet.
@@ -168,7 +170,8 @@ impl<'a> Session<'a, ()> {
         } else {
             Install::verified(&setup.state, answers, &records)?
         };
-        Ok(Self { setup, pair, survey: (), memory: install.memory(), install, absent, restoring: restoring(&records) })
+        let (was_locked, restoring) = (is_locked(&records), restoring(&records));
+        Ok(Self { setup, pair, survey: (), memory: install.memory(), install, absent, was_locked, restoring })
     }
 }
 
@@ -227,6 +230,10 @@ impl<S> Session<'_, S> {
     pub fn look(&self, actions: &[&PlannedAction]) -> Result<Looked, Failure> {
         look(&self.pair, actions).map_err(unanswered(&self.pair))
     }
+}
+
+fn is_locked(records: &[NodeRecord; 2]) -> bool {
+    records.iter().any(|record| record.held.is_some())
 }
 
 fn restoring(records: &[NodeRecord; 2]) -> Vec<String> {

@@ -32,6 +32,8 @@ pub(super) struct RunLocks<'a> {
     pub(super) is_urgent: bool,
     /// Once its job has ended it changes nothing more, so it does not take the locks back.
     pub(super) ends_with_job: bool,
+    /// It only starts jobs, as the nodes' timers do without a lock, and no other run was at work.
+    pub(super) needs_none: bool,
     pub(super) has_begun: AtomicBool,
 }
 
@@ -84,6 +86,9 @@ impl Locks for RunLocks<'_> {
             self.claim.seize();
             return Ok(());
         }
+        if self.needs_none && self.catches_up().is_none() {
+            return Ok(());
+        }
         self.claim.take()?;
         if let Some(Edit::Before(next)) = self.edit {
             // Unless it was refused, the file or one node may have the edit by now.
@@ -110,7 +115,7 @@ impl Locks for RunLocks<'_> {
     }
 
     fn resume(&self) -> Result<(), Failure> {
-        if self.ends_with_job {
+        if self.ends_with_job || self.needs_none {
             self.resume_journal();
             return Ok(());
         }
