@@ -61,7 +61,7 @@ SCENARIO = $(MAKE) --no-print-directory scenario
 STAND_INS = --engine uml --lab stand-in --preinstalled
 # The parts of the matrix; docs/proofs.md says what each proves.
 PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-disks power-mount power-cluster power-packages \
-	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm web web-daily \
+	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm installed web web-daily \
 	everyday own-configuration office devices backups backup-rounds backup-fire backup-s3 redfish maintenance release new-blocks witness cuts saturation
 
 .PHONY: soak scenario machines bench-list bench-backup bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
@@ -132,6 +132,9 @@ part-away-with-bmc:
 part-bridges part-first-vm: part-%:
 	tests/tools guests
 	$(SCENARIO) NAME=$*
+part-installed:
+	$(SCENARIO) NAME=installed
+	$(SCENARIO) NAME=installed PLATFORM=debian-13
 part-web:
 	$(CARGO) test --test program --no-run
 	$(LAB) --command $(CARGO) test --quiet --offline --test program -- --ignored --nocapture web::machines

@@ -13,9 +13,11 @@ pub mod document;
 pub mod edit;
 pub(crate) mod fencing;
 pub mod fields;
+mod fixes;
 mod guest_check;
 mod hypervisor;
 pub mod ids;
+mod interfaces;
 pub mod lab;
 pub mod load;
 mod networks;
@@ -34,6 +36,8 @@ mod vms;
 mod witness;
 pub mod written;
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 
 pub use alerts::{Alerts, Verify, WebhookFormat};
@@ -43,13 +47,15 @@ pub use destination::Destination;
 pub use devices::{Devices, DiskBus, NicModel, PCI_PORTS};
 pub(crate) use fencing::no_secret;
 pub use fencing::{ANOTHER_WAY, Bmc, Fencing, FencingMethod, GOES_WITH_THE_POWER};
+pub use fixes::Fix;
 pub use guest_check::{GuestCheck, OnHang};
 pub use hypervisor::{Accelerator, Hypervisor, HypervisorKind};
+pub use interfaces::StaticAddress;
 pub use lab::LabProfile;
 pub use load::repository::Repository;
 pub use load::{LoadError, Loaded, Problem, Problems, Secrets, file, text};
 pub use networks::Network;
-pub use nodes::{NodeAnswers, Reach};
+pub use nodes::{MAPPED_DEVICE, NodeAnswers, Reach};
 pub use order::{StartOrder, start_orders};
 pub use origin::{DiskFormat, Download, Machine, Origin};
 pub use packages::Packages;
@@ -112,6 +118,9 @@ pub struct Answers {
     pub hypervisor: Hypervisor,
     /// Where packages come from.
     pub packages: Packages,
+    /// What hapair may repair on the nodes.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub fix: BTreeSet<Fix>,
     /// How a node is switched off by its peer.
     pub fencing: Fencing,
     /// The third vote.

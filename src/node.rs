@@ -12,6 +12,7 @@ pub mod login;
 pub mod named;
 pub mod process;
 pub mod quote;
+pub mod readdressed;
 pub mod scripted;
 pub mod ssh;
 pub mod target;
@@ -305,6 +306,9 @@ pub trait Transport: Send + Sync {
         true
     }
 }
+
+/// Opens a connection when it is first needed.
+pub type Connect = Box<dyn Fn() -> Result<Arc<dyn Transport>, Lost> + Send + Sync>;
 
 /// A machine that may only be read.
 pub struct ReadOnly<T>(pub T);

@@ -114,9 +114,9 @@ impl Plan {
             .collect::<Result<Vec<_>>>()?;
         let volumes: Vec<Given> = vms.iter().flat_map(Given::volumes).collect();
         let cds = vms.iter().flat_map(Given::cds).collect();
-        let networks = first["networks"].as_array().into_iter().flatten();
-        let networks = networks.map(|network| pair.with("network", network)).collect();
-        let all = All { pair, vms, volumes, cds, networks };
+        let networks = pair.for_each("network", [&first["networks"], &second["networks"]]);
+        let interfaces = pair.for_each("interface", [&first["interfaces"], &second["interfaces"]]);
+        let all = All { pair, vms, volumes, cds, networks, interfaces };
         let steps = catalog
             .steps
             .iter()
@@ -199,7 +199,9 @@ fn reason(step: &Step, choices: &Choices) -> String {
     if choices.get("hypervisor").is_some_and(|kind| kind == "stand-in") && step.when.contains_key("hypervisor") {
         return "not rehearsed by this engine: it has no hypervisor".to_owned();
     }
-    if let Some(section) = ["networks", "alerts", "backup"].into_iter().find(|key| step.when.contains_key(*key)) {
+    if let Some(section) =
+        ["fix", "interfaces", "networks", "alerts", "backup"].into_iter().find(|key| step.when.contains_key(*key))
+    {
         return format!("{ONLY_WITH} `{section}` in the answers");
     }
     let wanted: Vec<String> = step.when.iter().map(|(key, any)| format!("{key}: {}", any.0.join(" or "))).collect();
@@ -213,6 +215,7 @@ struct All {
     volumes: Vec<Given>,
     cds: Vec<Given>,
     networks: Vec<Given>,
+    interfaces: Vec<Given>,
 }
 
 /// What an action is rendered with.
@@ -253,6 +256,16 @@ impl Given {
         cds.map(|cd| self.with("cd", cd)).collect()
     }
 
+    /// The same for each item of a list, of which each node has its own, of the same length.
+    fn for_each(&self, name: &'static str, lists: [&Value; 2]) -> Vec<Self> {
+        let one = |index: usize| Self {
+            vm: None,
+            choices: self.choices.clone(),
+            variables: At::BOTH.map(|at| self.variables[at].with(name, &lists[at][index])),
+        };
+        (0..lists[0].as_array().map_or(0, Vec::len)).map(one).collect()
+    }
+
     /// The same with one more variable.
     fn with(&self, name: &'static str, value: &Value) -> Self {
         let variables = self.variables.each_ref().map(|variables| variables.with(name, value));
@@ -272,6 +285,7 @@ fn actions(entries: &[&Entry], templates: &Templates, all: &All) -> Result<Vec<P
             Some(Loop::Volumes) => &all.volumes,
             Some(Loop::Cds) => &all.cds,
             Some(Loop::Networks) => &all.networks,
+            Some(Loop::Interfaces) => &all.interfaces,
             None => std::slice::from_ref(&all.pair),
         };
         for given in each.iter().filter(|given| holds(&entry.when, &given.choices)) {

@@ -39,4 +39,5 @@ actions:
       can_leave: "{{ storage.layout == 'drbd-per-vm' or storage.start == 'cluster' }}"
       vms: "{% for vm in vms %}{{ vm.name }} {% endfor %}"
       neighbours: "{{ peer.address }} {{ peer.second_address }} {{ fencing.bmc_addresses }}"
+      readdressed: "{% for interface in interfaces %}{{ interface.name }} {% endfor %}"
     for: networks

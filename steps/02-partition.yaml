@@ -12,7 +12,7 @@ tutorial: |
   with `sfdisk --append`, after saving the table to /var/lib/hapair/partition-table-DISK-N.sfdisk. With `create: rest`
   both become as large as the smaller disk allows. A device that holds anything (a file system, swap, LVM, RAID,
   somebody else's DRBD metadata, or just bytes that are not zero) is refused until the answers name it by its serial
-  number or by-id name (`erase`).
+  number or by-id name (`erase`). A node with a `volume_group` gets the logical volume `hapair` there instead.
 warnings:
   - Disk names can change. A name under /dev/disk/by-id always means the same disk; /dev/sda3 may mean another one after a disk was added.
 trouble:
@@ -24,6 +24,25 @@ takes: a few seconds
 actions:
   - packages:
       names: "{{ platform.packages.partition }}"
+  # On a node that has a device of its own, these do nothing.
+  - file:
+      path: &volume /usr/local/sbin/hapair-volume
+      template: boot/volume.tera
+      mode: "0755"
+    when: &grouped { volume_group: set }
+  - command:
+      title: "{% if node.volume_group %}create the logical volume {{ node.volume_group }}/hapair for the pool{% else %}use {{ node.device }}{% endif %}"
+      run: [*volume, create, "{{ storage.create }}"]
+      unless: [sh, -c, '[ -z "$1" ] || [ -b "$2" ]', sh, "{{ node.volume_group }}", "{{ node.device }}"]
+    when: *grouped
+  - file:
+      path: /etc/systemd/system/hapair-volume.service
+      template: boot/volume.service.tera
+    when: *grouped
+  - service:
+      name: hapair-volume
+      enabled: "true"
+    when: *grouped
   - partition:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       devices: ["{{ nodes[0].device }}", "{{ nodes[1].device }}"]

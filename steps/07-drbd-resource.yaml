@@ -27,6 +27,14 @@ verify: "`cat /proc/drbd` shows `cs:Connected` on both nodes; `sha256sum` of the
 needs: [partition, drbd-module]
 takes: a few seconds
 actions:
+  # A fresh machine had no ipmitool for the preflight. A wrong password has to show before anything is erased.
+  - packages:
+      names: "{{ platform.packages.fencing_ipmi }}"
+    when: &bmc { fencing: [ipmi, levels], messaging: corosync }
+  - fencing-login:
+      target: "{{ peer.name }}"
+      bmcs: "{{ fencing.bmcs[peer.number] }}"
+    when: *bmc
   - no-standby:
       reason: the cluster keeps DRBD stopped there
     when: { layout: ocfs2, start: cluster, messaging: corosync }

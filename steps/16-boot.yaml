@@ -49,6 +49,17 @@ actions:
     when: { hypervisor: kvm, init: systemd }
     on_rejoin: messaging
 
+  - file:
+      path: /etc/systemd/system/hapair-addresses.service
+      template: boot/addresses.service.tera
+    when: { init: systemd }
+    on_rejoin: messaging
+  - service:
+      name: hapair-addresses
+      enabled: "true"
+    when: { init: systemd }
+    on_rejoin: messaging
+
   # Package upgrades must not restart what the guests depend on.
   - file:
       path: /etc/apt/apt.conf.d/52hapair

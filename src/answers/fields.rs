@@ -53,6 +53,12 @@ static PAIR: &[Field] = &[
         "How to log in: user@host[:port], or `local` if hapair runs on this node; for any user other than root, `sudo -n` is used.",
     ),
     text(
+        "nodes[].initial_ssh",
+        &form::SSH,
+        Optional,
+        "How to log in until hapair has given the node the address in `ssh`, and again after an undo. It needs `host_key`.",
+    ),
+    text(
         "nodes[].host_key",
         &form::HOST_KEY,
         Optional,
@@ -70,10 +76,30 @@ static PAIR: &[Field] = &[
         Optional,
         "IPv4 address for the second cluster link, on both nodes or on neither: with it, a single broken cable does not split the cluster.",
     ),
+    field(
+        "nodes[].interfaces",
+        Kind::Sections,
+        Optional,
+        "Static addresses that hapair sets, with ifupdown: on cards that have none, or instead of DHCP.",
+    ),
+    text("nodes[].interfaces[].name", &form::INTERFACE, Required, "The network card or existing bond."),
+    text(
+        "nodes[].interfaces[].address",
+        &form::CIDR,
+        Required,
+        "Its address, which no DHCP server may hand out to others.",
+    ),
+    text("nodes[].interfaces[].gateway", &form::SERVER, Optional, "The default gateway, if it is behind this card."),
+    text(
+        "nodes[].volume_group",
+        &form::VOLUME_GROUP,
+        Optional,
+        "With `drbd-per-vm`, instead of a device: an existing volume group, of whose free space the VMs get as much as `storage.create` says.",
+    ),
     text(
         "nodes[].device",
         &form::DEVICE,
-        When("there is no `storage.device`"),
+        When("there is neither `storage.device` nor `volume_group`"),
         "This node's backing partition, instead of `storage.device`.",
     ),
     text(
@@ -147,6 +173,12 @@ static PAIR: &[Field] = &[
         &form::MIRROR,
         Default("none"),
         "A URL that replaces the nodes' package sources during the install, or `none`; security updates come from `URL-security`, from the URL itself, or from the node's own source, whichever answers first.",
+    ),
+    field(
+        "fix",
+        Kind::Texts(&form::FIX),
+        Optional,
+        "What hapair may repair on both nodes: `sources` replaces the installer's DVD by Debian's package sources, `clock` sets up time synchronization, `sleep` masks suspend and hibernation, `watchdog` loads the watchdog's driver.",
     ),
     field(
         "fencing",
@@ -239,7 +271,8 @@ static PAIR: &[Field] = &[
         "networks[].interface",
         &form::INTERFACE,
         Required,
-        "The network card or existing bond that it is on, with the same name on both nodes. Its static addresses and its MAC address move to the bridge.",
+        "The network card or existing bond that it is on. Its static addresses and its MAC address move to the bridge.",
     ),
+    text("networks[].second_interface", &form::INTERFACE, Optional, "Its name on the second node, if that differs."),
     text("networks[].vlan", &form::VLAN, Optional, "A tagged VLAN on that interface, instead of its untagged network."),
 ];

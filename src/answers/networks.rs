@@ -17,11 +17,23 @@ pub struct Network {
     pub bridge: String,
     /// The network card or bond that leads to the outside.
     pub interface: String,
+    /// The same on the second node, if it has another name there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub second_interface: Option<String>,
     /// The tag that its frames have there.
     pub vlan: Option<u16>,
 }
 
 impl Network {
+    /// As each of the two nodes has it.
+    pub fn on_nodes(&self) -> [Self; 2] {
+        [&self.interface, self.second_interface.as_ref().unwrap_or(&self.interface)].map(|name| Self {
+            interface: name.clone(),
+            second_interface: None,
+            ..self.clone()
+        })
+    }
+
     /// The interface that becomes a member of the bridge.
     pub fn port(&self) -> String {
         self.vlan.map_or_else(|| self.interface.clone(), |id| format!("{}.{id}", self.interface))
@@ -30,6 +42,7 @@ impl Network {
     pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
         file.set(&format!("{path}.bridge"), &self.bridge)?;
         file.set(&format!("{path}.interface"), &self.interface)?;
+        file.optional(&format!("{path}.second_interface"), self.second_interface.as_deref())?;
         file.optional(&format!("{path}.vlan"), self.vlan.map(|id| id.to_string()).as_deref())
     }
 }
@@ -46,8 +59,22 @@ impl Reader<'_> {
             let bridge = self.take(section, "bridge", net::new_bridge);
             let interface = self.take(section, "interface", net::interface);
             let vlan = self.take(section, "vlan", net::vlan);
-            let network = bridge.zip(interface).map(|(bridge, interface)| Network { bridge, interface, vlan });
-            if let Some((key, message)) = network.as_ref().and_then(|new| conflict(new, networks.iter().flatten())) {
+            let second_interface = self.take(section, "second_interface", net::interface);
+            let network =
+                bridge.zip(interface).map(|(bridge, interface)| Network { bridge, interface, second_interface, vlan });
+            let on_node = |n: usize| {
+                let earlier: Vec<Network> = networks.iter().flatten().map(|it| it.on_nodes()[n].clone()).collect();
+                let (key, message) = conflict(&network.as_ref()?.on_nodes()[n], earlier.iter())?;
+                Some((
+                    if n == 1 && key == "interface" && section.has("second_interface") {
+                        "second_interface"
+                    } else {
+                        key
+                    },
+                    message,
+                ))
+            };
+            if let Some((key, message)) = (0..2).find_map(on_node) {
                 self.problem(section.place(key), section.path_of(key), message);
             }
             networks.push(network);

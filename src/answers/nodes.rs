@@ -8,6 +8,10 @@ use serde::Serialize;
 use super::load::read::{Got, Reader, Section};
 use super::load::{net, value};
 use super::written::File;
+use super::{Answers, Create, Layout, StaticAddress};
+
+/// The device of a node with a `volume_group`: the logical volume `hapair` there, under a name at which LVM looks for a group in it.
+pub const MAPPED_DEVICE: &str = "/dev/mapper/hapair_pv";
 
 /// One node.
 #[derive(Debug, Clone, Serialize)]
@@ -16,12 +20,21 @@ pub struct NodeAnswers {
     pub name: String,
     /// How to reach it.
     pub ssh: Reach,
+    /// How to reach it while it does not have the address of `ssh`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub initial_ssh: Option<Reach>,
     /// `SHA256:...` of its SSH host key. If given, an unknown key with this fingerprint is accepted.
     pub host_key: Option<String>,
     /// Address for DRBD, OCFS2 and the first cluster link.
     pub address: Ipv4Addr,
     /// Address for the second cluster link.
     pub second_address: Option<Ipv4Addr>,
+    /// The addresses that hapair gives it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub interfaces: Vec<StaticAddress>,
+    /// The user's volume group, in which hapair creates the backing device.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub volume_group: Option<String>,
     /// This node's backing device, `storage.device` unless the node has its own.
     pub device: String,
     /// Serial or by-id name: consent to destroy what the device holds.
@@ -62,12 +75,38 @@ impl NodeAnswers {
         let at = |key: &str| format!("{path}.{key}");
         file.set(&at("name"), &self.name)?;
         file.set(&at("ssh"), &self.ssh.to_string())?;
+        file.optional(&at("initial_ssh"), self.initial_ssh.as_ref().map(Reach::to_string).as_deref())?;
         file.optional(&at("host_key"), self.host_key.as_deref())?;
         file.set(&at("address"), &self.address.to_string())?;
         file.optional(&at("second_address"), self.second_address.map(|address| address.to_string()).as_deref())?;
-        file.set(&at("device"), &self.device)?;
+        for (index, interface) in self.interfaces.iter().enumerate() {
+            interface.write(file, &at(&format!("interfaces[{index}]")))?;
+        }
+        match &self.volume_group {
+            Some(group) => file.set(&at("volume_group"), group)?,
+            None => file.set(&at("device"), &self.device)?,
+        }
         file.optional(&at("erase"), self.erase.as_deref())
     }
+}
+
+/// What these keys can't be combined with: the path of the key, and why.
+pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
+    let mut found = Vec::new();
+    for (index, node) in answers.nodes.iter().enumerate() {
+        let mut report = |key: &str, why: &str| found.push((format!("nodes[{index}].{key}"), why.to_owned()));
+        if node.volume_group.is_some() && answers.storage.layout == Layout::Ocfs2 {
+            report("volume_group", "is for `layout: drbd-per-vm`; create a logical volume, and name it as `device`");
+        } else if node.volume_group.is_some() && answers.storage.create == Create::No {
+            report("volume_group", "needs `create` under `storage`: `rest` for all its free space, or a size");
+        }
+        if node.initial_ssh.is_some() && (node.ssh == Reach::Local || node.initial_ssh == Some(Reach::Local)) {
+            report("initial_ssh", "is for a node that is reached over SSH; delete this line");
+        } else if node.initial_ssh.is_some() && node.host_key.is_none() {
+            report("initial_ssh", "needs `host_key`, by which hapair knows the node at its new address");
+        }
+    }
+    found
 }
 
 /// What could be read of a node.
@@ -75,7 +114,10 @@ impl NodeAnswers {
 struct Draft {
     name: Option<Got<String>>,
     ssh: Option<Got<Reach>>,
+    initial_ssh: Option<Reach>,
     host_key: Option<String>,
+    interfaces: Vec<StaticAddress>,
+    volume_group: Option<String>,
     address: Option<Got<Ipv4Addr>>,
     second: Option<Got<Ipv4Addr>>,
     device: Option<String>,
@@ -87,7 +129,10 @@ impl Draft {
         Some(NodeAnswers {
             name: self.name?.value,
             ssh: self.ssh?.value,
+            initial_ssh: self.initial_ssh,
             host_key: self.host_key,
+            interfaces: self.interfaces,
+            volume_group: self.volume_group,
             address: self.address?.value,
             second_address: self.second.map(|got| got.value),
             device: self.device?,
@@ -103,7 +148,7 @@ impl Reader<'_> {
         shared: bool,
         device: Option<&Got<String>>,
     ) -> Option<[NodeAnswers; 2]> {
-        let mut drafts = Vec::new();
+        let mut drafts: Vec<Draft> = Vec::new();
         if !file.has("nodes") {
             let why = "the two machines, each with name, ssh and address";
             self.missing(file, "nodes", why);
@@ -116,7 +161,14 @@ impl Reader<'_> {
                     problem.missing = true;
                 }
             }
-            drafts.extend(nodes.iter().map(|node| self.node(node, shared, device)));
+            for node in &nodes {
+                let interfaces = self.static_addresses(node, drafts.first().map_or(&[], |first| &first.interfaces));
+                if self.legacy && !interfaces.is_empty() {
+                    let message = "hapair can't set addresses on ubuntu-7.10; delete this list";
+                    self.problem(node.place("interfaces"), node.path_of("interfaces"), message);
+                }
+                drafts.push(Draft { interfaces, ..self.node(node, shared, device) });
+            }
         }
         if let (Some(got), true) = (device, drafts.len() == 2) {
             let path = "storage.device";
@@ -136,13 +188,21 @@ impl Reader<'_> {
 
     fn node(&mut self, node: &Section<'_>, shared: bool, device: Option<&Got<String>>) -> Draft {
         let own = self.take(node, "device", value::device);
-        if !shared && !node.has("device") {
+        let group = self.read(node, "volume_group", value::volume_group);
+        if let Some(got) = group.as_ref().filter(|_| node.has("device")) {
+            self.refuse(got, "takes the place of `device`; delete one of the two");
+        }
+        let own = if node.has("volume_group") { Some(MAPPED_DEVICE.to_owned()) } else { own };
+        if !shared && !node.has("device") && !node.has("volume_group") {
             let why = "set `storage.device` for both nodes, or `device` for each node";
             self.missing(node, "device", why);
         }
         Draft {
             name: self.read(node, "name", net::host_label),
             ssh: self.read(node, "ssh", net::reach),
+            initial_ssh: self.take(node, "initial_ssh", net::reach),
+            interfaces: Vec::new(),
+            volume_group: group.map(|got| got.value),
             host_key: self.take(node, "host_key", net::host_key),
             address: self.read(node, "address", net::address),
             second: self.read(node, "second_address", net::address),

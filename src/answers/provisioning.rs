@@ -22,10 +22,6 @@ const ROUTED_PREFIX: u8 = 28;
 const SYSTEM_USERS: [&str; 12] =
     ["backup", "bin", "daemon", "games", "list", "lp", "mail", "man", "news", "nobody", "proxy", "www-data"];
 
-fn is_in_network(address: Ipv4Addr, (own, prefix): (Ipv4Addr, u8)) -> bool {
-    (u32::from(own) ^ u32::from(address)).leading_zeros() >= prefix.into()
-}
-
 /// The keys `os`, `iso`, `tpm` and `cloud_init` of a VM.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Provisioning {
@@ -76,7 +72,7 @@ pub struct CloudInit {
 impl CloudInit {
     /// The gateway, if it is outside the guest's network and so needs a route of its own.
     pub fn distant_gateway(&self) -> Option<Ipv4Addr> {
-        self.gateway.filter(|gateway| self.address.is_some_and(|network| !is_in_network(*gateway, network)))
+        self.gateway.filter(|gateway| self.address.is_some_and(|network| !net::is_within(*gateway, network)))
     }
 }
 
@@ -161,7 +157,7 @@ impl Reader<'_> {
             self.refuse(got, "has no effect without `address`, because DHCP provides it; delete this line");
         }
         if let (Some((own, prefix)), Some(got)) = (address, &gateway)
-            && (got.value == own || !is_in_network(got.value, (own, prefix)) && prefix < ROUTED_PREFIX)
+            && (got.value == own || !net::is_within(got.value, (own, prefix)) && prefix < ROUTED_PREFIX)
         {
             self.refuse(got, format!("{} is not another address in the network of {own}/{prefix}", got.value));
         }
@@ -190,6 +186,7 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     for node in &answers.nodes {
         let login = if let Reach::Ssh { host, .. } = &node.ssh { Some(host.clone()) } else { None };
         let own = [Some(node.address), node.second_address].map(|address| address.map(|it| it.to_string()));
+        owners.extend(node.interfaces.iter().map(|it| (it.address.to_string(), node.name.clone())));
         owners.extend(own.into_iter().chain([login]).flatten().map(|address| (address, node.name.clone())));
     }
     if let Some(witness) = &answers.witness {

@@ -63,7 +63,7 @@ fn cross_section_rules() -> Value {
         {
             "$comment": "one device path for both nodes, or one for each",
             "if": { "not": { "required": ["storage"], "properties": { "storage": { "required": ["device"] } } } },
-            "then": { "properties": { "nodes": { "items": { "required": ["device"] } } } }
+            "then": { "properties": { "nodes": { "items": { "anyOf": [{ "required": ["device"] }, { "required": ["volume_group"] }] } } } }
         },
         {
             "$comment": "the second link needs an address on both nodes",
@@ -111,9 +111,10 @@ fn property(field: &Field) -> Value {
         }
         Kind::Sections => json!({ "type": "array", "items": object(&fields::items(field.path)) }),
         Kind::Text(form) => scalar(form),
-        Kind::Texts(form) => {
+        Kind::Texts(form) if field.path == "fencing.devices" => {
             json!({ "type": "array", "minItems": 1, "maxItems": 3, "items": scalar(form) })
         }
+        Kind::Texts(form) => json!({ "type": "array", "items": scalar(form) }),
     };
     if field.path == "nodes" {
         schema["minItems"] = json!(2);

@@ -19,6 +19,7 @@ pub fn text(answers: &Answers) -> Result<String> {
         storage,
         hypervisor,
         packages,
+        fix,
         fencing,
         witness,
         timing,
@@ -38,6 +39,9 @@ pub fn text(answers: &Answers) -> Result<String> {
     storage.write(&mut file)?;
     hypervisor.write(&mut file)?;
     packages.write(&mut file)?;
+    for (index, fix) in fix.iter().enumerate() {
+        file.set(&format!("fix[{index}]"), fix.name())?;
+    }
     fencing.write(&mut file, nodes)?;
     if let Some(witness) = witness {
         witness.write(&mut file)?;

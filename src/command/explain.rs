@@ -189,7 +189,9 @@ mod tests {
             let page = page(setup(), &step.id).expect("a page");
             assert!(!page.contains("{{") && !page.contains("{%"), "{page}");
             // The tutorial's pair has no bridge, witness, alerts or backups.
-            let what = if ["network", "watchdog", "witness", "alerts", "backups"].contains(&step.id.as_str()) {
+            let what = if ["prepare", "addresses", "network", "watchdog", "witness", "alerts", "backups"]
+                .contains(&step.id.as_str())
+            {
                 "Skipped for this pair"
             } else {
                 "What it ensures on node1 and node2"

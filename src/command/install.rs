@@ -7,6 +7,7 @@ use crate::command::answers_file::with_disk;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::command::plan::NOTHING_TO_DO;
 use crate::command::{first_login, step};
+use crate::exit;
 use crate::judge::preflight;
 use crate::node::At;
 use crate::pair::guest::taken;
@@ -82,10 +83,31 @@ pub(super) fn with_sizes(mut setup: Setup) -> Result<Setup> {
 /// # Errors
 /// What ended it before the first event: a held lock (7), a journal that can't be read.
 pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
+    let may_prepare = run.steps.is_none() && !run.options.dry_run;
+    match attempt(setup, run, may_prepare)? {
+        Pass::Prepared => Ok(attempt(setup, run, false)?.exit()),
+        pass => Ok(pass.exit()),
+    }
+}
+
+/// The links between the nodes and their package sources can only be tested once they are there. So machines that need the first steps
+/// for that get these in a run of their own, and are then surveyed anew.
+enum Pass {
+    Prepared,
+    Ended(u8),
+}
+
+impl Pass {
+    fn exit(self) -> u8 {
+        if let Self::Ended(code) = self { code } else { exit::DONE }
+    }
+}
+
+fn attempt(setup: &Setup, run: &Run<'_>, may_prepare: bool) -> Result<Pass> {
     let runner = Runner::begin(setup, &run.command, &run.options)?;
-    let Some(log) = runner.show() else { return go(setup, run, &runner) };
-    let error = match go(setup, run, &runner) {
-        Ok(code) => return Ok(code),
+    let Some(log) = runner.show() else { return go(setup, run, &runner, may_prepare) };
+    let error = match go(setup, run, &runner, may_prepare) {
+        Ok(pass) => return Ok(pass),
         Err(error) => error,
     };
     let mut failure = error.downcast::<Failure>()?;
@@ -94,10 +116,24 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
         failure.resume.get_or_insert_with(|| run.options.resume.clone());
         log.say(&Event::Failed(failure.clone()))?;
     }
-    Ok(failure.exit)
+    Ok(Pass::Ended(failure.exit))
 }
 
-fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
+/// Runs the first steps, unless the rest would be refused anyway.
+fn prepare(session: &Session<'_>, runner: &Runner<'_>, whole: &Plan) -> Result<Pass> {
+    let mut plan = whole.clone();
+    plan.steps.retain(|step| ["prepare", "addresses"].contains(&step.step.id.as_str()) && step.skipped.is_none());
+    let mut operation = Operation::new(plan, Some("The machines are prepared; the install goes on.".to_owned()));
+    operation.preflight = Some(Box::new(|| {
+        // Its warnings come with the second run.
+        check(session, false, &whole.packages(), &|_| Ok(()))?;
+        runner.refuse(session, whole)
+    }));
+    let code = runner.execute(session, operation)?;
+    Ok(if code == exit::DONE { Pass::Prepared } else { Pass::Ended(code) })
+}
+
+fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> Result<Pass> {
     // What the answers alone rule out is refused before any node is contacted.
     if let Some(why) = setup.answers.refusals().first() {
         return Err(refused(None, why.clone(), "change `fencing` in the answers file").into());
@@ -105,6 +141,9 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
     let (session, settled) = runner.survey()?;
     let (pair, survey, single) = (&session.pair, &session.survey, run.steps.is_some());
     let (mut plan, taken) = runner.install_plan(&session)?;
+    if may_prepare && preflight::preparation::is_due(&setup.answers, &survey.facts) {
+        return prepare(&session, runner, &plan);
+    }
     let packages = plan.packages();
     if let Some(wanted) = steps(&session, run, &plan)? {
         plan.steps.retain(|step| wanted.contains(&step.step.id));
@@ -156,7 +195,7 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>) -> Result<u8> {
         }
         Ok(lines)
     });
-    runner.execute(&session, operation)
+    runner.execute(&session, operation).map(Pass::Ended)
 }
 
 /// What is missing on the nodes where this build of hapair does not run. `program` is the part of the plan that copies it.

@@ -241,6 +241,14 @@ impl<'a> Runner<'a> {
         Engine { local: self.setup.local(), retry: self.options.retry.clone(), ..engine }
     }
 
+    /// Fails with what the engine would refuse in this plan.
+    pub(super) fn refuse<S>(&self, session: &Session<'_, S>, plan: &Plan) -> Result<()> {
+        let Some(log) = &self.log else { return Ok(()) };
+        let engine = Engine { memory: session.memory.clone().into(), ..self.engine(&session.pair, log) };
+        // Without a step, it counts as not yet shown.
+        Ok(engine.refuse(plan).map_err(|failure| Failure { step: None, ..*failure })?)
+    }
+
     /// The dry run of an operation whose nodes can't be asked yet.
     pub(super) fn show_offline(&self, operation: &Operation<'_>) -> Result<u8> {
         operation.preview.iter().for_each(|preview| say(preview));

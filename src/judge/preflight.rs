@@ -12,6 +12,7 @@ pub mod guests;
 mod layout;
 mod machine;
 mod network;
+pub mod preparation;
 mod root_login;
 #[cfg(test)]
 pub(crate) mod samples;
@@ -20,7 +21,7 @@ mod storage;
 mod upgrades;
 pub mod wire;
 
-use crate::answers::{Answers, HypervisorKind, Layout};
+use crate::answers::{Answers, Fix, HypervisorKind, Layout};
 use crate::node::{At, Lost, Pair};
 use crate::pair::facts::Facts;
 use crate::pair::refusal::Refusal;
@@ -105,6 +106,11 @@ impl Evidence<'_> {
 
     fn uses_ocfs2(&self) -> bool {
         self.answers.storage.layout == Layout::Ocfs2
+    }
+
+    /// Whether the install is going to repair that there.
+    fn will_fix(&self, at: At, fix: Fix) -> bool {
+        self.answers.fix.contains(&fix) && self.facts[at].setup.needs(fix)
     }
 
     /// Whether our DRBD resource runs there.
@@ -196,7 +202,7 @@ pub fn without_asking<'a>(
 
 /// All findings, in the order of the groups of checks.
 pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
-    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 22] = [
+    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 23] = [
         layout::layout,
         machine::identity,
         machine::release,
@@ -206,6 +212,7 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
         machine::kernel,
         capacity::capacity,
         machine::clock,
+        preparation::preparation,
         network::links,
         network::ports,
         network::quality,

@@ -99,6 +99,10 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
         node.second_address = Some(SECOND[index]);
         change(place("device"), node.device.clone(), &ground.device);
         node.device.clone_from(&ground.device);
+        if !std::mem::take(&mut node.interfaces).is_empty() {
+            change(place("interfaces"), "a list".to_owned(), "none: the machines have their addresses");
+        }
+        (node.initial_ssh, node.volume_group) = (None, None);
         node.erase = None;
         node.host_key = None;
     }

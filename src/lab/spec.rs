@@ -73,6 +73,7 @@ pub(super) fn spec(
         offered.extend(platform.packages(&["bridge", "cloud_init", "tpm", "uefi_kvm"]).into_iter().map(str::to_owned));
         offered
             .extend(["netplan.io", "restic", "curl", "ca-certificates", "qemu-guest-agent", "fio"].map(str::to_owned));
+        offered.extend(["isc-dhcp-client", "dhcpcd-base", "sudo", "systemd-timesyncd"].map(str::to_owned));
     }
     let vms = &setup.answers.vms;
     Ok(MachineSpec {
@@ -117,7 +118,7 @@ fn spare_mib(args: &Options, answers: &Answers) -> u64 {
 /// The packages that are already in the machines' image. User-Mode Linux takes minutes for what apt does, so apt
 /// installs only a few small packages there: one that is in every plan, and those for which a second image is not worth building.
 fn preinstalled(args: &Options, engine: Engine, offered: &[String]) -> Vec<String> {
-    const BY_APT: [&str; 4] = ["cpio", "smartmontools", "sbd", WITNESS[0]];
+    const BY_APT: [&str; 5] = ["cpio", "nftables", "smartmontools", "sbd", WITNESS[0]];
     match engine {
         _ if args.preinstalled => offered.to_vec(),
         Engine::Uml if !args.with_apt => {

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use super::{Cmd, Line, Lost, Output, Transport};
+use super::{Cmd, Connect, Line, Lost, Output, Transport};
 
 /// The first word of such a command. No node has a program of this name, so it can't run there by mistake.
 pub const MARK: &str = "on-witness";
@@ -25,8 +25,6 @@ impl Cmd {
         self.argv.first().is_some_and(|word| word == MARK)
     }
 }
-
-type Connect = Box<dyn Fn() -> Result<Arc<dyn Transport>, Lost> + Send + Sync>;
 
 /// A node's connection, and one to the witness that is made when it is first needed.
 pub struct WithWitness {

@@ -24,6 +24,7 @@ pub mod kernel;
 pub mod link;
 pub mod presence;
 pub mod release;
+pub mod setup;
 pub mod software;
 pub mod versions;
 pub mod vm_identity;
@@ -123,6 +124,8 @@ pub struct Facts {
     pub vm_identities: vm_identity::VmIdentities,
     /// The package manager, and the disk space it has.
     pub software: software::Software,
+    /// How the installer has left it.
+    pub setup: setup::SystemSetup,
     /// The packet filter.
     pub firewall: firewall::Firewall,
 }
@@ -222,7 +225,7 @@ pub enum Depth {
 }
 
 /// The parts in the order in which they run, each with the lowest depth that includes it. The clock is first, the slow ones are last.
-const PARTS: [(Reads, Depth); 9] = [
+const PARTS: [(Reads, Depth); 10] = [
     (clock::reads, Depth::Whole),
     (machine_reads, Depth::Plan),
     (kernel::reads, Depth::Plan),
@@ -230,6 +233,7 @@ const PARTS: [(Reads, Depth); 9] = [
     (presence::reads, Depth::Plan),
     (vm_identity::reads, Depth::Plan),
     (software::reads, Depth::Whole),
+    (setup::reads, Depth::Whole),
     (firewall::reads, Depth::Whole),
     (disk::reads, Depth::Whole),
 ];
@@ -265,14 +269,15 @@ pub fn judge(outputs: &[Output]) -> Result<Facts> {
 /// As [`judge`].
 pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
     let mut rest = outputs;
-    let [clock, machine, kernel, links, presence, vms, software, firewall, disks] = PARTS.map(|(part, least)| {
-        if least > depth {
-            return &[][..];
-        }
-        let (own, others) = rest.split_at(part().len().min(rest.len()));
-        rest = others;
-        own
-    });
+    let [clock, machine, kernel, links, presence, vms, software, setup, firewall, disks] =
+        PARTS.map(|(part, least)| {
+            if least > depth {
+                return &[][..];
+            }
+            let (own, others) = rest.split_at(part().len().min(rest.len()));
+            rest = others;
+            own
+        });
     let [files, virt] = texts(machine);
     let file = |path: &str| section(&files, path);
     let line = |path: &str| file(path).trim().to_owned();
@@ -331,6 +336,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         has_backup: !file(super::backup::PROGRAM).is_empty(),
         vm_identities: vm_identity::parse(vms),
         software: software::parse(software),
+        setup: setup::parse(setup),
         firewall: firewall::parse(firewall, &file("/etc/ufw/ufw.conf"), presence.running("firewalld")),
         presence,
     };

@@ -1,6 +1,8 @@
-//! A node's network configuration, and the same with a bridge in it. Whatever is not fully understood is refused: a wrong guess would cut
+//! A node's network configuration, and the same with a bridge or a static address in it. Whatever is not fully understood is refused: a wrong guess would cut
 //! the node off.
 
+mod address;
+pub mod cable;
 mod hook;
 mod ifupdown;
 mod netplan;
@@ -11,11 +13,13 @@ use std::collections::BTreeMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-use crate::answers::Network;
+use crate::answers::{Network, StaticAddress};
 use crate::node::{Cmd, Output};
 
 /// Paths with their texts.
 pub type Files = BTreeMap<String, String>;
+
+const READ: &str = include_str!("network/read.sh");
 
 /// Keeps cloud-init from writing its own file again.
 const NO_CLOUD_INIT: (&str, &str) = (
@@ -75,7 +79,12 @@ pub struct Configuration {
 
 /// The read for [`Configuration::parse`].
 pub fn read(network: &Network) -> Cmd {
-    Cmd::read_sh(include_str!("network/read.sh"), [&network.bridge, &network.interface, &network.port()])
+    Cmd::read_sh(READ, [&network.bridge, &network.interface, &network.port()])
+}
+
+/// The same for a card that is to get an address.
+pub fn read_address(wanted: &StaticAddress) -> Cmd {
+    Cmd::read_sh(READ, [&wanted.interface, &wanted.interface, &wanted.interface, &wanted.address.to_string()])
 }
 
 impl Configuration {
@@ -234,7 +243,7 @@ fn by_hand(lines: &str) -> String {
 }
 
 fn with_nmcli(network: &Network, mac: &str) -> String {
-    let Network { bridge, interface, vlan } = network;
+    let Network { bridge, interface, vlan, .. } = network;
     let port = match vlan {
         Some(id) => format!("type vlan ifname {} dev {interface} id {id}", network.port()),
         None => format!("type ethernet ifname {interface}"),

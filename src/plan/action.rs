@@ -7,6 +7,7 @@
 //!
 //! A judgement covers *everything* that the orders set; otherwise a half-done action would count as done.
 
+pub mod address;
 pub mod backup_job;
 pub mod boot_entry;
 pub mod bridge;
@@ -38,6 +39,7 @@ pub mod image_import;
 pub mod join_ban;
 pub mod kernel_module;
 pub mod mount;
+mod network_change;
 pub mod no_standby;
 pub mod node_reboot;
 pub mod node_record;
@@ -123,6 +125,8 @@ kinds! {
     "own-program" => own_program::OwnProgram on Node;
     /// A node's name and the names of both in /etc/hosts.
     "host-names" => host_names::HostNames on Node;
+    /// A static address.
+    "address" => address::Address on Node;
     /// A bridge for the VMs.
     "bridge" => bridge::Bridge on Node;
     /// A service: enabled, active.

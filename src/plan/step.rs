@@ -158,6 +158,8 @@ mod tests {
         assert_eq!(
             ids,
             [
+                "prepare",
+                "addresses",
                 "hosts",
                 "network",
                 "partition",
@@ -183,6 +185,7 @@ mod tests {
                 "backups",
                 "order",
                 "health",
+                "firewall",
                 "verify"
             ]
         );

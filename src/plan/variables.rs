@@ -14,10 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::answers::{Answers, Cib, Create, Firmware, HypervisorKind, Layout, Network, SyncRate, Vm, VmSource};
+use crate::answers::{Answers, Cib, Create, Firmware, Fix, HypervisorKind, Layout, Network, SyncRate, Vm, VmSource};
 use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
+use crate::pair::facts::setup::WATCHDOG_DRIVERS;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::taken::{self, Described, Place, adapt};
 use crate::pair::guest::{Language, masked};
@@ -90,6 +91,8 @@ impl Source<'_> {
                 "device": format!("/dev/drbd{}", crate::pair::drbd::MINOR),
                 "minor": crate::pair::drbd::MINOR,
                 "volumes": VOLUMES,
+                // With room for the VMs that are added before the next install.
+                "last_port": (u32::from(answers.storage.port) + 100 + numbers.values().max().unwrap_or(&0) / 50 * 50).min(65535),
                 "dialect": self.dialect(),
                 "link_bytes_per_second": self.found.link_bytes_per_second,
             },
@@ -113,7 +116,9 @@ impl Source<'_> {
             "pace": answers.pace(),
             "fencing_delay": answers.fencing_delay(),
             "cib": cib(&answers.cib),
-            "networks": answers.networks.iter().map(network).collect::<Vec<_>>(),
+            "networks": answers.networks.iter().map(|it| network(&it.on_nodes()[at])).collect::<Vec<_>>(),
+            "interfaces": interfaces(answers, at),
+            "watchdog_drivers": WATCHDOG_DRIVERS,
             "vms": self.vms(),
             "supervision": supervision::variables(answers, |vm| numbers.get(vm).copied().unwrap_or_default()),
             "alerts": alerts::variables(answers, at),
@@ -130,6 +135,7 @@ impl Source<'_> {
 
     fn node(&self, at: At) -> Value {
         let mut variables = given(&self.answers.nodes[at]);
+        variables["volume_group"] = json!(self.answers.nodes[at].volume_group.as_deref().unwrap_or_default());
         variables["number"] = json!(at.index());
         variables["id"] = json!(at.index() + 1);
         variables["ssh_port"] = json!(self.found.ssh_ports[at].unwrap_or(USUAL_SSH_PORT));
@@ -261,6 +267,9 @@ impl Source<'_> {
                 ("initial_sync", word(answers.storage.initial_sync)),
                 ("ssh_port", if self.found.ssh_ports == [None; 2] { "usual" } else { "other" }.to_owned()),
                 ("networks", if answers.networks.is_empty() { "none" } else { "set" }.to_owned()),
+                ("fix", presence(!answers.fix.is_empty(), false)),
+                ("interfaces", presence(answers.nodes.iter().any(|node| !node.interfaces.is_empty()), false)),
+                ("volume_group", presence(answers.nodes.iter().any(|node| node.volume_group.is_some()), false)),
                 ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
                 ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),
                 ("backup", presence(answers.backup.is_some(), self.found.has_backup)),
@@ -272,6 +281,8 @@ impl Source<'_> {
             ]
             .map(|(key, value)| (key.to_owned(), value)),
         );
+        choices
+            .extend(Fix::ALL.map(|fix| (format!("fix_{}", fix.name()), presence(answers.fix.contains(&fix), false))));
         choices.extend(self.platform.choices().map(|(key, value)| (key.to_owned(), value.to_owned())));
         if let Some(vm) = vm {
             choices.insert("image".to_owned(), image(vm).to_owned());
@@ -337,6 +348,15 @@ fn presence(in_answers: bool, installed: bool) -> String {
 
 fn network(network: &Network) -> Value {
     json!({"bridge": network.bridge, "interface": network.interface, "vlan": network.vlan.unwrap_or(0)})
+}
+
+/// Equally many for both nodes.
+fn interfaces(answers: &Answers, at: At) -> Vec<Value> {
+    let one = |index: usize| match answers.nodes[at].interfaces.get(index) {
+        Some(own) => given(json!({"name": own.interface, "address": own.cidr(), "gateway": own.gateway})),
+        None => json!({"name": "", "address": "", "gateway": ""}),
+    };
+    (0..answers.nodes.iter().map(|node| node.interfaces.len()).max().unwrap_or(0)).map(one).collect()
 }
 
 /// One of several choices, by its name in the answers.

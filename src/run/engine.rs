@@ -141,6 +141,19 @@ impl<'a> Engine<'a> {
         }
     }
 
+    /// Only the check with which [`Engine::run`] begins.
+    ///
+    /// # Errors
+    /// The [`Failure`] with which that would end before its first change. The sink has not received it.
+    pub fn refuse(&self, plan: &Plan) -> Result<(), Box<Failure>> {
+        let steps: Vec<&PlannedStep> = plan.steps.iter().collect();
+        let all: Vec<&PlannedAction> = steps.iter().flat_map(|step| &step.actions).collect();
+        match self.look(None, &all).and_then(|looked| self.refusals(&steps, &looked)) {
+            Err(Stop::Failed(failure)) => Err(failure),
+            _ => Ok(()),
+        }
+    }
+
     fn steps(&self, steps: &[&PlannedStep]) -> Result<usize, Stop> {
         let all: Vec<&PlannedAction> = steps.iter().flat_map(|step| &step.actions).collect();
         let retry = |stop: Stop| match stop {

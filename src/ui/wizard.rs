@@ -4,6 +4,7 @@
 //! An answer goes into the text of an answers file ([`draft::Draft`]), and the loader of answers files validates it, so the
 //! wizard accepts nothing that a file could not contain. An [`asker::Asker`] asks the questions.
 
+mod addresses;
 pub mod asker;
 mod bmc;
 mod bridges;
@@ -19,7 +20,9 @@ pub mod machines;
 mod picture;
 mod prompt;
 pub mod question;
+mod repairs;
 pub mod review;
+mod services;
 mod sheet;
 pub mod terminal;
 mod vms;
@@ -33,7 +36,7 @@ use self::draft::Draft;
 use self::machines::Machines;
 use self::question::{Kind, Question, Reply, as_typed};
 use crate::answers::load::net;
-use crate::answers::{Reach, fields};
+use crate::answers::{Fix, Reach, fields};
 use crate::node::Lost;
 use crate::node::host_key::Meeting;
 use crate::pair::facts::Facts;
@@ -64,14 +67,18 @@ impl Known<'_> {
     fn next(&self) -> Option<Question> {
         hosts::names(self)
             .or_else(|| hosts::cluster(self))
+            .or_else(|| repairs::offer(self, &[Fix::Sources, Fix::Clock, Fix::Sleep]))
+            .or_else(|| addresses::addresses(self))
             .or_else(|| hosts::network(self))
             .or_else(|| disks::layout(self))
             .or_else(|| disks::devices(self))
             .or_else(|| fencing::fencing(self))
+            .or_else(|| repairs::watchdog(self))
             .or_else(|| vms::hypervisor(self))
             .or_else(|| bridges::bridge(self))
             .or_else(|| vms::vms(self))
             .or_else(|| fencing::timing(self))
+            .or_else(|| services::services(self))
             .or_else(|| self.leftover())
     }
 
@@ -154,7 +161,7 @@ impl<'a> Wizard<'a> {
             }
             let Some(facts) = self.survey()? else { continue };
             self.take_names(&facts)?;
-            if !self.probe_bmc(&facts)? {
+            if !self.probe_bmc(&facts)? || !self.find_cables(&facts)? {
                 continue;
             }
             let Some(question) = self.next(&facts) else { return Ok(facts) };
@@ -174,7 +181,7 @@ impl<'a> Wizard<'a> {
     }
 
     fn next(&self, facts: &[Facts; 2]) -> Option<Question> {
-        self.known(facts).next()
+        self.known(&addresses::foreseen(&self.draft, facts)).next()
     }
 
     fn known<'b>(&'b self, facts: &'b [Facts; 2]) -> Known<'b> {
@@ -230,9 +237,10 @@ impl<'a> Wizard<'a> {
         Ok(self.asker.ask(question, &|_| Ok(()))?.says("yes"))
     }
 
-    /// `section` is one of [`MACHINES`].
+    /// How a machine is reached before the install. `section` is one of [`MACHINES`].
     fn reach(&self, section: &str) -> Option<Reach> {
-        net::reach(&self.draft.get(&format!("{section}.ssh"))?).ok()
+        let login = |key: &str| self.draft.get(&format!("{section}.{key}"));
+        net::reach(&login("initial_ssh").or_else(|| login("ssh"))?).ok()
     }
 
     /// Connects to the machines that have been named. `false`: a question has to be asked again.

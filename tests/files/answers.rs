@@ -11,7 +11,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use hapair::answers::fields::{self, Kind, Need};
+use hapair::answers::fields::{Kind, Need};
 use hapair::answers::{Answers, FencingMethod, LoadError, Loaded, Problems, Secrets, fields, load, schema};
 use hapair::command::plan;
 use hapair::run::setup::{GlobalOptions, Setup};

@@ -3,7 +3,7 @@
 use super::read::Reader;
 use super::{form, release, value};
 use crate::answers::tree::Node;
-use crate::answers::{Answers, FencingMethod, HypervisorKind, devices, edit, ids, provisioning, witness};
+use crate::answers::{Answers, FencingMethod, HypervisorKind, devices, edit, ids, nodes, provisioning, witness};
 
 /// The platform whose cluster runs Heartbeat 2.
 pub(crate) const HEARTBEAT: &str = "ubuntu-7.10";
@@ -51,6 +51,7 @@ impl Reader<'_> {
         let hypervisor = self.hypervisor(&file);
         let packages = self.packages(&file);
 
+        let fix = self.fixes(&file);
         let fencing = self.fencing(&file);
         let witness = self.witness(&file);
         let timing = self.one_of(&file, "timing", &form::TIMING);
@@ -83,6 +84,7 @@ impl Reader<'_> {
             storage: storage?,
             hypervisor: hypervisor?,
             packages: packages?,
+            fix,
             fencing: fencing?,
             witness,
             timing: timing?,
@@ -94,6 +96,9 @@ impl Reader<'_> {
         };
         for (path, message) in provisioning::conflicts(&answers).into_iter().chain(devices::conflicts(&answers)) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);
+        }
+        for (path, message) in nodes::conflicts(&answers) {
+            self.problem(edit::at(root, &path).map_or_else(|| file.place("nodes"), |value| value.at), path, message);
         }
         for (path, message) in witness::conflicts(&answers, file.has("witness")) {
             let key = edit::at(root, &path).filter(|_| path != "witness");

@@ -64,6 +64,7 @@ forms! {
     ADDRESS: "an IPv4 address", Pattern("^[0-9]{1,3}(\\.[0-9]{1,3}){3}$"), net::address;
     HOST: "an IPv4 address or a host name", Pattern("^[A-Za-z0-9.-]+$"), net::host;
     DEVICE: "the path of a device", Pattern("^/dev/.+$"), value::device;
+    VOLUME_GROUP: "a volume group", Pattern("^[A-Za-z0-9_+][A-Za-z0-9._+-]{0,99}$"), value::volume_group;
     ERASE: "a serial number or a by-id name", Any, value::erase;
     CREATE: "`no`, `rest` or a size", Pattern("^([Nn][Oo]|[Ff][Aa][Ll][Ss][Ee]|[Rr][Ee][Ss][Tt]|[0-9]+([.][0-9]{1,2})? ?[KMGTkmgt]([Ii]?[Bb]|[Ii])?)$"),
         size::create;
@@ -79,6 +80,7 @@ forms! {
     ACCELERATOR: "`kvm` or `tcg`", OneOf(&["kvm", "tcg"]), |text| ACCELERATOR.choice(text);
     DOM0: "a size", Pattern(SIZE), size::dom0_memory;
     MIRROR: "`none` or a URL", Pattern("^([Nn][Oo][Nn][Ee]|https?://.+|file:/.+)$"), value::mirror;
+    FIX: "a repair", OneOf(&["sources", "clock", "sleep", "watchdog"]), |text| FIX.choice(text);
     METHOD: "a fencing method", OneOf(&["ipmi", "sbd", "watchdog", "agent", "levels", "ssh", "manual"]), |text| METHOD.choice(text);
     TIMING: "`fast` or `patient`", OneOf(&["fast", "patient"]), |text| TIMING.choice(text);
     ACCEPT: "`ssh` or `softdog`", OneOf(&["ssh", "softdog"]), |text| ACCEPT.choice(text);

@@ -183,6 +183,11 @@ pub(crate) fn port(text: &str) -> Result<u16, String> {
     Err(format!("{} is the port of {user}; use another, such as 7788", quote(text)))
 }
 
+/// Whether an address is in the network of another one with that prefix length.
+pub(crate) fn is_within(address: Ipv4Addr, (own, prefix): (Ipv4Addr, u8)) -> bool {
+    (u32::from(own) ^ u32::from(address)).leading_zeros() >= prefix.into()
+}
+
 pub(crate) fn interface(text: &str) -> Result<String, String> {
     if (1..=15).contains(&text.len()) && all(text, "._-") && !text.starts_with(['-', '.']) && text != "lo" {
         return Ok(text.to_owned());

@@ -110,6 +110,16 @@ pub(crate) fn device(text: &str) -> Result<String, String> {
     Ok(text.to_owned())
 }
 
+pub(crate) fn volume_group(text: &str) -> Result<String, String> {
+    if text == "hapair" {
+        return Err("hapair needs the name `hapair` for a group of its own; rename yours with vgrename".to_owned());
+    }
+    if (1..=100).contains(&text.len()) && all(text, "._+-") && !text.starts_with(['-', '.']) {
+        return Ok(text.to_owned());
+    }
+    Err(format!("{} is not the name of a volume group; write one that `vgs` lists, without /dev", quote(text)))
+}
+
 pub(crate) fn erase(text: &str) -> Result<String, String> {
     const NOT_NAMES: &[&str] = &["true", "yes", "y", "on", "false", "no", "n", "off", "all", "force"];
     if text.is_empty() || NOT_NAMES.contains(&text.to_lowercase().as_str()) {

@@ -103,7 +103,12 @@ mod tests {
     fn completed(given: &[(&str, &str)], files: &Files, bridges: &[&str]) -> Result<String, String> {
         let mut answers = crate::judge::preflight::samples::answers();
         (answers.hypervisor.kind, answers.storage.layout) = (HypervisorKind::Kvm, Layout::DrbdPerVm);
-        let network = |name: &&str| Network { bridge: (*name).to_owned(), interface: "eth0".to_owned(), vlan: None };
+        let network = |name: &&str| Network {
+            bridge: (*name).to_owned(),
+            interface: "eth0".to_owned(),
+            second_interface: None,
+            vlan: None,
+        };
         (answers.networks, answers.vms) = (bridges.iter().map(network).collect(), Vec::new());
         let given = given.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
         let (keys, _) = complete(&answers, "web", &given, files).map_err(|why| why.0)?;

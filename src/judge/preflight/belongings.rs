@@ -1,7 +1,7 @@
 //! What is already in use on the nodes: other clusters, DRBD resources, the backing devices. Also what fencing needs.
 
 use super::{Evidence, Finding};
-use crate::answers::{ANOTHER_WAY, GOES_WITH_THE_POWER};
+use crate::answers::{ANOTHER_WAY, Fix, GOES_WITH_THE_POWER};
 use crate::node::At;
 use crate::pair::device::bytes;
 use crate::pair::fencing::login::Login;
@@ -130,7 +130,7 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         }
         for (target, answers) in &e.asked[at].fencing {
             let (kind, place) = target.split_once(':').unwrap_or(("", target));
-            if *answers {
+            if *answers || kind == "char" && e.will_fix(at, Fix::Watchdog) {
                 continue;
             }
             if kind == "hard" {
@@ -154,6 +154,13 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 "block" => (
                     format!("there is no shared disk {place}"),
                     "connect this node to the disk (iSCSI, a shared controller), with the same by-id name on both nodes",
+                ),
+                _ if e.facts[at].setup.needs(Fix::Watchdog) => (
+                    format!(
+                        "there is no watchdog {place}, but hardware for {}",
+                        e.facts[at].setup.watchdog_drivers.join(" or ")
+                    ),
+                    "add `watchdog` to the list `fix` in the answers, and hapair loads that driver",
                 ),
                 _ => (
                     format!("there is no watchdog {place}"),
@@ -185,9 +192,9 @@ fn has_more(e: &Evidence<'_>, at: At) -> Finding {
 
 /// Says so explicitly, because no message could be mistaken for a correct password.
 fn not_tried(e: &Evidence<'_>, at: At) -> Finding {
-    // The step tries them where the cluster is Corosync's (steps/15-stonith.yaml).
+    // The step tries them where the cluster is Corosync's (steps/07-drbd-resource.yaml).
     let later = if e.platform().is_some_and(|platform| platform.messaging == "corosync") {
-        "; the step stonith installs it and tries them before it adds the fencing device to the cluster"
+        "; the step drbd-resource tries them before it erases anything"
     } else {
         ""
     };
@@ -365,7 +372,7 @@ mod tests {
             !finding.error
                 && finding.what.starts_with("the user and password for the BMC of node2 have not been tried")
         );
-        assert!(finding.what.contains("the step stonith") && finding.next.contains("ipmitool"), "{finding:?}");
+        assert!(finding.what.contains("the step drbd-resource") && finding.next.contains("ipmitool"), "{finding:?}");
         sample = Sample { answers: samples::answers_with("fencing: { method: ssh }"), ..Sample::default() };
         assert_eq!(sample.names(), ["fencing-unsafe"]);
         sample.answers.lab = Some(crate::answers::LabProfile::Whole);

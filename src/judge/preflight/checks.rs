@@ -177,6 +177,12 @@ pub static CHECKS: &[Check] = &[
         "Logs can't be compared, certificates and tickets fail, and the cluster's timers jump when a clock is corrected.",
     ),
     check(
+        "sleep",
+        Warning,
+        "Whether a machine with a desktop or a lid can suspend.",
+        "A node that suspends stops its VMs, and its peer switches it off.",
+    ),
+    check(
         "clock-sync",
         Warning,
         "Whether something (NTP) keeps the clocks synchronized.",

@@ -1,6 +1,7 @@
 //! The machines themselves: two different ones, with the same release and architecture and the right names.
 
 use super::{Evidence, Finding};
+use crate::answers::Fix;
 use crate::node::At;
 use crate::pair::facts::hosts_owner;
 use crate::pair::unfit;
@@ -168,7 +169,7 @@ pub(super) fn clock(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         let skew = (first.millis - second.millis).abs();
         // Without the uncertainty of the measurement: a slow connection is not a wrong clock.
         let sure = skew - first.unsure - second.unsure;
-        if sure > SKEW[0] {
+        if sure > SKEW[0] && !At::BOTH.into_iter().any(|at| e.will_fix(at, Fix::Clock)) {
             let (ahead, behind) =
                 if first.millis > second.millis { (At::First, At::Second) } else { (At::Second, At::First) };
             let what = format!(
@@ -183,9 +184,13 @@ pub(super) fn clock(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         }
     }
     for at in At::BOTH {
-        if e.facts[at].clock.synchronized == Some(false) {
+        if e.facts[at].clock.synchronized == Some(false) && !e.will_fix(at, Fix::Clock) {
             let what = "its clock is not synchronized (according to `timedatectl`)".to_owned();
-            let next = "apt-get install chrony (or systemd-timesyncd), and make sure that it finds its servers";
+            let next = if e.facts[at].setup.needs(Fix::Clock) {
+                "add `clock` to the list `fix` in the answers, or install an NTP client yourself"
+            } else {
+                "make sure that its NTP client finds its servers"
+            };
             found.push(Finding::warning("clock-sync", Some(e.name(at)), what, next));
         }
     }

@@ -20,11 +20,14 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             [("address", Some(node.address), Some(other.address)), ("second_address", second, other.second_address)]
         {
             let Some(address) = address else { continue };
+            if super::preparation::lacking(node, facts).any(|it| it.address == address) {
+                continue;
+            }
             let Some(link) = facts.link(address) else {
                 let own: Vec<String> =
                     facts.links.iter().flat_map(|link| &link.addresses).map(|own| own.address.to_string()).collect();
                 let what = format!("no interface has the address {address} (`{key}`); the node has {}", listed(&own));
-                let next = "configure the interface, or correct the address in the answers file";
+                let next = "correct the address in the answers file, or let hapair set it: add the card to `interfaces` of this node";
                 found.push(Finding::error("address", Some(name), what, next));
                 continue;
             };
@@ -44,7 +47,7 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                     "{address} (`{key}`) is a lease of DHCP on {}, and this link ends when that changes",
                     link.name
                 );
-                let next = "give the interface a static address, or reserve this one in the DHCP server";
+                let next = "let hapair give it a static address (`interfaces` of this node), or reserve this one in the DHCP server";
                 found.push(Finding::warning("address-leased", Some(name), what, next));
             }
             if link.carrier == Some(false) || link.state == "down" {

@@ -2,8 +2,9 @@
 
 use std::collections::HashSet;
 
+use super::asked::Sources;
 use super::{Evidence, Finding};
-use crate::answers::Start;
+use crate::answers::{Fix, Start};
 use crate::node::At;
 use crate::plan::action::packages::source_advice;
 
@@ -15,6 +16,7 @@ const ROOM: [(&str, u64); 3] = [("/usr", 1024), ("/var", 512), ("/boot", 100)];
 pub(super) fn packages(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for at in At::BOTH {
         let (name, sources, software) = (e.name(at), &e.asked[at].sources, &e.facts[at].software);
+        let sources = if e.will_fix(at, Fix::Sources) { &Sources::default() } else { sources };
         for failed in &sources.failed {
             let what = failed.trim_start_matches("Failed to fetch ").to_owned();
             let next = format!("{}; `apt-get update` shows the same", source_advice(failed));

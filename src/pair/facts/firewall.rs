@@ -46,13 +46,18 @@ fn nftables(text: &str) -> Firewall {
     let mut found = Firewall::default();
     // Only chains that filter incoming packets, and the chains that they jump to, which can't be distinguished from others here.
     let mut is_input = false;
+    let mut is_own = false;
     for line in text.lines().map(str::trim) {
-        if line.starts_with("chain ") {
+        if line.starts_with("table ") {
+            is_own = line.starts_with("table ip hapair ");
+        } else if is_own {
+            // It admits the peer.
+        } else if line.starts_with("chain ") {
             is_input = !["FORWARD", "OUTPUT", "forward", "output"].iter().any(|word| line.contains(word));
         } else if line.starts_with("type ") {
             is_input = line.contains("hook input");
             found.refuses_input |= is_input && line.contains("policy drop");
-        } else if !line.is_empty() && !line.starts_with("table ") && line != "}" {
+        } else if !line.is_empty() && line != "}" {
             found.rules += 1;
             found.refuses_input |= is_input && (line.ends_with("drop") || line.contains(" reject") || line == "reject");
         }

@@ -49,9 +49,16 @@ pub struct Link {
     pub gateway: Option<Ipv4Addr>,
     /// It has an address from DHCP.
     pub dhcp: bool,
+    /// It is part of a bridge or a bond, or has VLANs.
+    pub carries_others: bool,
 }
 
 impl Link {
+    /// Whether it is a network card that nothing uses.
+    pub fn is_idle(&self) -> bool {
+        self.kind == "ethernet" && self.addresses.is_empty() && !self.carries_others
+    }
+
     /// Whether it has this address.
     pub fn has(&self, address: Ipv4Addr) -> bool {
         self.addresses.iter().any(|own| own.address == address)
@@ -93,6 +100,7 @@ pub(super) fn parse(outputs: &[Output]) -> Vec<Link> {
             addresses: addresses.lines().filter(|line| interface(line) == name).filter_map(parse_address).collect(),
             default_route: default.is_some(),
             gateway: default.and_then(|route| after(route, "via")?.parse().ok()),
+            carries_others: words.get(7) == Some(&"lower"),
             dhcp: addresses.lines().any(|line| interface(line) == name && line.contains(" dynamic ")),
         })
     };

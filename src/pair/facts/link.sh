@@ -1,4 +1,4 @@
-# Network interfaces: "NAME<tab>MAC<tab>STATE<tab>CARRIER<tab>SPEED<tab>MTU<tab>KIND" for each, without starting a process.
+# Network interfaces: "NAME<tab>MAC<tab>STATE<tab>CARRIER<tab>SPEED<tab>MTU<tab>KIND<tab>lower|-" for each, without starting a process.
 attr() {
 	value=
 	[ -r "$1" ] && { IFS= read -r value <"$1"; } 2>/dev/null
@@ -19,5 +19,7 @@ for dir in /sys/class/net/*; do
 	attr "$dir/carrier"; carrier=$value
 	attr "$dir/speed"; speed=$value
 	attr "$dir/mtu"; mtu=$value
-	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$name" "$mac" "$state" "$carrier" "$speed" "$mtu" "$kind"
+	role=-
+	for upper in "$dir"/upper_*; do [ ! -e "$upper" ] || role=lower; done
+	printf '%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n' "$name" "$mac" "$state" "$carrier" "$speed" "$mtu" "$kind" "$role"
 done

@@ -4,7 +4,7 @@ use super::hook::Hook;
 use super::{Configuration, Files, Vlan, appended};
 use crate::answers::Network;
 
-const MAIN: &str = "/etc/network/interfaces";
+pub(super) const MAIN: &str = "/etc/network/interfaces";
 
 /// Options that go to the bridge with the address, beside `dns-*`.
 const MOVED: &[&str] = &[
@@ -37,19 +37,19 @@ const KEYWORDS: &[&str] =
     &["iface", "auto", "mapping", "rename", "source", "source-directory", "no-auto-down", "no-scripts"];
 
 /// A line with its continuations.
-struct Line<'a> {
-    number: usize,
-    text: &'a str,
-    words: Vec<&'a str>,
+pub(super) struct Line<'a> {
+    pub(super) number: usize,
+    pub(super) text: &'a str,
+    pub(super) words: Vec<&'a str>,
 }
 
 impl Line<'_> {
     /// The first word; empty for a comment.
-    fn key(&self) -> String {
+    pub(super) fn key(&self) -> String {
         self.words.first().filter(|word| !word.starts_with('#')).map(|word| word.replace('_', "-")).unwrap_or_default()
     }
 
-    fn ends_stanza(&self) -> bool {
+    pub(super) fn ends_stanza(&self) -> bool {
         let key = self.key();
         KEYWORDS.contains(&key.as_str()) || key.starts_with("allow-")
     }
@@ -73,7 +73,7 @@ impl Line<'_> {
     }
 }
 
-fn lines(text: &str) -> Vec<Line<'_>> {
+pub(super) fn lines(text: &str) -> Vec<Line<'_>> {
     let (mut found, mut start, mut end) = (Vec::new(), 0, 0);
     let mut number = 1;
     for (index, line) in text.split_inclusive('\n').enumerate() {

@@ -45,7 +45,7 @@ const GROUPS: [&str; 3] = ["ethernets", "bonds", "vlans"];
 type Place = (usize, &'static str, String);
 
 pub(super) fn by_hand(network: &Network, mac: &str) -> String {
-    let (Network { bridge, interface, vlan }, port) = (network, network.port());
+    let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
     let vlan = vlan.map(|id| format!("  vlans:\n    {port}: {{ id: {id}, link: {interface} }}\n")).unwrap_or_default();
     format!(
         "network:\n{vlan}  bridges:\n    {bridge}:\n      interfaces: [{port}]\n      macaddress: \"{mac}\"\n      \
@@ -55,7 +55,7 @@ pub(super) fn by_hand(network: &Network, mac: &str) -> String {
 }
 
 pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
-    let (Network { bridge, interface, vlan }, port) = (network, network.port());
+    let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
     let mut documents: Vec<(String, Value)> = Vec::new();
     for (path, text) in node.files_of("netplan") {
         let document: Value = serde_yaml::from_str(text).map_err(|error| format!("{path} can't be read: {error}"))?;

@@ -55,7 +55,7 @@ fn vlan_netdev(port: &str, id: u16) -> String {
 }
 
 pub(super) fn by_hand(network: &Network, mac: &str) -> String {
-    let (Network { bridge, interface, vlan }, port) = (network, network.port());
+    let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
     let vlan = vlan.map(|id| {
         format!(
             "# {}\n{}# in the file of {interface}\n[Network]\nVLAN={port}\n",
@@ -76,7 +76,7 @@ pub(super) fn by_hand(network: &Network, mac: &str) -> String {
 }
 
 pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
-    let (Network { bridge, interface, vlan }, port) = (network, network.port());
+    let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
     if let Some(path) = node.get("drop-ins") {
         return Err(format!("{path} has drop-ins"));
     }

@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # What decides about the bridge $1 on the interface $2, whose port is $3 (the same, or a VLAN on it). One fact a line; see network.rs.
-bridge=$1 interface=$2 port=$3
+# For a card that is to get the address $4, all three are that card.
+bridge=$1 interface=$2 port=$3 wanted=${4-}
 net=/sys/class/net state=/var/lib/hapair/network
 
 # A change that the node is working on.
@@ -8,6 +9,17 @@ case $(systemctl is-active hapair-bridge.service 2>/dev/null) in active | activa
 if [ -e $state/pending ] || [ -e $state/restoring ]; then echo pending; fi
 if grep -qsxF -e "$bridge" $state/pending && [ -e "$state/$bridge/applied" ]; then echo applied; fi
 [ ! -e "$state/$bridge/failed" ] || echo "failed $(tr '\n' ' ' <"$state/$bridge/failed")"
+
+if [ -n "$wanted" ]; then
+	ip -o -4 address show to "$wanted" permanent | awk '{ print "permanent", $4; found = 1 } END { exit !found }' && exit 0
+	# A machine answers ARP even if it drops pings.
+	if ip route get "$wanted" 2>/dev/null | grep -q "^$wanted dev $port "; then
+		ping -q -c 2 -i 0.3 -W 1 "$wanted" >/dev/null 2>&1
+		ip neighbour show to "$wanted" dev "$port" nud reachable nud delay | sed -n 's/.*lladdr \([^ ]*\).*/taken \1/p'
+	fi
+	[ -L /etc/resolv.conf ] || echo resolver-file
+	grep -sE '^(nameserver|search|domain|options)[[:space:]]' /etc/resolv.conf | grep -v '^nameserver 127\.0\.0\.53' | sed 's/^/resolver /'
+fi
 
 if [ -e "$net/$port/master" ]; then
 	master=$(basename "$(readlink "$net/$port/master")")

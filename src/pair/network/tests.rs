@@ -8,7 +8,7 @@ const ETH0: &str = "/etc/systemd/network/10-eth0.network";
 const NETPLAN: &str = "/etc/netplan/50-cloud-init.yaml";
 
 fn network(interface: &str, vlan: Option<u16>) -> Network {
-    Network { bridge: "br0".to_owned(), interface: interface.to_owned(), vlan }
+    Network { bridge: "br0".to_owned(), interface: interface.to_owned(), second_interface: None, vlan }
 }
 
 /// A node with these facts, and these files: key, path and text.

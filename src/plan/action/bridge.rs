@@ -1,25 +1,19 @@
-//! A bridge for the VMs, perhaps on the interface that hapair logs in through. The node applies it by itself, and restores its old files
-//! unless a new connection confirms it: see `templates/network/bridge.tera`.
+//! A bridge for the VMs, perhaps on the interface that hapair logs in through.
 
 use std::time::Duration;
 
 use anyhow::{Result, anyhow};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
-use similar::TextDiff;
 
 use super::command::Command;
 use super::given::{flag, number, words};
+use super::network_change::{self, parse, script};
 use super::undoing::Undoing;
 use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
 use crate::answers::Network;
 use crate::change::{Change, Risk};
-use crate::node::{At, Cmd, Output};
+use crate::node::{At, Cmd};
 use crate::pair::network::{self, Configuration, Edit};
-
-/// Where the step puts the script.
-const SCRIPT: &str = "/usr/local/sbin/hapair-bridge";
 
 /// A bridge on one node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -43,10 +37,9 @@ pub struct Bridge {
     /// Addresses that have to answer afterwards if they did before, beside the gateways.
     #[serde(deserialize_with = "words")]
     pub neighbours: Vec<String>,
-}
-
-fn script<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<String> {
-    [SCRIPT].into_iter().chain(words).map(str::to_owned).collect()
+    /// The interfaces to which an earlier step gives a static address.
+    #[serde(default, deserialize_with = "words")]
+    pub readdressed: Vec<String>,
 }
 
 impl Bridge {
@@ -54,6 +47,7 @@ impl Bridge {
         Network {
             bridge: self.name.clone(),
             interface: self.interface.clone(),
+            second_interface: None,
             vlan: Some(self.vlan).filter(|id| *id > 0),
         }
     }
@@ -63,19 +57,10 @@ impl Bridge {
     }
 
     fn change(&self, node: &Configuration, edit: &Edit) -> Change {
-        let diff = |(path, new): (&String, &String)| {
-            let (from, old) = node.files.get(path).map_or(("/dev/null", ""), |old| (path, old));
-            // Without context, which may have the password of another interface.
-            TextDiff::from_lines(old, new).unified_diff().context_radius(0).header(from, path).to_string()
-        };
         let risk = if self.must_leave(node) { Risk::RestartsCluster } else { Risk::None };
         let summary = format!("{}, with {}", self.title(), edit.manager.name());
-        Change::new(summary).diff(edit.files.iter().map(diff).collect::<String>()).risk(risk)
+        Change::new(summary).diff(network_change::diff(node, edit)).risk(risk)
     }
-}
-
-fn parse(at: At, seen: &ProbeOutputs<'_>) -> Configuration {
-    Configuration::parse(seen.outputs[at].first().unwrap_or(Output::NOT_ASKED))
 }
 
 impl Act for Bridge {
@@ -89,11 +74,14 @@ impl Act for Bridge {
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
         let node = parse(at, seen);
-        if node.get("busy").is_some() || node.get("pending").is_some() {
-            return State::drift("the node has not finished a change of its network");
+        if let Some(state) = network_change::unfinished(&node) {
+            return state;
         }
         if node.has(&self.network()) {
             return State::Satisfied;
+        }
+        if self.readdressed.contains(&self.interface) && node.get("dhcp").is_some() {
+            return State::Unknown(format!("{} does not have its static address yet", self.interface));
         }
         let edit = match node.edit(&self.network()) {
             Ok(edit) => edit,
@@ -103,33 +91,21 @@ impl Act for Bridge {
             let what = format!("{} carries the shared file system, which the cluster does not manage", self.interface);
             return State::preflight(what, "put the bridge on another interface or on a VLAN").under("bridge");
         }
-        match node.get("failed") {
-            Some(why) => State::failed(
-                format!("the node has restored its old network configuration: {}", why.trim()),
-                "`journalctl -u hapair-bridge` there has the details; a switch or a provider may not allow bridges on this port",
-            ),
-            None => State::Drift(self.change(&node, &edit)),
-        }
+        network_change::restored(&node, "a switch or a provider may not allow bridges on this port")
+            .unwrap_or_else(|| State::Drift(self.change(&node, &edit)))
     }
 
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let node = parse(at, seen);
-        let order = |words: &[&str]| Order::new(at, Cmd::write(script(words.iter().copied())));
-        match [node.get("busy"), node.get("pending"), node.get("applied")] {
-            [Some(_), _, Some(_)] => return Ok(vec![order(&["confirm", &self.name])]),
-            [Some(_), ..] => return Ok(Vec::new()),
-            [None, Some(_), _] => return Ok(vec![order(&["finish"])]),
-            _ => {}
+        if let Some(orders) = network_change::continued(at, &node, &self.name) {
+            return Ok(orders);
         }
         let network = self.network();
         let edit = node.edit(&network).map_err(|(what, _)| anyhow!(what))?;
         let leave = Cmd::write(script(["leave"].into_iter().chain(self.vms.iter().map(String::as_str))));
         let port = network.port();
         let words = ["begin", &self.name, &port, edit.manager.name()];
-        let files: String =
-            edit.files.iter().map(|(path, text)| format!("{} {path}\n", STANDARD.encode(text))).collect();
-        let begin =
-            Cmd::write(script(words.into_iter().chain(self.neighbours.iter().map(String::as_str)))).stdin(files);
+        let begin = network_change::begin(words.into_iter().chain(self.neighbours.iter().map(String::as_str)), &edit);
         // As long as for the migration of large guests.
         let leave = self.must_leave(&node).then(|| leave.timeout(Duration::from_secs(12 * 3600)));
         Ok(leave.into_iter().chain([begin]).map(|cmd| Order::new(at, cmd)).collect())
@@ -151,20 +127,19 @@ impl Act for Bridge {
 
     fn settle(&self) -> Option<Settle> {
         let shell = format!("[ -e /sys/class/net/{}/brif/{} ]", self.name, self.network().port());
-        // Long enough for a rollback, and for a reboot after that.
-        Some(Settle::within(900, format!("{} to carry a new connection", self.name), shell))
+        Some(Settle::within(network_change::LIMIT, format!("{} to carry a new connection", self.name), shell))
     }
 
     fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
-        let record = format!("/var/lib/hapair/network/{}/confirmed", self.name);
-        let gone = ["test", "!", "-e", &record].map(str::to_owned).to_vec();
-        let title = format!("remove the bridge {}", self.name);
-        vec![Command { title, wait: 180, ..Command::new(script(["remove", &self.name]), gone) }]
+        vec![network_change::removal(format!("remove the bridge {}", self.name), &self.name)]
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine as _;
+    use base64::engine::general_purpose::STANDARD;
+
     use super::*;
     use crate::pair::refusal::RefusalKind;
     use crate::plan::action::says;

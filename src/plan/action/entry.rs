@@ -18,6 +18,8 @@ pub enum Loop {
     Volumes,
     /// Each bridge of the answers, as `network`.
     Networks,
+    /// Each static address of the node, as `interface`. On the node that has fewer, the rest are empty.
+    Interfaces,
     /// Each CD of each virtual machine, as `cd`, with its VM as `vm`.
     Cds,
 }

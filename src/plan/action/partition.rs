@@ -4,6 +4,7 @@ use anyhow::{Result, anyhow};
 use serde::{Deserialize, Serialize};
 
 use super::given::{flag, in_words, number};
+use crate::answers::MAPPED_DEVICE;
 use crate::node::{At, Cmd};
 use crate::pair::device::{self, Consent, Device, Holds, Target, bytes};
 use crate::pair::lvm::{self, Claim, Lvm};
@@ -134,6 +135,9 @@ impl Partition {
                 Holds::Foreign { what, next } => Err(State::refused(RefusalKind::Consent, what, next)),
                 _ => Ok(Todo::Nothing),
             };
+        }
+        if self.devices[at] == MAPPED_DEVICE {
+            return Err(State::Unknown(format!("{}: the logical volume is not there yet", self.nodes[at])));
         }
         self.judge_missing(at, device)
     }

@@ -61,11 +61,16 @@ fn plan(found: &VmState<'_>, operation: &VmOperation) -> Result<Vec<String>, Str
 fn power_is_cut_where_the_guest_runs_and_only_while_the_cluster_follows() {
     let [running, off] = ["node2", "off"].map(|state| found(None, state));
     let (reset, start) = (VmOperation::Restart { force: true }, plan(&off, &VmOperation::Start).expect("a plan"));
-    let cut =
-        ["[1] tell the cluster to keep web off", "[2] cut the power of web", "[1] shut web down"].map(String::from);
+    let cut = [
+        "[2] keep the cluster from asking web to shut down",
+        "[1] tell the cluster to keep web off",
+        "[2] cut the power of web",
+        "[1] shut web down",
+    ]
+    .map(String::from);
     assert_eq!(plan(&running, &VmOperation::PowerOff), Ok(cut.to_vec()));
     assert_eq!(plan(&running, &reset), Ok([&cut[..], &start].concat()));
-    assert_eq!(plan(&running, &VmOperation::Restart { force: false }), Ok([&cut[2..], &start].concat()));
+    assert_eq!(plan(&running, &VmOperation::Restart { force: false }), Ok([&cut[3..], &start].concat()));
     assert_eq!(plan(&off, &reset), Ok(start));
     assert!(plan(&off, &VmOperation::PowerOff).is_ok_and(|steps| !steps.contains(&cut[1])));
     let away = VmState { absent: Some(At::Second), ..found(None, "node2") };

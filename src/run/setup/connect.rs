@@ -8,10 +8,11 @@ use anyhow::Result;
 use super::Setup;
 use crate::answers::{NodeAnswers, Reach};
 use crate::node::local::Local;
+use crate::node::readdressed::Readdressed;
 use crate::node::ssh::Ssh;
 use crate::node::target::Target;
 use crate::node::witness::WithWitness;
-use crate::node::{At, Lost, Node, Pair, ReadOnly, Transport, host_key};
+use crate::node::{At, Connect, Lost, Node, Pair, ReadOnly, Transport, host_key};
 use crate::run::failure::unreachable;
 use crate::run::state;
 
@@ -98,7 +99,18 @@ impl Setup {
         match self.opened.0[at].lock().unwrap_or_else(PoisonError::into_inner).take() {
             Some((_, Ok(transport))) => Ok(transport),
             Some((when, Err(lost))) if when.elapsed() < STILL_LOST => Err(lost),
-            _ => open(self.target(node), node.host_key.as_deref()),
+            _ => self.open_node(node),
+        }
+    }
+
+    fn open_node(&self, node: &NodeAnswers) -> Attempt {
+        let connect = |reach: &Reach| -> Connect {
+            let (target, host_key) = (self.target_of(reach), node.host_key.clone());
+            Box::new(move || open(target.clone(), host_key.as_deref()))
+        };
+        match &node.initial_ssh {
+            Some(initial) => Ok(Arc::new(Readdressed::new(connect(&node.ssh), connect(initial)))),
+            None => connect(&node.ssh)(),
         }
     }
 

@@ -6,10 +6,16 @@ use crate::pair::facts::link::Link;
 
 const PART: &str = "Network";
 
-/// The interfaces that both machines have under the same name.
+/// The interfaces of the first machine, each with that of the second in the same network, or else with the same name.
 fn common<'a>(known: &Known<'a>) -> Vec<[&'a Link; 2]> {
     let [first, second] = known.facts.each_ref().map(|facts| &facts.links);
-    first.iter().filter_map(|link| Some([link, second.iter().find(|other| other.name == link.name)?])).collect()
+    let both = |link: &'a Link| {
+        let is_beside =
+            |other: &&Link| link.addresses.iter().any(|own| other.addresses.iter().any(|far| own.reaches(far.address)));
+        let beside = second.iter().filter(|other| link.kind != "bridge" && other.kind != "bridge").find(is_beside);
+        Some([link, beside.or_else(|| second.iter().find(|other| other.name == link.name))?])
+    };
+    first.iter().filter_map(both).collect()
 }
 
 /// The bridges that VMs can use, each with the interface that has the first machine's address there, if any.
@@ -52,27 +58,32 @@ pub(super) fn bridge(known: &Known<'_>) -> Option<Question> {
         })
     };
     links.sort_by_key(|[link, _]| (!link.default_route, !is_login(link), is_cluster(link)));
-    let [likely, _] = links.first()?;
+    let likely = links.first()?;
     let taken = |name: &String| known.facts.iter().flat_map(|facts| &facts.links).any(|link| link.name == *name);
     let name = (0..100).map(|number| format!("br{number}")).find(|name| !taken(name))?;
-    let choice = |label: String, link: &Link, note: &str| {
-        let values = [("networks[0].bridge", name.as_str()), ("networks[0].interface", &link.name), ("@bridge", note)];
-        Choice::values(label, values.map(|(key, value)| (key.to_owned(), value.to_owned())).to_vec())
+    let choice = |label: String, [link, other]: &[&Link; 2], note: &str| {
+        let mut values =
+            vec![("networks[0].bridge", name.as_str()), ("networks[0].interface", &link.name), ("@bridge", note)];
+        values.extend((other.name != link.name).then_some(("networks[0].second_interface", other.name.as_str())));
+        Choice::values(label, values.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect())
     };
-    let untagged = |[link, other]: &[&Link; 2]| {
+    let cards = |[link, other]: &[&Link; 2]| {
+        if link.name == other.name { link.name.clone() } else { format!("{} and {}", link.name, other.name) }
+    };
+    let untagged = |both @ [link, other]: &[&Link; 2]| {
         let route = if link.default_route { ", the default route" } else { "" };
-        let label = format!("{name} on {} ({}{route})", link.name, link.addresses[0].address);
+        let label = format!("{name} on {} ({}{route})", cards(both), link.addresses[0].address);
         if link.dhcp || other.dhcp {
             Choice::not(label, "it uses DHCP; give it a static address first")
         } else {
-            choice(label, link, "untagged")
+            choice(label, both, "untagged")
         }
     };
     let mut choices: Vec<Choice> = links.iter().map(untagged).collect();
     let none = Choice::value("none for now: the VMs have no network", "@bridge", "none");
     // Enter alone must not choose the cluster's own link, or ask for a VLAN that nobody has.
     choices.insert(if choices[0].open() { choices.len() } else { 0 }, none);
-    choices.push(choice(format!("{name} in a VLAN on {}", likely.name), likely, "vlan"));
+    choices.push(choice(format!("{name} in a VLAN on {}", cards(likely)), likely, "vlan"));
     let text = "Which bridge should hapair create for the virtual machines?";
     Some(Question::choose("networks[0].interface", PART, text, choices).because(known.step("network", "networks")))
 }

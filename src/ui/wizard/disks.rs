@@ -6,6 +6,7 @@ use crate::answers::Create;
 use crate::pair::device::{SMALLEST, bytes, names_one_disk};
 use crate::pair::drbd::dialect;
 use crate::pair::facts::disk::{Content, Disk};
+use crate::pair::lvm::GROUP;
 
 const PART: &str = "Storage";
 
@@ -38,7 +39,10 @@ pub(super) fn layout(known: &Known<'_>) -> Option<Question> {
 pub(super) fn devices(known: &Known<'_>) -> Option<Question> {
     for n in 0..2 {
         let path = format!("nodes[{n}].device");
-        if !known.draft.has("storage.device") && !known.draft.has(&path) {
+        if !known.draft.has("storage.device")
+            && !known.draft.has(&path)
+            && !known.draft.has(&format!("nodes[{n}].volume_group"))
+        {
             let text = if mirrored(known) {
                 format!("Which device of {} takes the disks of the virtual machines?", known.name(n))
             } else {
@@ -65,10 +69,14 @@ pub(super) fn devices(known: &Known<'_>) -> Option<Question> {
     }
     let made = (0..2).any(|n| known.draft.get(&format!("@device:{n}")).as_deref() == Some("made"));
     (made && !known.draft.has("storage.create")).then(|| {
-        let room = |n: usize| known.facts[n].size(&known.draft.get(&format!("nodes[{n}].device"))?, Create::Rest);
+        let room = |n: usize| match known.draft.get(&format!("nodes[{n}].volume_group")) {
+            Some(group) => known.facts[n].setup.volume_groups.get(&group).copied(),
+            None => known.facts[n].size(&known.draft.get(&format!("nodes[{n}].device"))?, Create::Rest),
+        };
         let room = (0..2).filter_map(room).min();
         let room = room.map_or_else(String::new, |room| format!(" (`rest` is {} on both)", bytes(room)));
-        let text = format!("How large should the new partition be?{room}");
+        let kind = if known.draft.has("nodes[0].volume_group") { "logical volume" } else { "partition" };
+        let text = format!("How large should the new {kind} be?{room}");
         Question::text("storage.create", PART, text, Some("rest".to_owned()))
             .because(known.step("partition", "storage.create"))
     })
@@ -162,6 +170,18 @@ fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
                 path.trim_start_matches("/dev/")
             );
             free.push(Choice::values(label, take(device, "made")));
+        }
+    }
+    for (group, room) in
+        known.facts[n].setup.volume_groups.iter().filter(|(group, _)| mirrored(known) && *group != GROUP)
+    {
+        let label = format!("volume group {group}: free space, {}", bytes(*room));
+        if *room < SMALLEST {
+            not.push(Choice::not(label, "its logical volumes take all of it; shrink one, or add a disk"));
+        } else {
+            let values =
+                [(format!("nodes[{n}].volume_group"), group.clone()), (format!("@device:{n}"), "made".to_owned())];
+            free.push(Choice::values(format!("{label}; {group}/hapair will be created"), values.to_vec()));
         }
     }
     for volume in known.facts[n].volumes.iter().filter(|volume| volume.kind != "mpath") {

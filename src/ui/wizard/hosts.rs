@@ -11,7 +11,7 @@ use crate::pair::facts::Facts;
 use crate::pair::facts::link::Link;
 
 pub(super) const PART: &str = "The two machines";
-const NETWORK: &str = "Network";
+pub(super) const NETWORK: &str = "Network";
 
 /// How to log in to the nodes. Everything else is asked after they were inspected.
 pub(super) fn reach(draft: &Draft) -> Option<Question> {
@@ -118,6 +118,9 @@ impl Wire<'_> {
         }
         if self.is_default_route() {
             words.push_str(", also the default route");
+        }
+        if self.links.iter().any(|link| link.dhcp) {
+            words.push_str(", a lease from DHCP that may change");
         }
         if self.has_no_cable() {
             words.push_str(", no cable");

@@ -15,6 +15,7 @@ use crate::node::target::Target;
 use crate::node::{At, Cmd, Lost, Output, ReadOnly, Transport, login};
 use crate::pair::facts::{self, Facts};
 use crate::pair::fencing::redfish;
+use crate::pair::network::cable::{self, Cable};
 use crate::run::setup::{GlobalOptions, Setup};
 use crate::terminal;
 
@@ -41,7 +42,8 @@ pub enum Protocol {
     Unknown,
 }
 
-/// What the wizard does with the machines. Only [`Machines::copy_key`] changes anything on them, and only after the user agreed.
+/// What the wizard does with the machines. Only [`Machines::copy_key`] and [`Machines::find_cables`] change anything on them, and only after
+/// the user agreed.
 pub trait Machines {
     /// Whether a machine's host key is known.
     ///
@@ -72,6 +74,12 @@ pub trait Machines {
 
     /// What the BMC at this address speaks, asked from that machine without a password.
     fn probe_bmc(&mut self, from: &Reach, address: &str) -> Protocol;
+
+    /// Which of these cards reach each other.
+    ///
+    /// # Errors
+    /// When a machine does not answer.
+    fn find_cables(&mut self, reaches: [&Reach; 2], cards: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost>;
 
     /// Inspects both machines at the same time, with one round trip each.
     ///
@@ -111,17 +119,19 @@ impl Real {
         self.places.target(reach, self.folder.path().join("known_hosts"))
     }
 
-    fn transport(&mut self, reach: &Reach) -> Arc<dyn Transport> {
-        let name = format!("{reach:?}");
-        if let Some(open) = self.open.get(&name) {
-            return Arc::clone(open);
-        }
-        let made: Arc<dyn Transport> = match self.target(reach) {
-            None => Arc::new(ReadOnly(Local::new().sudo(!rustix::process::geteuid().is_root()))),
-            Some(target) => Arc::new(ReadOnly(Ssh::new(target))),
+    fn writable(&mut self, reach: &Reach) -> Arc<dyn Transport> {
+        let target = self.target(reach);
+        let connect = || -> Arc<dyn Transport> {
+            match target {
+                None => Arc::new(Local::new().sudo(!rustix::process::geteuid().is_root())),
+                Some(target) => Arc::new(Ssh::new(target)),
+            }
         };
-        self.open.insert(name, Arc::clone(&made));
-        made
+        Arc::clone(self.open.entry(format!("{reach:?}")).or_insert_with(connect))
+    }
+
+    fn transport(&mut self, reach: &Reach) -> impl Transport + use<> {
+        ReadOnly(self.writable(reach))
     }
 }
 
@@ -160,6 +170,11 @@ impl Machines for Real {
         let answers =
             |verify: &bool| node.exec(&redfish::probe(address, *verify)).is_ok_and(|it| redfish::is_service(&it));
         [true, false].into_iter().find(answers).map_or(Protocol::Unknown, |is_trusted| Protocol::Redfish { is_trusted })
+    }
+
+    fn find_cables(&mut self, reaches: [&Reach; 2], cards: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
+        let [first, second] = reaches.map(|reach| self.writable(reach));
+        cable::find([&*first, &*second], cards)
     }
 
     fn survey(&mut self, reaches: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)> {

@@ -244,14 +244,16 @@ fn short(node: &NodeAnswers, facts: &Facts) -> String {
             }
             _ => disk.name.clone(),
         },
-        None => node.device.clone(),
+        None => node.volume_group.as_ref().map_or_else(|| node.device.clone(), |group| format!("{group}/hapair")),
     }
 }
 
 fn wires(setup: &Setup, facts: &[Facts; 2]) -> Vec<Wire> {
     let nodes = &setup.answers.nodes;
     let end = |n: usize, address: std::net::Ipv4Addr| {
-        facts[n].link(address).map_or_else(|| address.to_string(), |link| format!("{} {address}", link.name))
+        let planned = nodes[n].interfaces.iter().find(|it| it.address == address).map(|it| &it.interface);
+        let card = facts[n].link(address).map(|link| &link.name).or(planned);
+        card.map_or_else(|| address.to_string(), |card| format!("{card} {address}"))
     };
     let mut wires =
         vec![Wire { what: "DRBD, cluster".to_owned(), ends: [end(0, nodes[0].address), end(1, nodes[1].address)] }];

@@ -1,6 +1,7 @@
 //! The wizard with a scripted user and scripted machines.
 #![allow(clippy::unwrap_used)]
 
+mod fresh;
 mod logins;
 
 use std::collections::VecDeque;
@@ -14,6 +15,7 @@ use crate::node::Output;
 use crate::node::host_key::HostKey;
 use crate::pair::facts::disk::{Content, Disk, Gap, Part};
 use crate::pair::facts::link::{Address, Link};
+use crate::pair::network::cable::Cable;
 use crate::ui::report::style::Style;
 
 /// What the scripted user does at a question.
@@ -117,6 +119,8 @@ struct Toys {
     surveys: usize,
     copied: Vec<String>,
     bmc: machines::Protocol,
+    /// What each search for cables finds.
+    cables: VecDeque<Vec<Cable>>,
     /// Fingerprints of the accepted host keys.
     kept: Vec<String>,
 }
@@ -165,6 +169,10 @@ impl Machines for Toys {
 
     fn probe_bmc(&mut self, _: &Reach, _: &str) -> machines::Protocol {
         self.bmc
+    }
+
+    fn find_cables(&mut self, _: [&Reach; 2], _: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
+        Ok(self.cables.pop_front().unwrap())
     }
 
     fn survey(&mut self, _: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)> {
@@ -218,6 +226,7 @@ fn toys() -> Toys {
         surveys: 0,
         copied: Vec::new(),
         bmc: machines::Protocol::Ipmi,
+        cables: VecDeque::new(),
         kept: Vec::new(),
     }
 }
@@ -268,7 +277,7 @@ fn few_questions_lead_to_answers_that_the_loader_accepts() {
     let FencingMethod::Ipmi { nodes } = draft.resolved().unwrap().answers.fencing.method else { panic!() };
     assert_eq!(nodes[0].password.reveal(), "geheim");
     assert_eq!(answers.storage.layout, Layout::DrbdPerVm);
-    assert_eq!((answers.timing, person.asked.len()), (Timing::Fast, 29), "{:?}", person.asked);
+    assert_eq!((answers.timing, person.asked.len()), (Timing::Fast, 31), "{:?}", person.asked);
 }
 
 #[test]

@@ -101,7 +101,7 @@ fn sources(err: &[&str]) -> Words {
 pub fn source_advice(said: &str) -> &'static str {
     let says = |words: &[&str]| words.iter().any(|word| said.contains(word));
     if says(&["cdrom:"]) {
-        "the installer has left its DVD as a source: delete the `cdrom:` line in /etc/apt/sources.list and add Debian's own sources there, or set packages.mirror to http://deb.debian.org/debian"
+        "the installer has left its DVD as a source: add `sources` to the list `fix` in the answers; or delete the `cdrom:` line in /etc/apt/sources.list and add Debian's own sources there, or set packages.mirror to http://deb.debian.org/debian"
     } else if says(&["not valid yet"]) {
         "the node's clock is behind: set it (`timedatectl`, chrony), then continue"
     } else if says(&["is expired", "is not valid anymore"]) {

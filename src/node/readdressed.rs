@@ -1,0 +1,95 @@
+//! A node to which hapair gives another address: until then, after a rollback and after an undo, it answers at the old one.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use super::{Cmd, Connect, Line, Lost, Output, Transport};
+
+/// The connection to whichever of its two addresses lets hapair in. Its host key tells it from another machine there.
+pub struct Readdressed {
+    /// The new address, and then the old one.
+    ways: [Connect; 2],
+    open: Mutex<Option<Arc<dyn Transport>>>,
+}
+
+impl Readdressed {
+    /// Connects to nothing yet.
+    pub fn new(new: Connect, old: Connect) -> Self {
+        Self { ways: [new, old], open: Mutex::new(None) }
+    }
+
+    fn open(&self) -> MutexGuard<'_, Option<Arc<dyn Transport>>> {
+        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// If neither answers, the error is that of the new address: the old one may be somebody else's by now.
+    fn with<T>(&self, mut work: impl FnMut(&dyn Transport) -> Result<T, Lost>) -> Result<T, Lost> {
+        // After these errors nothing has been sent.
+        let is_absent = |lost: &Lost| matches!(lost, Lost::Unreachable(_) | Lost::HostKey(_));
+        let open = self.open().clone();
+        match open.map(|transport| work(&*transport)) {
+            Some(Err(lost)) if is_absent(&lost) => *self.open() = None,
+            Some(result) => return result,
+            None => {}
+        }
+        let mut attempt = |connect: &Connect| {
+            let transport = connect()?;
+            let done = work(&*transport)?;
+            *self.open() = Some(transport);
+            Ok(done)
+        };
+        match attempt(&self.ways[0]) {
+            Err(lost) if is_absent(&lost) => {
+                attempt(&self.ways[1]).map_err(|other| if is_absent(&other) { lost } else { other })
+            }
+            result => result,
+        }
+    }
+}
+
+impl Transport for Readdressed {
+    fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+        self.with(|transport| transport.exec(cmd))
+    }
+
+    fn follow(&self, cmd: &Cmd, silence: Duration, line: &mut Line<'_>) -> Result<(), Lost> {
+        self.with(|transport| transport.follow(cmd, silence, line))
+    }
+
+    fn reset(&self) {
+        *self.open() = None;
+    }
+
+    fn is_connected(&self) -> bool {
+        self.open().as_ref().is_some_and(|transport| transport.is_connected())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::scripted::{Scripted, says};
+
+    #[test]
+    fn it_is_followed_from_one_address_to_the_other_and_no_order_is_given_twice() {
+        let state = Arc::new(Mutex::new([Ok(()), Ok(())]));
+        let way = |n: usize| -> Connect {
+            let state = Arc::clone(&state);
+            let node = Scripted::new(move |_| state.lock().unwrap()[n].clone().map(|()| says(["new", "old"][n])));
+            let node: Arc<dyn Transport> = Arc::new(node);
+            Box::new(move || Ok(Arc::clone(&node)))
+        };
+        let node = Readdressed::new(way(0), way(1));
+        let with = |now: [Result<(), Lost>; 2]| {
+            *state.lock().unwrap() = now;
+            node.exec(&Cmd::write(["x"])).map(|output| output.line())
+        };
+        let (gone, stranger) = (Lost::Unreachable("no route".to_owned()), Lost::HostKey("changed".to_owned()));
+        let dropped = Lost::Dropped("closed".to_owned());
+        assert_eq!(with([Err(stranger.clone()), Ok(())]).unwrap(), "old");
+        assert_eq!(with([Ok(()), Err(gone.clone())]).unwrap(), "new");
+        assert_eq!(with([Err(dropped.clone()), Ok(())]), Err(dropped));
+        assert_eq!(with([Err(gone.clone()), Err(stranger)]), Err(gone.clone()));
+        assert_eq!(with([Err(gone), Ok(())]).unwrap(), "old");
+    }
+}

@@ -1,0 +1,56 @@
+//! How the installer has left a machine, as far as hapair can repair or use that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::answers::Fix;
+use crate::node::{Cmd, Output};
+
+/// The shell function `watchdog_drivers`.
+pub const WATCHDOG_DRIVERS: &str = include_str!("watchdog_drivers.sh");
+
+/// Settings of the system.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct SystemSetup {
+    /// The repairs that would change something.
+    pub wanted: BTreeSet<Fix>,
+    /// The drivers that fit its hardware, if it has no watchdog yet.
+    pub watchdog_drivers: Vec<String>,
+    /// ifupdown brings up its network.
+    pub has_ifupdown: bool,
+    /// The free bytes of each volume group; empty once it has a mirror.
+    pub volume_groups: BTreeMap<String, u64>,
+    /// LVM looks for volume groups in logical volumes.
+    pub scans_volumes: bool,
+}
+
+impl SystemSetup {
+    /// Whether that repair would change something.
+    pub fn needs(&self, fix: Fix) -> bool {
+        self.wanted.contains(&fix)
+    }
+}
+
+pub(super) fn reads() -> Vec<Cmd> {
+    vec![Cmd::read_sh(&[WATCHDOG_DRIVERS, include_str!("setup.sh")].concat(), [""; 0])]
+}
+
+pub(super) fn parse(outputs: &[Output]) -> SystemSetup {
+    let [text] = super::texts(outputs);
+    let mut found = SystemSetup::default();
+    for line in text.lines() {
+        match line.split_whitespace().collect::<Vec<_>>()[..] {
+            ["dvd"] => found.wanted.extend([Fix::Sources]),
+            ["no-ntp"] => found.wanted.extend([Fix::Clock]),
+            ["sleeps"] => found.wanted.extend([Fix::Sleep]),
+            ["watchdog", driver] => {
+                found.wanted.insert(Fix::Watchdog);
+                found.watchdog_drivers.push(driver.to_owned());
+            }
+            ["ifupdown"] => found.has_ifupdown = true,
+            ["scans-volumes"] => found.scans_volumes = true,
+            ["group", name, free] => found.volume_groups.extend(free.parse().ok().map(|free| (name.to_owned(), free))),
+            _ => {}
+        }
+    }
+    found
+}

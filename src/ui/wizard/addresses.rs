@@ -1,0 +1,210 @@
+//! Questions about the addresses that hapair is to set: instead of leases from DHCP, and on a cable between the two machines.
+
+use std::net::Ipv4Addr;
+
+use anyhow::Result;
+
+use super::draft::Draft;
+use super::hosts::NETWORK;
+use super::question::{Choice, Question, Values};
+use super::{Known, MACHINES, Wizard};
+use crate::answers::Reach;
+use crate::answers::load::net;
+use crate::pair::facts::Facts;
+use crate::pair::facts::link::{Address, Link};
+use crate::ui::report::style::Tone;
+
+/// `yes` or `no` to the search; then `none`, or for each cable that was found a line "CARD CARD OTHERS".
+const SEARCH: &str = "@search";
+const CABLES: &str = "@cables";
+/// "CARD CARD" of the one that was chosen, or `none`.
+const CABLE: &str = "@cable";
+
+/// The machines as they will be with the addresses that the answers have so far.
+pub(super) fn foreseen(draft: &Draft, facts: &[Facts; 2]) -> [Facts; 2] {
+    let mut facts = facts.clone();
+    for (n, facts) in facts.iter_mut().enumerate() {
+        for index in 0..draft.count(&format!("nodes[{n}].interfaces")) {
+            let get = |key: &str| draft.get(&format!("nodes[{n}].interfaces[{index}].{key}"));
+            let link = facts.links.iter_mut().find(|link| Some(&link.name) == get("name").as_ref());
+            if let (Some(link), Some((address, prefix))) = (link, get("address").and_then(|it| net::cidr(&it).ok())) {
+                (link.addresses, link.dhcp, link.carrier) = (vec![Address { address, prefix }], false, None);
+            }
+        }
+    }
+    facts
+}
+
+/// A file that names the addresses of the cluster has decided about all this.
+pub(super) fn addresses(known: &Known<'_>) -> Option<Question> {
+    if known.draft.has("nodes[0].address") || !known.facts.iter().all(|facts| facts.setup.has_ifupdown) {
+        return None;
+    }
+    let leased = |n: usize| known.facts[n].links.iter().find_map(|link| instead_of_lease(known, n, link));
+    (0..2).find_map(leased).or_else(|| cable(known))
+}
+
+/// The keys of the next item of a node's `interfaces`.
+fn item(known: &Known<'_>, n: usize) -> impl Fn(&str, String, Option<Ipv4Addr>) -> Values + use<> {
+    let list = format!("nodes[{n}].interfaces");
+    let path = format!("{list}[{}]", known.draft.count(&list));
+    move |card: &str, cidr: String, gateway: Option<Ipv4Addr>| {
+        let keys =
+            [("name", Some(card.to_owned())), ("address", Some(cidr)), ("gateway", gateway.map(|it| it.to_string()))];
+        keys.into_iter().filter_map(|(key, value)| Some((format!("{path}.{key}"), value?))).collect()
+    }
+}
+
+fn instead_of_lease(known: &Known<'_>, n: usize, link: &Link) -> Option<Question> {
+    let [lease] = link.addresses[..] else { return None };
+    if !link.dhcp || !["ethernet", "bond"].contains(&link.kind.as_str()) {
+        return None;
+    }
+    let (name, note) = (known.name(n), format!("@lease:{n}:{}", link.name));
+    match known.draft.get(&note).as_deref() {
+        None => {}
+        Some("other") => return Some(other_address(known, n, link, lease)),
+        Some(_) => return None,
+    }
+    let is_here = known.draft.get(&format!("nodes[{n}].ssh")).is_some_and(|ssh| net::reach(&ssh) == Ok(Reach::Local));
+    let other = if is_here {
+        "another one; only at its console, since your SSH session would end"
+    } else {
+        "another one, outside the range of the DHCP server"
+    };
+    let same = item(known, n)(&link.name, format!("{}/{}", lease.address, lease.prefix), link.gateway);
+    let choices = vec![
+        Choice::value(other, &note, "other"),
+        Choice::values(format!("the same: I have reserved {} in the DHCP server", lease.address), same),
+        Choice::value("none: it stays with DHCP, and gets no bridge for the VMs", &note, "none"),
+    ];
+    let text = format!("{name} has {} on {} from DHCP. Which static address should it get?", lease.address, link.name);
+    Some(Question::choose(note, NETWORK, text, choices).because(known.step("addresses", "nodes[].interfaces")))
+}
+
+fn other_address(known: &Known<'_>, n: usize, link: &Link, lease: Address) -> Question {
+    let (item, card, gateway) = (item(known, n), link.name.clone(), link.gateway);
+    let login = known.draft.get(&format!("nodes[{n}].ssh")).and_then(|ssh| net::reach(&ssh).ok());
+    // A name is likely to follow the lease.
+    let goes_through = |host: &str| host.parse().map_or(link.default_route, |own: Ipv4Addr| own == lease.address);
+    let login = login.filter(|login| matches!(login, Reach::Ssh { host, .. } if goes_through(host)));
+    let host_key = known.facts[n]
+        .identity
+        .host_keys
+        .first()
+        .filter(|_| !known.draft.has(&format!("nodes[{n}].host_key")))
+        .cloned();
+    let links = known.facts.iter().flat_map(|facts| &facts.links);
+    let taken: Vec<Ipv4Addr> =
+        links.flat_map(|link| link.addresses.iter().map(|own| own.address).chain(link.gateway)).collect();
+    let check = move |typed: &str| {
+        let cidr = if typed.contains('/') { typed.to_owned() } else { format!("{typed}/{}", lease.prefix) };
+        let (address, _) = net::cidr(&cidr)?;
+        if !lease.reaches(address) {
+            return Err(format!("{address} is not in the network of {}/{}.", lease.address, lease.prefix));
+        } else if address != lease.address && taken.contains(&address) {
+            return Err(format!("{address} is in use, by the other machine or by the gateway."));
+        }
+        let mut values = item(&card, cidr, gateway);
+        if let Some(old @ Reach::Ssh { user, port, .. }) = login.as_ref().filter(|_| address != lease.address) {
+            let new = Reach::Ssh { user: user.clone(), host: address.to_string(), port: *port };
+            let keys = [
+                ("ssh", Some(new.to_string())),
+                ("initial_ssh", Some(old.to_string())),
+                ("host_key", host_key.clone()),
+            ];
+            values.extend(keys.into_iter().filter_map(|(key, value)| Some((format!("nodes[{n}].{key}"), value?))));
+        }
+        Ok(values)
+    };
+    let text = format!(
+        "Static address of {} on {}, in the network of {}/{}",
+        known.name(n),
+        link.name,
+        lease.address,
+        lease.prefix
+    );
+    Question::checked(format!("nodes[{n}].interfaces"), NETWORK, text, None, check)
+        .because(known.step("addresses", "nodes[].interfaces[].address"))
+}
+
+fn idle_cards(facts: &[Facts; 2]) -> [Vec<String>; 2] {
+    facts
+        .each_ref()
+        .map(|facts| facts.links.iter().filter(|link| link.is_idle()).map(|link| link.name.clone()).collect())
+}
+
+fn cable(known: &Known<'_>) -> Option<Question> {
+    let (draft, idle) = (known.draft, idle_cards(known.facts));
+    let why = |hint: &str| (hint.to_owned(), known.step("addresses", "nodes[].interfaces").1);
+    if !draft.has(SEARCH) && idle.iter().all(|cards| !cards.is_empty()) {
+        let text =
+            format!("Look for a cable between the unused cards ({} and {})?", idle[0].join(", "), idle[1].join(", "));
+        let question = Question::confirm(SEARCH, NETWORK, text, ["Yes", "No, there is none"], true);
+        return Some(question.because(why("They are switched on for some seconds, and then left as they were.")));
+    }
+    let Some(chosen) = draft.get(CABLE) else {
+        let choice = |line: &str| {
+            let (cards, others) = line.rsplit_once(' ')?;
+            let kind = if others == "0" { "a direct cable" } else { "through a switch that others use too" };
+            Some(Choice::value(format!("{}, {kind}", cards.replace(' ', " to ")), CABLE, cards))
+        };
+        let mut choices: Vec<Choice> = draft.get(CABLES)?.lines().filter_map(choice).collect();
+        choices.first()?;
+        choices.push(Choice::value("none", CABLE, "none"));
+        let question =
+            Question::choose(CABLE, NETWORK, "Which cable should get addresses, for DRBD and the cluster?", choices);
+        return Some(question.because(why(
+            "On a cable of their own, the mirrors neither slow down your network nor can be read there.",
+        )));
+    };
+    let cards = chosen.split_once(' ').map(|(first, second)| [first.to_owned(), second.to_owned()])?;
+    if !idle[0].contains(&cards[0]) {
+        return None;
+    }
+    let used: Vec<Address> =
+        known.facts.iter().flat_map(|facts| &facts.links).flat_map(|link| link.addresses.clone()).collect();
+    let is_free = move |address: &Ipv4Addr| !used.iter().any(|own| own.reaches(*address));
+    let usual = [[10, 77, 0, 1], [172, 27, 77, 1], [192, 168, 177, 1]].map(Ipv4Addr::from).into_iter().find(&is_free);
+    let text = format!("Address of {} on that cable; {} gets the next", known.name(0), known.name(1));
+    let items = [0, 1].map(|n| item(known, n));
+    let check = move |typed: &str| {
+        let (address, prefix) = net::cidr(typed)?;
+        let next = Ipv4Addr::from_bits(address.to_bits().saturating_add(1));
+        if !is_free(&address) {
+            return Err(format!("{address} is in a network that a machine has on another card."));
+        } else if !net::is_within(next, (address, prefix)) {
+            return Err(format!("{next} would not be in the same network."));
+        }
+        Ok((0..2).flat_map(|n| items[n](&cards[n], format!("{}/{prefix}", [address, next][n]), None)).collect())
+    };
+    let question =
+        Question::checked("@cable_address", NETWORK, text, usual.map(|address| format!("{address}/30")), check);
+    Some(question.because(why("Only the two machines use this network, so any that you have nowhere else will do.")))
+}
+
+impl Wizard<'_> {
+    /// Looks for cables once the user has agreed. `false`: the question has to be asked again.
+    pub(super) fn find_cables(&mut self, facts: &[Facts; 2]) -> Result<bool> {
+        let is_due = self.draft.get(SEARCH).as_deref() == Some("yes") && !self.draft.has(CABLES);
+        let (true, Some(first), Some(second)) = (is_due, self.reach(MACHINES[0]), self.reach(MACHINES[1])) else {
+            return Ok(true);
+        };
+        let cards = idle_cards(facts);
+        let why = match self.wait("looking for a cable", |machines| machines.find_cables([&first, &second], &cards))? {
+            Ok(cables) if !cables.is_empty() => {
+                let lines = cables.iter().map(|cable| format!("{} {}\n", cable.cards.join(" "), cable.others));
+                self.draft = self.draft.with(&vec![(CABLES.to_owned(), lines.collect())])?;
+                return Ok(true);
+            }
+            Ok(_) => {
+                "No cable connects these cards, or IPv6 is off on them. Plug one in and look again, or go on without."
+                    .to_owned()
+            }
+            Err(lost) => format!("A machine {lost}"),
+        };
+        self.asker.say(Tone::Warning, &why);
+        self.back();
+        Ok(false)
+    }
+}

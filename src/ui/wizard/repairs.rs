@@ -1,0 +1,45 @@
+//! Questions about what hapair may repair on the machines.
+
+use super::Known;
+use super::question::{Choice, Question};
+use crate::answers::Fix;
+
+/// For a new pair: the first of these repairs that a machine needs, and that has not been asked for.
+pub(super) fn offer(known: &Known<'_>, fixes: &[Fix]) -> Option<Question> {
+    fixes.iter().filter(|_| known.new).find_map(|fix| question(known, *fix))
+}
+
+/// The watchdog's driver, if the method of fencing needs one.
+pub(super) fn watchdog(known: &Known<'_>) -> Option<Question> {
+    known.draft.get("fencing.method").filter(|method| ["sbd", "watchdog"].contains(&method.as_str()))?;
+    offer(known, &[Fix::Watchdog])
+}
+
+fn question(known: &Known<'_>, fix: Fix) -> Option<Question> {
+    let note = format!("@fix:{}", fix.name());
+    let names: Vec<String> = (0..2).filter(|n| known.facts[*n].setup.needs(fix)).map(|n| known.name(n)).collect();
+    if names.is_empty() || known.draft.has(&note) {
+        return None;
+    }
+    let (text, hint) = match fix {
+        Fix::Sources => (
+            "Replace the installer's DVD by Debian's package sources",
+            "apt can't read that DVD any more, so no package could be installed.",
+        ),
+        Fix::Clock => {
+            ("Set up time synchronization", "Without it the clocks drift apart, and so do the logs and the backups.")
+        }
+        Fix::Sleep => {
+            ("Disable suspend and hibernation", "A machine that suspends stops its VMs, and gets switched off.")
+        }
+        Fix::Watchdog => (
+            "Load the watchdog's driver",
+            "The hardware has a watchdog, but the kernel has not loaded a driver for it.",
+        ),
+    };
+    let yes =
+        vec![(format!("fix[{}]", known.draft.count("fix")), fix.name().to_owned()), (note.clone(), "yes".to_owned())];
+    let choices = vec![Choice::values("Yes", yes), Choice::value("No, I'll see to that myself", &note, "no")];
+    let question = Question::choose(note, "Repairs", format!("{text} on {}?", names.join(" and ")), choices);
+    Some(question.because((hint.to_owned(), known.step("prepare", "fix").1)))
+}

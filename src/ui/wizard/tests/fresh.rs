@@ -1,0 +1,76 @@
+//! Machines as Debian's installer leaves them.
+
+use super::*;
+use crate::answers::{Answers, StaticAddress};
+
+fn installed() -> Toys {
+    let mut toys = toys();
+    for (facts, cards) in toys.facts.iter_mut().zip([["eno1", "eno2"], ["enp1s0", "enp2s0"]]) {
+        for (link, name) in facts.links.iter_mut().zip(cards) {
+            (link.name, link.kind) = (name.to_owned(), "ethernet".to_owned());
+        }
+        (facts.links[0].dhcp, facts.links[0].gateway) = (true, Some([10, 1, 0, 254].into()));
+        facts.links[1].addresses.clear();
+        facts.disks[0].parts.truncate(1);
+        facts.disks[0].gaps.clear();
+        facts.identity.host_keys = vec![KEY.to_owned()];
+        facts.setup.has_ifupdown = true;
+        facts.setup.wanted = [Fix::Sources, Fix::Sleep, Fix::Watchdog].into();
+        facts.setup.volume_groups = [("full".to_owned(), 0), (format!("{}-vg", facts.hostname), 300 << 30)].into();
+    }
+    toys.cables = [vec![], vec![Cable { cards: ["eno2", "enp2s0"].map(str::to_owned), others: 0 }]].into();
+    toys
+}
+
+fn answers(own: &[(&'static str, Act)], last: &[(&'static str, Act)]) -> (Answers, Draft, Person) {
+    let logins = [("nodes[0].ssh", Say("root@10.1.0.1")), ("nodes[1].ssh", Say("root@10.1.0.2"))];
+    let mut person = script(&[&logins, own, &IPMI, last]);
+    let draft = run("", &mut installed(), &mut person).unwrap();
+    assert!(person.script.is_empty(), "{:?} in {:?}", person.script, person.asked);
+    (draft.resolved().unwrap().answers, draft, person)
+}
+
+#[test]
+fn leases_a_bare_cable_and_a_volume_group_lead_to_complete_answers() {
+    let own = [
+        ("@fix:sleep", Say("No")),
+        ("nodes[0].interfaces", Wrong("10.2.0.10", "not in the network of 10.1.0.1/24")),
+        ("nodes[0].interfaces", Wrong("10.1.0.2", "is in use")),
+        ("nodes[0].interfaces", Say("10.1.0.10")),
+        ("@lease:1:enp1s0", Say("the same")),
+        ("@cable_address", Wrong("10.1.0.77/30", "on another card")),
+        ("nodes[0].device", Wrong("volume group full", "take all of it")),
+    ];
+    let (answers, _, person) = answers(&own, &[]);
+    assert!(person.said.iter().any(|text| text.starts_with("No cable connects")));
+    let [first, second] = &answers.nodes;
+    let cards =
+        |all: &[StaticAddress]| all.iter().map(|it| format!("{} {}", it.interface, it.cidr())).collect::<Vec<_>>();
+    assert_eq!(cards(&first.interfaces), ["eno1 10.1.0.10/24", "eno2 10.77.0.1/30"]);
+    assert_eq!(cards(&second.interfaces), ["enp1s0 10.1.0.2/24", "enp2s0 10.77.0.2/30"]);
+    assert_eq!(first.interfaces[0].gateway, Some([10, 1, 0, 254].into()));
+    let logins = [&first.ssh, first.initial_ssh.as_ref().unwrap(), &second.ssh].map(ToString::to_string);
+    assert_eq!((logins.join(" ").as_str(), &second.initial_ssh), ("root@10.1.0.10 root@10.1.0.1 root@10.1.0.2", &None));
+    assert_eq!((first.address, first.second_address), ([10, 77, 0, 1].into(), Some([10, 1, 0, 10].into())));
+    assert_eq!(answers.networks[0].on_nodes().map(|it| it.port()), ["eno1", "enp1s0"]);
+    assert_eq!((second.volume_group.as_deref(), answers.storage.create), (Some("right-vg"), Create::Rest));
+    assert_eq!(answers.fix, [Fix::Sources].into());
+}
+
+#[test]
+fn the_secrets_of_alerts_and_backups_stay_out_of_the_answers() {
+    let own = [("@lease:0:eno1", Say("none")), ("@lease:1:enp1s0", Say("none")), ("@search", Say("No"))];
+    let last = [
+        ("@alerts", Say("webhook")),
+        ("alerts.webhook", Wrong("example.org/token", "begin with https://")),
+        ("alerts.webhook", Say("https://example.org/token")),
+        ("@backup", Say("server")),
+        ("backup.repository", Say("s3:https://s3.example.org/pair")),
+        ("backup.access_key", Say("token-1")),
+        ("backup.secret_key", Say("token-2")),
+        ("backup.password", Say("token-3")),
+    ];
+    let (answers, draft, _) = answers(&own, &last);
+    assert!(answers.alerts.is_some() && answers.backup.is_some() && answers.nodes[0].interfaces.is_empty());
+    assert!(!draft.text().contains("token"), "{}", draft.text());
+}

@@ -1,0 +1,56 @@
+id: prepare
+title: Repair what the installer has left unfit for a server
+section: Operating system
+why: |
+  Each item of `fix` in the answers allows one repair. `sources`: an installation from DVD leaves that DVD as a package
+  source, which apt can't read any more; its line becomes a comment, and Debian's own sources with their security updates
+  are added unless there is another one. `clock`: without an NTP client the clocks drift apart; systemd-timesyncd is
+  started unless another client runs. `sleep`: a desktop suspends an idle machine, and its peer would then switch it
+  off. `watchdog`: not every watchdog's driver is loaded by itself; those that fit the hardware are tried, at each boot.
+tutorial: |
+  The page begins with an installed system.
+trouble:
+  - "`no driver has given it a watchdog`: look for a setting in the firmware, often called WDT or TCO timer; `dmesg` says why a driver has given up."
+verify: "`apt-get update` succeeds; `timedatectl` shows `NTP service: active`; `systemctl is-enabled sleep.target` says masked; `wdctl` names the watchdog"
+when: { fix: set }
+takes: seconds
+actions:
+  - file:
+      path: &sources /usr/local/sbin/hapair-sources
+      template: prepare/sources.tera
+      mode: "0755"
+    when: { fix_sources: set }
+  - command:
+      title: replace the installer's DVD by Debian's package sources
+      run: [*sources, replace]
+      unless: [sh, -c, '[ -e /var/lib/hapair/sources-replaced ] && ! grep -qsE "^[[:space:]]*deb(-src)?[[:space:]].*cdrom:" /etc/apt/sources.list']
+      undo: [*sources, restore]
+    when: { fix_sources: set }
+  - packages:
+      names: systemd-timesyncd|chrony|ntpsec|openntpd
+    when: { fix_clock: set }
+  - command:
+      title: start an NTP client
+      run: [sh, -c, 'for unit in chrony ntpsec openntpd systemd-timesyncd; do systemctl -q enable --now $unit 2>/dev/null && exit; done; exec systemctl start systemd-timesyncd']
+      unless: [systemctl, -q, is-active, chrony, ntpsec, openntpd, systemd-timesyncd]
+    when: { fix_clock: set }
+  - command:
+      title: keep the machine from suspending
+      run: [systemctl, -q, mask, sleep.target]
+      unless: [test, -L, /etc/systemd/system/sleep.target]
+      undo: [systemctl, -q, unmask, sleep.target]
+    when: { fix_sleep: set }
+  - file:
+      path: /usr/local/sbin/hapair-watchdog-driver
+      template: prepare/watchdog-driver.tera
+      mode: "0755"
+    when: { fix_watchdog: set }
+  - file:
+      path: /etc/systemd/system/hapair-watchdog-driver.service
+      template: prepare/watchdog-driver.service.tera
+    when: { fix_watchdog: set }
+  - service:
+      name: hapair-watchdog-driver
+      enabled: "true"
+      active: "true"
+    when: { fix_watchdog: set }
