@@ -1385,6 +1385,14 @@ secrets() {
 secrets
 
 
+# === prepare: Repair what the installer has left unfit for a server
+# skipped: only with `fix` in the answers
+
+
+# === addresses: Give the network cards their static addresses, one node after the other
+# skipped: only with `interfaces` in the answers
+
+
 # === hosts: Give both nodes their names and let them find each other
 #
 # DRBD, OCFS2 and the cluster all identify a node by what `uname -n` prints: a configuration file that names another
@@ -2294,6 +2302,10 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 
 # === health: Let the nodes watch their disks and guests
 # skipped: only with hypervisor: xen or kvm, init: systemd
+
+
+# === firewall: Admit the cluster's ports only from the peer
+# skipped: only with init: systemd
 
 
 # === verify: Check the whole stack

@@ -44,6 +44,8 @@ pub(crate) const QUESTIONS: &[Asked] = &[
     ("Where should vm1 run", ZZ, NOTHING, "\r"),
     ("Another virtual machine", ZZ, NOTHING, "\r"),
     ("When does a silent machine count as lost", ZZ, NOTHING, "\r"),
+    ("How do you want to be told of problems", ZZ, NOTHING, "\r"),
+    ("Where should the VMs be backed up", ZZ, NOTHING, "\r"),
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];
 
@@ -79,6 +81,8 @@ pub(crate) const ODD_QUESTIONS: &[Asked] = &[
     ("Where should vm1 run", ZZ, NOTHING, "either\r"),
     ("Another virtual machine", ZZ, NOTHING, "no\r"),
     ("When does a silent machine count as lost", ZZ, NOTHING, "\r"),
+    ("How do you want to be told of problems", ZZ, NOTHING, "\r"),
+    ("Where should the VMs be backed up", ZZ, NOTHING, "\r"),
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];
 

@@ -9,6 +9,7 @@ use hapair::node::{Cmd, Lost, Node, Output, Pair};
 use hapair::pair::facts::Facts;
 use hapair::pair::facts::disk::{Content, Disk, Gap, Part};
 use hapair::pair::facts::link::{Address, Link};
+use hapair::pair::network::cable::Cable;
 use hapair::run::setup::Setup;
 use hapair::ui::wizard::machines::{Account, Machines, Protocol};
 use hapair::ui::wizard::review::Review;
@@ -56,6 +57,10 @@ impl Machines for Toys {
     fn probe_bmc(&mut self, _: &Reach, _: &str) -> Protocol {
         Protocol::Ipmi
     }
+    fn find_cables(&mut self, _: [&Reach; 2], _: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
+        Ok(Vec::new())
+    }
+
     fn survey(&mut self, _: [&Reach; 2]) -> Result<[Facts; 2], (usize, String)> {
         if self.odd {
             let links = vec![Link { name: "br0".to_owned(), kind: "bridge".to_owned(), ..Link::default() }];
