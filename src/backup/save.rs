@@ -51,6 +51,7 @@ pub(super) fn run(job: &Job<'_>) -> Result<()> {
     // The login to the peer takes as long as the snapshots, and only restic has to wait for it.
     let host = job.host.clone();
     let busy = std::thread::spawn(move || busy::keep_from_pruning(&host, busy::BACKUP));
+    let replica = std::thread::spawn(|| Local::new().exec(&Replica::read(false)));
     job.check_space()?;
     let config =
         fs::read_to_string(&vm.config).with_context(|| format!("the definition of {} can't be read", job.vm))?;
@@ -94,9 +95,11 @@ pub(super) fn run(job: &Job<'_>) -> Result<()> {
     Manifest::parse(&manifest)
         .map_err(|why| anyhow::anyhow!("it could not be restored: {why:#}; run hapair install"))?;
     let bytes: u64 = sources.iter().map(|it| it.taken.bytes).sum();
+    let replica = replica.join().ok().context("the pair's configuration could not be read; try again")??;
     let id = store_manifest(
         job,
         &restic,
+        &Replica::parse(&replica),
         &manifest,
         &format!("{MANIFEST},bytes={bytes},taken={began},guest={guest},{tags}"),
     )?;
@@ -185,8 +188,7 @@ fn store_volumes(
 }
 
 /// Beside the manifest are the pair's answers, without their secrets.
-fn store_manifest(job: &Job<'_>, restic: &Restic, manifest: &str, tags: &str) -> Result<String> {
-    let replica = Replica::parse(&Local::new().exec(&Replica::read(false))?);
+fn store_manifest(job: &Job<'_>, restic: &Restic, replica: &Replica, manifest: &str, tags: &str) -> Result<String> {
     let answers = replica.head().map(|revision| ("answers.yaml".to_owned(), revision.document().masked()));
     let files: Vec<_> = [(format!("{}.manifest", job.vm), manifest.to_owned())].into_iter().chain(answers).collect();
     let folder = job.file("manifest");

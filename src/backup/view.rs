@@ -4,7 +4,7 @@
 use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result};
@@ -48,7 +48,11 @@ impl View {
         let failure = Arc::default();
         let mut config = fuser::Config::default();
         config.mount_options = vec![MountOption::RO, MountOption::FSName("hapair-backup".to_owned())];
-        let session = fuser::spawn_mount(Server { content, failure: Arc::clone(&failure) }, folder, &config);
+        let session = fuser::spawn_mount(
+            Server { content, failure: Arc::clone(&failure), buffer: Mutex::default() },
+            folder,
+            &config,
+        );
         let session = session.map_err(|why| {
             anyhow::anyhow!("FUSE does not work on {}: {why}; load the module `fuse` there", host::name())
         })?;
@@ -81,6 +85,8 @@ pub(super) fn unmount(folder: &Path) -> Result<()> {
 struct Server<C> {
     content: C,
     failure: Arc<OnceLock<String>>,
+    /// Fresh memory for each read would cost more than the read.
+    buffer: Mutex<Vec<u8>>,
 }
 
 impl<C: Content> Server<C> {
@@ -141,7 +147,8 @@ impl<C: Content> Filesystem for Server<C> {
         reply: ReplyData,
     ) {
         let left = self.content.file(inode.0).map_or(0, |(bytes, _)| bytes.saturating_sub(offset));
-        let mut buffer = vec![0; index(left.min(size.into()))];
+        let mut buffer = self.buffer.lock().unwrap_or_else(PoisonError::into_inner);
+        buffer.resize(index(left.min(size.into())), 0);
         match self.content.read(inode.0, offset, &mut buffer) {
             Ok(()) => reply.data(&buffer),
             Err(error) => {

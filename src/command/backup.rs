@@ -140,8 +140,10 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
     }
     let mut plan = Plan { steps: Vec::new(), hash: run_id() };
     for (number, vm) in (1..).zip(vms.iter().map(|vm| vm.name.as_str())) {
-        let (at, token) = reader(&session.pair, vm)?;
-        let variables = json!({"vm": vm, "node": answers.names()[at], "token": token});
+        let (at, token, is_idle) = reader(&session.pair, vm)?;
+        // By the turn of a later one, the timer may have started a job.
+        let is_new = is_idle && number == 1;
+        let variables = json!({"vm": vm, "node": answers.names()[at], "token": token, "is_new": is_new});
         let mut steps = Operation::load(setup, &Invocation::new("backup-run", variables))?.plan.steps;
         match plan.steps.first_mut() {
             None => plan.steps = steps,
@@ -164,17 +166,20 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
     runner.execute(&session, operation)
 }
 
-/// The node that backs up a VM now, and the token of that job.
-fn reader(pair: &Pair, vm: &str) -> Result<(At, String), Failure> {
-    let is_known = Cmd::read(["test", "-e", &format!("/etc/hapair/backup/vms/{vm}")]);
-    let reads = [Job::read(vm), Cmd::read([PROGRAM, "is_reader", vm]), is_known];
-    let replies = At::both(|at| pair.at(at).read_all(&reads).ok());
-    if let Some(at) = At::BOTH.into_iter().find(|at| replies[*at].as_ref().is_some_and(|it| !it[2].ok())) {
+/// The node that backs up a VM now, the token of that job, and whether it runs no job for the VM.
+fn reader(pair: &Pair, vm: &str) -> Result<(At, String, bool), Failure> {
+    const UNKNOWN: i32 = 3;
+    let script =
+        format!(r#"[ -e "/etc/hapair/backup/vms/$2" ] || exit {UNKNOWN}; "$1" state "$2"; exec "$1" is_reader "$2""#);
+    let replies = At::both(|at| pair.at(at).exec(&Cmd::read_sh(&script, [PROGRAM, vm])).ok());
+    let ending_with =
+        |code: i32| At::BOTH.into_iter().find(|at| replies[*at].as_ref().is_some_and(|it| it.code == code));
+    if let Some(at) = ending_with(UNKNOWN) {
         return Err(not_installed(&pair.at(at).name));
     }
-    let jobs = replies.each_ref().map(|reply| Job::parse(&reply.as_ref()?[0].text()));
-    let free = At::BOTH.into_iter().find(|at| replies[*at].as_ref().is_some_and(|it| it[1].ok()));
-    running(&jobs, "backup").or(free.map(|at| (at, run_id()))).ok_or_else(|| {
+    let jobs = replies.each_ref().map(|reply| Job::parse(&reply.as_ref()?.text()));
+    let free = ending_with(0).map(|at| (at, run_id(), jobs[at].as_ref().is_none_or(|job| !job.runs(&job.kind))));
+    running(&jobs, "backup").map(|(at, token)| (at, token, false)).or(free).ok_or_else(|| {
         refused(
             None,
             format!("no node has a copy of {vm} that is known to be up to date"),

@@ -8,8 +8,8 @@ refused:
   - the answers have no `backup`, or `hapair install` has not set it up
   - no node has a copy that is known to be up to date
   - the VM has a configuration of your own (`config`), so that hapair does not know its disks
-example: { token: "1" }
+example: { token: "1", is_new: false }
 actions:
   - on: "{{ node }}"
     action:
-      backup-job: { title: "back up {{ vm }}", kind: backup, vm: "{{ vm }}", token: "{{ token }}" }
+      backup-job: { title: "back up {{ vm }}", kind: backup, vm: "{{ vm }}", token: "{{ token }}", is_new: "{{ is_new }}" }

@@ -141,7 +141,10 @@ fn steps_and_explain_need_no_answers() {
     assert!(out.contains("tutorial") && out.contains("Needs: drbd-resource"), "{out}");
     let (code, _, err) = rig.hapair(&["explain", "drbdsync"]);
     assert_eq!(code, 2);
-    assert!(err.contains("there is no step drbdsync; the steps are prepare, addresses, hosts, network, partition"), "{err}");
+    assert!(
+        err.contains("there is no step drbdsync; the steps are prepare, addresses, hosts, network, partition"),
+        "{err}"
+    );
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::sync::{Arc, OnceLock};
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
-use super::given::words;
+use super::given::{flag, words};
 use super::upload::progress;
 use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::change::Change;
@@ -30,6 +30,9 @@ pub struct BackupJob {
     /// Its standard input.
     #[serde(default)]
     pub input: String,
+    /// The node has just been seen without a running job for the VM, so it is not asked again before the start.
+    #[serde(default, deserialize_with = "flag")]
+    pub is_new: bool,
     /// The job, once it was seen to have succeeded. On the node, the next job for the VM replaces its record.
     #[serde(skip)]
     pub finished: Arc<OnceLock<Job>>,
@@ -41,7 +44,7 @@ impl Act for BackupJob {
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        vec![Job::read(&self.vm)]
+        if self.is_new { Vec::new() } else { vec![Job::read(&self.vm)] }
     }
 
     /// Asking again and again would take time from the job, and notice its end late.
