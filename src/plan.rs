@@ -199,6 +199,9 @@ fn reason(step: &Step, choices: &Choices) -> String {
     if choices.get("hypervisor").is_some_and(|kind| kind == "stand-in") && step.when.contains_key("hypervisor") {
         return "not rehearsed by this engine: it has no hypervisor".to_owned();
     }
+    if choices.get("nftables").is_some_and(|has| has == "false") && step.when.contains_key("nftables") {
+        return "not rehearsed by this engine: its kernel has no nftables".to_owned();
+    }
     if let Some(section) =
         ["fix", "interfaces", "networks", "alerts", "backup"].into_iter().find(|key| step.when.contains_key(*key))
     {

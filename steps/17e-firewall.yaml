@@ -12,7 +12,7 @@ trouble:
   - "The table is gone: somebody has run `nft flush ruleset`. `systemctl reload hapair-firewall` or `hapair install` brings it back."
   - "A migration does not start: it has to come from the peer's `address` or `second_address`. The table's counter shows what it drops."
 verify: "`nft list table ip hapair` on both nodes"
-when: { init: systemd }
+when: { init: systemd, nftables: "true" }
 takes: a few seconds
 actions:
   - packages:

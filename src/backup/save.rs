@@ -229,7 +229,11 @@ impl Summary {
 fn store(job: &Job<'_>, restic: &Restic, folder: &Path, arguments: &[&str], view: Option<&View>) -> Result<Summary> {
     let arguments = [&["backup", "--json", "--host", &job.host.pair.cluster], arguments].concat();
     // A line every few seconds, at which a read that has failed is noticed.
-    let mut process = restic.process(None, &arguments).env([("RESTIC_PROGRESS_FPS", "0.3")]).folder(folder).start()?;
+    let progress = ("RESTIC_PROGRESS_FPS", "0.3");
+    // Collecting garbage early is worth its time only near the job's limit.
+    let limit = format!("{}MiB", job.host.pair.memory_mib * 3 / 5);
+    let variables = [progress, ("GOGC", "100"), ("GOMEMLIMIT", &limit)];
+    let mut process = restic.process(None, &arguments).env(variables).folder(folder).start()?;
     let check_reads = || match view.and_then(View::failure) {
         Some(why) => bail!("{why}; see dmesg on {}", host::name()),
         None => Ok(()),

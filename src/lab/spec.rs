@@ -53,6 +53,7 @@ pub(super) fn spec(
     let setup = Setup::new(mapped, places.clone())?;
     let (platform, found) = setup.offline()?;
     let mut offered = packages(&setup.plan(&platform, &found, &crate::plan::secrets::Secrets::placeholders())?);
+    offered.retain(|name| engine != Engine::Uml || name != "nftables");
     // For `hapair vm add --from`.
     if args.keep || places.lab == Some(LabProfile::StandIn) {
         offered.extend(platform.packages(&["images"]).into_iter().map(str::to_owned));
@@ -118,7 +119,7 @@ fn spare_mib(args: &Options, answers: &Answers) -> u64 {
 /// The packages that are already in the machines' image. User-Mode Linux takes minutes for what apt does, so apt
 /// installs only a few small packages there: one that is in every plan, and those for which a second image is not worth building.
 fn preinstalled(args: &Options, engine: Engine, offered: &[String]) -> Vec<String> {
-    const BY_APT: [&str; 5] = ["cpio", "nftables", "smartmontools", "sbd", WITNESS[0]];
+    const BY_APT: [&str; 4] = ["cpio", "smartmontools", "sbd", WITNESS[0]];
     match engine {
         _ if args.preinstalled => offered.to_vec(),
         Engine::Uml if !args.with_apt => {

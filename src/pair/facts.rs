@@ -164,7 +164,7 @@ impl Facts {
             .strip_prefix("/dev/")
             .and_then(|name| name.split_once('/'))
             .map(|(group, volume)| format!("/dev/mapper/{}-{}", group.replace('-', "--"), volume.replace('-', "--")));
-        let volume = self.volumes.iter().find(|volume| volume.path == path || Some(&volume.path) == mapped.as_ref())?;
+        let volume = self.volumes.iter().find(|volume| volume.is(path) || Some(&volume.path) == mapped.as_ref())?;
         Some((&volume.path, volume.bytes))
     }
 
@@ -352,7 +352,7 @@ impl Facts {
             for part in self.disks.iter_mut().flat_map(|disk| &mut disk.parts).filter(|part| part.is(&drbd.disk)) {
                 part.uses.push(word.clone());
             }
-            for volume in self.volumes.iter_mut().filter(|volume| volume.path == drbd.disk) {
+            for volume in self.volumes.iter_mut().filter(|volume| volume.is(&drbd.disk)) {
                 volume.uses.push(word.clone());
             }
         }

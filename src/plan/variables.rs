@@ -59,6 +59,8 @@ pub struct Found {
     pub has_witness: bool,
     /// An earlier install has set up the method `watchdog`.
     pub has_watchdog: bool,
+    /// The kernel has no nftables for IPv4, as Debian's User-Mode Linux.
+    pub lacks_nftables: bool,
 }
 
 /// Everything that the variables are built from.
@@ -270,6 +272,7 @@ impl Source<'_> {
                 ("fix", presence(!answers.fix.is_empty(), false)),
                 ("interfaces", presence(answers.nodes.iter().any(|node| !node.interfaces.is_empty()), false)),
                 ("volume_group", presence(answers.nodes.iter().any(|node| node.volume_group.is_some()), false)),
+                ("nftables", (!self.found.lacks_nftables).to_string()),
                 ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
                 ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),
                 ("backup", presence(answers.backup.is_some(), self.found.has_backup)),

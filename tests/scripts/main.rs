@@ -7,6 +7,7 @@ mod drill_scripts;
 mod executable;
 mod fence_peer;
 mod fencing_agent;
+mod firewall;
 mod heuristics;
 mod lint;
 mod mountdrbd;

@@ -152,6 +152,21 @@ pub struct Volume {
     pub content: Content,
     /// Who uses it; as [`Part::uses`].
     pub uses: Vec<String>,
+    /// Names under /dev/disk/by-id.
+    pub by_id: Vec<String>,
+}
+
+impl Volume {
+    /// Whether this is its path, or one of its names under /dev/disk/by-id.
+    pub fn is(&self, device: &str) -> bool {
+        self.path == device || is_one_of(device, &self.by_id)
+    }
+
+    /// A path that survives a boot: md0 may come back as md127.
+    pub fn lasting_path(&self) -> String {
+        let id = self.by_id.iter().find(|name| name.starts_with("md-uuid-"));
+        id.map_or_else(|| self.path.clone(), |name| format!("/dev/disk/by-id/{name}"))
+    }
 }
 
 /// All block devices.
@@ -323,6 +338,7 @@ impl DeviceTables<'_> {
             bytes: number(keys, "size") * 512,
             content: self.content(&path),
             uses: self.uses(name, keys),
+            by_id: self.names(name),
             path,
         }
     }

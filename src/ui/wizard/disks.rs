@@ -193,7 +193,7 @@ fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
         match (volume.uses.first(), volume.content.words()) {
             (Some(used), _) => not.push(Choice::not(label, used.clone())),
             (None, Some(what)) => not.push(Choice::not(format!("{label}, holds {what}"), "erase it by hand")),
-            (None, None) => free.push(Choice::values(label, take(volume.path.clone(), "there"))),
+            (None, None) => free.push(Choice::values(label, take(volume.lasting_path(), "there"))),
         }
     }
     free.into_iter().chain(held).chain(not).collect()

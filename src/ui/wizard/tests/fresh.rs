@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::answers::{Answers, StaticAddress};
+use crate::pair::facts::disk::Volume;
 
 fn installed() -> Toys {
     let mut toys = toys();
@@ -73,4 +74,16 @@ fn the_secrets_of_alerts_and_backups_stay_out_of_the_answers() {
     let (answers, draft, _) = answers(&own, &last);
     assert!(answers.alerts.is_some() && answers.backup.is_some() && answers.nodes[0].interfaces.is_empty());
     assert!(!draft.text().contains("token"), "{}", draft.text());
+}
+
+#[test]
+fn an_array_is_named_by_its_uuid() {
+    let mut toys = toys();
+    let by_id = ["md-name-left:0", "md-uuid-1a:2b"].map(str::to_owned).to_vec();
+    let (path, kind) = ("/dev/md0".to_owned(), "raid1".to_owned());
+    toys.facts[0].volumes = vec![Volume { path, kind, bytes: 1 << 40, by_id, ..Volume::default() }];
+    let draft = run("", &mut toys, &mut script(&[&BOTH, &[("nodes[0].device", Say("/dev/md0"))], &IPMI])).unwrap();
+    let device = &draft.load().unwrap().answers.nodes[0].device;
+    assert_eq!(device, "/dev/disk/by-id/md-uuid-1a:2b");
+    assert_eq!(toys.facts[0].device_size(device), Some(("/dev/md0", 1 << 40)));
 }
