@@ -86,7 +86,7 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
     let may_prepare = run.steps.is_none() && !run.options.dry_run;
     match attempt(setup, run, may_prepare)? {
         Pass::Prepared => Ok(attempt(setup, run, false)?.exit()),
-        pass => Ok(pass.exit()),
+        Pass::Ended(code) => Ok(code),
     }
 }
 

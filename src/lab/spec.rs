@@ -53,7 +53,6 @@ pub(super) fn spec(
     let setup = Setup::new(mapped, places.clone())?;
     let (platform, found) = setup.offline()?;
     let mut offered = packages(&setup.plan(&platform, &found, &crate::plan::secrets::Secrets::placeholders())?);
-    offered.retain(|name| engine != Engine::Uml || name != "nftables");
     // For `hapair vm add --from`.
     if args.keep || places.lab == Some(LabProfile::StandIn) {
         offered.extend(platform.packages(&["images"]).into_iter().map(str::to_owned));

@@ -61,7 +61,7 @@ impl Transport for Readdressed {
     }
 
     fn is_connected(&self) -> bool {
-        self.open().as_ref().is_some_and(|transport| transport.is_connected())
+        self.open().as_deref().is_some_and(Transport::is_connected)
     }
 }
 

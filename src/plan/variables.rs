@@ -14,7 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::answers::{Answers, Cib, Create, Firmware, Fix, HypervisorKind, Layout, Network, SyncRate, Vm, VmSource};
+use crate::answers::{
+    Answers, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, SyncRate, Vm, VmSource,
+};
 use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
@@ -255,6 +257,7 @@ impl Source<'_> {
     /// The choices that `when` of a step can test.
     pub fn choices(&self, vm: Option<&Vm>) -> Choices {
         let answers = self.answers;
+        let is_uml = matches!(answers.lab, Some(LabProfile::Uml | LabProfile::StandIn));
         let mut choices = Choices::from(
             [
                 ("platform", self.platform.id.clone()),
@@ -272,7 +275,7 @@ impl Source<'_> {
                 ("fix", presence(!answers.fix.is_empty(), false)),
                 ("interfaces", presence(answers.nodes.iter().any(|node| !node.interfaces.is_empty()), false)),
                 ("volume_group", presence(answers.nodes.iter().any(|node| node.volume_group.is_some()), false)),
-                ("nftables", (!self.found.lacks_nftables).to_string()),
+                ("nftables", (!self.found.lacks_nftables && !is_uml).to_string()),
                 ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
                 ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),
                 ("backup", presence(answers.backup.is_some(), self.found.has_backup)),
