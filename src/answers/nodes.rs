@@ -100,7 +100,7 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
         } else if node.volume_group.is_some() && answers.storage.create == Create::No {
             report("volume_group", "needs `create` under `storage`: `rest` for all its free space, or a size");
         }
-        if node.initial_ssh.is_some() && (node.ssh == Reach::Local || node.initial_ssh == Some(Reach::Local)) {
+        if node.initial_ssh == Some(Reach::Local) {
             report("initial_ssh", "is for a node that is reached over SSH; delete this line");
         } else if node.initial_ssh.is_some() && node.host_key.is_none() {
             report("initial_ssh", "needs `host_key`, by which hapair knows the node at its new address");

@@ -56,7 +56,6 @@ END
 }
 
 as_installed() {
-	dhcp_server
 	# A cable has no address of its own.
 	for it in cluster cluster1 cluster2 cluster1m cluster2m; do ip -6 address flush dev $it; done
 	# The only cable between the unused cards is to be the one.

@@ -72,7 +72,7 @@ fn power_is_cut_where_the_guest_runs_and_only_while_the_cluster_follows() {
     assert_eq!(plan(&running, &reset), Ok([&cut[..], &start].concat()));
     assert_eq!(plan(&running, &VmOperation::Restart { force: false }), Ok([&cut[3..], &start].concat()));
     assert_eq!(plan(&off, &reset), Ok(start));
-    assert!(plan(&off, &VmOperation::PowerOff).is_ok_and(|steps| !steps.contains(&cut[1])));
+    assert!(plan(&off, &VmOperation::PowerOff).is_ok_and(|steps| !steps.contains(&cut[2])));
     let away = VmState { absent: Some(At::Second), ..found(None, "node2") };
     assert!(plan(&away, &VmOperation::PowerOff).is_err_and(|why| why.contains("can't be reached")));
     let mut unmanaged = running;
