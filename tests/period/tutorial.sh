@@ -2305,7 +2305,7 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 
 
 # === firewall: Admit the cluster's ports only from the peer
-# skipped: only with init: systemd
+# skipped: only with init: systemd, nftables: true
 
 
 # === verify: Check the whole stack
