@@ -17,7 +17,7 @@ trouble:
 verify: "`ip address show` lists the address without the word `dynamic`, after a reboot too"
 when: { interfaces: set }
 on: in-turn
-takes: half a minute for each card
+takes: up to a minute for each card
 actions:
   - file:
       path: /usr/local/sbin/hapair-bridge

@@ -96,6 +96,10 @@ impl Act for Address {
 
     fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
         let title = "take back a static address".to_owned();
-        vec![if self.wanted().is_some() { network_change::removal(title, &self.interface) } else { nothing(title) }]
+        vec![if self.wanted().is_some() {
+            Command { cuts_network: true, ..network_change::removal(title, &self.interface) }
+        } else {
+            nothing(title)
+        }]
     }
 }

@@ -46,6 +46,9 @@ pub struct Command {
     /// Program and arguments that make `run` give up without harm; for Ctrl-C.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cancel: Vec<String>,
+    /// The node may be cut off for a while, or come back at another address.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cuts_network: bool,
 }
 
 fn timeout() -> u64 {
@@ -70,6 +73,7 @@ impl Command {
             scope: Scope::Node,
             progress: Vec::new(),
             cancel: Vec::new(),
+            cuts_network: false,
         }
     }
 
@@ -151,6 +155,10 @@ impl Act for Command {
             ..Command::new(self.undo.clone(), unless.chain(self.unless.iter().cloned()).collect())
         };
         vec![back]
+    }
+
+    fn cuts_network(&self) -> bool {
+        self.cuts_network
     }
 
     fn settle(&self) -> Option<Settle> {
