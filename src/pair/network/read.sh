@@ -4,6 +4,12 @@
 bridge=$1 interface=$2 port=$3 wanted=${4-}
 net=/sys/class/net state=/var/lib/hapair/network
 
+file() { # file KEY PATH
+	[ -f "$2" ] || return 0
+	echo "$1 $2"
+	if [ "$(stat -L -c %s -- "$2")" -gt 262144 ]; then echo "unreadable $2"; else echo "file $(base64 -w 0 -- "$2") $2"; fi
+}
+
 # A change that the node is working on.
 case $(systemctl is-active hapair-bridge.service 2>/dev/null) in active | activating | deactivating) echo busy ;; esac
 if [ -e $state/pending ] || [ -e $state/restoring ]; then echo pending; fi
@@ -17,7 +23,7 @@ if [ -n "$wanted" ]; then
 		ping -q -c 2 -i 0.3 -W 1 "$wanted" >/dev/null 2>&1
 		ip neighbour show to "$wanted" dev "$port" nud reachable nud delay | sed -n 's/.*lladdr \([^ ]*\).*/taken \1/p'
 	fi
-	[ -L /etc/resolv.conf ] || echo resolver-file
+	[ -L /etc/resolv.conf ] || file resolver-file /etc/resolv.conf
 	grep -sE '^(nameserver|search|domain|options)[[:space:]]' /etc/resolv.conf | grep -v '^nameserver 127\.0\.0\.53' | sed 's/^/resolver /'
 fi
 
@@ -38,12 +44,6 @@ ip -o -4 address show dev "$port" 2>/dev/null | awk '{ sub("/.*", "", $4); print
 [ ! -r /proc/net/vlan/config ] || awk 'NR > 2 { gsub(/[|]/, " "); print "vlan", $1, $2, $3 }' /proc/net/vlan/config
 ! pidof corosync >/dev/null || echo cluster
 [ ! -d /etc/cloud/cloud.cfg.d ] || echo cloud-init
-
-file() { # file KEY PATH
-	[ -f "$2" ] || return 0
-	echo "$1 $2"
-	if [ "$(stat -L -c %s -- "$2")" -gt 262144 ]; then echo "unreadable $2"; else echo "file $(base64 -w 0 -- "$2") $2"; fi
-}
 
 if systemctl -q is-active NetworkManager 2>/dev/null; then
 	nmcli -t -f DEVICE,STATE device | grep -qxF -e "$interface:unmanaged" || echo network-manager
