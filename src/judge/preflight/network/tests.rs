@@ -188,3 +188,13 @@ fn a_lease_never_becomes_an_address_of_the_cluster_unnoticed() {
     let findings: Vec<_> = sample.find().iter().map(|finding| (finding.name, finding.error)).collect();
     assert_eq!(findings, [("address-leased", false)]);
 }
+
+#[test]
+fn a_missing_cable_is_one_finding_and_not_one_for_each_port() {
+    let mut sample = Sample::default();
+    let address = sample.answers.nodes[1].address;
+    let ports = ports(&sample.answers, "corosync").into_iter();
+    sample.wire.0[0].ports = ports.map(|port| (port, address, "unreachable".to_owned())).collect();
+    let findings = sample.find();
+    assert!(matches!(&findings[..], [only] if only.next.contains("check the cable")), "{findings:?}");
+}
