@@ -116,7 +116,7 @@ pub(super) fn ports(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         for (port, address, result) in &talk.ports {
             let to = e.name(from.peer());
             let mut there = talk.ports.iter().filter(|(_, other, _)| other == address);
-            if there.all(|(.., result)| result == "unreachable") {
+            if there.clone().count() > 1 && there.all(|(.., result)| result == "unreachable") {
                 let what = format!("there is no route to {to} ({address}), on any port");
                 let next = "check the cable between the two, and that it is in the cards with these addresses";
                 found.extend(cut_off.insert(address).then(|| Finding::error("port", Some(e.name(from)), what, next)));
