@@ -150,7 +150,7 @@ impl Configuration {
             (.., Manager::Networkd) => networkd::edit(self, network),
             (.., Manager::Netplan) => netplan::edit(self, network),
         };
-        let mut files = edited.map_err(|why| {
+        let files = edited.map_err(|why| {
             let lines = match manager {
                 Manager::Ifupdown => ifupdown::by_hand(network),
                 Manager::Networkd => networkd::by_hand(network, self.mac()),
@@ -158,10 +158,15 @@ impl Configuration {
             };
             (format!("hapair does not add {bridge} to the configuration of {}: {why}", manager.name()), by_hand(&lines))
         })?;
+        Ok(self.lasting(manager, files))
+    }
+
+    /// The change, and what keeps cloud-init from taking it back.
+    fn lasting(&self, manager: Manager, mut files: Files) -> Edit {
         if files.keys().any(|path| path.contains("cloud-init")) && self.get("cloud-init").is_some() {
             files.insert(NO_CLOUD_INIT.0.to_owned(), NO_CLOUD_INIT.1.to_owned());
         }
-        Ok(Edit { manager, files })
+        Edit { manager, files }
     }
 
     fn refuse_links(&self, network: &Network) -> Result<(), Problem> {

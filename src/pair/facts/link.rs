@@ -3,6 +3,7 @@
 use std::net::Ipv4Addr;
 
 use super::texts;
+use crate::answers::load::net;
 use crate::node::{Cmd, Output};
 
 const LINKS: &str = include_str!("link.sh");
@@ -19,8 +20,7 @@ pub struct Address {
 impl Address {
     /// Whether another address is in the same network.
     pub fn reaches(self, other: Ipv4Addr) -> bool {
-        let mask = u32::MAX.checked_shl(32 - u32::from(self.prefix.min(32))).unwrap_or(0);
-        u32::from(self.address) & mask == u32::from(other) & mask
+        net::is_within(other, (self.address, self.prefix.min(32)))
     }
 }
 

@@ -1,7 +1,7 @@
 //! A static address in interfaces(5), for a card that has none or has one from DHCP.
 
-use super::ifupdown::{self, Line, MAIN, lines};
-use super::{Configuration, Edit, Files, Manager, NO_CLOUD_INIT, Problem, appended};
+use super::ifupdown::{Line, MAIN, lines};
+use super::{Configuration, Edit, Files, Manager, Problem, appended};
 use crate::answers::{Network, StaticAddress};
 
 const RESOLV_CONF: &str = "/etc/resolv.conf";
@@ -58,11 +58,8 @@ impl Configuration {
             }
             (Err((what, _)), _) => Err(what),
         };
-        let mut files = edited.map_err(|why| (format!("hapair does not give {name} its address: {why}"), yourself))?;
-        if files.keys().any(|path| path.contains("cloud-init")) && self.get("cloud-init").is_some() {
-            files.insert(NO_CLOUD_INIT.0.to_owned(), NO_CLOUD_INIT.1.to_owned());
-        }
-        Ok(Edit { manager: Manager::Ifupdown, files })
+        let files = edited.map_err(|why| (format!("hapair does not give {name} its address: {why}"), yourself))?;
+        Ok(self.lasting(Manager::Ifupdown, files))
     }
 
     /// The settings that the DHCP client has written, which some clients take back when they end.
@@ -116,11 +113,8 @@ fn edit(node: &Configuration, wanted: &StaticAddress) -> Result<Files, String> {
         if let Some(address) = node.get("address") {
             return Err(format!("{name} has the address {address}, which is in none of its files"));
         }
-        let home =
-            if ifupdown::interfaces(node).iter().any(|it| it == name) { files.keys().next().cloned() } else { None };
-        let home = home.unwrap_or_else(|| MAIN.to_owned());
-        let text = appended(files.get(&home).or(node.files.get(&home)).map_or("", String::as_str), &stanza);
-        files.insert(home, text);
+        let text = appended(files.get(MAIN).or(node.files.get(MAIN)).map_or("", String::as_str), &stanza);
+        files.insert(MAIN.to_owned(), text);
     }
     // Where it is a link, resolvconf writes it from the stanza.
     if node.get("resolver-file").is_some() && !node.resolver().is_empty() {
