@@ -310,7 +310,7 @@ impl<'a> Runner<'a> {
         let actions = || plan.steps.iter().flat_map(|step| &step.actions);
         let only_jobs = edit.is_none() && actions().flat_map(PlannedAction::each).all(|(_, it)| it.goes_on_alone());
         let ends_with_job = edit.is_none() && actions().count() == 1;
-        let needs_none = only_jobs && !session.was_locked && options.sequence.is_none();
+        let needs_no_lock = only_jobs && !session.was_locked && options.sequence.is_none();
         let locks = RunLocks {
             setup,
             options,
@@ -321,7 +321,7 @@ impl<'a> Runner<'a> {
             keys,
             is_urgent,
             ends_with_job,
-            needs_none,
+            needs_no_lock,
             has_begun,
         };
         let memory = session.memory.clone().into();

@@ -33,7 +33,7 @@ pub(super) struct RunLocks<'a> {
     /// Once its job has ended it changes nothing more, so it does not take the locks back.
     pub(super) ends_with_job: bool,
     /// It only starts jobs, as the nodes' timers do without a lock, and no other run was at work.
-    pub(super) needs_none: bool,
+    pub(super) needs_no_lock: bool,
     pub(super) has_begun: AtomicBool,
 }
 
@@ -86,7 +86,7 @@ impl Locks for RunLocks<'_> {
             self.claim.seize();
             return Ok(());
         }
-        if self.needs_none && self.catches_up().is_none() {
+        if self.needs_no_lock && self.catches_up().is_none() {
             return Ok(());
         }
         self.claim.take()?;
@@ -115,7 +115,7 @@ impl Locks for RunLocks<'_> {
     }
 
     fn resume(&self) -> Result<(), Failure> {
-        if self.ends_with_job || self.needs_none {
+        if self.ends_with_job || self.needs_no_lock {
             self.resume_journal();
             return Ok(());
         }
