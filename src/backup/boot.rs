@@ -75,18 +75,7 @@ fn start_tpm(job: &Job<'_>, copy: &str, state: &str) -> Result<()> {
     let folder = Path::new(&socket).parent().context("not a path")?;
     job.temporary(&[folder.display().to_string()])?;
     open_folder(folder)?;
-    let control = format!("type=unixio,path={socket},mode=0600,uid=libvirt-qemu,gid=libvirt-qemu");
-    host::run(&[
-        "swtpm",
-        "socket",
-        "--tpm2",
-        "--daemon",
-        "--tpmstate",
-        &format!("backend-uri=file://{state}"),
-        "--ctrl",
-        &control,
-    ])
-    .map(drop)
+    host::run(&["perl", "-e", include_str!("../../templates/vm/tpm.pl.tera"), state, &socket, "detach"]).map(drop)
 }
 
 /// Changes with each write to a disk.
