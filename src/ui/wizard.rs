@@ -22,6 +22,7 @@ mod prompt;
 pub mod question;
 mod repairs;
 pub mod review;
+mod secret;
 mod services;
 mod sheet;
 pub mod terminal;

@@ -1,11 +1,10 @@
 //! Questions about the BMCs. The first one is asked what it speaks: IPMI gives `method: ipmi`, and Redfish alone the agent for that.
 
-use std::sync::Arc;
-
 use anyhow::Result;
 
 use super::machines::Protocol;
-use super::question::{Check, Choice, Kind, Question, Values};
+use super::question::{Choice, Question, Values};
+use super::secret::{KEEP, Secret};
 use super::{Known, MACHINES, Wizard};
 use crate::answers::load::value;
 use crate::pair::facts::Facts;
@@ -102,33 +101,16 @@ pub(super) fn login(known: &Known<'_>, n: usize, [address, user]: [&str; 2]) -> 
 /// Asks for a BMC's password: first where to keep it, then for its value.
 fn password(known: &Known<'_>, n: usize, path: String) -> Question {
     let why = why(known, "<node>.password");
-    let Some(keep) = known.draft.get("@keep") else {
+    if !known.draft.has(KEEP) {
         let choices = [
             ("in separate files next to the answers file, readable only by you (0600)", "file"),
             ("in environment variables that you set before each run", "env"),
             ("in the answers file, readable only by you (0600)", "clear"),
         ];
-        let choices = choices.map(|(label, value)| Choice::value(label, "@keep", value)).to_vec();
-        return Question::choose("@keep", PART, "Where should the passwords be kept?", choices).because(why);
-    };
-    let text = format!("Password for the BMC of {}", known.name(n));
-    if keep == "env" {
-        let default = format!("BMC{}_PASSWORD", n + 1);
-        let text = format!("{text}: name of the environment variable");
-        let check = move |typed: &str| {
-            if std::env::var_os(typed).is_none_or(|value| value.is_empty()) {
-                return Err(format!(
-                    "{} is not set here. Quit with Ctrl-C, run `export {typed}=...` and start again, or go back with Esc and keep the password in a file.",
-                    value::quote(typed)
-                ));
-            }
-            Ok(vec![(path.clone(), format!("env:{typed}"))])
-        };
-        return Question::checked(format!("env of {text}"), PART, text, Some(default), check).because(why);
+        let choices = choices.map(|(label, value)| Choice::value(label, KEEP, value)).to_vec();
+        return Question::choose(KEEP, PART, "Where should the passwords be kept?", choices).because(why);
     }
-    let name = format!("{}.{}.password", known.draft.get("cluster").unwrap_or_default(), known.name(n));
-    let key = path.clone();
-    let check: Check = Arc::new(move |typed: &str| {
+    let check = |typed: &str| {
         value::line(typed).map_err(|why| format!("The password {why}"))?;
         if typed.ends_with(char::is_whitespace) {
             return Err(
@@ -136,16 +118,9 @@ fn password(known: &Known<'_>, n: usize, path: String) -> Question {
                     .to_owned(),
             );
         }
-        if keep == "file" {
-            return Ok(vec![(key.clone(), format!("file:{name}")), (format!("@secret:{name}"), typed.to_owned())]);
-        }
-        if typed.starts_with("env:") || typed.starts_with("file:") {
-            return Err(
-                "A password that begins with env: or file: would be taken for a reference; keep it in a separate file."
-                    .to_owned(),
-            );
-        }
-        Ok(vec![(key.clone(), typed.to_owned())])
-    });
-    Question::new(path, PART, text, Kind::Secret { check }).because(why)
+        Ok(())
+    };
+    let name = known.name(n);
+    let secret = Secret { key: path, file: format!("{name}.password"), variable: format!("BMC{}_PASSWORD", n + 1) };
+    secret.question(known, PART, format!("Password for the BMC of {name}"), check).because(why)
 }

@@ -1,9 +1,8 @@
 //! Questions about alerts and backups.
 
-use std::sync::Arc;
-
 use super::Known;
-use super::question::{Check, Choice, Kind, Question};
+use super::question::{Choice, Kind, Question};
+use super::secret::Secret;
 use crate::answers::load::value;
 
 const PART: &str = "Alerts and backups";
@@ -19,18 +18,18 @@ fn choose(note: &'static str, text: &str, choices: [(&str, &str); 3]) -> Questio
     Question::new(note, PART, text, Kind::Choose { default: choices.len() - 1, choices })
 }
 
-/// It gets a file of its own next to the answers.
 fn secret(known: &Known<'_>, key: &'static str, text: &str, starts: &'static [&str]) -> Question {
-    let name = format!("{}.{}", known.draft.get("cluster").unwrap_or_default(), key.replace('_', "-"));
-    let check: Check = Arc::new(move |typed: &str| {
+    let check = move |typed: &str| {
         value::line(typed).map_err(|why| format!("It {why}"))?;
         if !starts.is_empty() && !starts.iter().any(|start| typed.starts_with(start)) {
             return Err(format!("It has to begin with {}.", starts.join(" or ")));
         }
-        Ok(vec![(key.to_owned(), format!("file:{name}")), (format!("@secret:{name}"), typed.to_owned())])
-    });
+        Ok(())
+    };
+    let secret =
+        Secret { key: key.to_owned(), file: key.replace('_', "-"), variable: key.replace('.', "_").to_uppercase() };
     let step = if key.starts_with("alerts") { "alerts" } else { "backups" };
-    Question::new(key, PART, text, Kind::Secret { check }).because(known.step(step, key))
+    secret.question(known, PART, text.to_owned(), check).because(known.step(step, key))
 }
 
 fn alerts(known: &Known<'_>) -> Option<Question> {

@@ -77,6 +77,14 @@ fn the_secrets_of_alerts_and_backups_stay_out_of_the_answers() {
 }
 
 #[test]
+fn the_secrets_of_backups_are_kept_where_the_passwords_of_the_bmcs_are() {
+    let keep = [("@keep", Say("in the answers file"))];
+    let last = [("@backup", Say("folder")), ("backup.repository", Say("/srv/b")), ("backup.password", Say("token"))];
+    let draft = run("", &mut toys(), &mut script(&[&BOTH, &IPMI[..2], &keep, &IPMI[2..], &last])).unwrap();
+    assert!(draft.get("backup.password").as_deref() == Some("token") && draft.files.is_empty());
+}
+
+#[test]
 fn an_array_is_named_by_its_uuid() {
     let mut toys = toys();
     let by_id = ["md-name-left:0", "md-uuid-1a:2b"].map(str::to_owned).to_vec();

@@ -1,0 +1,61 @@
+//! The question for a secret, which is kept where the user has chosen for all of them.
+
+use std::sync::Arc;
+
+use super::Known;
+use super::question::{Check, Kind, Question};
+use crate::answers::load::value;
+
+/// The note with that choice: `file`, `env` or `clear`. Without it, each secret gets a file.
+pub(super) const KEEP: &str = "@keep";
+
+/// A secret of the answers.
+pub(super) struct Secret {
+    pub(super) key: String,
+    /// What follows the pair's name in that of its file.
+    pub(super) file: String,
+    /// The environment variable that is proposed.
+    pub(super) variable: String,
+}
+
+impl Secret {
+    /// `check` gets the secret itself, also one from the environment.
+    pub(super) fn question(
+        self,
+        known: &Known<'_>,
+        part: &'static str,
+        text: String,
+        check: impl Fn(&str) -> Result<(), String> + Send + Sync + 'static,
+    ) -> Question {
+        let Self { key, file, variable } = self;
+        let keep = known.draft.get(KEEP).unwrap_or_default();
+        if keep == "env" {
+            let text = format!("{text}: name of the environment variable");
+            let check = move |typed: &str| {
+                let Some(secret) = std::env::var(typed).ok().filter(|value| !value.is_empty()) else {
+                    return Err(format!(
+                        "{} is not set here. Quit with Ctrl-C, run `export {typed}=...` and start again, or go back with Esc and keep the password in a file.",
+                        value::quote(typed)
+                    ));
+                };
+                check(&secret).map(|()| vec![(key.clone(), format!("env:{typed}"))])
+            };
+            return Question::checked(format!("env of {text}"), part, text, Some(variable), check);
+        }
+        let (id, name) = (key.clone(), format!("{}.{file}", known.draft.get("cluster").unwrap_or_default()));
+        let check: Check = Arc::new(move |typed: &str| {
+            check(typed)?;
+            if keep != "clear" {
+                return Ok(vec![(key.clone(), format!("file:{name}")), (format!("@secret:{name}"), typed.to_owned())]);
+            }
+            if typed.starts_with("env:") || typed.starts_with("file:") {
+                return Err(
+                    "A password that begins with env: or file: would be taken for a reference; keep it in a separate file."
+                        .to_owned(),
+                );
+            }
+            Ok(vec![(key.clone(), typed.to_owned())])
+        });
+        Question::new(id, part, text, Kind::Secret { check })
+    }
+}
