@@ -110,24 +110,11 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 }
                 // The BMCs of a rehearsal have only one user, and are removed after it.
                 Login::HasMore if !e.answers.throw_away() => found.push(has_more(e, at)),
-                Login::NoPython => {
-                    let what = format!(
-                        "the login to the BMC of {} has not been tried yet: python3 is not installed",
-                        e.name(at.peer())
-                    );
-                    found.push(Finding::warning(
-                        "fencing-login",
-                        Some(e.name(at)),
-                        what,
-                        "to try it now, install python3 on this node",
-                    ));
-                }
-                Login::Fails(..) | Login::Works | Login::HasMore | Login::NotTried => {}
+                Login::Fails(..) | Login::Works | Login::HasMore | Login::NotTried(_) => {}
             }
         }
-        if !silent && e.asked[at].logins.contains(&Login::NotTried) {
-            found.push(not_tried(e, at));
-        }
+        let lacks = |login: &Login| if let Login::NotTried(package) = login { Some(*package) } else { None };
+        found.extend(e.asked[at].logins.iter().find_map(lacks).filter(|_| !silent).map(|it| not_tried(e, at, it)));
         for (target, answers) in &e.asked[at].fencing {
             let (kind, place) = target.split_once(':').unwrap_or(("", target));
             if *answers || kind == "char" && e.will_fix(at, Fix::Watchdog) {
@@ -191,19 +178,19 @@ fn has_more(e: &Evidence<'_>, at: At) -> Finding {
 }
 
 /// Says so explicitly, because no message could be mistaken for a correct password.
-fn not_tried(e: &Evidence<'_>, at: At) -> Finding {
+fn not_tried(e: &Evidence<'_>, at: At, package: &str) -> Finding {
     // The step tries them where the cluster is Corosync's (steps/07-drbd-resource.yaml).
-    let later = if e.platform().is_some_and(|platform| platform.messaging == "corosync") {
+    let later = if package == "ipmitool" && e.platform().is_some_and(|platform| platform.messaging == "corosync") {
         "; the step drbd-resource tries them before it erases anything"
     } else {
         ""
     };
     let what = format!(
-        "the user and password for the BMC of {} have not been tried yet: ipmitool is not installed{later}",
+        "the user and password for the BMC of {} have not been tried yet: {package} is not installed{later}",
         e.name(at.peer())
     );
-    let next = "to try them now, install the package ipmitool on this node and run `hapair check` again";
-    Finding::warning("fencing-login", Some(e.name(at)), what, next)
+    let next = format!("to try them now, install the package {package} on this node and run `hapair check` again");
+    Finding::warning("fencing-login", Some(e.name(at)), what, &next)
 }
 
 /// Whether `one` is the partition `backing` or the disk that contains it, under any name.
@@ -365,7 +352,7 @@ mod tests {
         assert!(sample.names().is_empty());
         sample.answers.lab = None;
         // On a fresh node they can't be tried, and the finding says so.
-        sample.asked[0].logins = vec![Login::NotTried, Login::NotTried];
+        sample.asked[0].logins = vec![Login::NotTried("ipmitool"); 2];
         assert_eq!(sample.names(), ["fencing-login"]);
         let finding = sample.find().remove(0);
         assert!(

@@ -13,10 +13,8 @@ pub enum Login {
     Works,
     /// It works, but the user has full rights on the BMC: OPERATOR would be enough.
     HasMore,
-    /// The node can't test it yet, because it has no ipmitool.
-    NotTried,
-    /// The same for Redfish, without python3.
-    NoPython,
+    /// The node can't test it yet, because it lacks this package.
+    NotTried(&'static str),
     /// It does not work: why, and what to do.
     Fails(String, &'static str),
 }
@@ -41,7 +39,7 @@ pub fn judge(output: &Output, address: &str, user: &str, node: &str) -> Login {
         _ if output.code == Output::LATE => (format!("{bmc} did not answer within a minute"), REACH),
         "ok" if rest == "ADMINISTRATOR" => return Login::HasMore,
         "ok" | "trusted" => return Login::Works,
-        "missing" | "" => return Login::NotTried,
+        "missing" | "" => return Login::NotTried("ipmitool"),
         "password" => (
             format!("{bmc} does not accept the password of the user {user}"),
             "put the right password where the answers refer to (env: or file:); some BMCs accept only 16 characters",
@@ -98,7 +96,10 @@ mod tests {
     fn each_answer_has_its_message() {
         let of =
             |text: &str| judge(&Output { stdout: text.into(), ..Output::default() }, "192.0.2.12", "admin", "node2");
-        assert_eq!((of("ok\n"), of("trusted\n"), of("missing\n")), (Login::Works, Login::Works, Login::NotTried));
+        assert_eq!(
+            (of("ok\n"), of("trusted\n"), of("missing\n")),
+            (Login::Works, Login::Works, Login::NotTried("ipmitool"))
+        );
         for (text, words) in [
             ("password", "the BMC of node2 (192.0.2.12) does not accept the password of the user admin"),
             ("user", "has no user admin"),

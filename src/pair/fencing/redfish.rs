@@ -76,7 +76,7 @@ impl<'a> Bmc<'a> {
         let systems: Vec<&str> =
             body["Members"].as_array().into_iter().flatten().filter_map(|it| it["@odata.id"].as_str()).collect();
         let (what, next) = match status.as_str() {
-            "" if output.ok() => return Login::NoPython,
+            "" if output.ok() => return Login::NotTried("python3"),
             "200" if systems.len() == 1 || body["PowerState"].is_string() => return Login::Works,
             "200" if systems.len() > 1 => (
                 format!(
@@ -122,7 +122,7 @@ mod tests {
         let judge = |text: &str| bmc.judge(&Output { stdout: text.into(), ..Output::default() }, "node2");
         assert_eq!(
             [judge("200\n{\"Members\": [{\"@odata.id\": \"/a\"}]}"), judge("")],
-            [Login::Works, Login::NoPython]
+            [Login::Works, Login::NotTried("python3")]
         );
         for (text, words) in [
             (

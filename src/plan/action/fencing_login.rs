@@ -65,7 +65,7 @@ impl Act for FencingLogin {
         for (index, bmc) in bmcs.iter().enumerate() {
             match judge(seen.get(at, index), &bmc.address, &bmc.user, &self.target) {
                 Login::Works | Login::HasMore => {}
-                Login::NotTried | Login::NoPython => state = State::Unknown("ipmitool is not installed yet".to_owned()),
+                Login::NotTried(package) => state = State::Unknown(format!("{package} is not installed yet")),
                 Login::Fails(what, next) => return State::preflight(what, next),
             }
         }
