@@ -31,14 +31,21 @@ actions:
     when: { fix_clock: set }
   - command:
       title: start an NTP client
-      run: [sh, -c, 'for unit in chrony ntpsec openntpd systemd-timesyncd; do systemctl -q enable --now $unit 2>/dev/null && exit; done; exec systemctl start systemd-timesyncd']
+      run:
+        - sh
+        - -c
+        - |
+          for unit in chrony ntpsec openntpd systemd-timesyncd; do systemctl -q enable --now $unit 2>/dev/null && break; done
+          systemctl -q is-active $unit || systemctl start $unit || exit
+          # The next run compares the clocks. If no server answers, that one says so.
+          for _ in $(seq 15); do [ "$(timedatectl show -P NTPSynchronized 2>/dev/null)" = no ] || break; sleep 1; done
       unless: [systemctl, -q, is-active, chrony, ntpsec, openntpd, systemd-timesyncd]
     when: { fix_clock: set }
   - command:
       title: keep the machine from suspending
-      run: [systemctl, -q, mask, sleep.target]
+      run: [sh, -c, 'mkdir -p /var/lib/hapair && : >/var/lib/hapair/sleep-masked && systemctl -q mask sleep.target']
       unless: [test, -L, /etc/systemd/system/sleep.target]
-      undo: [systemctl, -q, unmask, sleep.target]
+      undo: [sh, -c, '[ -e /var/lib/hapair/sleep-masked ] || exit 0; systemctl -q unmask sleep.target && rm /var/lib/hapair/sleep-masked']
     when: { fix_sleep: set }
   - file:
       path: /usr/local/sbin/hapair-watchdog-driver
