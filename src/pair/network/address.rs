@@ -11,8 +11,20 @@ const OF_DHCP: [&str; 5] = ["hostname", "leasehours", "leasetime", "vendor", "cl
 
 impl Configuration {
     /// Whether the node has that address for good, on this card or on a bridge that has taken it over.
-    pub fn has_static(&self, wanted: &StaticAddress) -> bool {
-        self.all("permanent").contains(&wanted.cidr().as_str())
+    ///
+    /// # Errors
+    /// When it has it with another prefix length or gateway.
+    pub fn has_static(&self, wanted: &StaticAddress) -> Result<bool, Problem> {
+        let (own, gateways) = (self.all("permanent"), self.all("gateway"));
+        let gateway = wanted.gateway.map(|gateway| gateway.to_string());
+        let what = match gateway.filter(|gateway| !gateways.contains(&gateway.as_str())) {
+            _ if own.is_empty() => return Ok(false),
+            _ if !own.contains(&wanted.cidr().as_str()) => format!("has {}, and not {}", own[0], wanted.cidr()),
+            Some(gateway) => format!("has no default route through {gateway}"),
+            None => return Ok(true),
+        };
+        let next = "hapair does not change an address that is static: correct `interfaces`, or the node's own files";
+        Err((format!("the node {what}"), next.to_owned()))
     }
 
     /// Works out the change.
@@ -150,6 +162,19 @@ mod tests {
                    dns-nameservers 192.0.2.1\n    dns-search example.org\n";
         assert_eq!(files[MAIN], INSTALLED.replace("allow-hotplug eno1\niface eno1 inet dhcp\n", own));
         assert_eq!(files[RESOLV_CONF], "search example.org\nnameserver 192.0.2.1\n");
+    }
+
+    #[test]
+    fn a_static_address_counts_only_as_the_answers_have_it() {
+        let gateway = Some([192, 0, 2, 1].into());
+        let wanted = StaticAddress { interface: "eno1".into(), address: [192, 0, 2, 10].into(), prefix: 24, gateway };
+        let has = |facts: &str| Configuration::parse(&says(facts)).has_static(&wanted).map_err(|(what, _)| what);
+        assert_eq!(has("kind wired"), Ok(false));
+        assert_eq!(has("permanent 192.0.2.10/24\ngateway 10.0.0.1\ngateway 192.0.2.1"), Ok(true));
+        assert!(has("permanent 192.0.2.10/16\ngateway 192.0.2.1").unwrap_err().contains("/16, and not 192.0.2.10/24"));
+        for routes in ["", "gateway 192.0.2.11"] {
+            assert!(has(&format!("permanent 192.0.2.10/24\n{routes}")).unwrap_err().contains("through 192.0.2.1"));
+        }
     }
 
     #[test]

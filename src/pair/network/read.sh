@@ -17,7 +17,10 @@ if grep -qsxF -e "$bridge" $state/pending && [ -e "$state/$bridge/applied" ]; th
 [ ! -e "$state/$bridge/failed" ] || echo "failed $(tr '\n' ' ' <"$state/$bridge/failed")"
 
 if [ -n "$wanted" ]; then
-	ip -o -4 address show to "$wanted" permanent | awk '{ print "permanent", $4; found = 1 } END { exit !found }' && exit 0
+	if ip -o -4 address show to "$wanted" permanent | awk '{ print "permanent", $4; found = 1 } END { exit !found }'; then
+		ip -4 route show default | grep -o 'via [0-9.]*' | sed 's/^via/gateway/'
+		exit 0
+	fi
 	# A machine answers ARP even if it drops pings.
 	if ip route get "$wanted" 2>/dev/null | grep -q "^$wanted dev $port "; then
 		ping -q -c 2 -i 0.3 -W 1 "$wanted" >/dev/null 2>&1

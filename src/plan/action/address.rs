@@ -50,10 +50,11 @@ impl Act for Address {
         if let Some(state) = network_change::unfinished(&node) {
             return state;
         }
-        if node.has_static(&wanted) {
-            return State::Satisfied;
-        }
-        let edit = match node.edit_address(&wanted) {
+        let edit = match node.has_static(&wanted) {
+            Ok(true) => return State::Satisfied,
+            has => has.and_then(|_| node.edit_address(&wanted)),
+        };
+        let edit = match edit {
             Ok(edit) => edit,
             Err((what, next)) => return State::preflight(what, next).under("address"),
         };
