@@ -17,10 +17,10 @@
 # make drill         the drill, all its parts, on two throw-away machines; its page is drill.html (an hour and a half)
 # make bench         a second install and `status` beside a shell script and a playbook, on two throw-away machines (ROUNDS=N);
 #                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
-#                    takeovers beside a pair that is configured by hand, and the disks beside plain DRBD (two hours)
+#                    takeovers beside a pair that is configured by hand, a dozen VMs, and the disks beside plain DRBD (hours)
 # make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
 # make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
-# make bench-dozen   adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
+# make bench-dozen   one of those: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
 # make fresh         `make check` in a new Debian with nothing but git, curl, make and this machine's Rust: RELEASE=bookworm|trixie,
 #                    TARGET=check|tests|test|rehearse|try-install
@@ -219,6 +219,7 @@ drill:
 
 BENCH = CARGO="$(CARGO)" PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/lab/run --command
 BENCH_BACKUP = FRESH="--engine uml --answers tests/bench/backup.yaml --spare-gib 1450" $(BENCH) tests/bench/backup
+BENCH_DOZEN = FRESH="--engine uml --answers tests/bench/dozen.yaml" $(BENCH) tests/bench/dozen
 
 bench:
 	tests/tools test
@@ -230,13 +231,14 @@ bench:
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/list
 	$(BENCH_BACKUP)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
+	$(BENCH_DOZEN)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/disks
 	LAYOUT=ocfs2 $(BENCH) tests/bench/disks
 
 bench-dozen:
 	tests/tools soak
 	$(CARGO) build --release
-	FRESH="--engine uml --answers tests/bench/dozen.yaml" $(BENCH) tests/bench/dozen
+	$(BENCH_DOZEN)
 
 bench-backup:
 	tests/tools soak
