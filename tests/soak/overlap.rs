@@ -47,7 +47,7 @@ impl Interrupted {
                 lab.ssh(host, &format!("virsh -q migrate-setspeed {name} 1"))?;
                 (format!("vm move {name} {}", NODES[target]), format!("move {name} to"))
             }
-            Work::Backup => (format!("backup run {name}"), "waiting for the backup job".to_owned()),
+            Work::Backup => (format!("backup run {name}"), "hapair-backup start backup".to_owned()),
             Work::Update => {
                 maintenance::publish_update(lab)?;
                 (format!("update --confirm {CLUSTER}"), "upgrade the packages".to_owned())
