@@ -75,6 +75,7 @@ fn start_tpm(job: &Job<'_>, copy: &str, state: &str) -> Result<()> {
     let folder = Path::new(&socket).parent().context("not a path")?;
     job.temporary(&[folder.display().to_string()])?;
     open_folder(folder)?;
+    // A VM of another pair has no copy of the script here. It is not rendered, so it must stay without variables.
     host::run(&["perl", "-e", include_str!("../../templates/vm/tpm.pl.tera"), state, &socket, "detach"]).map(drop)
 }
 

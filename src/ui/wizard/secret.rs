@@ -12,7 +12,7 @@ pub(super) const KEEP: &str = "@keep";
 /// A secret of the answers.
 pub(super) struct Secret {
     pub(super) key: String,
-    /// What follows the pair's name in that of its file.
+    /// Its file is named `PAIR.FILE`.
     pub(super) file: String,
     /// The environment variable that is proposed.
     pub(super) variable: String,
