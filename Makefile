@@ -19,6 +19,7 @@
 #                    before that, the commands that need no node, and the overview of `hapair web`; after it, a backup beside bare restic,
 #                    takeovers beside a pair that is configured by hand, a dozen VMs, and the disks beside plain DRBD (hours)
 # make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
+# make bench-sample  one of those: a sample of twelve guests beside `virsh domstats`, on a saved pair (minutes)
 # make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
 # make bench-dozen   one of those: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
@@ -64,7 +65,7 @@ PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-di
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm installed web web-daily \
 	everyday own-configuration office devices backups backup-rounds backup-fire backup-s3 redfish maintenance release new-blocks witness cuts saturation
 
-.PHONY: soak scenario machines bench-list bench-backup bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
+.PHONY: soak scenario machines bench-list bench-sample bench-backup bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
 	$(PARTS:%=part-%) $(PROGRAMS:%=tests-%)
 
@@ -229,6 +230,7 @@ bench:
 	PROGRAM=$(abspath $(BUILT))/release/hapair ROUNDS=$(ROUNDS) $(CARGO) test --quiet --test program -- --ignored --nocapture web::bench
 	FRESH="$(STAND_INS) --layout ocfs2" $(BENCH) tests/bench/run
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/list
+	LAYOUT=drbd-per-vm $(BENCH) tests/bench/sample
 	$(BENCH_BACKUP)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
 	$(BENCH_DOZEN)
@@ -245,10 +247,10 @@ bench-backup:
 	$(CARGO) build --release
 	$(BENCH_BACKUP)
 
-bench-list:
+bench-list bench-sample: bench-%:
 	tests/tools soak
 	$(CARGO) build --release
-	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/list
+	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/$*
 
 guards:
 	tests/tools test
