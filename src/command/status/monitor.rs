@@ -15,8 +15,10 @@ use crate::run::setup::Setup;
 
 /// The shortest pause between two pings, and the shortest time after which one is late.
 const PING: Duration = Duration::from_secs(1);
-/// The longest of either, however slow the last ping was.
-const SLOWEST_PING: Duration = Duration::from_secs(2);
+/// The longest of either, for a node that keeps up.
+const SLOW_PING: Duration = Duration::from_secs(2);
+/// The longest for one that doesn't. A login is much more work than a ping, and would make the next ping later still.
+const OVERLOADED_PING: Duration = Duration::from_secs(30);
 /// Between two new connections to a node that is silent. One that was made just as the node died fails only at its timeout.
 const RETRY: Duration = Duration::from_secs(2);
 const RETRIES: usize = 5;
@@ -142,16 +144,22 @@ impl Kept {
         let retry = |_| {
             let setup = Arc::clone(setup);
             in_background(sender.clone(), move || connect(&setup, at).map(drop));
-            receiver.recv_timeout(RETRY).ok()
+            receiver.recv_timeout(RETRY.max(self.patience)).ok()
         };
         let early = receiver.recv_timeout(self.patience).ok().or_else(|| (0..RETRIES).find_map(retry));
         drop(sender);
         // Each has a timeout of its own.
         let result =
             early.unwrap_or_else(|| receiver.recv().unwrap_or_else(|error| Err(Lost::Dropped(error.to_string()))));
-        (self.patience, self.pinged) = ((3 * began.elapsed()).clamp(PING, SLOWEST_PING), Instant::now());
+        (self.patience, self.pinged) = (next_patience(self.patience, began.elapsed()), Instant::now());
         result
     }
+}
+
+/// It grows at once and shrinks by halves, because an overloaded node also has quick moments.
+fn next_patience(last: Duration, took: Duration) -> Duration {
+    let most = if took > SLOW_PING { OVERLOADED_PING } else { SLOW_PING };
+    (3 * took).clamp(PING, most).max(last / 2)
 }
 
 fn in_background<T: Send + 'static>(sender: Sender<T>, work: impl FnOnce() -> T + Send + 'static) {
@@ -167,4 +175,29 @@ fn ping(pair: &Pair, at: At) -> Result<(), Lost> {
 fn connect(setup: &Setup, at: At) -> Result<Pair, Lost> {
     let pair = setup.connect_what_answers().map_err(|error| Lost::Unreachable(format!("{error:#}")))?;
     ping(&pair, at).map(|()| pair)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// How many of these pings, in milliseconds, are late, and the patience after them.
+    fn after(pings: &[u64]) -> (usize, Duration) {
+        pings.iter().map(|ms| Duration::from_millis(*ms)).fold((0, PING), |(late, patience), took| {
+            (late + usize::from(took > patience), next_patience(patience, took))
+        })
+    }
+
+    #[test]
+    fn an_overloaded_node_gets_no_login_for_each_ping() {
+        assert_eq!(after(&[3000; 20]).0, 1);
+        assert_eq!(after(&[4000, 500, 5000, 9000, 1000, 1000, 6000, 12_000]).0, 1);
+    }
+
+    #[test]
+    fn a_node_that_keeps_up_is_missed_within_seconds() {
+        assert_eq!(after(&[10, 10]).1, PING);
+        assert_eq!(after(&[1900, 1900]).1, SLOW_PING);
+        assert_eq!(after(&[60_000, 10, 10, 10, 10, 10]).1, PING);
+    }
 }
