@@ -101,7 +101,8 @@ impl Browser {
         let began = Instant::now();
         while !so() {
             assert!(began.elapsed() < self.patience, "not seen: {what}\n{}\n{:#?}", self.text("body"), self.errors());
-            std::thread::sleep(Duration::from_millis(150));
+            // Chromium shares the processors with the machines that a long wait is for.
+            std::thread::sleep((began.elapsed() / 40).clamp(Duration::from_millis(150), Duration::from_secs(1)));
         }
     }
 
