@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_keeps_up_is_missed_within_seconds() {
+    fn a_node_that_keeps_up_is_pinged_every_second_or_two() {
         assert_eq!(after(&[10, 10]).1, PING);
         assert_eq!(after(&[1900, 1900]).1, SLOW_PING);
         assert_eq!(after(&[60_000, 10, 10, 10, 10, 10]).1, PING);
