@@ -119,19 +119,6 @@ actions:
     when: { tpm: true }
     for: vms
     on_rejoin: messaging
-  - file:
-      path: "{{ vm.dir }}/apparmor.sh"
-      template: vm/apparmor.tera
-    when: { tpm: true }
-    for: vms
-    on_rejoin: messaging
-  - command:
-      title: let QEMU connect to the TPMs of its guests
-      run: [sh, "{{ vm.dir }}/apparmor.sh", allow]
-      unless: [sh, "{{ vm.dir }}/apparmor.sh", is-allowed]
-    when: { tpm: true }
-    for: vms
-    on_rejoin: messaging
 
   # A rehearsal without a hypervisor.
   - file:
@@ -340,6 +327,20 @@ actions:
       template: vm/agent.tera
       mode: "0755"
     when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
+  # After the agent, which makes the folders that the rule names.
+  - file:
+      path: "{{ vm.dir }}/apparmor.sh"
+      template: vm/apparmor.tera
+    when: { tpm: true }
+    for: vms
+    on_rejoin: messaging
+  - command:
+      title: let each guest connect to its own TPM
+      run: [sh, "{{ vm.dir }}/apparmor.sh", allow]
+      unless: [sh, "{{ vm.dir }}/apparmor.sh", is-allowed]
+    when: { tpm: true }
+    for: vms
     on_rejoin: messaging
   - cib:
       title: "the VM {{ vm.name }}"

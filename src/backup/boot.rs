@@ -1,7 +1,7 @@
 //! The job that restores a backup into temporary disks, and boots a definition that has no network.
 
 use std::fs::{self, File, Permissions};
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -72,10 +72,15 @@ fn create(job: &Job<'_>, Transfer { target, bytes, .. }: &Transfer) -> Result<()
 
 fn start_tpm(job: &Job<'_>, copy: &str, state: &str) -> Result<()> {
     let socket = isolated::tpm_socket(copy);
-    let folder = Path::new(&socket).parent().context("not a path")?;
-    job.temporary(&[folder.display().to_string()])?;
-    open_folder(folder)?;
-    // A VM of another pair has no copy of the script here. It is not rendered, so it must stay without variables.
+    let link = Path::new(&socket).parent().context("not a path")?;
+    let definition = fs::read_to_string(job.file("input"))?;
+    let folder = link.with_file_name(isolated::profile(&definition).context("the copy has no UUID")?);
+    job.temporary(&[link, &folder].map(|path| path.display().to_string()))?;
+    open_folder(&folder)?;
+    host::remove(link)?;
+    symlink(&folder, link)?;
+    // A VM of another pair has no copy of these scripts here. They are not rendered, so they must stay without variables.
+    host::run(&["sh", "-c", include_str!("../../templates/vm/apparmor.tera"), "sh", "allow"])?;
     host::run(&["perl", "-e", include_str!("../../templates/vm/tpm.pl.tera"), state, &socket, "detach"]).map(drop)
 }
 
