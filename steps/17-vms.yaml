@@ -52,6 +52,13 @@ actions:
     for: vms
     on_rejoin: messaging
 
+  - file:
+      path: /usr/local/sbin/hapair-pygrub
+      template: xen/pygrub.tera
+      mode: "0755"
+    when: { messaging: corosync, hypervisor: xen }
+    on_rejoin: messaging
+
   # Read back by every later run, so that a guest stays the same computer.
   - file:
       path: "/var/lib/hapair/identity-{{ vm.name }}.conf"

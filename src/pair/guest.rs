@@ -17,6 +17,9 @@ use serde::{Deserialize, Serialize};
 
 pub use password::masked;
 
+/// On a node with Xen: runs pygrub without root's rights.
+pub const PYGRUB: &str = "/usr/local/sbin/hapair-pygrub";
+
 /// The format of a configuration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

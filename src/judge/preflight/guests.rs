@@ -15,7 +15,7 @@ use crate::answers::{Answers, HypervisorKind, Image, Layout, Machine, Origin, Vm
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::pair::device::bytes;
 use crate::pair::facts::Facts;
-use crate::pair::guest::{Guest, Language, Need, is_under};
+use crate::pair::guest::{Guest, Language, Need, PYGRUB, is_under};
 use crate::plan::variables;
 
 const HOST: &str = include_str!("guests.sh");
@@ -398,7 +398,7 @@ fn remedy(what: &str, e: &Evidence<'_>, vm: &str) -> String {
     match what {
         "kernel" | "initrd" if e.uses_xen() => {
             format!(
-                "copy it to {folder} and use that path; or set bootloader = \"pygrub\", which reads the guest's own kernel"
+                "copy it to {folder} and use that path; or set bootloader = \"{PYGRUB}\", which reads the guest's own kernel"
             )
         }
         "CD" => format!("remove the CD from the drive, or copy it to {folder} and use that path"),

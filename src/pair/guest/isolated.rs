@@ -8,7 +8,7 @@ use roxmltree::{Document, Node};
 
 use super::domain::{attribute, child, content, devices, has_uefi, memory};
 use super::xl::Assignments;
-use super::{Language, is_under};
+use super::{Language, PYGRUB, is_under};
 
 /// The name of a VM's copy. No VM has such a name: theirs begin with a letter.
 pub fn name(vm: &str) -> String {
@@ -93,7 +93,7 @@ impl Isolation<'_> {
             ("firmware", one_of("firmware", &["bios", "uefi", "seabios", "ovmf", "pvgrub32", "pvgrub64"])),
             ("bios", one_of("bios", &["seabios", "ovmf"])),
             ("tsc_mode", one_of("tsc_mode", &["native"])),
-            ("bootloader", given.one("bootloader").filter(|path| path.ends_with("pygrub")).map(|_| "pygrub")),
+            ("bootloader", given.one("bootloader").filter(|path| path.ends_with("pygrub")).map(|_| PYGRUB)),
             ("kernel", self.own(given.one("kernel"))),
             ("ramdisk", self.own(given.one("ramdisk"))),
             ("root", plain(given.one("root"))),
@@ -257,7 +257,7 @@ mod tests {
              serial = ['file:/evil']\nkernel = '/own/vmlinuz'\nramdisk = '/evil'\nextra = '\"; evil = \"'\nfirmware = '/evil'\nvif = ['evil']\n",
         );
         assert!(!copy.contains("evil"), "{copy}");
-        for there in ["bootloader = \"pygrub\"", "type = \"pvh\"", "/own/vmlinuz", "memory = 512", "target=/copy.0"] {
+        for there in ["bootloader = \"/usr/local/sbin/hapair-pygrub\"", "type = \"pvh\"", "/own/vmlinuz", "memory = 512", "target=/copy.0"] {
             assert!(copy.contains(there), "{there}: {copy}");
         }
     }

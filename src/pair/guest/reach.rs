@@ -4,7 +4,7 @@
 use roxmltree::{Document, Node};
 
 use super::xl::{Assignments, is_cd};
-use super::{Language, is_under};
+use super::{Language, PYGRUB, is_under};
 
 /// What every host has for its guests.
 const USUAL: [&str; 4] = ["/usr/bin/qemu-system-x86_64", "/usr/bin/kvm", "/dev/urandom", "/dev/random"];
@@ -30,7 +30,7 @@ pub fn of_host(language: Language, text: &str) -> Vec<String> {
                     || key.contains("script");
                 let is_replaced = key == "disk" && !is_cd(value)
                     || ["root", "extra", "cmdline", "name"].contains(&key)
-                    || value == "pygrub";
+                    || ["pygrub", PYGRUB].contains(&value);
                 let is_device =
                     ["pci", "usbdev", "dtdev", "ioports", "irqs", "iomem"].contains(&key) || value.contains("script=");
                 if !is_replaced && (is_program || is_device || is_foreign_path(value)) {
