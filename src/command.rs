@@ -24,6 +24,7 @@ pub mod recover;
 pub mod render;
 pub mod replace;
 pub mod report;
+pub mod root_key;
 pub mod sample;
 pub mod script;
 pub mod status;

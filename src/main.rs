@@ -438,6 +438,7 @@ fn install(
         );
         return Err(WrongUsage(why).into());
     }
+    command::root_key::install(&setup, args.dry_run)?;
     let mut setup = Setup { ignore: args.ignore, ..setup.compared(Purpose::Propose)? };
     setup.answers.fencing.skip_proof = args.skip_fencing_proof.is_some();
     setup.config()?.notes.iter().for_each(|note| say(note));

@@ -140,6 +140,7 @@ impl Answers {
         for (number, node) in answers.nodes.iter_mut().enumerate() {
             let peer = Reach::Ssh { user: "root".to_owned(), host: node.name.clone(), port: None };
             (node.ssh, node.host_key, node.erase) = (if number == index { Reach::Local } else { peer }, None, None);
+            (node.initial_ssh, node.login_user) = (None, None);
         }
         // Its state is read from the nodes.
         if let Some(witness) = &mut answers.witness {

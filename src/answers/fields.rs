@@ -59,6 +59,12 @@ static PAIR: &[Field] = &[
         "How to log in until hapair has given the node the address in `ssh`, and again after an undo. It needs `host_key`.",
     ),
     text(
+        "nodes[].login_user",
+        &form::LOGIN_USER,
+        Optional,
+        "An ordinary user with su or sudo. If root does not accept your SSH key, `install` adds it through this user, and `undo` removes it.",
+    ),
+    text(
         "nodes[].host_key",
         &form::HOST_KEY,
         Optional,

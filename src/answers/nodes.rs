@@ -23,6 +23,9 @@ pub struct NodeAnswers {
     /// How to reach it while it does not have the address of `ssh`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub initial_ssh: Option<Reach>,
+    /// The ordinary user through whom root gets the key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub login_user: Option<String>,
     /// `SHA256:...` of its SSH host key. If given, an unknown key with this fingerprint is accepted.
     pub host_key: Option<String>,
     /// Address for DRBD, OCFS2 and the first cluster link.
@@ -76,6 +79,7 @@ impl NodeAnswers {
         file.set(&at("name"), &self.name)?;
         file.set(&at("ssh"), &self.ssh.to_string())?;
         file.optional(&at("initial_ssh"), self.initial_ssh.as_ref().map(Reach::to_string).as_deref())?;
+        file.optional(&at("login_user"), self.login_user.as_deref())?;
         file.optional(&at("host_key"), self.host_key.as_deref())?;
         file.set(&at("address"), &self.address.to_string())?;
         file.optional(&at("second_address"), self.second_address.map(|address| address.to_string()).as_deref())?;
@@ -100,6 +104,10 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
         } else if node.volume_group.is_some() && answers.storage.create == Create::No {
             report("volume_group", "needs `create` under `storage`: `rest` for all its free space, or a size");
         }
+        let is_root = |reach: &Reach| matches!(reach, Reach::Ssh { user, .. } if user == "root");
+        if node.login_user.is_some() && !(is_root(&node.ssh) && node.initial_ssh.iter().all(is_root)) {
+            report("login_user", "gets your key to root; log in as root@HOST, or delete this line");
+        }
         if node.initial_ssh == Some(Reach::Local) {
             report("initial_ssh", "is for a node that is reached over SSH; delete this line");
         } else if node.initial_ssh.is_some() && node.host_key.is_none() {
@@ -115,6 +123,7 @@ struct Draft {
     name: Option<Got<String>>,
     ssh: Option<Got<Reach>>,
     initial_ssh: Option<Reach>,
+    login_user: Option<String>,
     host_key: Option<String>,
     interfaces: Vec<StaticAddress>,
     volume_group: Option<String>,
@@ -130,6 +139,7 @@ impl Draft {
             name: self.name?.value,
             ssh: self.ssh?.value,
             initial_ssh: self.initial_ssh,
+            login_user: self.login_user,
             host_key: self.host_key,
             interfaces: self.interfaces,
             volume_group: self.volume_group,
@@ -201,6 +211,7 @@ impl Reader<'_> {
             name: self.read(node, "name", net::host_label),
             ssh: self.read(node, "ssh", net::reach),
             initial_ssh: self.take(node, "initial_ssh", net::reach),
+            login_user: self.take(node, "login_user", net::login_user),
             interfaces: Vec::new(),
             volume_group: group.map(|got| got.value),
             host_key: self.take(node, "host_key", net::host_key),

@@ -81,7 +81,7 @@ impl Settings {
         let mut all = Vec::new();
         leaves(&root, "", "", &mut |key, path, node, written| {
             let is_login = match key.rsplit_once('.') {
-                Some((owner, "ssh" | "host_key")) if owner.starts_with("nodes[") => true,
+                Some((owner, "ssh" | "login_user" | "host_key")) if owner.starts_with("nodes[") => true,
                 Some(("witness", last)) => last == "host_key" || (last == "ssh" && has_address),
                 _ => false,
             };

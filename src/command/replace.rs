@@ -12,7 +12,7 @@ use serde_json::json;
 pub use self::bmc::NewBmc;
 use super::operation::sequence::{Sequence, remove_mark, set_mark};
 use super::operation::{Operation, Options, Runner, node_named};
-use super::{install, prove, say, vm};
+use super::{install, prove, root_key, say, vm};
 use crate::answers::edit;
 use crate::exit;
 use crate::judge::status::ClusterStatus;
@@ -114,9 +114,11 @@ fn stages(
             let had_one = edit::find(next.text()?, &format!("nodes[{}].host_key", at.index()));
             next = next.edited(&set(next.text()?, at, "host_key", had_one.and(Some(&fingerprint)))?, None)?;
         }
+        Err(Lost::Auth(_)) if new.part == Part::Machine && next.answers.nodes[at].login_user.is_some() => {}
         Err(lost) => return Err(unreachable(name, lost).into()),
         Ok(_) => {}
     }
+    root_key::install(&next, options.dry_run)?;
 
     // Another BMC is another configuration of the fencing, for which both nodes need a new proof.
     let mut proves_both = noted.is_some_and(|noted| noted.trim() == PROVES_BOTH);

@@ -3,6 +3,7 @@
 use anyhow::Result;
 
 use super::operation::{Consent, Operation, Options, Runner};
+use super::root_key;
 use super::step::known;
 use crate::node::{At, Cmd, Pair};
 use crate::plan::action::Action;
@@ -27,9 +28,14 @@ pub fn run(setup: &Setup, until: Option<&str>, options: &Options<'_>) -> Result<
     if let Some(id) = until {
         known(&setup.catalog, id)?;
     }
+    // An undo that was cut off may have removed it from one node.
+    root_key::install(setup, options.dry_run)?;
     let runner = Runner::begin(setup, "undo", options)?;
     let (session, _) = runner.survey()?;
-    let Undo { plan, left } = prepared(&session.pair, &session.plan()?, until, &runner.history()?)?;
+    let Undo { mut plan, left } = prepared(&session.pair, &session.plan()?, until, &runner.history()?)?;
+    if until.is_none() {
+        root_key::remove_last(&mut plan, &setup.answers);
+    }
     let todo = todo(&session.pair, &plan)?;
     let mut operation = Operation { preview: Some(text(&todo, &left)), ..Operation::new(plan, None) };
     if todo.is_empty() {

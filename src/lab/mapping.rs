@@ -102,7 +102,7 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
         if !std::mem::take(&mut node.interfaces).is_empty() {
             change(place("interfaces"), "a list".to_owned(), "none: the machines have their addresses");
         }
-        (node.initial_ssh, node.volume_group) = (None, None);
+        (node.initial_ssh, node.login_user, node.volume_group) = (None, None, None);
         node.erase = None;
         node.host_key = None;
     }

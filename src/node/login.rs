@@ -30,6 +30,9 @@ mkdir -p /root/.ssh && touch $keys || exit 22
 grep -qxF "$1" $keys || { [ -z "$(tail -c 1 $keys)" ] || echo; printf '%s\n' "$1"; } >>$keys && sync $keys || exit 22
 "#;
 
+/// The end of a line that hapair has added to root's keys.
+pub const MARK: &str = " added-by-hapair";
+
 /// The user's own public keys, where ssh-copy-id looks for them.
 fn public_keys() -> Vec<PathBuf> {
     let Some(home) = std::env::var_os("HOME").map(PathBuf::from) else { return Vec::new() };
@@ -82,9 +85,11 @@ pub fn copy_key(target: &Target) -> Result<()> {
 /// # Errors
 /// A password that was refused, or an sshd that would not let root in.
 pub fn copy_key_to_root(target: &Target) -> Result<()> {
-    let (Target { user, host, .. }, key) = (target, public_key(target)?);
+    let (Target { user, host, .. }, key) = (target, public_key(target)? + MARK);
     let mut command = Command::new("ssh");
     command.args(["-t", "-o", "ControlPath=none", "-o", "LogLevel=ERROR"]);
+    // Standard output may be for a program.
+    command.stdout(std::io::stderr());
     if let Some(key) = &target.key {
         command.arg("-i").arg(key);
     }
@@ -115,7 +120,8 @@ fn public_key(target: &Target) -> Result<String> {
             printed(Command::new("ssh-add").arg("-L")).or_else(|| std::fs::read_to_string(public_keys().first()?).ok())
         }
     };
-    let line = text.as_deref().and_then(|text| text.lines().next()).filter(|line| line.contains(" AAAA"));
+    let line =
+        text.as_deref().and_then(|text| text.lines().next()).map(str::trim).filter(|line| line.contains(" AAAA"));
     line.map(str::to_owned).context("Your public SSH key can't be read; name the key with --identity")
 }
 

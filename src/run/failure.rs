@@ -90,7 +90,7 @@ pub fn unreachable(node: &str, lost: &Lost) -> Failure {
         Lost::HostKey(_) => "compare the fingerprint on the node's own console before you accept it",
         Lost::Sudo(_) => "allow this user to use sudo without a password there, or log in as root",
         Lost::Auth(_) => {
-            "install your key with ssh-copy-id USER@HOST; for root on a fresh Debian, `hapair ask` does that through an ordinary user"
+            "install your key with ssh-copy-id USER@HOST; for root on a fresh Debian, name an ordinary user as `login_user`, and run `hapair install`"
         }
         _ => "make sure that the node is on, and that `ssh` reaches it from here",
     };

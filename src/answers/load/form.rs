@@ -60,6 +60,7 @@ forms! {
     SSH: "`local` or user@host[:port]",
         Pattern("^([Ll][Oo][Cc][Aa][Ll]|[A-Za-z0-9_][A-Za-z0-9._-]*@[A-Za-z0-9_][A-Za-z0-9._-]*(:[0-9]+)?)$"),
         net::reach;
+    LOGIN_USER: "a user name", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,31}$"), net::login_user;
     HOST_KEY: "an SSH fingerprint", Pattern("^SHA256:[A-Za-z0-9+/]{43}$"), net::host_key;
     ADDRESS: "an IPv4 address", Pattern("^[0-9]{1,3}(\\.[0-9]{1,3}){3}$"), net::address;
     HOST: "an IPv4 address or a host name", Pattern("^[A-Za-z0-9.-]+$"), net::host;

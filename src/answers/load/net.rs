@@ -91,13 +91,24 @@ pub(crate) fn reach(text: &str) -> Result<Reach, String> {
         }
         None => (rest, None),
     };
-    if user.is_empty() || !all(user, "._-") || user.starts_with(['-', '.']) || user.len() > 32 {
+    if !is_user(user) {
         return Err(format!("{shown} has no valid user before the `@`; write `user@host`"));
     }
     if host.is_empty() || !all(host, "._-") || host.starts_with(['-', '.']) || host.len() > 253 {
         return Err(format!("{shown} has no valid host after the `@`; write `user@host[:port]`"));
     }
     Ok(Reach::Ssh { user: user.to_owned(), host: host.to_owned(), port })
+}
+
+fn is_user(text: &str) -> bool {
+    !text.is_empty() && all(text, "._-") && !text.starts_with(['-', '.']) && text.len() <= 32
+}
+
+pub(crate) fn login_user(text: &str) -> Result<String, String> {
+    if !is_user(text) || text == "root" {
+        return Err(format!("{} is not the name of an ordinary user; write the one that you log in with", quote(text)));
+    }
+    Ok(text.to_owned())
 }
 
 pub(crate) fn host_key(text: &str) -> Result<String, String> {

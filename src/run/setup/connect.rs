@@ -12,7 +12,7 @@ use crate::node::readdressed::Readdressed;
 use crate::node::ssh::Ssh;
 use crate::node::target::Target;
 use crate::node::witness::WithWitness;
-use crate::node::{At, Connect, Lost, Node, Pair, ReadOnly, Transport, host_key};
+use crate::node::{At, Cmd, Connect, Lost, Node, Pair, ReadOnly, Transport, host_key};
 use crate::run::failure::unreachable;
 use crate::run::state;
 
@@ -112,6 +112,22 @@ impl Setup {
             Some(initial) => Ok(Arc::new(Readdressed::new(connect(&node.ssh), connect(initial)))),
             None => connect(&node.ssh)(),
         }
+    }
+
+    /// The address at which a node answers, if it refuses the key there.
+    ///
+    /// # Errors
+    /// When the state folder can't be created.
+    pub fn refusing(&self, node: &NodeAnswers) -> Result<Option<Target>> {
+        state::make(&self.state)?;
+        for target in [Some(&node.ssh), node.initial_ssh.as_ref()].into_iter().filter_map(|it| self.target_of(it?)) {
+            match open(Some(target.clone()), node.host_key.as_deref()).and_then(|it| it.exec(&Cmd::read(["true"]))) {
+                Err(Lost::Auth(_)) => return Ok(Some(target)),
+                Err(Lost::Unreachable(_) | Lost::HostKey(_)) => {}
+                _ => break,
+            }
+        }
+        Ok(None)
     }
 
     /// Reads from the nodes before the command proper, which then gets the same connections and does not wait for a dead node again.

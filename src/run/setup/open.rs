@@ -242,7 +242,7 @@ impl Config {
         if let Some(logins) = &self.logins {
             for at in At::BOTH {
                 (answers.nodes[at].ssh, answers.nodes[at].host_key) = (logins[at].clone(), None);
-                answers.nodes[at].initial_ssh = None;
+                (answers.nodes[at].initial_ssh, answers.nodes[at].login_user) = (None, None);
             }
         }
         // `local` meant the machine of whoever wrote it.

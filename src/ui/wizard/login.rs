@@ -50,11 +50,17 @@ impl Wizard<'_> {
         if let Err(error) = self.machines.copy_key(&login, account) {
             return Ok(Err(format!("{error:#}.")));
         }
+        let through = match &login {
+            Reach::Ssh { user, .. } if account == Account::Root && section.starts_with("nodes") => Some(user.clone()),
+            _ => None,
+        };
         let reach = if account == Account::Root { with_user(reach, ROOT) } else { login };
         if let Err(lost) = self.try_login(&reach)? {
             return Ok(Err(format!("The key is installed, but {} {lost}", shown(&reach))));
         }
-        self.draft = self.draft.with(&vec![(format!("{section}.ssh"), reach.to_string())])?;
+        let mut values = vec![(format!("{section}.ssh"), reach.to_string())];
+        values.extend(through.map(|user| (format!("{section}.login_user"), user)));
+        self.draft = self.draft.with(&values)?;
         Ok(Ok(()))
     }
 
@@ -78,7 +84,7 @@ fn why() -> (String, String) {
     (
         "An install can't ask for a password each time. ssh, su and sudo ask for it once, and hapair never sees it.".to_owned(),
         "Your public key is added to /root/.ssh/authorized_keys there, and from then on hapair logs in as root, which Debian allows \
-         with a key. Nothing else is changed, and no rule for sudo is left. To take it back, delete that line.\n\
+         with a key. Nothing else is changed, and no rule for sudo is left. `hapair undo` removes it from a node.\n\
          If you have no key yet, ssh-keygen first creates ~/.ssh/id_ed25519, without a passphrase: nobody could type one during an \
          install. To use another key, start hapair with --identity."
             .to_owned(),

@@ -4,6 +4,7 @@ nodes:
   - name: node1
     ssh: root@192.0.2.11
     initial_ssh: root@192.0.2.57
+    login_user: anna
     host_key: SHA256:9w0vY0cZf0v4yU5cN1xqk5Y0D1lq3m2u8a7s6d5f4g3
     address: 10.77.0.1
     second_address: 192.0.2.11

@@ -16,6 +16,7 @@ fn a_key_reaches_root_through_an_ordinary_user() {
         let mut machines = Toys { sudo, lets_in, ..toys() };
         let draft = run("", &mut machines, &mut script(&[&first, &BOTH[1..], &IPMI])).unwrap();
         assert_eq!((machines.copied.concat().as_str(), draft.get("nodes[0].ssh").as_deref()), (copied, Some(login)));
+        assert_eq!(draft.get("nodes[0].login_user").as_deref(), copied.ends_with("Root").then_some("admin"));
     }
     for no in [Esc, Say("No")] {
         let mut locked = Toys { lets_in: false, ..toys() };
