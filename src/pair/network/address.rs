@@ -13,7 +13,7 @@ impl Configuration {
     /// Whether the node has that address for good, on this card or on a bridge that has taken it over.
     ///
     /// # Errors
-    /// When it has it with another prefix length or gateway.
+    /// When it has it with another prefix length or gateway, or only until it reboots.
     pub fn has_static(&self, wanted: &StaticAddress) -> Result<bool, Problem> {
         let (own, gateways) = (self.all("permanent"), self.all("gateway"));
         let gateway = wanted.gateway.map(|gateway| gateway.to_string());
@@ -21,6 +21,10 @@ impl Configuration {
             _ if own.is_empty() => return Ok(false),
             _ if !own.contains(&wanted.cidr().as_str()) => format!("has {}, and not {}", own[0], wanted.cidr()),
             Some(gateway) => format!("has no default route through {gateway}"),
+            None if self.get("unsaved").is_some() => {
+                let what = format!("the node has {} only until its next boot: it is in none of its files", own[0]);
+                return Err((what, "remove it with `ip address delete`, and hapair sets it for good".to_owned()));
+            }
             None => return Ok(true),
         };
         let next = "hapair does not change an address that is static: correct `interfaces`, or the node's own files";
@@ -172,6 +176,9 @@ mod tests {
         assert_eq!(has("kind wired"), Ok(false));
         assert_eq!(has("permanent 192.0.2.10/24\ngateway 10.0.0.1\ngateway 192.0.2.1"), Ok(true));
         assert!(has("permanent 192.0.2.10/16\ngateway 192.0.2.1").unwrap_err().contains("/16, and not 192.0.2.10/24"));
+        assert!(
+            has("permanent 192.0.2.10/24\ngateway 192.0.2.1\nunsaved").unwrap_err().contains("until its next boot")
+        );
         for routes in ["", "gateway 192.0.2.11"] {
             assert!(has(&format!("permanent 192.0.2.10/24\n{routes}")).unwrap_err().contains("through 192.0.2.1"));
         }
