@@ -65,7 +65,7 @@ PARTS = figures guards heartbeat wizard undo kill-actions kill-packages power-di
 	silence mixed-up-bmcs by-hand on-node in-use per-vm agent levels sbd ssh away-12 away-13 away-with-bmc upgrade bridges first-vm installed web web-daily \
 	everyday own-configuration office devices backups backup-rounds backup-fire backup-s3 redfish maintenance release new-blocks witness cuts saturation
 
-.PHONY: soak scenario machines bench-list bench-sample bench-backup bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
+.PHONY: soak scenario machines bench-list bench-sample bench-backup bench-dozen rehearse rehearse-xen rehearse-kvm matrix matrix-xen xen-guest own-kernel figures bench guards drill test test-programs tests tests-rehearsal test-often check docs screenshots deny fresh \
 	deb try-deb try-install release \
 	$(PARTS:%=part-%) $(PROGRAMS:%=tests-%)
 
@@ -192,7 +192,11 @@ xen-guest:
 	tests/tools guests
 	$(SCENARIO) NAME=xen QEMU="$(QEMU)"
 
-matrix-xen: xen-guest
+own-kernel:
+	QEMU="$(QEMU)" tests/tools rehearse-xen
+	$(SCENARIO) NAME=own-kernel QEMU="$(QEMU)"
+
+matrix-xen: xen-guest own-kernel
 	$(MATRIX) --engine qemu --layout ocfs2 --fault power --fault-in xen-boot,vms $(if $(QEMU),--qemu $(QEMU))
 	$(MATRIX) --engine qemu --preinstalled --answers tests/answers/good/sbd.yaml --drill migrate $(if $(QEMU),--qemu $(QEMU))
 	$(MATRIX) --engine qemu --layout ocfs2 --preinstalled --on-node --drill kill $(if $(QEMU),--qemu $(QEMU))

@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2016,SC2154
-# Makes the lab's fresh machines what Debian's installer leaves: an ordinary user, who becomes root by su on one and by sudo on the other;
+# Makes the lab's fresh machines what Debian's installer leaves: standard packages; an ordinary user, who becomes root by su on one and by sudo on the other;
 # DHCP with allow-hotplug; a card with a cable and no address; other names for the cards of each; the DVD as a source; a volume group with
 # free space. Root keeps the lab's key, for the scenario to look. After lib.sh.
 
@@ -31,11 +31,14 @@ END
 }
 
 convert() { # convert NODE
+	offer "$1" standard
 	on "$1" "node=$1 office=$(card "$1" office) cable=$(card "$1" cable) sh -e" <<'END'
 . /etc/os-release
-if [ "$VERSION_ID" = 12 ]; then packages=isc-dhcp-client; else packages=dhcpcd-base; fi
-[ $node = 1 ] || packages="$packages sudo"
-apt-get -qq update && DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends install $packages >/dev/null
+packages=$(sed -n 's/^Package: //p' /srv/standard/Packages)
+# One of them is left without an NTP client.
+[ $node = 1 ] || packages="$(echo "$packages" | grep -vx systemd-timesyncd) sudo"
+DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends --no-upgrade -o DPkg::Options::=--force-unsafe-io install $packages </dev/null
+rm -r /srv/standard /etc/apt/sources.list.d/standard.list
 if [ $node = 1 ]; then useradd -m anna && echo root:of-root | chpasswd; else useradd -m -G sudo anna; fi
 echo anna:of-anna | chpasswd
 for link in vec0:$cable vec2:$office; do
@@ -60,8 +63,9 @@ as_installed() {
 	for it in cluster cluster1 cluster2 cluster1m cluster2m; do ip -6 address flush dev $it; done
 	# The only cable between the unused cards is to be the one.
 	switch 'cut second'
-	convert 1 >/dev/null &
-	convert 2 >/dev/null
-	wait $!
+	convert 1 >"$work/convert1" 2>&1 &
+	convert 2 >"$work/convert2" 2>&1 || fail "node2: $(tail "$work/convert2")"
+	wait $! || fail "node1: $(tail "$work/convert1")"
 	for node in 1 2; do within 300 "the lease of node$node" on_lease $node true 2>/dev/null; done
+	shown "both machines are as Debian's installer leaves them"
 }

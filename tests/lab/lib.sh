@@ -238,6 +238,12 @@ full_kernel() {
 	done
 }
 
+# offer NODE NAME: its apt gets the source that tests/lab/packages has made.
+offer() {
+	tar -C "target/guests/$2-$PLATFORM" -c . | on "$1" "mkdir -p /srv/$2 && tar -C /srv/$2 -x && chmod -R a+rX /srv/$2 &&
+		echo 'deb [trusted=yes] file:/srv/$2 ./' >/etc/apt/sources.list.d/$2.list && apt-get -qq update"
+}
+
 # cd_image FILE WORD: a guest that is asked for its `cd` says that word.
 cd_image() { { printf '%-32768s\001CD001' "$2" && head -c 100K /dev/zero; } >"$1"; }
 
