@@ -257,7 +257,13 @@ mod tests {
              serial = ['file:/evil']\nkernel = '/own/vmlinuz'\nramdisk = '/evil'\nextra = '\"; evil = \"'\nfirmware = '/evil'\nvif = ['evil']\n",
         );
         assert!(!copy.contains("evil"), "{copy}");
-        for there in ["bootloader = \"/usr/local/sbin/hapair-pygrub\"", "type = \"pvh\"", "/own/vmlinuz", "memory = 512", "target=/copy.0"] {
+        for there in [
+            "bootloader = \"/usr/local/sbin/hapair-pygrub\"",
+            "type = \"pvh\"",
+            "/own/vmlinuz",
+            "memory = 512",
+            "target=/copy.0",
+        ] {
             assert!(copy.contains(there), "{there}: {copy}");
         }
     }
