@@ -41,6 +41,8 @@ pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
         &["timeout", "300", "virsh", "-q", "-c", "qemu:///system"]
     };
     host::run(&[create, &["create", &definition]].concat()).context("the restored guest can't be started")?;
+    // Its QEMU has connected, and no other one may.
+    host::remove(Path::new(&isolated::tpm_socket(&copy)))?;
     let first_disk = &transfers.first().context("there is no volume")?.target;
     let result = watch(job.host, &copy, first_disk, limit.parse()?, needs_agent == "true")?;
     note::write_on_both(job.host, &format!("backup-booted-{}", job.vm), &host::now().to_string())?;
