@@ -1,5 +1,5 @@
 # make rehearse      the main job, for real, on two throw-away machines (a quarter of an hour); ARGS=--with-apt installs every package with apt
-# make rehearse-xen  the same under real Xen in QEMU (minutes with KVM, about an hour emulated)
+# make rehearse-xen  the same under real Xen in QEMU (minutes with KVM, one to two hours emulated)
 # make rehearse-kvm  the same with KVM in place of Xen (minutes with KVM, half an hour emulated)
 # make test          all tests: `make check`, then `make tests` beside the rehearsals on two machines
 # make check         format, lints, generated pages (seconds from a warm build)
