@@ -25,7 +25,7 @@ pub fn tpm_socket(copy: &str) -> String {
     format!("/run/hapair-tpm/{copy}/socket")
 }
 
-/// The name of the AppArmor profile that libvirt gives a copy. It reaches only a TPM in the folder of that name.
+/// The name of the AppArmor profile that libvirt gives a copy. Its rule for a TPM names the folder of that name.
 pub fn profile(definition: &str) -> Option<String> {
     let document = Document::parse(definition).ok()?;
     Some(format!("libvirt-{}", word(child(document.root_element(), "uuid").and_then(content))?))
