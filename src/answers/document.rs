@@ -92,6 +92,14 @@ impl Document {
                 text = edit::set(&text, &login.path, &login.written)?;
             }
         }
+        // It gets a key to root, which is of no use to who logs in as somebody else.
+        for node in ["nodes[0]", "nodes[1]"] {
+            let user = format!("{node}.login_user");
+            let is_another = own.get(&format!("{node}.ssh")).is_some_and(|it| !it.written.starts_with("root@"));
+            if is_another && theirs.get(&user).is_some() && own.get(&user).is_none() {
+                text = edit::remove_key(&text, &user)?;
+            }
+        }
         Ok(Self { text, named: self.named.clone() })
     }
 
@@ -184,5 +192,17 @@ mod tests {
         let merged = pair.with_logins(&own.settings()).expect("a text").settings();
         let values: Vec<&str> = merged.iter().filter(|it| it.is_login).map(|it| it.written.as_str()).collect();
         assert_eq!(values, ["me@a", "own", "me@b", "new"]);
+    }
+
+    #[test]
+    fn only_a_workstation_that_logs_in_as_root_inherits_the_way_to_root() {
+        let pair = document("nodes:\n- { ssh: root@a, login_user: anna }\n- ssh: root@b\n  login_user: bert\n");
+        let users = |own: &str| -> Vec<String> {
+            let merged = pair.with_logins(&document(own).settings()).expect("a text").settings();
+            merged.iter().filter(|it| it.key.ends_with("login_user")).map(|it| it.written.clone()).collect()
+        };
+        assert_eq!(users("nodes: [{ ssh: me@a }, { ssh: root@other }]"), ["bert"]);
+        assert_eq!(users("nodes: [{ ssh: root@a }, { ssh: local }]"), ["anna"]);
+        assert_eq!(users("nodes: []"), ["anna", "bert"]);
     }
 }
