@@ -19,7 +19,8 @@ if grep -qsxF -e "$bridge" $state/pending && [ -e "$state/$bridge/applied" ]; th
 if [ -n "$wanted" ]; then
 	if ip -o -4 address show to "$wanted" permanent | awk '{ print "permanent", $4; found = 1 } END { exit !found }'; then
 		ip -4 route show default | grep -o 'via [0-9.]*' | sed 's/^via/gateway/'
-		grep -RqswF -e "$wanted" /etc/network /etc/systemd/network /etc/netplan /etc/NetworkManager || echo unsaved
+		grep -RhsF -e "$wanted" /etc/network /etc/systemd/network /etc/netplan /etc/NetworkManager |
+			sed 's/#.*//; /^[[:space:]]*;/d' | grep -qwF -e "$wanted" || echo unsaved
 		exit 0
 	fi
 	# A machine answers ARP even if it drops pings.
