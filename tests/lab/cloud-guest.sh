@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154
-# The wizard's first VM, from a cloud image at a URL, and the login to it. After lib.sh and tests/guests/build; it needs `answer`.
+# The wizard's first VM, from a cloud image at a URL, and the login to it. After lib.sh and tests/guests/build.
 
 guests=$PWD/target/guests
 url=http://127.0.0.1:8047/cloud.img.gz
@@ -9,6 +9,13 @@ servers="$servers $!"
 
 # User-Mode Linux maps each page of a process by itself, and kills the emulator of the cloud guest when that is too many.
 needs_mappings() { [ "$(cat /proc/sys/vm/max_map_count)" -ge 262144 ] || fail "it needs: sysctl vm.max_map_count=262144"; }
+
+last_shows() { screen | tail -n "${lines:-12}" | grep -qF -e "$1"; }
+answer() { # answer QUESTION TEXT; a list takes the first letters of a choice
+	pause=0.5 within 300 "the question \"$1\"" last_shows "$1"
+	sleep 0.5
+	enter "$2"
+}
 
 # From the question for the hypervisor to the end of the install.
 install_cloud_guest() {
