@@ -90,7 +90,7 @@ fn a_real_guest_is_managed_from_the_page() {
     browser.run("Take snapshot");
     browser.wait_for("#content", "Roll back…");
     browser.click("Grow disk…");
-    browser.wait_for("dialog", "New size");
+    browser.wait_for("dialog", "New total size");
     browser.type_keys(&format!("64M{ENTER}"));
     browser.run("Grow disk");
     until("the guest sees its larger disk", || {
