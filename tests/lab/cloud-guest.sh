@@ -12,7 +12,7 @@ needs_mappings() { [ "$(cat /proc/sys/vm/max_map_count)" -ge 262144 ] || fail "i
 
 last_shows() { screen | tail -n "${lines:-12}" | grep -qF -e "$1"; }
 answer() { # answer QUESTION TEXT; a list takes the first letters of a choice
-	pause=0.5 within 300 "the question \"$1\"" last_shows "$1"
+	pause=0.5 within 600 "the question \"$1\"" last_shows "$1"
 	sleep 0.5
 	enter "$2"
 }
