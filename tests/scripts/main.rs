@@ -19,6 +19,7 @@ mod policy_rc;
 mod quorum_device;
 mod redfish;
 mod room;
+mod saved_address;
 mod shared_record;
 mod stand_in;
 mod takeover;

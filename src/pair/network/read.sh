@@ -10,6 +10,31 @@ file() { # file KEY PATH
 	if [ "$(stat -L -c %s -- "$2")" -gt 262144 ]; then echo "unreadable $2"; else echo "file $(base64 -w 0 -- "$2") $2"; fi
 }
 
+# A subshell, because it calls itself. The patterns are for the shell to expand, as in interfaces(5).
+interfaces() (
+	[ -f "$1" ] || exit 0
+	[ "$2" -le 4 ] || { echo "unreadable $1"; exit; }
+	file ifupdown "$1"
+	cd "${1%/*}" || exit
+	while read -r word patterns || [ -n "$word" ]; do
+		case $word in source | source-directory) ;; *) continue ;; esac
+		for path in $patterns; do
+			case $path in /*) ;; *) path=$PWD/$path ;; esac
+			[ "$word" = source-directory ] || interfaces "$path" $(($2 + 1))
+			[ "$word" = source ] || for part in "$path"/*; do
+				case ${part##*/} in *[!A-Za-z0-9_-]*) ;; *) interfaces "$part" $(($2 + 1)) ;; esac
+			done
+		done
+	done <"$1"
+)
+
+# The files that a network manager reads, and not the copies that an editor or dpkg has left beside them.
+in_force() {
+	interfaces /etc/network/interfaces 0 | sed -n 's/^ifupdown //p'
+	printf '%s\n' /etc/systemd/network/*.network /etc/systemd/network/*.network.d/*.conf /etc/netplan/*.yaml
+	printf '%s\n' /etc/NetworkManager/system-connections/* | grep -v '~$'
+}
+
 # A change that the node is working on.
 case $(systemctl is-active hapair-bridge.service 2>/dev/null) in active | activating | deactivating) echo busy ;; esac
 if [ -e $state/pending ] || [ -e $state/restoring ]; then echo pending; fi
@@ -19,7 +44,7 @@ if grep -qsxF -e "$bridge" $state/pending && [ -e "$state/$bridge/applied" ]; th
 if [ -n "$wanted" ]; then
 	if ip -o -4 address show to "$wanted" permanent | awk '{ print "permanent", $4; found = 1 } END { exit !found }'; then
 		ip -4 route show default | grep -o 'via [0-9.]*' | sed 's/^via/gateway/'
-		grep -RhsF -e "$wanted" /etc/network /etc/systemd/network /etc/netplan /etc/NetworkManager |
+		in_force | xargs -d '\n' grep -hsF -e "$wanted" |
 			sed 's/#.*//; /^[[:space:]]*;/d' | grep -qwF -e "$wanted" || echo unsaved
 		exit 0
 	fi
@@ -54,23 +79,6 @@ if systemctl -q is-active NetworkManager 2>/dev/null; then
 	nmcli -t -f DEVICE,STATE device | grep -qxF -e "$interface:unmanaged" || echo network-manager
 fi
 
-# A subshell, because it calls itself. The patterns are for the shell to expand, as in interfaces(5).
-interfaces() (
-	[ -f "$1" ] || exit 0
-	[ "$2" -le 4 ] || { echo "unreadable $1"; exit; }
-	file ifupdown "$1"
-	cd "${1%/*}" || exit
-	while read -r word patterns || [ -n "$word" ]; do
-		case $word in source | source-directory) ;; *) continue ;; esac
-		for path in $patterns; do
-			case $path in /*) ;; *) path=$PWD/$path ;; esac
-			[ "$word" = source-directory ] || interfaces "$path" $(($2 + 1))
-			[ "$word" = source ] || for part in "$path"/*; do
-				case ${part##*/} in *[!A-Za-z0-9_-]*) ;; *) interfaces "$part" $(($2 + 1)) ;; esac
-			done
-		done
-	done <"$1"
-)
 if command -v ifup >/dev/null && systemctl -q is-enabled networking 2>/dev/null; then interfaces /etc/network/interfaces 0; fi
 
 if systemctl -q is-active systemd-networkd 2>/dev/null; then
