@@ -15,9 +15,9 @@ use crate::run::setup::Setup;
 
 /// The shortest pause between two pings, and the shortest time after which one is late.
 const PING: Duration = Duration::from_secs(1);
-/// The longest of either, for a node that keeps up.
+/// The longest pause, and the longest patience with a node that keeps up.
 const SLOW_PING: Duration = Duration::from_secs(2);
-/// The longest for one that doesn't. A login is much more work than a ping, and would make the next ping later still.
+/// The longest patience with one that doesn't. A login is much more work than a ping, and would make the next ping later still.
 const OVERLOADED_PING: Duration = Duration::from_secs(30);
 /// Between two new connections to a node that is silent. One that was made just as the node died fails only at its timeout.
 const RETRY: Duration = Duration::from_secs(2);
@@ -44,7 +44,7 @@ enum Connection {
 
 struct Kept {
     pair: Arc<Pair>,
-    /// Both the pause between pings and the time after which one is late.
+    /// The time after which a ping is late.
     patience: Duration,
     pinged: Instant,
 }
@@ -136,7 +136,7 @@ impl Kept {
     }
 
     fn ping_if_due(&mut self, setup: &Arc<Setup>, at: At) -> Result<(), Lost> {
-        if self.pinged.elapsed() < self.patience {
+        if self.pinged.elapsed() < self.patience.min(SLOW_PING) {
             return Ok(());
         }
         let (began, (sender, receiver), pair) = (Instant::now(), channel(), Arc::clone(&self.pair));
@@ -156,10 +156,10 @@ impl Kept {
     }
 }
 
-/// It grows at once and shrinks by halves, because an overloaded node also has quick moments.
+/// It grows at once and shrinks by thirds, because an overloaded node also has quick moments.
 fn next_patience(last: Duration, took: Duration) -> Duration {
     let most = if took > SLOW_PING { OVERLOADED_PING } else { SLOW_PING };
-    (3 * took).clamp(PING, most).max(last / 2)
+    (3 * took).clamp(PING, most).max(last * 2 / 3)
 }
 
 fn in_background<T: Send + 'static>(sender: Sender<T>, work: impl FnOnce() -> T + Send + 'static) {
@@ -198,6 +198,6 @@ mod tests {
     fn a_node_that_keeps_up_is_pinged_every_second_or_two() {
         assert_eq!(after(&[10, 10]).1, PING);
         assert_eq!(after(&[1900, 1900]).1, SLOW_PING);
-        assert_eq!(after(&[60_000, 10, 10, 10, 10, 10]).1, PING);
+        assert_eq!(after(&[60_000, 10, 10, 10, 10, 10, 10, 10, 10, 10]).1, PING);
     }
 }

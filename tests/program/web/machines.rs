@@ -100,6 +100,8 @@ fn a_real_guest_is_managed_from_the_page() {
 
     browser.open(&server.url(""));
     browser.wait_for("#verdict", &healthy);
+    // The page is patient with a node that was overloaded a moment ago, as the lab's nodes are by each operation.
+    std::thread::sleep(Duration::from_secs(30));
     lab.machine("power-off", host.peer()).unwrap();
     let cut = Instant::now();
     let (by_status, by_page) = std::thread::scope(|scope| {
