@@ -2,6 +2,7 @@
 #![allow(missing_docs)]
 
 mod backup;
+mod console;
 mod device_time;
 mod drill_scripts;
 mod executable;

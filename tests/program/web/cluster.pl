@@ -54,7 +54,7 @@ if ($program eq 'crm_mon') {
     print "pool|2147483648000|twi-aotz--||41|3\n" if $words =~ /lv_size/;
 } elsif ($program eq 'virsh') {
     print map { "Domain: '$_'\n  state.state=1\n  state.reason=1\n\n" } grep { $host{$_} eq $me } keys %host if $words =~ /domstats/;
-    exit($host{$vm} ne $me) if $words =~ /domid/;
+    if ($words =~ /domid/) { $host{$vm} eq $me or exit 1; print "1\n" }
     if ($words =~ / console /) {
         $| = 1;
         print "$vm on $me login: ";
