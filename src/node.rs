@@ -5,6 +5,7 @@
 
 pub mod batch;
 pub mod child;
+pub mod fallback;
 pub mod host_key;
 pub mod interactive;
 pub mod local;
@@ -12,7 +13,6 @@ pub mod login;
 pub mod named;
 pub mod process;
 pub mod quote;
-pub mod readdressed;
 pub mod scripted;
 pub mod ssh;
 pub mod target;

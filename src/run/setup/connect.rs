@@ -7,8 +7,8 @@ use anyhow::Result;
 
 use super::Setup;
 use crate::answers::{NodeAnswers, Reach};
+use crate::node::fallback::Fallback;
 use crate::node::local::Local;
-use crate::node::readdressed::Readdressed;
 use crate::node::ssh::Ssh;
 use crate::node::target::Target;
 use crate::node::witness::WithWitness;
@@ -109,7 +109,7 @@ impl Setup {
             Box::new(move || open(target.clone(), host_key.as_deref()))
         };
         match &node.initial_ssh {
-            Some(initial) => Ok(Arc::new(Readdressed::new(connect(&node.ssh), connect(initial)))),
+            Some(initial) => Ok(Arc::new(Fallback::new(connect(&node.ssh), connect(initial)))),
             None => connect(&node.ssh)(),
         }
     }

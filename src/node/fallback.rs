@@ -1,4 +1,4 @@
-//! A node to which hapair gives another address: until then, after a rollback and after an undo, it answers at the old one.
+//! A node with a second address to fall back on, such as the one that it has until hapair gives it another.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -6,23 +6,23 @@ use std::time::Duration;
 use super::{Cmd, Connect, Line, Lost, Output, Transport};
 
 /// The connection to whichever of its two addresses lets hapair in. Its host key tells it from another machine there.
-pub struct Readdressed {
-    /// The new address, and then the old one.
+pub struct Fallback {
+    /// In the order in which they are tried.
     ways: [Connect; 2],
     open: Mutex<Option<Arc<dyn Transport>>>,
 }
 
-impl Readdressed {
+impl Fallback {
     /// Connects to nothing yet.
-    pub fn new(new: Connect, old: Connect) -> Self {
-        Self { ways: [new, old], open: Mutex::new(None) }
+    pub fn new(first: Connect, second: Connect) -> Self {
+        Self { ways: [first, second], open: Mutex::new(None) }
     }
 
     fn open(&self) -> MutexGuard<'_, Option<Arc<dyn Transport>>> {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// If neither answers, the error is that of the new address: the old one may be somebody else's by now.
+    /// If neither answers, the error is that of the first address: the second may be somebody else's by now.
     fn with<T>(&self, mut work: impl FnMut(&dyn Transport) -> Result<T, Lost>) -> Result<T, Lost> {
         // After these errors nothing has been sent.
         let is_absent = |lost: &Lost| matches!(lost, Lost::Unreachable(_) | Lost::HostKey(_));
@@ -47,7 +47,7 @@ impl Readdressed {
     }
 }
 
-impl Transport for Readdressed {
+impl Transport for Fallback {
     fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
         self.with(|transport| transport.exec(cmd))
     }
@@ -79,7 +79,7 @@ mod tests {
             let node: Arc<dyn Transport> = Arc::new(node);
             Box::new(move || Ok(Arc::clone(&node)))
         };
-        let node = Readdressed::new(way(0), way(1));
+        let node = Fallback::new(way(0), way(1));
         let with = |now: [Result<(), Lost>; 2]| {
             *state.lock().unwrap() = now;
             node.exec(&Cmd::write(["x"])).map(|output| output.line())
