@@ -213,6 +213,22 @@ pub fn vouch(target: &Target, found: &str) -> Result<(), Lost> {
         .try_for_each(|key| accept(&target.known_hosts, &route.named(key)))
 }
 
+/// The same machine at another of its addresses, where it has to show one of the same keys.
+///
+/// # Errors
+/// As [`accept`].
+pub fn at_address(target: &Target, address: &str) -> Result<Target, Lost> {
+    let route = Route::to(target);
+    let other = Target { host: address.to_owned(), port: Some(route.port), ..target.clone() };
+    let keys = fill(target, &route)?;
+    let is_revoked = |key: &HostKey| {
+        keys.iter().any(|it| it.fingerprint == key.fingerprint && it.marker.as_deref() == Some("@revoked"))
+    };
+    let lines: Vec<&str> = keys.iter().filter(|key| !is_revoked(key)).map(|key| key.line.as_str()).collect();
+    vouch(&other, &lines.join("\n"))?;
+    Ok(other)
+}
+
 /// Makes sure that the run's list contains the target's key before anything connects.
 ///
 /// If the key is known, there is nothing to do: ssh itself compares it. If not, the key with the fingerprint `expected` is added.

@@ -46,6 +46,22 @@ fn exit_codes_come_with_their_output() {
 }
 
 #[test]
+fn at_its_other_address_a_node_has_to_show_the_same_key() {
+    let (sshd, stranger) = (Sshd::start(""), Sshd::start(""));
+    // Nothing listens at this one.
+    let first = Target { host: "127.0.0.2".to_owned(), ..sshd.target() };
+    let line = |of: &Sshd| format!("[127.0.0.2]:{} {}", sshd.port, fs::read_to_string(of.path("host.pub")).unwrap());
+    let log_in = |known: String| {
+        fs::write(&first.known_hosts, known).unwrap();
+        Ssh::new(host_key::at_address(&first, "127.0.0.1").unwrap()).exec(&Cmd::read(["true"]))
+    };
+    assert!(log_in(line(&sshd)).unwrap().ok());
+    for known in [line(&stranger), String::new(), format!("{0}@revoked {0}", line(&sshd))] {
+        assert!(matches!(log_in(known), Err(Lost::HostKey(_))));
+    }
+}
+
+#[test]
 fn a_megabyte_goes_both_ways_at_once() {
     let sshd = Sshd::start("");
     let ssh = Ssh::new(sshd.target());

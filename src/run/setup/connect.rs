@@ -13,6 +13,7 @@ use crate::node::ssh::Ssh;
 use crate::node::target::Target;
 use crate::node::witness::WithWitness;
 use crate::node::{At, Cmd, Connect, Lost, Node, Pair, ReadOnly, Transport, host_key};
+use crate::run::config::Source;
 use crate::run::failure::unreachable;
 use crate::run::state;
 
@@ -108,10 +109,17 @@ impl Setup {
             let (target, host_key) = (self.target_of(reach), node.host_key.clone());
             Box::new(move || open(target.clone(), host_key.as_deref()))
         };
-        match &node.initial_ssh {
-            Some(initial) => Ok(Arc::new(Fallback::new(connect(&node.ssh), connect(initial)))),
+        match node.initial_ssh.as_ref().map(connect).or_else(|| self.over_second_link(node)) {
+            Some(other) => Ok(Arc::new(Fallback::new(connect(&node.ssh), other))),
             None => connect(&node.ssh)(),
         }
+    }
+
+    /// On a node, the peer's name leads over DRBD's link. A broken cable there must not look like a dead peer.
+    fn over_second_link(&self, peer: &NodeAnswers) -> Option<Connect> {
+        self.config.as_ref().filter(|config| config.source == Source::ThisNode)?;
+        let (target, address) = (self.target(peer)?, peer.second_address?.to_string());
+        Some(Box::new(move || Ok(Arc::new(Ssh::new(host_key::at_address(&target, &address)?)))))
     }
 
     /// The address at which a node answers, if it refuses the key there.
