@@ -4,7 +4,6 @@ use std::collections::HashSet;
 
 use super::node::NodeStatus;
 use super::trouble::Trouble;
-use super::vm::VmStatus;
 use super::{CheckContext, member, mirror, pool};
 use crate::answers::{Answers, Layout, Start};
 use crate::node::Lost;
@@ -29,7 +28,7 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<Trouble> {
             member::all(seen, view, &mut found);
             check_maintenance(view, &mut found);
             check_fencing(seen, view, &mut found);
-            check_resources(view, seen.vms, &mut found);
+            check_resources(seen, view, &mut found);
             check_handler_bans(seen, view, &mut found);
         }
         None if seen.reached().next().is_some() => {
@@ -65,8 +64,9 @@ fn unreachable(name: &str, why: &Lost) -> Trouble {
 fn check_node(seen: CheckContext<'_>, name: &str, node: &NodeStatus, found: &mut Vec<Trouble>) {
     let answers = seen.answers;
     for link in node.links.iter().filter(|link| !link.is_up()) {
-        let what = format!("{name} can't reach its peer over link {} ({}): {}", link.number, link.address, link.state);
-        found.push(Trouble::new("link-down", Some(name), what).look(name, "ip -s link; corosync-cfgtool -s"));
+        let what = format!("{name} can't reach its peer over {} ({}): {}", link.name(), link.address, link.state);
+        let trouble = Trouble::new("link-down", Some(name), what).about(&link.name());
+        found.push(trouble.look(name, "ip -s link; corosync-cfgtool -s"));
     }
     for unit in &node.failed_units {
         // Suggest no restart: o2cb.service and hapair-o2net.service may only be restarted on a node that runs nothing.
@@ -213,7 +213,7 @@ fn check_handler_bans(seen: CheckContext<'_>, view: &ClusterView, found: &mut Ve
     }
 }
 
-fn check_resources(view: &ClusterView, vms: &[VmStatus], found: &mut Vec<Trouble>) {
+fn check_resources(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
     for (id, what) in view.down().into_iter().filter(|_| !view.maintenance) {
         let trouble = Trouble::new("resource-down", None, what)
             .about(id)
@@ -239,7 +239,7 @@ fn check_resources(view: &ClusterView, vms: &[VmStatus], found: &mut Vec<Trouble
             "none: the cluster forgets the failure and checks the resource again",
         ));
     }
-    for vm in vms {
+    for vm in seen.vms {
         if vm.role == "not in the CIB" {
             found.push(
                 Trouble::new("vm-missing", None, format!("{} is in the answers file but not in the CIB", vm.name))
@@ -247,10 +247,13 @@ fn check_resources(view: &ClusterView, vms: &[VmStatus], found: &mut Vec<Trouble
                     .mend("here", "hapair install --answers FILE", "none: it adds what is missing"),
             );
         } else if vm.to_stop {
-            found.push(
-                Trouble::new("vm-stopped", None, format!("{} is stopped on request", vm.name))
-                    .safe("either node", format!("crm_resource -r {} -m -p target-role -v Started", vm.name)),
-            );
+            let name = &vm.name;
+            let trouble = Trouble::new("vm-stopped", None, format!("{name} is stopped on request")).about(name);
+            found.push(if seen.answers.vm(name).is_some() {
+                trouble.hapair(&format!("vm start {name}"), "none")
+            } else {
+                trouble.safe("either node", format!("crm_resource -r {name} -m -p target-role -v Started"))
+            });
         }
     }
     for ban in view.bans.iter().filter(|ban| ban.id.starts_with("cli-ban-") && ban.weight < 0) {

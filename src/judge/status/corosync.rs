@@ -15,7 +15,15 @@ pub struct Link {
     pub state: String,
 }
 
+/// The [`Link::name`] of the link that also carries DRBD.
+pub(super) const REPLICATION_LINK: &str = "link 0";
+
 impl Link {
+    /// What a trouble calls it.
+    pub(super) fn name(&self) -> String {
+        format!("link {}", self.number)
+    }
+
     /// Whether the peer can be reached over it.
     #[must_use]
     pub fn is_up(&self) -> bool {

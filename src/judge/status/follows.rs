@@ -1,6 +1,7 @@
 //! Troubles that are caused by another one and disappear with it: an inactive node takes its side of everything down with it.
 
 use super::CheckContext;
+use super::corosync::REPLICATION_LINK;
 use super::trouble::{Cause, Trouble};
 use super::vm::ban;
 use crate::answers::{Answers, Layout, Start};
@@ -10,9 +11,18 @@ use crate::pair::cluster::{ClusterView, ResourceView};
 /// Marks each trouble that is caused by another one with the root cause.
 pub(super) fn mark(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
     mark_inactive_nodes(seen, troubles);
+    mark_effects(troubles, |cause, effect| leads_to(seen, cause, effect));
+    // Last, so that it also takes over what follows from a disconnected mirror.
+    mark_effects(troubles, |cause, effect| {
+        (cause.name, effect.name) == ("link-down", "disconnected")
+            && cause.resource.as_deref() == Some(REPLICATION_LINK)
+    });
+}
+
+fn mark_effects(troubles: &mut [Trouble], leads_to: impl Fn(&Trouble, &Trouble) -> bool) {
     for index in 0..troubles.len() {
         let effect = &troubles[index];
-        let root = |cause: &&Trouble| cause.because.is_none() && *cause != effect && leads_to(seen, cause, effect);
+        let root = |cause: &&Trouble| cause.because.is_none() && *cause != effect && leads_to(cause, effect);
         let Some(cause) = troubles.iter().find(root).filter(|_| effect.because.is_none()) else { continue };
         let (cause, effect) = (Some(cause.as_cause()), Some(effect.as_cause()));
         troubles[index].because = cause.clone();
@@ -38,7 +48,9 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
         | ("restore-unfinished", "vm-stopped")
         | ("vm-unstable", "action-failed" | "resource-down" | "vm-no-failover" | "vm-crashed") => same_resource,
         // Both ends of one broken link.
-        ("disconnected", "disconnected") => same_resource && cause.node.as_deref() == Some(seen.names[0]),
+        ("disconnected", "disconnected") | ("link-down", "link-down") => {
+            same_resource && cause.node.as_deref() == Some(seen.names[0])
+        }
         ("split-brain" | "copy-unconfirmed" | "not-up-to-date", "resource-down" | "action-failed" | "not-mounted") => {
             same_resource || shared
         }

@@ -214,7 +214,23 @@ fn a_node_that_is_off_is_the_one_cause_of_everything_else() {
     // A node that only hapair can't reach is still active: it causes no other trouble.
     left.cluster = Ok(view());
     let ours = status([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
-    assert_eq!(causes(&ours), ["link-down", "node-unreachable", "disconnected"]);
+    assert_eq!(causes(&ours), ["link-down", "node-unreachable"]);
+}
+
+#[test]
+fn a_broken_cable_is_one_cause_and_explains_only_the_mirrors_that_use_it() {
+    let causes = |broken: &[&str]| {
+        let mut node = node(&GOOD.replace("Connected", "WFConnection"), MOUNTS);
+        let link = |number: &&str| format!("LINK ID {number} udp\nnodeid: 2: disconnected\n");
+        node.links = corosync::links(&broken.iter().map(link).collect::<String>());
+        let status = status([Ok(node.clone()), Ok(node)]);
+        let words = |it: &Trouble| it.resource.clone().filter(|_| it.name == "link-down").unwrap_or(it.name.to_owned());
+        status.causes().map(words).collect::<Vec<_>>()
+    };
+    assert_eq!(causes(&["0"]), ["link 0"]);
+    assert_eq!(causes(&["1"]), ["link 1", "disconnected"]);
+    assert_eq!(causes(&["0", "1"]), ["link 0", "link 1"]);
+    assert_eq!(causes(&[]), ["disconnected"]);
 }
 
 #[test]

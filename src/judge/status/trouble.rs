@@ -10,7 +10,7 @@ pub struct Trouble {
     pub name: &'static str,
     /// The node, if it is about one node.
     pub node: Option<String>,
-    /// The cluster's resource or clone, or the node's disk, array, file system or bridge, if it is about one.
+    /// The cluster's resource or clone, or the node's disk, array, file system, bridge or link, if it is about one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource: Option<String>,
     /// Description.
