@@ -42,6 +42,21 @@ const OVERDUE: i64 = 150;
 /// Troubles that also come and go in good times, such as a VM that moves back to its node, and the seconds that they must last.
 const PASSING: [&str; 5] = ["resource-down", "resync", "ban-left", "drbd-fence-left", "no-quorum"];
 const LASTING: i64 = 120;
+/// The stages of a node or link that is coming back. They have to last as long, if a reported problem has just ended.
+const REJOINING: [&str; 12] = [
+    "node-offline",
+    "hypervisor-down",
+    "bridge-missing",
+    "link-down",
+    "drbd-down",
+    "standalone",
+    "disconnected",
+    "not-up-to-date",
+    "not-mounted",
+    "vm-no-failover",
+    "witness-stopped",
+    "sbd-stopped",
+];
 
 /// What has been reported.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -53,7 +68,7 @@ struct Record {
     first_node_worked: i64,
     /// By channel, so that one that is down does not make the other repeat itself.
     reported: BTreeMap<Channel, Vec<Problem>>,
-    /// The [`PASSING`] problems, each with the time at which it was first seen.
+    /// The problems that may pass by themselves, each with the time at which it was first seen.
     passing: Vec<(Problem, i64)>,
 }
 
@@ -62,17 +77,28 @@ impl Record {
     fn due<'a>(&mut self, status: &'a ClusterStatus, locks: &[Held], now: i64) -> Vec<&'a Trouble> {
         let before = std::mem::take(&mut self.passing);
         let unplanned = status.causes().filter(|trouble| !planned::is_planned(status, locks, trouble));
+        let all: Vec<Problem> = status.troubles.iter().map(Problem::of).collect();
+        let is_recovering = self.reported.values().flatten().any(|reported| !reported.is_among(&all));
         let has_lasted = |trouble: &&Trouble| {
             let problem = Problem::of(trouble);
             let known = before.iter().find(|(known, _)| problem.is_among(std::slice::from_ref(known)));
             let since = known.map_or(now, |(_, since)| *since);
-            !PASSING.contains(&trouble.name) || {
+            let may_pass = PASSING.contains(&trouble.name)
+                || known.is_some()
+                || (is_recovering && REJOINING.contains(&trouble.name))
+                || is_being_fenced(status, trouble);
+            !may_pass || {
                 self.passing.push((problem, since));
                 now - since >= LASTING
             }
         };
         unplanned.filter(has_lasted).collect()
     }
+}
+
+/// The loss of that node is reported at once, and so is a fencing that fails.
+fn is_being_fenced(status: &ClusterStatus, trouble: &Trouble) -> bool {
+    trouble.name == "node-unclean" && status.causes().any(|it| it.name == "node-unreachable" && it.node == trouble.node)
 }
 
 fn configured(setup: &Setup) -> Result<&Alerts> {
@@ -224,6 +250,7 @@ fn changes(
 mod tests {
     use super::*;
     use crate::judge::status::tests::{GOOD, MOUNTS, answers, node, view};
+    use crate::node::Lost;
 
     fn status(words: &str) -> ClusterStatus {
         let mut node = node(GOOD, MOUNTS);
@@ -231,8 +258,12 @@ mod tests {
         (view.nodes[1].standby, view.fencing_enabled) = (words.contains("standby"), !words.contains("unfenced"));
         view.resources[0].target = words.contains("stopped").then(|| "Stopped".to_owned());
         view.resources[0].role = if words.contains("starting") { "Starting" } else { "Started" }.to_owned();
+        view.nodes[1].online = !words.contains("offline");
+        view.nodes[1].unclean = words.contains("unclean");
         node.cluster = Ok(view);
-        ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)])
+        let second =
+            if words.contains("dead") { Err(Lost::Unreachable("no answer".to_owned())) } else { Ok(node.clone()) };
+        ClusterStatus::judge(&answers(), [Ok(node), second])
     }
 
     #[test]
@@ -259,11 +290,13 @@ mod tests {
 
     /// The subject of the message after each of these states, which are a minute apart.
     fn subjects(states: &[&str]) -> Vec<String> {
-        let (mut record, mut reported) = (Record::default(), Vec::new());
+        let mut record = Record::default();
         let check = |(minute, state): (i64, &&str)| {
             let status = status(state);
-            let (message, current) = changes("pair", "a", &status, &record.due(&status, &[], 60 * minute), &reported);
-            reported = current;
+            let due = record.due(&status, &[], 60 * minute);
+            let reported = record.reported.entry(Channel::Webhook).or_default();
+            let (message, current) = changes("pair", "a", &status, &due, reported);
+            *reported = current;
             message.map_or_else(String::new, |message| message.subject["pair: ".len()..].split(':').take(1).collect())
         };
         (0..).zip(states).map(check).collect()
@@ -285,6 +318,22 @@ mod tests {
             subjects(&["stopped", "stopped standby", "stopped", "stopped standby"]),
             ["", standby, "healthy again", standby]
         );
+    }
+
+    #[test]
+    fn the_stages_of_a_loss_and_of_its_repair_are_news_only_if_they_last() {
+        let sent = |states: &[&str]| {
+            subjects(states).iter().map(|it| if it.is_empty() { '-' } else { '!' }).collect::<String>()
+        };
+        let (unclean, off) = ("dead offline unclean", "dead offline");
+        assert_eq!(sent(&["dead", unclean, off, "offline", "offline", ""]), "!----!");
+        assert_eq!(sent(&[unclean, unclean, unclean]), "!-!");
+        assert_eq!(sent(&[off, "offline", "offline", "offline"]), "!--!");
+        assert_eq!(sent(&["unfenced dead offline", "unfenced offline", "unfenced offline", "unfenced"]), "!---");
+        // These are no such stages.
+        assert_eq!(sent(&["", "offline"]), "-!");
+        assert_eq!(sent(&["", "offline unclean"]), "-!");
+        assert_eq!(sent(&["standby", off]), "!!");
     }
 
     #[test]
