@@ -22,7 +22,7 @@ tutorial: |
     is-managed-default=true              now a resource default: is-managed=true
   Added: stonith-timeout=120s (a reboot takes time), failure-timeout=120s (failures expire: a VM that failed on one node
   must not stay down when the other is lost), and a default timeout of 120 s for operations, since 20 s are too short
-  for a busy dom0.
+  for a busy dom0. With load-threshold=0%, busy guests don't make the cluster do one thing at a time.
 trouble:
   - "cibadmin prints its help, or `Required section was missing`: `-o` is missing in front of crm_config."
   - "`The object already exists` (21; 108 today): load it with `-M`, modify."
