@@ -1,6 +1,7 @@
 //! How the installer has left a machine, as far as hapair can repair or use that.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 
 use crate::answers::Fix;
 use crate::node::{Cmd, Output};
@@ -21,6 +22,8 @@ pub struct SystemSetup {
     pub volume_groups: BTreeMap<String, u64>,
     /// LVM looks for volume groups in logical volumes.
     pub scans_volumes: bool,
+    /// Its first name server that a guest could use too; `None` once it has a mirror.
+    pub name_server: Option<Ipv4Addr>,
 }
 
 impl SystemSetup {
@@ -49,8 +52,25 @@ pub(super) fn parse(outputs: &[Output]) -> SystemSetup {
             ["ifupdown"] => found.has_ifupdown = true,
             ["scans-volumes"] => found.scans_volumes = true,
             ["group", name, free] => found.volume_groups.extend(free.parse().ok().map(|free| (name.to_owned(), free))),
+            ["nameserver", address, ..] if found.name_server.is_none() => {
+                found.name_server = address.parse().ok().filter(|it: &Ipv4Addr| !it.is_loopback());
+            }
             _ => {}
         }
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::scripted::says;
+
+    #[test]
+    fn the_name_server_is_the_first_that_a_guest_can_reach() {
+        let found = |text: &str| parse(&[says(text)]).name_server.map(|it| it.to_string()).unwrap_or_default();
+        assert_eq!(found("nameserver 192.0.2.53\nnameserver 192.0.2.54\n"), "192.0.2.53");
+        assert_eq!(found("nameserver 127.0.0.53\nnameserver fe80::1\nnameserver\t192.0.2.54 # office\n"), "192.0.2.54");
+        assert_eq!(found("nameserver 127.0.0.1\nnameserver\n"), "");
+    }
 }

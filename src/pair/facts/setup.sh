@@ -13,6 +13,7 @@ fi
 # The rest takes time, and is of no use on a node that has its mirrors.
 ! grep -qs ' cs:' /proc/drbd || exit 0
 [ -c /dev/watchdog ] || watchdog_drivers | sed 's/^/watchdog /'
+grep -hs '^nameserver' /etc/resolv.conf /run/systemd/resolve/resolv.conf
 LVM_SUPPRESS_FD_WARNINGS=1 vgs --noheadings --units b --nosuffix -o vg_name,vg_free 2>/dev/null | sed 's/^ */group /'
 case $(lvmconfig devices/scan_lvs 2>/dev/null) in *=1) echo scans-volumes ;; esac
 exit 0

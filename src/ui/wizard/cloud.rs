@@ -92,7 +92,11 @@ pub(super) fn login(known: &Known<'_>, n: usize, name: &str) -> Option<Question>
             && (key == "gateway" || draft.has(&of("gateway")))
         {
             let known_router = draft.get(&of("gateway")).or_else(|| Some(link?.gateway?.to_string()));
-            let default = Some(known_router.unwrap_or_else(|| "none".to_owned()));
+            // A guest in another network may not reach the nodes' name server.
+            let shares_router = link.and_then(|link| link.gateway).map(|it| it.to_string()) == known_router;
+            let name_server = known.facts.iter().find_map(|facts| facts.setup.name_server);
+            let name_server = name_server.filter(|_| key == "dns" && shares_router).map(|it| it.to_string());
+            let default = Some(name_server.or(known_router).unwrap_or_else(|| "none".to_owned()));
             let check =
                 move |typed: &str| Ok(vec![(if typed == "none" { &none } else { &path }.clone(), typed.to_owned())]);
             let question = Question::checked(of(key), PART, format!("{what} of {name}"), default, check);
