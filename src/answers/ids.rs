@@ -163,7 +163,7 @@ impl Ids {
 
 /// The pair's own objects.
 fn of_pair(names: &Names<'_>) -> Vec<String> {
-    const PROPERTIES: [&str; 15] = [
+    const PROPERTIES: [&str; 16] = [
         "stonith-enabled",
         "stonith-action",
         "stonith-timeout",
@@ -173,6 +173,7 @@ fn of_pair(names: &Names<'_>) -> Vec<String> {
         "stop-orphan-resources",
         "stop-orphan-actions",
         "migration-limit",
+        "load-threshold",
         // Set by the cluster itself.
         "have-watchdog",
         "dc-version",
