@@ -116,6 +116,7 @@ impl Inbox {
             }
             if is_drained || faults.loaded { Ok(()) } else { self.told.check_nothing_missing(&status) }
         })?;
+        ensure!(!needs_alert || self.told.repeated.is_empty(), "rule 5: two alerts for {:?}", self.told.repeated);
         // While a node boots, a problem may well end and return. The pair is at rest now.
         self.told.repeated.clear();
         until("a check of the nodes", || {
