@@ -432,6 +432,9 @@ pub enum Command {
         #[arg(long, value_name = "VM")]
         wait: Option<String>,
     },
+    /// On a node: note the guests that have crashed, and move one that keeps crashing; a timer runs this
+    #[command(hide = true)]
+    CrashCheck,
     /// On a node: note what it and its guests use
     #[command(hide = true)]
     Sample,

@@ -7,6 +7,7 @@ pub mod backup;
 pub mod check;
 pub mod config;
 pub mod consent;
+pub mod crash_check;
 pub mod drill;
 pub mod events;
 pub mod explain;

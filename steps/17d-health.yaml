@@ -5,7 +5,8 @@ why: |
   To the cluster, a guest that hangs still runs, and DRBD notices a failing disk only when it has failed. So each node
   asks its disks for their SMART state once an hour, and each of its guests that has a `check` every 20 seconds.
   `hapair status` and the alerts report what they find. Once a minute it notes what it and its guests use, for the graphs.
-  Under KVM it also notes when a guest reboots itself, for `hapair events`.
+  Under KVM it also notes when a guest reboots itself, for `hapair events`. With OCFS2 a timer counts the crashes
+  of each guest, which the cluster forgets after two minutes.
 trouble:
   - "A guest that works is reported as hung: its node has no route to that port, or qemu-guest-agent is not installed in it."
 verify: "`systemctl list-timers 'hapair-*'`, and `ls /run/hapair/smart`"
@@ -30,6 +31,15 @@ actions:
     on_rejoin: messaging
   - service: { name: hapair-guest-reboots.service, enabled: "true", active: "true" }
     when: { hypervisor: kvm }
+  # With a mirror per VM, the VMs' agent does this.
+  - file: { path: /etc/systemd/system/hapair-crash-check.service, template: health/crash-check.service.tera }
+    when: &shared { layout: ocfs2 }
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-crash-check.timer, template: health/crash-check.timer.tera }
+    when: *shared
+    on_rejoin: messaging
+  - service: { name: hapair-crash-check.timer, enabled: "true", active: "true" }
+    when: *shared
   - own-program: { path: /usr/local/bin/hapair }
     when: &set { checks: set }
   # Written first and removed last: by it, an install knows that there is something to remove.

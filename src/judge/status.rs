@@ -20,7 +20,7 @@ pub mod proof;
 mod replicas;
 mod sbd;
 mod split_brain;
-mod stability;
+pub mod stability;
 pub mod trouble;
 pub mod vm;
 pub mod witness;

@@ -208,7 +208,7 @@ impl Timeline<'_> {
                 guest.off = Some((time, guest.failing.take().unwrap_or(Cause::Stopped)));
                 ("vm-stopped", format!("{vm} was stopped on {name}"))
             }
-            ("monitor", Some(why)) if why.to_lowercase().starts_with("not running") => {
+            (_, Some(why)) if journal::is_crash(operation, &why) => {
                 if guest.off.is_some() {
                     return;
                 }

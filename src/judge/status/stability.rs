@@ -1,4 +1,5 @@
-//! Guests that keep crashing, or have stopped answering. The nodes note both: `templates/vm/agent.tera`, `hapair guest-check`.
+//! Guests that keep crashing, or have stopped answering. The nodes note both: `templates/vm/agent.tera` or
+//! `hapair crash-check`, and `hapair guest-check`.
 
 use super::CheckContext;
 use super::node::NodeStatus;
@@ -6,7 +7,7 @@ use super::trouble::Trouble;
 use super::vm::VmStatus;
 
 /// Seconds for which a crash counts.
-const MEMORY: i64 = 3600;
+pub const MEMORY: i64 = 3600;
 
 /// How often a guest has lately ended unasked on a node.
 fn crashes(node: &NodeStatus, vm: &str) -> usize {

@@ -1,9 +1,10 @@
 //! What a node's journal says about its boots, the cluster and the VMs.
 
+use jiff::Timestamp;
 use serde::Deserialize;
 
-use crate::node::Cmd;
 use crate::node::named::{Outputs, Reads};
+use crate::node::{Cmd, Output};
 
 /// The most lines that are read from a node: the latest.
 const MOST_LINES: &str = "20000";
@@ -59,20 +60,49 @@ struct Boot {
 
 /// The whole journal is read, since the cause of a start may be much older than the start.
 pub fn reads() -> Reads {
-    let sources = ["pacemaker-controld", "hapair", "systemd-journald"].into_iter().flat_map(|name| ["-t", name]);
-    let lines = ["journalctl", "-q", "-o", "json", "--output-fields=MESSAGE", "-n", MOST_LINES, "--grep", WANTED];
     vec![
         ("now", Cmd::read(["date", "+%s%6N"])),
         ("boots", Cmd::read(["journalctl", "-q", "--list-boots", "-o", "json"])),
-        ("lines", Cmd::read(lines.into_iter().chain(sources))),
+        ("lines", read_lines(["-n", MOST_LINES])),
     ]
+}
+
+/// The read for [`crashes`]. It begins at the whole second.
+pub fn read_since(time: Timestamp) -> Cmd {
+    read_lines(["--since", &format!("@{}", time.as_second())])
+}
+
+fn read_lines(range: [&str; 2]) -> Cmd {
+    let sources = ["pacemaker-controld", "hapair", "systemd-journald"].into_iter().flat_map(|name| ["-t", name]);
+    let lines = ["journalctl", "-q", "-o", "json", "--output-fields=MESSAGE", "--grep", WANTED];
+    Cmd::read(lines.into_iter().chain(range).chain(sources))
+}
+
+fn lines(output: &Output) -> Vec<(i64, String)> {
+    let text = output.text();
+    let lines = text.lines().filter_map(|line| serde_json::from_str::<Line>(line).ok());
+    lines.filter_map(|line| Some((line.time.parse().ok()?, line.message))).collect()
+}
+
+/// The resources that a monitor has found gone, and when.
+pub fn crashes(output: &Output) -> Vec<(Timestamp, String)> {
+    let crash = |(time, text): (i64, String)| match sign(&text)? {
+        Sign::Result { operation, resource, failure: Some(why) } if is_crash(&operation, &why) => {
+            Some((Timestamp::from_microsecond(time).ok()?, resource))
+        }
+        _ => None,
+    };
+    lines(output).into_iter().filter_map(crash).collect()
+}
+
+/// Pacemaker's case differs between its releases.
+pub(super) fn is_crash(operation: &str, failure: &str) -> bool {
+    operation == "monitor" && failure.to_lowercase().starts_with("not running")
 }
 
 /// With their times in microseconds, by the node's clock.
 pub(super) fn signs(outputs: &Outputs) -> Vec<(i64, Sign)> {
-    let text = outputs["lines"].text();
-    let lines = text.lines().filter_map(|line| serde_json::from_str::<Line>(line).ok());
-    let lines: Vec<(i64, String)> = lines.filter_map(|line| Some((line.time.parse().ok()?, line.message))).collect();
+    let lines = lines(&outputs["lines"]);
     let stops: Vec<i64> = lines.iter().filter(|(_, text)| text == "Journal stopped").map(|(time, _)| *time).collect();
     let mut all: Vec<_> = lines.iter().filter_map(|(time, text)| Some((*time, sign(text)?))).collect();
     let boots: Vec<Boot> = serde_json::from_slice(&outputs["boots"].stdout).unwrap_or_default();

@@ -116,3 +116,17 @@ fn a_power_cut_of_both_is_told_from_a_shutdown_and_a_run_is_told_once() {
         "run vm-started node-shut-down node-down node-booted node-booted vm-started(NodeDown 220)"
     );
 }
+
+#[test]
+fn only_a_monitor_that_finds_nothing_running_is_a_crash() {
+    let probe = " notice: Result of probe operation for web on here: not running ";
+    let lines = [
+        (1, probe),
+        (2, "monitor not running"),
+        (3, "monitor error"),
+        (4, "start not running"),
+        (5, "monitor Not running"),
+    ];
+    let crashes = journal::crashes(&journal(9, &[], &lines)["lines"]);
+    assert_eq!(Vec::from_iter(crashes.iter().map(|(time, vm)| (time.as_second(), &**vm))), [(2, "web"), (5, "web")]);
+}

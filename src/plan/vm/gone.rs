@@ -26,9 +26,9 @@ for volume in $volumes; do
 	esac
 done
 "#;
-    // The next VM of this name is another guest, which has not crashed. A backup that has just ended may be removing a snapshot too.
-    const DELETE: &str = r#"rm -f "/var/lib/hapair/crashed-$vm"
-for volume; do lvremove -q -y "$group/$volume" || ! lvs "$group/$volume" >/dev/null 2>&1 || exit 1; done"#;
+    // A backup that has just ended may be removing a snapshot too.
+    const DELETE: &str =
+        r#"for volume; do lvremove -q -y "$group/$volume" || ! lvs "$group/$volume" >/dev/null 2>&1 || exit 1; done"#;
     const DELETED: &str = r"[ $# -eq 0 ]";
     const FOLDER: &str = r#"grep -qF " $1 ocfs2 " /proc/mounts || { echo "$1 is not mounted" >&2; exit 1; }; "#;
     let command = match answers.storage.layout {
@@ -49,10 +49,15 @@ for volume; do lvremove -q -y "$group/$volume" || ! lvs "$group/$volume" >/dev/n
             Command { scope: Scope::Pair, ..delete }
         }
     };
-    let second = (command.scope == Scope::Node).then(|| Action::Command(command.clone()));
-    let action = PlannedAction { id: "1-vm".to_owned(), vm: None, instances: [Some(Action::Command(command)), second] };
+    // The next VM of this name is another guest.
+    let crashes = format!("/var/lib/hapair/crashed-{vm}");
+    let forget = script(format!("forget the crashes of {vm}"), r#"rm -f "$1""#, r#"[ ! -e "$1" ]"#, [&crashes]);
+    let actions = [("1-vm", command), ("2-vm", forget)].map(|(id, command)| {
+        let second = (command.scope == Scope::Node).then(|| Action::Command(command.clone()));
+        PlannedAction { id: id.to_owned(), vm: None, instances: [Some(Action::Command(command)), second] }
+    });
     let step = Step { id: "vm".to_owned(), title: format!("Delete the disk of {vm}"), ..Step::default() };
-    Plan { steps: vec![PlannedStep { step, skipped: None, actions: vec![action] }], hash: String::new() }
+    Plan { steps: vec![PlannedStep { step, skipped: None, actions: actions.into() }], hash: String::new() }
 }
 
 #[cfg(test)]
@@ -66,7 +71,7 @@ mod tests {
         answers.storage.layout = Layout::DrbdPerVm;
         let plan = disk_is_gone(&answers, vm);
         let Some(Action::Command(command)) = plan.steps[0].actions[0].any() else { panic!("{plan:?}") };
-        let tools = format!("rm() {{ :; }}; lvs() {{ printf '  %s\\n' {there}; }}; lvremove() {{ echo \"$3\"; }};\n");
+        let tools = format!("lvs() {{ printf '  %s\\n' {there}; }}; lvremove() {{ echo \"$3\"; }};\n");
         let mut words = command.run.clone();
         words[2].insert_str(0, &tools);
         #[allow(clippy::disallowed_methods)]

@@ -1,0 +1,114 @@
+//! `hapair crash-check`, on a node with OCFS2: notes the guests that have ended unasked for `hapair status`, and moves one that keeps
+//! doing so to the peer. A timer runs it. With a mirror per VM, hapair's own agent does both.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context as _, Result};
+use jiff::{SignedDuration, Timestamp};
+use serde::{Deserialize, Serialize};
+
+use super::say;
+use crate::judge::status::stability::MEMORY;
+use crate::judge::timeline::journal;
+use crate::node::local::Local;
+use crate::node::{Cmd, Transport as _};
+use crate::run::atomic;
+use crate::run::setup::Setup;
+
+const RECORD: &str = "/run/hapair/crash-check";
+/// After each run of this many crashes here, the peer is tried.
+const CRASHES_PER_NODE: usize = 3;
+/// The guest may still be starting, or another command may hold the lock.
+const RETRY_FOR: SignedDuration = SignedDuration::from_mins(10);
+/// Longer than `vm move` itself waits.
+const LONGEST_MOVE: Duration = Duration::from_secs(13 * 3600);
+
+/// What the last check has left for this one.
+#[derive(Debug, Serialize, Deserialize)]
+struct Record {
+    read_until: Timestamp,
+    /// The VMs that are to leave, each with the time of its last crash.
+    leaving: BTreeMap<String, Timestamp>,
+}
+
+/// One check. `open` reads the pair's answers, which are needed only after a crash.
+///
+/// # Errors
+/// When the answers can't be read, or a note can't be written.
+pub fn run(open: impl FnOnce() -> Result<Setup>) -> Result<()> {
+    let (node, now) = (Local::new(), Timestamp::now());
+    let earlier = fs::read(RECORD).ok().and_then(|text| serde_json::from_slice(&text).ok());
+    let mut record = earlier.unwrap_or(Record { read_until: now, leaving: BTreeMap::new() });
+    let since = std::mem::replace(&mut record.read_until, now);
+    let mut crashes = journal::crashes(&node.exec(&journal::read_since(since))?);
+    crashes.retain(|(time, _)| since < *time && *time <= now);
+    record.leaving.retain(|_, time| now.duration_since(*time) < RETRY_FOR);
+    // At once, so that no crash counts twice.
+    record.save()?;
+    if crashes.is_empty() && record.leaving.is_empty() {
+        return Ok(());
+    }
+    let setup = open()?;
+    // An installer may power off when it is done.
+    crashes.retain(|(_, name)| setup.answers.vm(name).is_some_and(|vm| vm.provisioning.iso.is_empty()));
+    for (time, vm) in crashes {
+        if note(Path::new("/"), &vm, time.as_second())? {
+            record.leaving.insert(vm, time);
+        }
+    }
+    let peer = setup.answers.names()[setup.local().context("this machine is not a node")?.peer()];
+    let program = std::env::current_exe()?.display().to_string();
+    for (vm, time) in std::mem::take(&mut record.leaving) {
+        say(&format!("{vm} keeps crashing here, so {peer} is tried"));
+        let moved = node.exec(&Cmd::write([&program, "vm", "move", &vm, peer]).timeout(LONGEST_MOVE))?;
+        if !moved.ok() {
+            say(moved.errors().trim());
+            record.leaving.insert(vm, time);
+        }
+    }
+    record.save()
+}
+
+impl Record {
+    fn save(&self) -> Result<()> {
+        fs::create_dir_all(atomic::folder(Path::new(RECORD)))?;
+        atomic::write(Path::new(RECORD), &serde_json::to_vec(self)?, 0o644).with_context(|| format!("writing {RECORD}"))
+    }
+}
+
+/// Adds a crash to the VM's note (docs/node-record.md). Returns whether it is the peer's turn.
+fn note(root: &Path, vm: &str, time: i64) -> Result<bool> {
+    // A drill or `vm stop --force` has killed it.
+    if fs::remove_file(root.join(format!("run/hapair/killed-{vm}"))).is_ok() {
+        return Ok(false);
+    }
+    let path = root.join(format!("var/lib/hapair/crashed-{vm}"));
+    let earlier = fs::read_to_string(&path).unwrap_or_default();
+    let recent = earlier.split_whitespace().filter_map(|past| past.parse().ok()).filter(|past| time - past < MEMORY);
+    let times: Vec<String> = recent.chain([time]).map(|time: i64| time.to_string()).collect();
+    atomic::write(&path, format!("{}\n", times.join(" ")).as_bytes(), 0o644)
+        .with_context(|| format!("writing {}", path.display()))?;
+    Ok(times.len().is_multiple_of(CRASHES_PER_NODE))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_third_crash_within_an_hour_is_the_peers_turn_and_a_drill_is_none() {
+        let root = tempfile::tempdir().unwrap();
+        let path = |name: &str| root.path().join(name);
+        for folder in ["run/hapair", "var/lib/hapair"] {
+            fs::create_dir_all(path(folder)).unwrap();
+        }
+        let crash = |time: i64| note(root.path(), "web", time).unwrap();
+        assert_eq!([100, 3000, 4000].map(crash), [false; 3]);
+        fs::write(path("run/hapair/killed-web"), "").unwrap();
+        assert_eq!([4100, 4200, 4300].map(crash), [false, true, false]);
+        assert_eq!(fs::read_to_string(path("var/lib/hapair/crashed-web")).unwrap(), "3000 4000 4200 4300\n");
+    }
+}
