@@ -128,5 +128,6 @@ fn only_a_monitor_that_finds_nothing_running_is_a_crash() {
         (5, "monitor Not running"),
     ];
     let crashes = journal::crashes(&journal(9, &[], &lines)["lines"]);
-    assert_eq!(Vec::from_iter(crashes.iter().map(|(time, vm)| (time.as_second(), &**vm))), [(2, "web"), (5, "web")]);
+    let crashes: Vec<(i64, &str)> = crashes.iter().map(|(time, vm)| (time.as_second(), vm.as_str())).collect();
+    assert_eq!(crashes, [(2, "web"), (5, "web")]);
 }
