@@ -230,7 +230,9 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Rehearse(args) => lab::run(&args, places, &args),
         Command::Schema => print(&format!("{:#}\n", hapair::answers::schema::schema())),
         Command::Build => print(&format!("{}\n", hapair::plan::action::own_program::BUILD)),
-        Command::CrashCheck => command::crash_check::run(|| as_it_is(&Source::ThisNode, places)).map(|()| exit::DONE),
+        Command::CrashCheck => {
+            command::crash_check::run(|| load_live(&Source::ThisNode, places, Vec::new(), &[])).map(|()| exit::DONE)
+        }
         Command::Sample => command::sample::run().map(|()| exit::DONE),
         Command::GuestCheck { wait } => command::guest_check::run(wait.as_deref()).map(|()| exit::DONE),
         Command::Completions { shell } => print(&cli::completions::text(shell)),

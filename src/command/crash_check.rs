@@ -4,18 +4,21 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::operation::Options;
 use super::say;
+use crate::exit;
 use crate::judge::status::stability::MEMORY;
 use crate::judge::timeline::journal;
+use crate::node::Transport as _;
 use crate::node::local::Local;
-use crate::node::{Cmd, Transport as _};
+use crate::plan::vm::VmOperation;
 use crate::run::atomic;
+use crate::run::cancel::Cancel;
 use crate::run::setup::Setup;
 
 const RECORD: &str = "/run/hapair/crash-check";
@@ -23,8 +26,6 @@ const RECORD: &str = "/run/hapair/crash-check";
 const CRASHES_PER_NODE: usize = 3;
 /// The guest may still be starting, or another command may hold the lock.
 const RETRY_FOR: SignedDuration = SignedDuration::from_mins(10);
-/// Longer than `vm move` itself waits.
-const LONGEST_MOVE: Duration = Duration::from_secs(13 * 3600);
 
 /// What the last check has left for this one.
 #[derive(Debug, Serialize, Deserialize)]
@@ -59,16 +60,15 @@ pub fn run(open: impl FnOnce() -> Result<Setup>) -> Result<()> {
             record.leaving.insert(vm, time);
         }
     }
-    let peer = setup.answers.names()[setup.local().context("this machine is not a node")?.peer()];
-    let program = std::env::current_exe()?.display().to_string();
-    for (vm, time) in std::mem::take(&mut record.leaving) {
-        say(&format!("{vm} keeps crashing here, so {peer} is tried"));
-        let moved = node.exec(&Cmd::write([&program, "vm", "move", &vm, peer]).timeout(LONGEST_MOVE))?;
-        if !moved.ok() {
-            say(moved.errors().trim());
-            record.leaving.insert(vm, time);
-        }
-    }
+    let peer = setup.local().context("this machine is not a node")?.peer();
+    let (name, cancel) = (setup.answers.names()[peer], Cancel::listen()?);
+    record.leaving.retain(|vm, _| {
+        say(&format!("{vm} keeps crashing here, so {name} is tried"));
+        let options = Options::new(&cancel, format!("hapair vm move {vm} {name}"));
+        // A move that has begun is not repeated: each one that fails restarts the guest.
+        let moved = super::vm::run(&setup, vm, &VmOperation::Move(peer), &options);
+        !matches!(moved.inspect_err(|why| say(&format!("{why:#}"))), Ok(exit::DONE | exit::STEP_FAILED))
+    });
     record.save()
 }
 
