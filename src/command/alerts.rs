@@ -85,8 +85,7 @@ impl Record {
             let since = known.map_or(now, |(_, since)| *since);
             let may_pass = PASSING.contains(&trouble.name)
                 || known.is_some()
-                || (is_recovering && REJOINING.contains(&trouble.name))
-                || is_being_fenced(status, trouble);
+                || (is_recovering && REJOINING.contains(&trouble.name));
             !may_pass || {
                 self.passing.push((problem, since));
                 now - since >= LASTING
@@ -94,11 +93,6 @@ impl Record {
         };
         unplanned.filter(has_lasted).collect()
     }
-}
-
-/// The loss of that node is reported at once, and so is a fencing that fails.
-fn is_being_fenced(status: &ClusterStatus, trouble: &Trouble) -> bool {
-    trouble.name == "node-unclean" && status.causes().any(|it| it.name == "node-unreachable" && it.node == trouble.node)
 }
 
 fn configured(setup: &Setup) -> Result<&Alerts> {
@@ -321,18 +315,17 @@ mod tests {
     }
 
     #[test]
-    fn the_stages_of_a_loss_and_of_its_repair_are_news_only_if_they_last() {
+    fn the_stages_of_a_repair_are_news_only_if_they_last() {
         let sent = |states: &[&str]| {
             subjects(states).iter().map(|it| if it.is_empty() { '-' } else { '!' }).collect::<String>()
         };
         let (unclean, off) = ("dead offline unclean", "dead offline");
-        assert_eq!(sent(&["dead", unclean, off, "offline", "offline", ""]), "!----!");
-        assert_eq!(sent(&[unclean, unclean, unclean]), "!-!");
+        assert_eq!(sent(&[unclean, off, "offline", "offline", ""]), "!---!");
         assert_eq!(sent(&[off, "offline", "offline", "offline"]), "!--!");
         assert_eq!(sent(&["unfenced dead offline", "unfenced offline", "unfenced offline", "unfenced"]), "!---");
         // These are no such stages.
         assert_eq!(sent(&["", "offline"]), "-!");
-        assert_eq!(sent(&["", "offline unclean"]), "-!");
+        assert_eq!(sent(&["dead", unclean]), "!!");
         assert_eq!(sent(&["standby", off]), "!!");
     }
 
