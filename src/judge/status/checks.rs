@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use super::corosync::REPLICATION_LINK;
 use super::node::NodeStatus;
 use super::trouble::Trouble;
 use super::{CheckContext, member, mirror, pool};
@@ -64,7 +65,9 @@ fn unreachable(name: &str, why: &Lost) -> Trouble {
 fn check_node(seen: CheckContext<'_>, name: &str, node: &NodeStatus, found: &mut Vec<Trouble>) {
     let answers = seen.answers;
     for link in node.links.iter().filter(|link| !link.is_up()) {
-        let what = format!("{name} can't reach its peer over {} ({}): {}", link.name(), link.address, link.state);
+        let effect = if link.name() == REPLICATION_LINK { "; DRBD needs that link to mirror the disks" } else { "" };
+        let what =
+            format!("{name} can't reach its peer over {} ({}): {}{effect}", link.name(), link.address, link.state);
         let trouble = Trouble::new("link-down", Some(name), what).about(&link.name());
         found.push(trouble.look(name, "ip -s link; corosync-cfgtool -s"));
     }
