@@ -37,6 +37,15 @@ actions:
       enabled: "true"
       active: "true"
     when: { hypervisor: kvm }
+  - file: { path: &hook /etc/libvirt/hooks/qemu.d/hapair, template: kvm/hook.tera, mode: "0755" }
+    when: { hypervisor: kvm }
+  # libvirtd looks for hooks only when it starts or reloads.
+  - command:
+      title: keep 64 MiB in reserve, with which guests start on a full disk
+      run: [sh, -c, 'systemctl try-reload-or-restart libvirtd.service && "$1" - prepare', sh, *hook]
+      unless: [test, -e, /var/lib/hapair/reserve]
+      undo: [rm, -f, /var/lib/hapair/reserve]
+    when: { hypervisor: kvm }
   # If virtualisation is disabled in the firmware, this action fails, and not the first VM.
   - command:
       title: load KVM

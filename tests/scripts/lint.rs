@@ -33,6 +33,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "boot/volume.tera",
         "vm/media.tera",
         "vm/apparmor.tera",
+        "kvm/hook.tera",
         "xen/pygrub.tera",
         "backup/program.tera",
         "corosync/heuristics.tera",

@@ -10,6 +10,7 @@ mod fence_peer;
 mod fencing_agent;
 mod firewall;
 mod heuristics;
+mod libvirt_hook;
 mod lint;
 mod mountdrbd;
 mod namespace;

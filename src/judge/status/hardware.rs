@@ -14,6 +14,8 @@ use crate::pair::device::bytes;
 const NEARLY_ALL: u64 = 90;
 /// So much free space is enough, however large the file system is.
 const PLENTY_KIB: u64 = 10 << 20;
+/// ext4 counts up to 16 MiB as free that not even root may use.
+const UNUSABLE_BYTES: u64 = 17 << 20;
 /// The attributes by which ATA disks tell the percentage of life that is left, as smartctl names them.
 const LIFE_LEFT: [&str; 4] =
     ["Wear_Leveling_Count", "SSD_Life_Left", "Media_Wearout_Indicator", "Percent_Lifetime_Remain"];
@@ -59,6 +61,8 @@ pub struct Hardware {
     disks: Vec<Disk>,
     /// KiB that are used and free, by mount point.
     space: BTreeMap<String, [u64; 2]>,
+    /// The hypervisor can't write the files that a guest needs to start.
+    pub(super) is_full: bool,
     /// Its network interfaces; none if it was not asked.
     links: Vec<String>,
 }
@@ -75,6 +79,10 @@ impl Hardware {
                 ("raid", [array, missing]) if *missing != "0" => found.degraded_arrays.push((*array).to_owned()),
                 ("smart", _) => found.disks.extend(Disk::parse(rest)),
                 ("links", names) => found.links = names.iter().map(|name| (*name).to_owned()).collect(),
+                ("blocks", ["0", for_root, size]) => {
+                    let blocks = for_root.parse::<u64>().ok().zip(size.parse().ok());
+                    found.is_full = blocks.is_some_and(|(count, size)| count.saturating_mul(size) < UNUSABLE_BYTES);
+                }
                 ("space", [used, free, folder]) => {
                     found
                         .space
@@ -190,6 +198,12 @@ mod tests {
             assert_eq!(troubles(&line), expected, "{line}");
         }
         assert_eq!(troubles("smart {\"device\":{\"name\":\"/dev/sda\",\"type\":\"scsi\"}}\nsmart {\"dev"), "");
+    }
+
+    #[test]
+    fn a_disk_is_too_full_for_a_guest_only_when_not_even_root_has_room() {
+        let lines = ["blocks 0 4096 4096", "blocks 0 0 512", "blocks 0 50000 4096", "blocks 300 300 4096", ""];
+        assert_eq!(lines.map(|line| Hardware::parse(line).is_full), [true, true, false, false, false]);
     }
 
     #[test]

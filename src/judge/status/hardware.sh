@@ -9,6 +9,8 @@ done
 printf 'links'
 for link in /sys/class/net/*; do printf ' %s' "${link##*/}"; done
 echo
+# See templates/kvm/hook.tera.
+[ -s /var/lib/hapair/reserve ] || stat -f -c 'blocks %a %f %S' /var/lib
 df -Pk / /boot /var/lib /var/log 2>/dev/null | {
 	while read -r _ _ used free _ folder; do echo "space $used $free $folder"; done
 }

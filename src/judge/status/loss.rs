@@ -96,6 +96,7 @@ fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
         }
     }
     found.extend(placement::node_fault(seen, lost.peer()));
+    found.extend(placement::no_room(seen, lost.peer()));
     if let Some((needed, free)) = memory_short(seen, lost) {
         found.push(format!("{left} has {free} MiB of free memory, but the VMs of {gone} need {needed} MiB"));
     }

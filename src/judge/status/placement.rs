@@ -56,6 +56,11 @@ pub(super) fn node_fault(seen: CheckContext<'_>, at: At) -> Option<String> {
     node.pool.filter(|pool| pool.data >= 100).map(|_| format!("the pool on {name} is full"))
 }
 
+/// What keeps any VM from starting or arriving on a node, while those that run there can still leave.
+pub(super) fn no_room(seen: CheckContext<'_>, at: At) -> Option<String> {
+    seen.node(at)?.hardware.is_full.then(|| format!("/var/lib on {} is full", seen.names[at]))
+}
+
 /// Why a VM can't move live now; `None` if it can.
 pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Option<String> {
     let Some((view, source)) = seen.view.zip(seen.host(vm)) else { return Some("it is not running".to_owned()) };
@@ -89,7 +94,7 @@ pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Optio
         let state = if mirror.connected() { "is not usable on both nodes" } else { "is not connected" };
         return Some(format!("its mirror {} {state}", mirror.resource));
     }
-    At::BOTH.into_iter().find_map(|at| node_fault(seen, at)).or_else(|| {
+    At::BOTH.into_iter().find_map(|at| node_fault(seen, at)).or_else(|| no_room(seen, target)).or_else(|| {
         let free = seen.node(target)?.memory?.free_mib;
         let short = seen.answers.hypervisor.kind != HypervisorKind::StandIn && vm.memory_mib? > free;
         short.then(|| format!("{name} has only {free} MiB of free memory"))
