@@ -25,6 +25,7 @@ const SHARED_MIB: u64 = 8;
 const SCRIPT: &str = include_str!("image.sh");
 const INIT: &str = include_str!("init.sh");
 const RECORDER: &str = include_str!("recorder.sh");
+const CLOCK: &str = include_str!("clock.c");
 
 /// The kernel of the demo guests: QEMU can't boot the machines' own.
 const GUEST_KERNEL: &str = "linux-image-cloud-amd64";
@@ -51,20 +52,23 @@ pub(super) fn base(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Base> {
     let kernel = Kernel::get(&spec.cache, &spec.release, &rootfs, say)?;
     let modules = &kernel.modules;
     let tree = rootfs.file_name().unwrap_or_default().to_string_lossy();
-    let parts = [&tree, modules.to_str().unwrap_or_default(), ROOT_SIZE, SCRIPT, INIT, RECORDER];
+    let parts = [&tree, modules.to_str().unwrap_or_default(), ROOT_SIZE, SCRIPT, INIT, RECORDER, CLOCK];
     let image = cache::entry(&spec.cache, "uml", ".ext4", &parts, say, |path| {
         say("creating the machines' root file system (once)");
         let work =
             tempfile::Builder::new().prefix("uml-").tempdir_in(&spec.cache).context("create a folder in the cache")?;
-        let (script, init) = (work.path().join("image.sh"), work.path().join("init.sh"));
-        fs::write(&script, SCRIPT).with_context(|| format!("write {}", script.display()))?;
-        fs::write(&init, INIT).with_context(|| format!("write {}", init.display()))?;
-        let recorder = work.path().join("recorder.sh");
-        fs::write(&recorder, RECORDER).with_context(|| format!("write {}", recorder.display()))?;
+        let write = |name: &str, text: &str| -> Result<PathBuf> {
+            let file = work.path().join(name);
+            fs::write(&file, text).with_context(|| format!("write {}", file.display()))?;
+            Ok(file)
+        };
+        let (script, init) = (write("image.sh", SCRIPT)?, write("init.sh", INIT)?);
+        let (recorder, clock) = (write("recorder.sh", RECORDER)?, write("clock.c", CLOCK)?);
         let guest_kernel = repository::folder(&spec.cache, &rootfs, &[GUEST_KERNEL], say)?;
         let tree = work.path().join("tree");
-        let arguments = [&script, &rootfs, modules, &init, &tree, path, Path::new(ROOT_SIZE), &guest_kernel, &recorder]
-            .map(Path::as_os_str);
+        let arguments =
+            [&script, &rootfs, modules, &init, &tree, path, Path::new(ROOT_SIZE), &guest_kernel, &recorder, &clock]
+                .map(Path::as_os_str);
         let doing = "make the machines' root file system";
         if rustix::process::geteuid().is_root() {
             command::run(doing, "sh", &arguments)?;

@@ -1,10 +1,10 @@
 # Makes the root file system of the lab's machines: image.sh ROOTFS-TAR MODULES-FOLDER INIT-SCRIPT TREE IMAGE SIZE
-# GUEST-KERNEL-PACKAGES RECORDER
+# GUEST-KERNEL-PACKAGES RECORDER CLOCK-SOURCE
 # Run by root, or by anybody under fakeroot: nothing here needs a loop device or a mount.
 set -eu
 # depmod and mke2fs live there, and not every user has it in PATH.
 PATH=$PATH:/usr/sbin:/sbin
-rootfs=$1 modules=$2 init=$3 tree=$4 image=$5 size=$6 guest_kernel=$7 recorder=$8
+rootfs=$1 modules=$2 init=$3 tree=$4 image=$5 size=$6 guest_kernel=$7 recorder=$8 clock=$9
 rm -rf "$tree"
 mkdir -p "$tree"
 tar -C "$tree" --numeric-owner -xf "$rootfs"
@@ -20,6 +20,11 @@ for kernel in "$tree"/boot/vmlinuz-*; do depmod -b "$tree" "${kernel##*/vmlinuz-
 install -D -m 755 "$recorder" "$tree/usr/local/lib/hapair/demo-guest.local"
 # libvirt starts each emulator that it finds, to learn what it can do.
 rm -f "$tree/usr/bin/qemu-system-i386"
+# libvirtd hands LD_PRELOAD on to QEMU.
+cc -O2 -shared -fPIC -o "$tree/usr/local/lib/lab-clock.so" "$clock"
+chmod 644 "$tree/usr/local/lib/lab-clock.so"
+mkdir -p "$tree/usr/lib/systemd/system/libvirtd.service.d"
+printf '[Service]\nEnvironment=LD_PRELOAD=/usr/local/lib/lab-clock.so\n' > "$tree/usr/lib/systemd/system/libvirtd.service.d/lab.conf"
 install -m 755 "$init" "$tree/sbin/hapair-init"
 echo '/dev/ubda / ext4 errors=remount-ro 0 1' > "$tree/etc/fstab"
 # Packages come from a folder of the host that hapair-init mounts: no network, no mirror.
