@@ -21,7 +21,11 @@ impl Problem {
 
     /// Its text changes with a percentage or an error message, while it stays the same problem.
     pub(super) fn is_among(&self, others: &[Self]) -> bool {
-        others.iter().any(|it| (&it.name, &it.node, &it.resource) == (&self.name, &self.node, &self.resource))
+        // A node has one disk for all mirrors, and each of them notices its failure only at its next write.
+        let is_per_node = self.name == "diskless";
+        others
+            .iter()
+            .any(|it| (&it.name, &it.node) == (&self.name, &self.node) && (is_per_node || it.resource == self.resource))
     }
 }
 
@@ -43,4 +47,17 @@ impl Message {
     pub(super) fn header(&self) -> String {
         self.subject.chars().map(|c| if c.is_ascii_graphic() { c } else { ' ' }).take(200).collect()
     }
+}
+
+#[test]
+fn the_mirrors_on_a_failed_disk_are_one_problem() {
+    let problem = |name: &str, node: &str, vm: &str| Problem {
+        name: name.to_owned(),
+        node: Some(node.to_owned()),
+        resource: Some(vm.to_owned()),
+        what: String::new(),
+    };
+    let reported = [problem("diskless", "a", "web"), problem("standalone", "a", "web")];
+    let later = [problem("diskless", "a", "db"), problem("diskless", "b", "web"), problem("standalone", "a", "db")];
+    assert_eq!(later.map(|it| it.is_among(&reported)), [true, false, false]);
 }
