@@ -19,10 +19,12 @@ const CHECK_NOW: &str = "while [ -L /run/systemd/units/invocation:hapair-alerts.
 /// How often `status` is asked whether a problem without an alert is still there.
 const LOOK_AGAIN: Duration = Duration::from_secs(45);
 
-/// Name, node and resource of each of these problems.
+/// Name, node and resource of each of these problems. A failed disk is one, however many mirrors are on it.
 fn problems(list: &Value, test: fn(&Value) -> bool) -> BTreeSet<String> {
-    let words =
-        |problem: &Value| ["name", "node", "resource"].map(|key| problem[key].as_str().unwrap_or("-")).join(" ");
+    let words = |problem: &Value| {
+        let [name, node, resource] = ["name", "node", "resource"].map(|key| problem[key].as_str().unwrap_or("-"));
+        [name, node, if name == "diskless" { "-" } else { resource }].join(" ")
+    };
     list.as_array().into_iter().flatten().filter(|problem| test(problem)).map(words).collect()
 }
 

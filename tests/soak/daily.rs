@@ -53,6 +53,13 @@ pub(crate) fn attach(lab: &Lab, device: Device) -> Result<()> {
     guest::ask(OWNER, "write 0 vdb").map(drop)
 }
 
+/// Nothing else writes to that disk, and DRBD notices a failure only then. The guest may be off.
+pub(crate) fn use_added_disk(faults: &Faults) {
+    if faults.devices.contains(&Device::Disk) {
+        let _ = guest::ask(OWNER, "write 0 vdb");
+    }
+}
+
 pub(crate) fn detach(lab: &Lab, device: Device) -> Result<()> {
     let name = OWNER.name;
     let command = match device {

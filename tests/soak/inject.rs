@@ -43,6 +43,7 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
         Event::DiskFail(at) => {
             lab.machine("fail-disk", at)?;
             until("DRBD to notice", || {
+                daily::use_added_disk(faults);
                 let state = lab.ssh(at, "cat /proc/drbd")?;
                 ensure!(state.lines().all(|it| !it.contains("Primary") || it.contains("ds:Diskless")), "{state}");
                 Ok(())
