@@ -42,7 +42,7 @@ actions:
   # libvirtd looks for hooks only when it starts or reloads.
   - command:
       title: keep 64 MiB in reserve, with which guests start on a full disk
-      run: [sh, -c, 'systemctl try-reload-or-restart libvirtd.service && "$1" - prepare', sh, *hook]
+      run: [sh, -c, 'systemctl try-reload-or-restart libvirtd.service && mkdir -p /var/lib/hapair && "$1" - prepare', sh, *hook]
       unless: [test, -e, /var/lib/hapair/reserve]
       undo: [rm, -f, /var/lib/hapair/reserve]
     when: { hypervisor: kvm }
