@@ -78,7 +78,7 @@ impl Record {
         let before = std::mem::take(&mut self.passing);
         let unplanned = status.causes().filter(|trouble| !planned::is_planned(status, locks, trouble));
         let all: Vec<Problem> = status.troubles.iter().map(Problem::of).collect();
-        let is_recovering = self.reported.values().flatten().any(|reported| !reported.is_among(&all));
+        let is_recovering = self.reported.values().flatten().any(|reported| reported.has_ended(&all));
         let has_lasted = |trouble: &&Trouble| {
             let problem = Problem::of(trouble);
             let known = before.iter().find(|(known, _)| problem.is_among(std::slice::from_ref(known)));
@@ -209,8 +209,8 @@ fn changes(
     let all: Vec<Problem> = status.troubles.iter().filter(|it| it.name != "vm-stopped").map(Problem::of).collect();
     let causes: Vec<_> = due.iter().filter(|it| !Problem::of(it).is_among(reported)).collect();
     // A problem that has become the consequence of another one is not over.
-    let (mut current, resolved): (Vec<Problem>, Vec<Problem>) =
-        reported.iter().cloned().partition(|it| it.is_among(&all));
+    let (resolved, mut current): (Vec<Problem>, Vec<Problem>) =
+        reported.iter().cloned().partition(|it| it.has_ended(&all));
     let new: Vec<Problem> = causes.iter().map(|it| Problem::of(it)).collect();
     if new.is_empty() {
         // That one problem has ended is no news while another lasts. If it returns, that is.
@@ -243,6 +243,7 @@ fn changes(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::judge::status::hardware::Hardware;
     use crate::judge::status::tests::{GOOD, MOUNTS, answers, node, view};
     use crate::node::Lost;
 
@@ -255,8 +256,9 @@ mod tests {
         view.nodes[1].online = !words.contains("offline");
         view.nodes[1].unclean = words.contains("unclean");
         node.cluster = Ok(view);
-        let second =
-            if words.contains("dead") { Err(Lost::Unreachable("no answer".to_owned())) } else { Ok(node.clone()) };
+        let mut second = node.clone();
+        second.hardware = Hardware::parse(if words.contains("raid") { "raid md0 1" } else { "" });
+        let second = if words.contains("dead") { Err(Lost::Unreachable("no answer".to_owned())) } else { Ok(second) };
         ClusterStatus::judge(&answers(), [Ok(node), second])
     }
 
@@ -327,6 +329,12 @@ mod tests {
         assert_eq!(sent(&["", "offline"]), "-!");
         assert_eq!(sent(&["dead", unclean]), "!!");
         assert_eq!(sent(&["standby", off]), "!!");
+    }
+
+    #[test]
+    fn a_broken_array_is_not_reported_again_when_its_node_comes_back() {
+        let sent = subjects(&["raid", "dead offline", "raid offline", "raid", ""]);
+        assert_eq!(sent[1..], ["node2", "", "", "healthy again"]);
     }
 
     #[test]

@@ -7,8 +7,8 @@ use anyhow::{Context, Result, ensure};
 use hapair::node::At;
 use serde_json::Value;
 
-use crate::event::{Event, Fault, Run, Work};
-use crate::lab::Lab;
+use crate::event::{Event, Fault, Faults, Run, Work};
+use crate::lab::{Lab, NODES};
 use crate::observe::until;
 use crate::rules::Snapshot;
 use crate::server::Server;
@@ -58,9 +58,15 @@ impl Told {
         Ok(())
     }
 
-    /// That one problem has ended while another lasts is no news, but its return is.
-    fn forget_ended(&mut self, status: &Value) {
-        let lasting = &self.open & &problems(&status["troubles"], |_| true);
+    /// That one problem has ended while another lasts is no news, but its return is. A disk stays broken or full while its node is off.
+    fn forget_ended(&mut self, status: &Value, faults: &Faults) {
+        let mut lasting = problems(&status["troubles"], |_| true);
+        for at in At::BOTH {
+            let disks = [(Fault::Disk(at), "diskless", "-"), (Fault::FullRoot(at), "filesystem-filling", "/")];
+            let open = disks.into_iter().filter(|(fault, ..)| faults.has(*fault));
+            lasting.extend(open.map(|(_, name, resource)| [name, NODES[at], resource].join(" ")));
+        }
+        let lasting = &self.open & &lasting;
         if !lasting.is_empty() {
             self.open = lasting;
         }
@@ -131,7 +137,7 @@ impl Inbox {
         ensure!(self.told.repeated.is_empty(), "rule 5: another alert for {:?}", self.told.repeated);
         let new = std::mem::take(&mut self.told.new);
         ensure!(new.is_empty() || !was_healthy || !is_planned(event), "rule 5: planned work has made alerts: {new:?}");
-        self.told.forget_ended(&status);
+        self.told.forget_ended(&status, faults);
         Ok(new)
     }
 }
@@ -167,7 +173,7 @@ fn a_missing_and_a_repeated_alert_are_noticed() {
     assert!(told.check_nothing_missing(&both).unwrap_err().to_string().contains("node-standby node2 -"));
     told.read(&json!({"new": [standby]}));
     assert!(told.check_nothing_missing(&both).is_ok() && told.repeated.is_empty());
-    told.forget_ended(&json!({"troubles": [link]}));
+    told.forget_ended(&json!({"troubles": [link]}), &Faults::default());
     assert!(told.check_nothing_missing(&both).is_err(), "it has returned");
     told.read(&json!({"new": [standby, link]}));
     assert_eq!(told.repeated, ["link-down - -"]);

@@ -4,6 +4,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::judge::status::trouble::Trouble;
 
+/// What only the node itself can tell, and what a boot doesn't mend.
+const BELOW_THE_PAIR: [&str; 7] =
+    ["diskless", "raid-degraded", "disk-failing", "disk-worn", "filesystem-filling", "pool-filling", "pool-full"];
+
 /// A trouble that is not the consequence of another one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Problem {
@@ -27,6 +31,16 @@ impl Problem {
             .iter()
             .any(|it| (&it.name, &it.node) == (&self.name, &self.node) && (is_per_node || it.resource == self.resource))
     }
+
+    /// Whether the problems of the pair show that it is over. A broken disk is not well again because its node has been switched off.
+    pub(super) fn has_ended(&self, all: &[Self]) -> bool {
+        let hides_it = |other: &Self| match other.name.as_str() {
+            "node-unreachable" | "host-key" => BELOW_THE_PAIR.contains(&self.name.as_str()),
+            "drbd-down" => self.name == "diskless",
+            _ => false,
+        };
+        !self.is_among(all) && !all.iter().any(|other| other.node == self.node && hides_it(other))
+    }
 }
 
 /// What a webhook with the format `json` gets.
@@ -49,15 +63,35 @@ impl Message {
     }
 }
 
-#[test]
-fn the_mirrors_on_a_failed_disk_are_one_problem() {
-    let problem = |name: &str, node: &str, vm: &str| Problem {
-        name: name.to_owned(),
-        node: Some(node.to_owned()),
-        resource: Some(vm.to_owned()),
-        what: String::new(),
-    };
-    let reported = [problem("diskless", "a", "web"), problem("standalone", "a", "web")];
-    let later = [problem("diskless", "a", "db"), problem("diskless", "b", "web"), problem("standalone", "a", "db")];
-    assert_eq!(later.map(|it| it.is_among(&reported)), [true, false, false]);
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn problem(name: &str, node: &str, resource: &str) -> Problem {
+        let (node, resource) = (Some(node.to_owned()), Some(resource.to_owned()));
+        Problem { name: name.to_owned(), node, resource, what: String::new() }
+    }
+
+    #[test]
+    fn the_mirrors_on_a_failed_disk_are_one_problem() {
+        let reported = [problem("diskless", "a", "web"), problem("standalone", "a", "web")];
+        let later = [problem("diskless", "a", "db"), problem("diskless", "b", "web"), problem("standalone", "a", "db")];
+        assert_eq!(later.map(|it| it.is_among(&reported)), [true, false, false]);
+    }
+
+    #[test]
+    fn a_problem_of_a_machine_is_over_only_when_that_machine_can_show_it() {
+        for (reported, now, on, has_ended) in [
+            ("diskless", "node-unreachable", "a", false),
+            ("raid-degraded", "node-unreachable", "a", false),
+            ("filesystem-filling", "host-key", "a", false),
+            ("diskless", "drbd-down", "a", false),
+            ("raid-degraded", "drbd-down", "a", true),
+            ("diskless", "node-unreachable", "b", true),
+            ("unit-failed", "node-unreachable", "a", true),
+        ] {
+            let all = [problem(now, on, "")];
+            assert_eq!(problem(reported, "a", "x").has_ended(&all), has_ended, "{reported} beside {now} on {on}");
+        }
+    }
 }

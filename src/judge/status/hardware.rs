@@ -72,7 +72,7 @@ impl Hardware {
         Cmd::read_sh(include_str!("hardware.sh"), [""; 0])
     }
 
-    pub(super) fn parse(text: &str) -> Self {
+    pub(crate) fn parse(text: &str) -> Self {
         let mut found = Self::default();
         for (kind, rest) in text.lines().filter_map(|line| line.split_once(' ')) {
             match (kind, &rest.split(' ').collect::<Vec<_>>()[..]) {
