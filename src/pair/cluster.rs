@@ -60,7 +60,7 @@ pub struct NodeView {
     pub unclean: bool,
     /// It is joining the cluster.
     pub pending: bool,
-    /// It was put into standby and runs no resources.
+    /// It runs no resources: it was put into standby, or is still joining.
     pub standby: bool,
     /// It was put into maintenance mode: the cluster leaves its resources alone.
     pub maintenance: bool,
@@ -439,6 +439,12 @@ impl ClusterView {
 
 fn how_to_clean(id: &str) -> String {
     format!("after fixing the cause: crm_resource --cleanup -r {id}")
+}
+
+/// Whether Pacemaker takes this value for true.
+#[must_use]
+pub fn is_true(value: &str) -> bool {
+    ["true", "1", "yes", "y", "on"].iter().any(|word| value.eq_ignore_ascii_case(word))
 }
 
 fn doing(resource: &ResourceView) -> String {

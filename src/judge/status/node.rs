@@ -13,8 +13,8 @@ use super::witness::Connection;
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Lost, Pair};
-use crate::pair::cluster::ClusterView;
 use crate::pair::cluster::scheduler::Forecast;
+use crate::pair::cluster::{ClusterView, is_true};
 use crate::pair::drbd;
 use crate::pair::fencing;
 use crate::pair::health::{self, Mount};
@@ -160,7 +160,7 @@ impl NodeStatus {
             sbd: fencing::sbd::parse(&outputs["sbd"]),
             fencing_objects: fencing::object::objects(&cib).unwrap_or_default(),
             fencing: kept,
-            drained: drained(&cib),
+            drained: node_attribute(&cib, DRAINED),
             domains: pending::parse(&outputs["domains"].text()),
             hardware: Hardware::parse(&outputs["hardware"].text()),
             vm_devices: if answers.storage.layout == Layout::DrbdPerVm {
@@ -175,7 +175,7 @@ impl NodeStatus {
             pool: outputs.get("pool").and_then(usage::parse),
             drbd: drbd::view(&outputs["drbd"], &answers.storage.resource, 0),
             mount: Mount::find(&outputs["mounts"].text(), &answers.storage.mount),
-            cluster: health::cluster_view(&outputs["cluster"]),
+            cluster: health::cluster_view(&outputs["cluster"]).map(|view| with_real_standby(view, &cib)),
             links: corosync::links(&outputs["links"].text()),
             witness: outputs.get("witness").map(Connection::parse),
             hypervisor: outputs["hypervisor"].line(),
@@ -187,6 +187,9 @@ impl NodeStatus {
         }
     }
 }
+
+/// The node attribute that `steps/operations/standby.sh` sets.
+const DRAINED: &str = "hapair-drained";
 
 /// The quick queries to a node; they take one round trip.
 #[must_use]
@@ -217,10 +220,18 @@ fn failed_units(list: &str) -> Vec<String> {
     list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
 }
 
-/// The values of the node attribute that `steps/operations/standby.sh` sets.
-fn drained(cib: &str) -> BTreeMap<String, String> {
+/// Pacemaker also shows a node as in standby while it joins, though nobody has put it there.
+fn with_real_standby(mut view: ClusterView, cib: &str) -> ClusterView {
+    for node in view.nodes.iter_mut().filter(|node| node.pending) {
+        node.standby = node_attribute(cib, "standby").get(&node.name).is_some_and(|value| is_true(value));
+    }
+    view
+}
+
+/// The values of a permanent node attribute, by the node's name.
+fn node_attribute(cib: &str, name: &str) -> BTreeMap<String, String> {
     let Ok(document) = roxmltree::Document::parse(cib) else { return BTreeMap::new() };
-    let pairs = document.descendants().filter(|pair| pair.attribute("name") == Some("hapair-drained"));
+    let pairs = document.descendants().filter(|pair| pair.attribute("name") == Some(name));
     let of_node = |pair: roxmltree::Node<'_, '_>| {
         Some((
             pair.ancestors().find_map(|node| node.attribute("uname"))?.to_owned(),
@@ -228,4 +239,17 @@ fn drained(cib: &str) -> BTreeMap<String, String> {
         ))
     };
     pairs.filter_map(of_node).collect()
+}
+
+#[test]
+fn a_node_that_joins_is_in_standby_only_if_somebody_has_put_it_there() {
+    use crate::pair::cluster::NodeView;
+    for (pending, value, standby) in [(true, "off", false), (true, "on", true), (true, "True", true), (false, "", true)]
+    {
+        let cib = format!(r#"<nodes><node uname="a"><a><nvpair name="standby" value="{value}"/></a></node></nodes>"#);
+        let nodes =
+            ["a", "b"].map(|name| NodeView { name: name.into(), standby: true, pending, ..NodeView::default() });
+        let view = with_real_standby(ClusterView { nodes: nodes.into(), ..ClusterView::default() }, &cib);
+        assert_eq!([view.nodes[0].standby, view.nodes[1].standby], [standby, !pending], "{pending} {value}");
+    }
 }

@@ -2,7 +2,7 @@
 
 use roxmltree::Node;
 
-use super::{FailureView, NodeView, ResourceView};
+use super::{FailureView, NodeView, ResourceView, is_true};
 
 pub(super) fn node(node: Node<'_, '_>) -> NodeView {
     NodeView {
@@ -77,5 +77,5 @@ pub(super) fn text(node: Node<'_, '_>, name: &str) -> String {
 }
 
 pub(super) fn truth(node: Node<'_, '_>, name: &str) -> bool {
-    matches!(node.attribute(name), Some("true" | "1" | "yes" | "on"))
+    node.attribute(name).is_some_and(is_true)
 }
