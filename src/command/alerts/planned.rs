@@ -70,6 +70,7 @@ fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) -> boo
         ["shutdown" | "startup" | "undo" | "drill"] => {
             [&AWAY[..], &ALONE, &CHANGING, &REARRANGING].into_iter().any(is_among)
         }
+        ["vm", "remove", vm] if trouble.name == "vm-forced-stop" => trouble.resource.as_deref() == Some(vm),
         ["vm", .., vm] => is_among(&CHANGING) && trouble.resource.as_deref() == Some(vm),
         ["backup", "restore", ..] => is_among(&CHANGING),
         ["node", _, node] | ["update" | "upgrade" | "watchdog" | "prove", node] => {
@@ -147,6 +148,15 @@ mod tests {
         }
         assert_eq!(reported(0, Some(("update", 5)), |view| view.fencing_enabled = false), ["fencing-off"]);
         assert_eq!(reported(0, None, |view| view.resources[0].target = Some("Stopped".to_owned())), [""; 0]);
+    }
+
+    #[test]
+    fn a_forced_stop_is_reported_unless_that_vm_is_being_removed() {
+        let node = node_with(&answers(), &[("notes", "forced-stop-vm01 \n")]);
+        let status = ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)]);
+        let forced = status.troubles.iter().find(|it| it.name == "vm-forced-stop").expect("a trouble");
+        let commands = ["vm remove vm01", "vm remove vm02", "vm stop vm01", "shutdown"];
+        assert_eq!(commands.map(|command| is_caused_by(command, &status, forced)), [true, false, false, false]);
     }
 
     #[test]
