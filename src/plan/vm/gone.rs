@@ -8,6 +8,15 @@ use crate::plan::step::Step;
 use crate::plan::variables;
 use crate::plan::{Plan, PlannedAction, PlannedStep};
 
+/// What a node notes about a guest or its data, by the start of the path. The backups tidy up their own notes.
+const NOTES: [&str; 5] = [
+    "/run/hapair/forced-stop-",
+    "/var/lib/hapair/crashed-",
+    "/var/lib/hapair/fenced-",
+    "/var/lib/hapair/restore-",
+    "/var/lib/hapair/rollback-",
+];
+
 /// A plan that deletes the disk and its snapshots.
 #[must_use]
 pub fn disk_is_gone(answers: &Answers, vm: &str) -> Plan {
@@ -50,8 +59,9 @@ done
         }
     };
     // The next VM of this name is another guest.
-    let crashes = format!("/var/lib/hapair/crashed-{vm}");
-    let forget = script(format!("forget the crashes of {vm}"), r#"rm -f "$1""#, r#"[ ! -e "$1" ]"#, [&crashes]);
+    let notes = NOTES.map(|start| format!("{start}{vm}"));
+    let forgotten = r#"for note; do [ ! -e "$note" ] || exit 1; done"#;
+    let forget = script(format!("forget what has happened to {vm}"), r#"rm -f "$@""#, forgotten, &notes);
     let actions = [("1-vm", command), ("2-vm", forget)].map(|(id, command)| {
         let second = (command.scope == Scope::Node).then(|| Action::Command(command.clone()));
         PlannedAction { id: id.to_owned(), vm: None, instances: [Some(Action::Command(command)), second] }
@@ -64,6 +74,7 @@ done
 mod tests {
     use super::*;
     use crate::judge::preflight::samples;
+    use crate::node::{Cmd, Transport as _, local::Local};
 
     /// The volumes that are deleted for a VM when these exist.
     fn deleted(vm: &str, there: &str) -> String {
@@ -78,6 +89,24 @@ mod tests {
         let output = std::process::Command::new(&words[0]).args(&words[1..]).output().expect("sh");
         assert!(output.status.success(), "{output:?}");
         String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn the_next_vm_of_that_name_inherits_no_note() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let plan = disk_is_gone(&samples::answers(), "web");
+        let Some(Action::Command(command)) = plan.steps[0].actions[1].any() else { panic!("{plan:?}") };
+        let root = format!("{}/", folder.path().display());
+        let run = |words: &[String]| {
+            let words = words.iter().map(|word| word.replace("/run/hapair/", &root).replace("/var/lib/hapair/", &root));
+            Local::new().exec(&Cmd::write(words)).expect("an output").ok()
+        };
+        let notes = ["forced-stop-web", "rollback-web", "restore-web", "crashed-web", "crashed-web2"];
+        for note in notes {
+            std::fs::write(folder.path().join(note), "").expect("a note");
+        }
+        assert_eq!([run(&command.unless), run(&command.run), run(&command.unless)], [false, true, true]);
+        assert_eq!(notes.map(|note| folder.path().join(note).exists()), [false, false, false, false, true]);
     }
 
     #[test]
