@@ -251,7 +251,7 @@ cd_image() { { printf '%-32768s\001CD001' "$2" && head -c 100K /dev/zero; } >"$1
 host_of() { on 1 "crm_resource --resource $1 --locate" | sed -n 's/.*running on: node\([12]\).*/\1/p'; }
 
 # guest_number VM
-guest_number() { echo $((0x$(on "$(host_of "$1")" "virsh -q domiflist $1" | sed -n 's/.*:\([0-9a-f]*\) *$/\1/p'))); }
+guest_number() { echo $((0x$(on "$(host_of "$1")" "virsh -q domiflist $1" | sed -n 's/.*:\([0-9a-f]*\) *$/\1/p' | head -n 1))); }
 
 # stop_blank VM: a guest without a system does not shut down.
 stop_blank() {
