@@ -39,8 +39,10 @@ const WRITE: &str = r#"keep() { cat >"$1.$$" && mv -f "$1.$$" "$1" || rm -f "$1.
 mkdir -p "${1%/*}" && keep "$1" && keep "$2" <"$1""#;
 /// After this many seconds without a check of the first node, the second takes over.
 const OVERDUE: i64 = 150;
-/// Troubles that also come and go in good times, such as a VM that moves back to its node, and the seconds that they must last.
-const PASSING: [&str; 5] = ["resource-down", "resync", "ban-left", "drbd-fence-left", "no-quorum"];
+/// Troubles that also come and go in good times, and the seconds that they must last. A VM moves back to its node, or a restore is between
+/// two of its stages and holds no lock.
+const PASSING: [&str; 7] =
+    ["resource-down", "resync", "ban-left", "drbd-fence-left", "no-quorum", "vm-missing", "restore-unfinished"];
 const LASTING: i64 = 120;
 /// The stages of a node or link that is coming back. They have to last as long, if a reported problem has just ended.
 const REJOINING: [&str; 12] = [
@@ -255,6 +257,7 @@ mod tests {
         view.resources[0].role = if words.contains("starting") { "Starting" } else { "Started" }.to_owned();
         view.nodes[1].online = !words.contains("offline");
         view.nodes[1].unclean = words.contains("unclean");
+        view.resources.retain(|it| it.id != "vm01" || !words.contains("missing"));
         node.cluster = Ok(view);
         let mut second = node.clone();
         second.hardware = Hardware::parse(if words.contains("raid") { "raid md0 1" } else { "" });
@@ -335,6 +338,12 @@ mod tests {
     fn a_broken_array_is_not_reported_again_when_its_node_comes_back() {
         let sent = subjects(&["raid", "dead offline", "raid offline", "raid", ""]);
         assert_eq!(sent[1..], ["node2", "", "", "healthy again"]);
+    }
+
+    #[test]
+    fn a_vm_that_is_not_in_the_cluster_yet_is_news_only_if_it_stays_out() {
+        assert_eq!(subjects(&["missing", ""]), [""; 2]);
+        assert_eq!(subjects(&["missing"; 3]), ["", "", "vm01 is in the answers file but not in the CIB"]);
     }
 
     #[test]
