@@ -31,7 +31,10 @@ pub(crate) fn ask(vm: Vm, request: &str) -> Result<Reply> {
 impl Guest {
     /// All `guests` together write about once a second: an emulated guest is expensive, and a node has one processor.
     pub(crate) fn start(vm: Vm, guests: u32) -> Result<Self> {
-        let others = vm.more_disks.iter().map(|disk| Recorder::new(vm.number).on_disk(disk));
+        // The guests of an earlier release write only to their first disk.
+        let is_released = std::env::var("FROM").is_ok_and(|commit| !commit.is_empty());
+        let more_disks = if is_released { &[] } else { vm.more_disks };
+        let others = more_disks.iter().map(|disk| Recorder::new(vm.number).on_disk(disk));
         let mut recorders: Vec<Recorder> = [Recorder::new(vm.number)].into_iter().chain(others).collect();
         until(vm.name, || recorders.iter_mut().try_for_each(Recorder::resume))?;
         let recorders = Arc::new(Mutex::new(recorders));
