@@ -220,9 +220,9 @@ fn failed_units(list: &str) -> Vec<String> {
     list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
 }
 
-/// Pacemaker also shows a node as in standby while it joins, though nobody has put it there.
+/// Pacemaker also shows a node as in standby while it joins, though nobody has put it there. Only the CIB tells the two apart.
 fn with_real_standby(mut view: ClusterView, cib: &str) -> ClusterView {
-    for node in view.nodes.iter_mut().filter(|node| node.pending) {
+    for node in view.nodes.iter_mut().filter(|node| node.pending && !cib.trim().is_empty()) {
         node.standby = node_attribute(cib, "standby").get(&node.name).is_some_and(|value| is_true(value));
     }
     view
@@ -249,7 +249,9 @@ fn a_node_that_joins_is_in_standby_only_if_somebody_has_put_it_there() {
         let cib = format!(r#"<nodes><node uname="a"><a><nvpair name="standby" value="{value}"/></a></node></nodes>"#);
         let nodes =
             ["a", "b"].map(|name| NodeView { name: name.into(), standby: true, pending, ..NodeView::default() });
-        let view = with_real_standby(ClusterView { nodes: nodes.into(), ..ClusterView::default() }, &cib);
+        let shown = ClusterView { nodes: nodes.into(), ..ClusterView::default() };
+        assert!(with_real_standby(shown.clone(), "").nodes[0].standby, "the CIB has not answered");
+        let view = with_real_standby(shown, &cib);
         assert_eq!([view.nodes[0].standby, view.nodes[1].standby], [standby, !pending], "{pending} {value}");
     }
 }

@@ -16,6 +16,11 @@ pub struct NoStandby {
 
 /// Names the nodes in standby, if there are any.
 pub(super) fn refusal(view: &ClusterView, reason: &str) -> Option<State> {
+    // Pacemaker shows it as in standby until then, whether or not somebody has put it there.
+    if let Some(node) = view.nodes.iter().find(|node| node.standby && node.pending) {
+        let what = format!("{} is still joining the cluster, so {reason}", node.name);
+        return Some(State::preflight(what, "run this again when `hapair status` shows it as online".to_owned()));
+    }
     let names: Vec<&str> = view.nodes.iter().filter(|node| node.standby).map(|node| node.name.as_str()).collect();
     let commands: Vec<String> = names.iter().map(|name| format!("crm_standby --node {name} --delete")).collect();
     let verb = if names.len() == 1 { "is" } else { "are" };
@@ -84,5 +89,13 @@ mod tests {
         let Some(State::Refused(refused)) = refusal(&view(true), "DRBD is down") else { panic!("not refused") };
         assert_eq!(refused.what, "b is in standby, so DRBD is down");
         assert!(refused.next.ends_with("crm_standby --node b --delete"));
+    }
+
+    #[test]
+    fn a_node_that_joins_is_not_told_to_end_its_standby() {
+        let mut view = view(true);
+        view.nodes[1].pending = true;
+        let Some(State::Refused(refused)) = refusal(&view, "DRBD is down") else { panic!("not refused") };
+        assert_eq!(refused.what, "b is still joining the cluster, so DRBD is down");
     }
 }
