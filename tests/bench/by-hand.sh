@@ -25,11 +25,13 @@ done
 crm_resource --wait
 cibadmin --delete-all --force --xpath '//rsc_order' 2>/dev/null || :
 for vm; do
-	home=$(cibadmin -Q --xpath "//rsc_location[@id='loc-$vm']" | sed 's/.* node="\([^"]*\)".*/\1/')
+	cibadmin -Q --xpath "//rsc_location[@id='loc-$vm']" | sed 's/.* node="\([^"]*\)".*/\1/' >"/run/home-$vm"
 	cibadmin -D --xpath "//rsc_location[@id='loc-$vm']"
-	crm_resource -r "$vm" --delete --resource-type primitive
-	crm_resource --wait
-	crm_resource -r "$vm" --refresh >/dev/null 2>&1 || :
+done
+cibadmin --delete-all --force --xpath '//primitive[@provider="hapair"]'
+crm_resource --wait
+crm_resource --refresh >/dev/null
+for vm; do
 	cibadmin -M -c -o configuration --xml-pipe <<END
 <configuration>
   <resources>
@@ -38,6 +40,7 @@ for vm; do
         <nvpair id="ms-$vm-promotable" name="promotable" value="true"/>
         <nvpair id="ms-$vm-notify" name="notify" value="true"/>
         <nvpair id="ms-$vm-clone-max" name="clone-max" value="2"/>
+        <nvpair id="ms-$vm-role" name="target-role" value="Unpromoted"/>
       </meta_attributes>
       <primitive id="drbd-$vm" class="ocf" provider="linbit" type="drbd">
         <instance_attributes id="drbd-$vm-params"><nvpair id="drbd-$vm-resource" name="drbd_resource" value="vm-$vm"/></instance_attributes>
@@ -57,16 +60,22 @@ for vm; do
       </instance_attributes>
       <operations>
         <op id="$vm-monitor" name="monitor" interval="30s" timeout="60s"/>
-        <op id="$vm-start" name="start" interval="0s" timeout="90s"/>
+        <op id="$vm-start" name="start" interval="0s" timeout="300s"/>
         <op id="$vm-stop" name="stop" interval="0s" timeout="90s"/>
       </operations>
     </primitive>
   </resources>
   <constraints>
-    <rsc_location id="loc-$vm" rsc="$vm" node="$home" score="100"/>
+    <rsc_location id="loc-$vm" rsc="$vm" node="$(cat "/run/home-$vm")" score="100"/>
     <rsc_colocation id="$vm-on-drbd" rsc="$vm" with-rsc="ms-$vm" with-rsc-role="Promoted" score="INFINITY"/>
     <rsc_order id="$vm-after-drbd" first="ms-$vm" first-action="promote" then="$vm" then-action="start"/>
   </constraints>
 </configuration>
 END
 done
+# Otherwise a VM would start on the node whose DRBD was found first, and stay there.
+crm_resource --wait
+cibadmin --delete-all --force --xpath '//nvpair[@value="Unpromoted"]'
+sleep 2
+crm_resource --wait
+crm_attribute --name load-threshold --delete >/dev/null
