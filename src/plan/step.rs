@@ -180,6 +180,7 @@ mod tests {
                 "cib-bootstrap",
                 "stonith",
                 "boot",
+                "shutdown-limits",
                 "vms",
                 "alerts",
                 "backups",

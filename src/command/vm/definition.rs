@@ -71,7 +71,7 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
 
 /// The steps that depend on the list of VMs. The alerts of an earlier release have such a list too, which their step replaces.
 pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<PlannedStep> {
-    let ids = setup.answers.alerts.as_ref().map(|_| "alerts").into_iter().chain(["order", "health"]);
+    let ids = setup.answers.alerts.as_ref().map(|_| "alerts").into_iter().chain(["shutdown-limits", "order", "health"]);
     ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect()
 }
 
