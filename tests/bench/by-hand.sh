@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # Makes the pair of a bench one that is configured by hand: DRBD's and Corosync's defaults, LINBIT's agent and fence handler,
-# VirtualDomain, and the same fencing devices. `files` on each node, then `cluster VM...` on one.
+# VirtualDomain, and the same fencing devices. `files` on each node, then `cluster VM...` on one. The timeouts are long: with
+# the usual ones, these agents fail on a lab node that is busy with six guests.
 set -eu
 
 if [ "$1" = files ]; then
@@ -18,13 +19,12 @@ fi
 
 shift
 corosync-cfgtool -R >/dev/null
-for vm; do
-	crm_resource -r "$vm" --get-parameter config >"/run/config-$vm"
-	crm_resource -r "$vm" --meta --set-parameter target-role --parameter-value Stopped >/dev/null
-done
+# The guests keep running, and the new agents find them.
+crm_attribute --name maintenance-mode --update true
 crm_resource --wait
 cibadmin --delete-all --force --xpath '//rsc_order' 2>/dev/null || :
 for vm; do
+	crm_resource -r "$vm" --get-parameter config >"/run/config-$vm"
 	cibadmin -Q --xpath "//rsc_location[@id='loc-$vm']" | sed 's/.* node="\([^"]*\)".*/\1/' >"/run/home-$vm"
 	cibadmin -D --xpath "//rsc_location[@id='loc-$vm']"
 done
@@ -40,16 +40,15 @@ for vm; do
         <nvpair id="ms-$vm-promotable" name="promotable" value="true"/>
         <nvpair id="ms-$vm-notify" name="notify" value="true"/>
         <nvpair id="ms-$vm-clone-max" name="clone-max" value="2"/>
-        <nvpair id="ms-$vm-role" name="target-role" value="Unpromoted"/>
       </meta_attributes>
       <primitive id="drbd-$vm" class="ocf" provider="linbit" type="drbd">
         <instance_attributes id="drbd-$vm-params"><nvpair id="drbd-$vm-resource" name="drbd_resource" value="vm-$vm"/></instance_attributes>
         <operations>
-          <op id="drbd-$vm-promoted" name="monitor" interval="29s" role="Promoted"/>
-          <op id="drbd-$vm-unpromoted" name="monitor" interval="31s" role="Unpromoted"/>
-          <op id="drbd-$vm-start" name="start" interval="0s" timeout="240s"/>
-          <op id="drbd-$vm-promote" name="promote" interval="0s" timeout="90s"/>
-          <op id="drbd-$vm-stop" name="stop" interval="0s" timeout="100s"/>
+          <op id="drbd-$vm-promoted" name="monitor" interval="29s" role="Promoted" timeout="300s"/>
+          <op id="drbd-$vm-unpromoted" name="monitor" interval="31s" role="Unpromoted" timeout="300s"/>
+          <op id="drbd-$vm-start" name="start" interval="0s" timeout="300s"/>
+          <op id="drbd-$vm-promote" name="promote" interval="0s" timeout="300s"/>
+          <op id="drbd-$vm-stop" name="stop" interval="0s" timeout="300s"/>
         </operations>
       </primitive>
     </clone>
@@ -59,9 +58,9 @@ for vm; do
         <nvpair id="$vm-hypervisor" name="hypervisor" value="qemu:///system"/>
       </instance_attributes>
       <operations>
-        <op id="$vm-monitor" name="monitor" interval="30s" timeout="60s"/>
+        <op id="$vm-monitor" name="monitor" interval="30s" timeout="300s"/>
         <op id="$vm-start" name="start" interval="0s" timeout="300s"/>
-        <op id="$vm-stop" name="stop" interval="0s" timeout="90s"/>
+        <op id="$vm-stop" name="stop" interval="0s" timeout="300s"/>
       </operations>
     </primitive>
   </resources>
@@ -73,9 +72,8 @@ for vm; do
 </configuration>
 END
 done
-# Otherwise a VM would start on the node whose DRBD was found first, and stay there.
 crm_resource --wait
-cibadmin --delete-all --force --xpath '//nvpair[@value="Unpromoted"]'
+crm_attribute --name maintenance-mode --delete >/dev/null
 sleep 2
 crm_resource --wait
 crm_attribute --name load-threshold --delete >/dev/null
