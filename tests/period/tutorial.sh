@@ -2233,6 +2233,10 @@ update-rc.d -f "$service" remove >/dev/null && update-rc.d "$service" "$@"' sh d
 # To check that it worked: One mirror per VM: `systemctl is-active hapair-drbd`. OCFS2: `crm_mon -1` shows the DRBD clone Promoted and the file system's clone Started on both nodes; after a reboot too (Ubuntu 7.10: `ls /etc/rc2.d` has S60o2cb, S70drbd, S72mountdrbd.sh, S75heartbeat)
 
 
+# === shutdown-limits: Give the VMs time to leave a node
+# skipped: only with messaging: corosync
+
+
 # === vms: Define the virtual machines as cluster resources
 #
 # Both nodes have each VM's disk and configuration: its own mirror, or a folder on the shared mount. The cluster
@@ -2296,7 +2300,7 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 # skipped: only with `backup` in the answers
 
 
-# === order: Give the VMs their order, and time to leave a node
+# === order: Give the VMs their order
 # skipped: only with messaging: corosync
 
 
