@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Makes the pair of a bench one that is configured by hand: DRBD's and Corosync's defaults, LINBIT's agent and fence handler,
 # VirtualDomain, and the same fencing devices. `files` on each node, then `cluster VM...` on one. The timeouts are long: with
-# the usual ones, these agents fail on a lab node that is busy with six guests.
+# the usual ones, these agents can run out of time on a lab node that is short of processor time.
 set -eu
 
 if [ "$1" = files ]; then
