@@ -88,6 +88,10 @@ impl From<Failure> for Stop {
     }
 }
 
+fn actions_of<'p>(steps: &[&'p PlannedStep]) -> Vec<&'p PlannedAction> {
+    steps.iter().flat_map(|step| &step.actions).collect()
+}
+
 /// Calls `work` once for an action on the pair, or else for both nodes at the same time. Adds up what it has changed.
 fn wherever_it_runs(action: &PlannedAction, work: impl Fn(At) -> Result<usize, Stop> + Sync) -> Result<usize, Stop> {
     if action.is_pair() {
@@ -147,15 +151,14 @@ impl<'a> Engine<'a> {
     /// The [`Failure`] with which that would end before its first change. The sink has not received it.
     pub fn refuse(&self, plan: &Plan) -> Result<(), Box<Failure>> {
         let steps: Vec<&PlannedStep> = plan.steps.iter().collect();
-        let all: Vec<&PlannedAction> = steps.iter().flat_map(|step| &step.actions).collect();
-        match self.look(None, &all).and_then(|looked| self.refusals(&steps, &looked)) {
+        match self.look(None, &actions_of(&steps)).and_then(|looked| self.refusals(&steps, &looked)) {
             Err(Stop::Failed(failure)) => Err(failure),
             _ => Ok(()),
         }
     }
 
     fn steps(&self, steps: &[&PlannedStep]) -> Result<usize, Stop> {
-        let all: Vec<&PlannedAction> = steps.iter().flat_map(|step| &step.actions).collect();
+        let all = actions_of(steps);
         let retry = |stop: Stop| match stop {
             Stop::Failed(failure) => {
                 Failure { resume: self.retry.clone().or(Some(self.resume.clone())), ..*failure }.into()
@@ -175,10 +178,12 @@ impl<'a> Engine<'a> {
                 self.refusals(steps, &looked)?;
             }
         }
+        let mut ahead = looked.by_step(steps);
+        let was_done: Vec<bool> = steps.iter().zip(&ahead).map(|(step, seen)| self.is_done(step, seen)).collect();
         let mut changed = 0;
-        let mut first = 0;
         for (index, step) in steps.iter().enumerate() {
             if let Some(why) = &step.skipped {
+                ahead.pop_front();
                 self.say(&Event::StepSkipped { step: step.step.id.clone(), why: why.clone() })?;
                 continue;
             }
@@ -190,11 +195,18 @@ impl<'a> Engine<'a> {
                 takes: step.step.takes.clone(),
             })?;
             let began = Instant::now();
-            let actions: Vec<&PlannedAction> = step.actions.iter().collect();
-            // The first check is valid until something is changed.
-            let seen = if changed == 0 { looked.slice(first, actions.len()) } else { self.look(Some(step), &actions)? };
-            first += actions.len();
-            let count = self.step(step, &seen)?;
+            if ahead.is_empty() {
+                // Steps that were done will hardly change anything, so they share one check with the next one that was not.
+                let last = (index..steps.len()).find(|later| !was_done[*later]).unwrap_or(steps.len() - 1);
+                let next = &steps[index..=last];
+                ahead = self.look(Some(step), &actions_of(next))?.by_step(next);
+            }
+            let count = self.step(step, &ahead[0])?;
+            ahead.pop_front();
+            // A check is valid until something is changed.
+            if count > 0 {
+                ahead.clear();
+            }
             changed += count;
             self.say(&Event::StepDone {
                 step: step.step.id.clone(),
@@ -208,9 +220,13 @@ impl<'a> Engine<'a> {
         Ok(changed)
     }
 
+    fn is_done(&self, step: &PlannedStep, seen: &Looked) -> bool {
+        seen.judged([step], &self.lasting()).iter().all(|judged| judged.state == State::Satisfied)
+    }
+
     /// Runs a step, and returns how many of its actions changed something.
     fn step(&self, step: &PlannedStep, seen: &Looked) -> Result<usize, Stop> {
-        if seen.judged([step], &self.lasting()).iter().all(|judged| judged.state == State::Satisfied) {
+        if self.is_done(step, seen) {
             return Ok(0);
         }
         let mut changed = 0;

@@ -14,7 +14,7 @@ use hapair::run::engine::{Ended, Engine};
 use hapair::run::event::{Event, Sink};
 use hapair::run::journal::{self, Journal};
 
-/// A machine that knows files by name only: `test -e X`, `touch X`. What is loaded into its CIB counts as such a name.
+/// A machine that knows files by name only: `test -e X`, `touch X`, `mv X Y`. What is loaded into its CIB counts as such a name.
 #[derive(Clone, Default)]
 struct World {
     files: Arc<Mutex<BTreeSet<String>>>,
@@ -57,6 +57,12 @@ impl World {
                 if cut == Some(2 * number + 1) {
                     return Err(Lost::Dropped("cut after".to_owned()));
                 }
+                Ok(says(""))
+            }
+            ["mv", from, to] => {
+                let mut files = self.files.lock().unwrap();
+                files.remove(*from);
+                files.insert((*to).to_owned());
                 Ok(says(""))
             }
             ["false"] => Ok(fails(3, "first line\nno such thing\n")),
@@ -155,6 +161,40 @@ fn a_fresh_pair_gets_everything_and_a_second_run_costs_one_round_trip_each() {
     assert_eq!(rig.run(&plan()).unwrap(), Ended::Done { changed: 0 });
     let after = rig.transports.each_ref().map(|transport| transport.trips());
     assert_eq!([after[0] - before[0], after[1] - before[1]], [1, 1]);
+}
+
+#[test]
+fn steps_that_are_done_cost_no_round_trip_each_after_a_change() {
+    let trips = |done: usize| {
+        let rig = Rig::new();
+        let steps = (0..done).map(|number| step(&format!("done-{number}"), "both", &[&format!("/{number}")]));
+        let mut plan = Plan { steps: steps.collect(), hash: "test".to_owned() };
+        rig.run(&plan).unwrap();
+        plan.steps.insert(0, step("first", "both", &["/first"]));
+        plan.steps.push(step("last", "both", &["/last"]));
+        let before = rig.transports[0].trips();
+        assert_eq!(rig.run(&plan).unwrap(), Ended::Done { changed: 4 });
+        rig.transports[0].trips() - before
+    };
+    assert_eq!(trips(12), trips(1));
+}
+
+#[test]
+fn a_step_that_was_done_runs_again_if_an_earlier_one_undoes_it() {
+    let rig = Rig::new();
+    let moving = |id: &str, from: &str, to: &str| {
+        let action = format!("command: {{ title: make {to}, run: [mv, {from}, {to}], unless: [test, -e, {to}] }}");
+        planned(&format!(
+            "{{ id: {id}, title: Step, section: none, why: a test, on: both, actions: [{{ {action} }}] }}"
+        ))
+    };
+    let skipped = PlannedStep { skipped: Some("a test".to_owned()), actions: Vec::new(), ..moving("no", "/x", "/y") };
+    let steps = vec![moving("one", "/b", "/a"), moving("two", "/c", "/b"), skipped, step("three", "both", &["/c"])];
+    for world in &rig.worlds {
+        world.files.lock().unwrap().extend(["/b", "/c"].map(str::to_owned));
+    }
+    assert_eq!(rig.run(&Plan { steps, hash: "test".to_owned() }).unwrap(), Ended::Done { changed: 6 });
+    assert_eq!(rig.files(), [["/a", "/b", "/c"]; 2]);
 }
 
 #[test]

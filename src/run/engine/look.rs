@@ -1,5 +1,6 @@
 //! Queries: all reads of many actions in one round trip to each node.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::node::{At, Cmd, Lost, Output, Pair};
@@ -103,6 +104,17 @@ impl Looked {
     #[must_use]
     pub fn slice(&self, first: usize, count: usize) -> Looked {
         Looked { outputs: self.outputs.clone(), places: self.places[first..first + count].to_vec() }
+    }
+
+    /// The results for each of these steps, which are those that were queried.
+    pub(super) fn by_step(&self, steps: &[&PlannedStep]) -> VecDeque<Looked> {
+        let mut first = 0;
+        let own = |step: &&PlannedStep| {
+            let seen = self.slice(first, step.actions.len());
+            first += step.actions.len();
+            seen
+        };
+        steps.iter().map(own).collect()
     }
 
     /// The states of all actions of these steps, which are those that were queried.
