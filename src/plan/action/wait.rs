@@ -133,6 +133,11 @@ impl Act for Wait {
         waiting(&self.title(), &missing)
     }
 
+    /// Full checks would take a third of the time of nodes that are busy starting guests.
+    fn sign(&self) -> Option<(At, Cmd)> {
+        (self.goal == Goal::Resources).then(|| (At::First, Cmd::read(["crm_resource", "--wait", "--timeout=10s"])))
+    }
+
     fn settle(&self) -> Option<Settle> {
         let seconds = self.limit;
         let shell = match self.goal {

@@ -250,6 +250,7 @@ pub fn other(world: &World, at: At, cmd: &Cmd) -> Output {
             }
         }
         ["crm_mon", ..] => cluster::crm_mon(world, at),
+        ["crm_resource", "--wait", ..] => says(""),
         ["sh", "-c", script, ..] if script.contains("pidof corosync pacemakerd") => {
             if world.running(at) {
                 cluster::crm_mon(world, at)
