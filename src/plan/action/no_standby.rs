@@ -19,7 +19,7 @@ pub(super) fn refusal(view: &ClusterView, reason: &str) -> Option<State> {
     // Pacemaker shows it as in standby until then, whether or not somebody has put it there.
     if let Some(node) = view.nodes.iter().find(|node| node.standby && node.pending) {
         let what = format!("{} is still joining the cluster, so {reason}", node.name);
-        return Some(State::preflight(what, "run this again when `hapair status` shows it as online".to_owned()));
+        return Some(State::preflight(what, "run this again when it has joined, as `hapair status` shows".to_owned()));
     }
     let names: Vec<&str> = view.nodes.iter().filter(|node| node.standby).map(|node| node.name.as_str()).collect();
     let commands: Vec<String> = names.iter().map(|name| format!("crm_standby --node {name} --delete")).collect();
