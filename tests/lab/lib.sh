@@ -203,10 +203,10 @@ section() {
 
 # --- Guests
 
-# ask GUEST REQUEST: the lab's guests are numbered by the last byte of their MAC address.
+# [ask_limit=SECONDS] ask GUEST REQUEST: the lab's guests are numbered by the last byte of their MAC address.
 ask() {
-	perl -MIO::Socket::INET -e 'alarm 20; my $s = IO::Socket::INET->new(PeerAddr => "198.18.80.$ARGV[0]:7000", Timeout => 2) or exit 1;
-		print $s "$ARGV[1]\n"; my @lines = <$s>; print @lines; exit($lines[-1] ne "ok\n")' "$1" "$2"
+	perl -MIO::Socket::INET -e 'alarm $ARGV[2]; my $s = IO::Socket::INET->new(PeerAddr => "198.18.80.$ARGV[0]:7000", Timeout => 2) or exit 1;
+		print $s "$ARGV[1]\n"; my @lines = <$s>; print @lines; exit($lines[-1] ne "ok\n")' "$1" "$2" "${ask_limit:-20}"
 }
 answers_to() { ask "$1" size >/dev/null; }
 
