@@ -7,7 +7,7 @@ use anyhow::Result;
 use hapair::lab::recorder::{Recorder, Reply};
 
 use crate::lab::Vm;
-use crate::observe::until;
+use crate::observe::until_guests;
 
 /// A recorder for each disk.
 pub(crate) struct Guest(Arc<Mutex<Vec<Recorder>>>);
@@ -36,7 +36,7 @@ impl Guest {
         let more_disks = if is_released { &[] } else { vm.more_disks };
         let others = more_disks.iter().map(|disk| Recorder::new(vm.number).on_disk(disk));
         let mut recorders: Vec<Recorder> = [Recorder::new(vm.number)].into_iter().chain(others).collect();
-        until(vm.name, || recorders.iter_mut().try_for_each(Recorder::resume))?;
+        until_guests(vm.name, || recorders.iter_mut().try_for_each(Recorder::resume))?;
         let recorders = Arc::new(Mutex::new(recorders));
         let writer = Arc::downgrade(&recorders);
         std::thread::spawn(move || {

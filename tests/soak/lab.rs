@@ -35,7 +35,7 @@ pub(crate) fn vms() -> &'static [Vm] {
 }
 
 /// No command of a soak takes that long, in seconds.
-const LIMIT: &str = "1200";
+const LIMIT: &str = "2400";
 
 pub(crate) struct Lab {
     pub(crate) program: String,

@@ -26,7 +26,7 @@ use alerts::Inbox;
 use event::{Event, Faults, Work};
 use guest::Guest;
 use lab::{Lab, NODES};
-use observe::{PairState, until};
+use observe::{PairState, until_guests};
 use overlap::Interrupted;
 use restarts::LastBoot;
 use rules::{Checker, Snapshot};
@@ -206,7 +206,7 @@ impl Soak {
 }
 
 fn snapshots(lab: &Lab, guests: &[Guest], faults: &Faults) -> Result<Vec<Snapshot>> {
-    until("the guests to write", || {
+    until_guests("the guests to write", || {
         let pairs = PairState::settled(lab, faults)?;
         let state = |(pair, guest): (&PairState, &Guest)| pair.guest_can_work().then(|| guest.state()).transpose();
         let states = pairs.iter().zip(guests).map(state).collect::<Result<Vec<_>>>()?;

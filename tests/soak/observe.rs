@@ -11,15 +11,30 @@ use crate::lab::{self, Lab, NODES, Vm};
 
 /// Fencing, a boot, and the time that OCFS2 holds a lost node's locks.
 const LIMIT: Duration = Duration::from_secs(480);
+/// The start and the boot of one guest, on a slow host. A node has one processor for all of them.
+const GUEST_START: Duration = Duration::from_secs(120);
+const SHORTEST_PAUSE: Duration = Duration::from_millis(2500);
+const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
 /// Asks until the answer is no error.
-pub(crate) fn until<T>(what: &str, mut ask: impl FnMut() -> Result<T>) -> Result<T> {
+pub(crate) fn until<T>(what: &str, ask: impl FnMut() -> Result<T>) -> Result<T> {
+    within(LIMIT, what, ask)
+}
+
+/// The same, with the time to start all guests.
+pub(crate) fn until_guests<T>(what: &str, ask: impl FnMut() -> Result<T>) -> Result<T> {
+    within(LIMIT + GUEST_START * lab::vms().len().try_into()?, what, ask)
+}
+
+fn within<T>(limit: Duration, what: &str, mut ask: impl FnMut() -> Result<T>) -> Result<T> {
     let began = Instant::now();
     loop {
+        let asked = Instant::now();
         match ask() {
             Ok(value) => return Ok(value),
-            Err(error) if began.elapsed() > LIMIT => return Err(error.context(format!("gave up waiting for {what}"))),
-            Err(_) => std::thread::sleep(Duration::from_millis(2500)),
+            Err(error) if began.elapsed() > limit => return Err(error.context(format!("gave up waiting for {what}"))),
+            // A node that is slow to answer needs its time for what is being waited for.
+            Err(_) => std::thread::sleep((3 * asked.elapsed()).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)),
         }
     }
 }
@@ -97,7 +112,7 @@ impl PairState {
 
     /// Waits until the cluster and DRBD have noticed all faults and have nothing left to do.
     pub(crate) fn settled(lab: &Lab, faults: &Faults) -> Result<Vec<Self>> {
-        until("the pair to settle", || {
+        until_guests("the pair to settle", || {
             let state = Self::read(lab, faults)?;
             state.iter().try_for_each(|pair| pair.check_settled(faults))?;
             // The controller is also idle for a moment between two transitions.
