@@ -58,6 +58,12 @@ impl Answers {
         if self.emulated() { 2 } else { 1 }
     }
 
+    /// Factor for the intervals at which the cluster monitors O2CB, the shared mount and the VMs on it. Their agents start many
+    /// processes, and would take half the time of a User-Mode Linux machine from its guests.
+    pub fn monitor_pace(&self) -> u64 {
+        if self.lab == Some(LabProfile::Uml) { 6 } else { self.pace() }
+    }
+
     /// Head start of one node when both try to switch each other off, in seconds.
     /// It has to cover an election, the start of a fence agent and the switching itself. On a rehearsal's machines
     /// processes start so slowly that this can take ten seconds, and then both nodes are switched off.

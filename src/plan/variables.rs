@@ -118,6 +118,7 @@ impl Source<'_> {
             "witness": answers.witness.as_ref().map_or("", |witness| &witness.address),
             "timing": answers.timeouts(),
             "pace": answers.pace(),
+            "monitor_pace": answers.monitor_pace(),
             "fencing_delay": answers.fencing_delay(),
             "cib": cib(&answers.cib),
             "networks": answers.networks.iter().map(|it| network(&it.on_nodes()[at])).collect::<Vec<_>>(),
