@@ -1,9 +1,9 @@
 //! Troubles that are caused by another one and disappear with it: an inactive node takes its side of everything down with it.
 
-use super::CheckContext;
 use super::corosync::REPLICATION_LINK;
 use super::trouble::{Cause, Trouble};
 use super::vm::ban;
+use super::{CheckContext, guest};
 use crate::answers::{Answers, Layout, Start};
 use crate::node::At;
 use crate::pair::cluster::{ClusterView, ResourceView};
@@ -12,6 +12,7 @@ use crate::pair::cluster::{ClusterView, ResourceView};
 pub(super) fn mark(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
     mark_inactive_nodes(seen, troubles);
     mark_effects(troubles, |cause, effect| leads_to(seen, cause, effect));
+    mark_effects(troubles, |cause, effect| is_part_of_takeover(seen, cause, effect));
     // Last, so that it also takes over what follows from a disconnected mirror.
     mark_effects(troubles, |cause, effect| {
         (cause.name, effect.name) == ("link-down", "disconnected")
@@ -59,6 +60,38 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
         ("diskless", "not-mounted") => same_node && cluster_runs_storage(seen.answers),
         ("diskless", "resource-down") => effect.resource.as_ref().is_some_and(|id| id.ends_with("-clone")) && shared,
         ("pool-full", "hypervisor-down") => same_node,
+        _ => false,
+    }
+}
+
+/// Whether `effect` ends by itself once the VMs of a lost node have started, which takes minutes with many of them or with OCFS2. Its
+/// own advice would only disturb that. A start that fails or runs out of time ends this.
+fn is_part_of_takeover(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
+    let Some(view) = seen.view.filter(|view| view.quorum && view.fencing_enabled) else { return false };
+    let is_lost = |at: &At| {
+        ["node-unreachable", "node-offline"].contains(&cause.name)
+            && cause.node.as_deref() == Some(seen.names[*at])
+            && view.node(seen.names[*at]).is_some_and(|node| !node.online && !node.unclean)
+    };
+    let Some(survivor) = At::BOTH.into_iter().find(is_lost).map(At::peer) else { return false };
+    let (name, Some(node)) = (seen.names[survivor], seen.node(survivor)) else { return false };
+    let Some(Ok(forecast)) = &node.forecast else { return false };
+    let is_coming = |id: &&str| {
+        seen.vms.iter().any(|vm| vm.name == *id)
+            && forecast.runs(id, name)
+            && view.resources.iter().any(|it| it.id == *id && it.managed && !it.failed && !it.blocked)
+            && !view.failures.iter().any(|failure| failure.resource == *id && failure.node == name)
+    };
+    let mut coming = view.down().into_iter().map(|(id, _)| id).filter(is_coming);
+    match effect.name {
+        "resource-down" => coming.any(|id| effect.resource.as_deref() == Some(id)),
+        // libvirt can't tell the state of a guest whose start waits for the lost node's locks.
+        "hypervisor-down" => {
+            seen.answers.storage.layout == Layout::Ocfs2
+                && effect.node.as_deref() == Some(name)
+                && node.hypervisor_error().is_some_and(guest::is_timeout)
+                && coming.next().is_some()
+        }
         _ => false,
     }
 }

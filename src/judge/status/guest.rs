@@ -11,6 +11,7 @@ use crate::node::{Cmd, Output};
 
 /// Seconds to wait for the hypervisor: libvirtd hangs along with a guest's disk.
 const LIMIT: &str = "15";
+const SILENT: &str = "no answer within";
 
 /// The state of a guest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -72,7 +73,7 @@ pub(super) fn read(kind: HypervisorKind) -> Option<Cmd> {
 pub(super) fn parse(kind: HypervisorKind, output: &Output) -> Guests {
     match output.code {
         0 => {}
-        Output::LATE | 137 => return Err(format!("no answer within {LIMIT} s")),
+        Output::LATE | 137 => return Err(format!("{SILENT} {LIMIT} s")),
         code => return Err(output.errors().trim().lines().last().map_or(format!("exit code {code}"), str::to_owned)),
     }
     let text = output.text();
@@ -81,6 +82,11 @@ pub(super) fn parse(kind: HypervisorKind, output: &Output) -> Guests {
     } else {
         text.split("Domain: '").filter_map(libvirt_block).collect()
     })
+}
+
+/// Whether this error of [`parse`] is that of a hypervisor that took too long.
+pub(super) fn is_timeout(error: &str) -> bool {
+    error.starts_with(SILENT)
 }
 
 /// `web  3  512  1  --p---  12.5`, with the flags of xl(1).
