@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Makes the pair of a bench one that is configured by hand: DRBD's and Corosync's defaults, LINBIT's agent and fence handler,
-# VirtualDomain, and the same fencing devices. `files` on each node, then `cluster VM...` on one. The timeouts are long: with
-# the usual ones, these agents can run out of time on a lab node that is short of processor time.
+# VirtualDomain, and the same fencing devices. `files` on each node, then `cluster VM...` on one. The timeouts and the intervals are
+# long: these agents start many processes, and with the usual ones their monitors would keep a lab node's one processor from the takeover.
 set -eu
 
 if [ "$1" = files ]; then
@@ -44,10 +44,11 @@ for vm; do
       <primitive id="drbd-$vm" class="ocf" provider="linbit" type="drbd">
         <instance_attributes id="drbd-$vm-params"><nvpair id="drbd-$vm-resource" name="drbd_resource" value="vm-$vm"/></instance_attributes>
         <operations>
-          <op id="drbd-$vm-promoted" name="monitor" interval="29s" role="Promoted" timeout="300s"/>
-          <op id="drbd-$vm-unpromoted" name="monitor" interval="31s" role="Unpromoted" timeout="300s"/>
+          <op id="drbd-$vm-promoted" name="monitor" interval="290s" role="Promoted" timeout="300s"/>
+          <op id="drbd-$vm-unpromoted" name="monitor" interval="310s" role="Unpromoted" timeout="300s"/>
           <op id="drbd-$vm-start" name="start" interval="0s" timeout="300s"/>
           <op id="drbd-$vm-promote" name="promote" interval="0s" timeout="300s"/>
+          <op id="drbd-$vm-notify" name="notify" interval="0s" timeout="300s"/>
           <op id="drbd-$vm-stop" name="stop" interval="0s" timeout="300s"/>
         </operations>
       </primitive>
@@ -58,7 +59,7 @@ for vm; do
         <nvpair id="$vm-hypervisor" name="hypervisor" value="qemu:///system"/>
       </instance_attributes>
       <operations>
-        <op id="$vm-monitor" name="monitor" interval="30s" timeout="300s"/>
+        <op id="$vm-monitor" name="monitor" interval="300s" timeout="300s"/>
         <op id="$vm-start" name="start" interval="0s" timeout="300s"/>
         <op id="$vm-stop" name="stop" interval="0s" timeout="300s"/>
       </operations>
