@@ -226,13 +226,19 @@ impl ClusterView {
     /// Reads the output of [`CRM_MON`].
     ///
     /// # Errors
-    /// When the text is not that command's XML, with a message for the user.
+    /// When the text is not that command's XML or shows no cluster, with a message for the user.
     pub fn parse(xml: &str) -> Result<Self, String> {
         let document = Document::parse(xml).map_err(|error| format!("crm_mon printed no XML: {error}"))?;
         let root = document.root_element();
         let mut view = Self::default();
         let Some(summary) = child(root, "summary") else {
-            return Err(format!("crm_mon printed <{}> without a summary", root.tag_name().name()));
+            // Without its daemons, Pacemaker 3 answers with only its own state, and crm_mon still succeeds.
+            return Err(match child(root, "pacemakerd").and_then(|it| it.attribute("state")) {
+                Some("init" | "starting_daemons") => "Pacemaker is starting".to_owned(),
+                Some("wait_for_ping") => "Pacemaker is waiting for sbd".to_owned(),
+                Some("shutting_down" | "shutdown_complete") => "Pacemaker is shutting down".to_owned(),
+                _ => format!("crm_mon printed <{}> without a summary", root.tag_name().name()),
+            });
         };
         if let Some(dc) = child(summary, "current_dc").filter(|dc| truth(*dc, "present")) {
             view.dc = Some(text(dc, "name"));

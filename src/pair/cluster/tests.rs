@@ -10,6 +10,19 @@ fn the_resource_of_a_failure_is_found_in_its_key() {
 }
 
 #[test]
+fn a_pacemaker_without_its_daemons_says_what_it_is_doing() {
+    for (state, words) in [
+        ("starting_daemons", "Pacemaker is starting"),
+        ("wait_for_ping", "Pacemaker is waiting for sbd"),
+        ("shutdown_complete", "Pacemaker is shutting down"),
+        ("invalid", "crm_mon printed <pacemaker-result> without a summary"),
+    ] {
+        let xml = format!(r#"<pacemaker-result><pacemakerd state="{state}"/><status code="0"/></pacemaker-result>"#);
+        assert_eq!(ClusterView::parse(&xml), Err(words.to_owned()));
+    }
+}
+
+#[test]
 fn a_clone_that_is_set_to_stop_is_not_waited_for() {
     let resource = |clone: Option<&str>, id: &str| ResourceView {
         id: id.into(),
