@@ -273,6 +273,32 @@ fn a_node_that_was_refused_after_it_died_in_a_move_is_connected_again() {
     assert!(connected() && !nodes.path("a", "run/moved-web").exists());
 }
 
+#[test]
+fn a_monitor_starts_a_repair_only_for_a_ban_that_is_missing_or_over() {
+    let nodes = Nodes::new();
+    nodes.does("a", "start");
+    // In the foreground, so that the monitor's end is that of its repair.
+    executable::write(&nodes.path("a", "bin/setsid"), "#!/bin/sh\nshift\n: >\"${0%/bin/*}/handler\"\nexec \"$@\"\n");
+    for (connection, peer_disk, banned, repair) in [
+        ("Connected", "UpToDate", false, None),
+        ("WFConnection", "DUnknown", false, None),
+        ("SyncSource", "Inconsistent", false, None),
+        ("WFConnection", "Outdated", false, Some("ban\n")),
+        ("StandAlone", "Inconsistent", false, Some("ban\n")),
+        ("WFConnection", "Outdated", true, None),
+        ("Connected", "UpToDate", true, Some("unfence\n")),
+    ] {
+        let state = format!(" 1: cs:{connection} ro:Primary/Unknown ds:UpToDate/{peer_disk} C r-----\n");
+        fs::write(nodes.path("a", "drbd"), &state).unwrap();
+        if banned {
+            fs::write(nodes.path("a", "run/fenced-web"), "").unwrap();
+        }
+        let _ = fs::remove_file(nodes.path("a", "handler"));
+        assert_eq!(nodes.does("a", "monitor").0, Some(0));
+        assert_eq!(fs::read_to_string(nodes.path("a", "handler")).ok().as_deref(), repair, "{state}");
+    }
+}
+
 /// As `steps/operations/migrate.sh` holds it.
 fn sending(nodes: &Nodes) -> fs::File {
     let lock = fs::File::create(nodes.path("a", "run/sent-web")).unwrap();
