@@ -136,6 +136,22 @@ fn the_ban_of_a_stopped_vm_is_lifted_too() {
 }
 
 #[test]
+fn a_ban_lasts_until_every_volume_of_its_own_mirror_is_connected() {
+    let up = "cs:Connected ro:Secondary/Primary ds:UpToDate/UpToDate C r-----";
+    let down = "cs:WFConnection ro:Secondary/Unknown ds:UpToDate/Outdated C r-----";
+    for (first, other, second, lifted) in
+        [(down, down, down, false), (down, up, down, false), (up, up, "cs:Unconfigured", false), (up, down, up, true)]
+    {
+        let node = Node::new("UpToDate");
+        node.handler("ban");
+        let state = format!("version: 8.4.11\n 1: {first}\n    ns:0 nr:0\n 2: {other}\n\n1001: {second}\n");
+        fs::write(node.0.path().join("drbd"), &state).unwrap();
+        node.handler("watch");
+        assert_eq!(node.constraints().is_empty(), lifted, "{state}");
+    }
+}
+
+#[test]
 fn a_node_that_joins_distrusts_only_a_copy_whose_peer_may_have_written() {
     for (state, commands) in [
         ("WFConnection ro:Secondary/Unknown ds:UpToDate/DUnknown", "down vm-web\nadjust-with-progress vm-web\n"),
