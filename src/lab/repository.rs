@@ -109,13 +109,14 @@ fn download(settings: &Path, packages: &[&str]) -> Result<()> {
     if packages.is_empty() {
         return Ok(());
     }
-    let together: Vec<&str> = ["install", "--download-only"].iter().chain(packages).copied().collect();
+    // Also those that the root tree has: a pair that an earlier release has saved may lack them.
+    let together: Vec<&str> = ["install", "--download-only", "--reinstall"].iter().chain(packages).copied().collect();
     if apt("download packages for the machines", &together).is_ok() {
         return Ok(());
     }
     // Some packages may conflict with each other. Then each is downloaded on its own, which also shows the one that fails.
     for package in packages {
-        apt(&format!("download {package} for the machines"), &["install", "--download-only", package])?;
+        apt(&format!("download {package} for the machines"), &["install", "--download-only", "--reinstall", package])?;
     }
     Ok(())
 }

@@ -65,8 +65,11 @@ pub fn tar(cache: &Path, release: &str, packages: &[&str], hooks: &[Hook], say: 
             "--quiet".to_owned(),
             "--aptopt=APT::Install-Recommends \"false\"".to_owned(),
             format!("--include={include}"),
-            // The host's proxy and our apt options are of no use inside the machine.
-            r#"--customize-hook=rm -f "$1/etc/apt/apt.conf.d/99mmdebstrap""#.to_owned(),
+            // A tree that is half built is thrown away, so dpkg need not sync each file.
+            "--dpkgopt=force-unsafe-io".to_owned(),
+            // The host's proxy and our options are of no use inside the machine, whose power is cut while dpkg works.
+            r#"--customize-hook=rm -f "$1/etc/apt/apt.conf.d/99mmdebstrap" "$1/etc/dpkg/dpkg.cfg.d/99mmdebstrap""#
+                .to_owned(),
         ];
         // One by one instead of as a file: without root, mmdebstrap reads files as another user, who may not be allowed to read ours.
         arguments.extend(host_settings()?.lines().map(|line| format!("--aptopt={}", line.trim_end_matches(';'))));

@@ -60,8 +60,12 @@ pub(super) fn spec(
     // One image serves both layouts and every scenario: building one takes minutes.
     if engine == Engine::Uml {
         offered.extend(
-            platform.packages(&["images", "lvm", "hypervisor_kvm", "fencing_ipmi"]).into_iter().map(str::to_owned),
+            platform
+                .packages(&["images", "lvm", "hypervisor_kvm", "fencing_ipmi", "bridge"])
+                .into_iter()
+                .map(str::to_owned),
         );
+        offered.extend(["restic", "ca-certificates", "openssl"].map(str::to_owned));
     }
     let preinstalled = preinstalled(args, engine, &offered);
     // The witness has the same image as the nodes, but a certificate authority of its own.
