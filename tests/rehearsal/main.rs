@@ -51,9 +51,10 @@ const MOVED_LIVE: &str = "proof: the guest kept running through two moves, and h
 const EVERYDAY: &str = "proof: a bridge, a new VM, its backup and restore, and the reboot of its node";
 const NO_SECRET: &str = "proof: no secret was seen in a list of processes";
 
-/// Two kills on the way: each costs a look at what is there, and no wait for a machine. `make matrix` does all of them.
+/// Two kills on the way: each costs a look at what is there, and no wait for a machine. The proof `undo` has all of them.
 /// Then the pair is used as its owner would use it.
 #[test]
+#[ignore = "needs two machines: make prove NAME=install-everyday"]
 fn two_fresh_machines_become_a_pair_though_the_installer_is_killed() {
     let outages = [
         MOVED_LIVE,
@@ -69,6 +70,7 @@ fn two_fresh_machines_become_a_pair_though_the_installer_is_killed() {
 }
 
 #[test]
+#[ignore = "needs two machines: make prove NAME=install-ocfs2"]
 fn the_tutorials_own_design_moves_a_guest_live() {
     let proofs = [&[FRESH][..], &ONE_MIRROR_FOR_ALL, &A_PAIR, &[MOVED_LIVE], &TO_THE_END[2..]];
     rehearse(driver(&["--layout", "ocfs2", "--platform", "debian-13", "--no-outage"]), &proofs.concat());

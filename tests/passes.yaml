@@ -1,0 +1,2 @@
+# Written by `make prove` when a proof passes. Do not edit.
+{}

@@ -1,0 +1,116 @@
+//! Chooses proofs, runs them, and records those that pass on committed files.
+
+use std::path::Path;
+use std::sync::Mutex;
+use std::time::Instant;
+
+use anyhow::{Result, bail, ensure};
+use jiff::{Timestamp, Unit};
+
+use crate::catalogue::{Catalogue, Proof, covers};
+use crate::checkout::Checkout;
+use crate::passes::{self, Pass, Passes, State};
+use crate::summary::{Counts, Phase, Summary};
+use crate::{job, page};
+
+/// What hapair is built from. With any of it uncommitted, a proof has not run the program of its commit.
+const SOURCES: [&str; 5] = ["src", "steps", "templates", "Cargo", "build.rs"];
+
+static RECORDING: Mutex<()> = Mutex::new(());
+
+#[derive(clap::Args)]
+pub(crate) struct Selection {
+    /// Proofs to run one after the other, by name, part, pair or command [default: the stalest]
+    pub(crate) names: Vec<String>,
+    /// Without names: start only what is expected to end within this time
+    #[arg(long, default_value_t = 60)]
+    pub(crate) minutes: u64,
+    /// A proof to run meanwhile, at a low priority
+    #[arg(long, value_name = "NAME")]
+    pub(crate) beside: Vec<String>,
+}
+
+pub(crate) struct Runner<'a> {
+    pub(crate) root: &'a Path,
+    pub(crate) catalogue: &'a Catalogue,
+    /// A variable of the environment that makes the commands do something other than the catalogue claims.
+    pub(crate) altered_by: Option<&'a str>,
+}
+
+impl Runner<'_> {
+    /// A proof that fails does not stop the others.
+    pub(crate) fn run(&self, selection: &Selection, summary: &mut Summary) -> Result<()> {
+        let (named, beside) = (self.catalogue.named(&selection.names)?, self.catalogue.named(&selection.beside)?);
+        std::thread::scope(|scope| {
+            let beside = scope.spawn(|| beside.iter().map(|proof| self.prove(proof, true)).collect::<Result<Vec<_>>>());
+            if named.is_empty() {
+                self.stalest(selection.minutes, summary)?;
+            }
+            for proof in named {
+                summary.phases.push(self.prove(proof, false)?);
+            }
+            summary.phases.extend(beside.join().expect("a proof does not panic")?);
+            Ok(())
+        })
+    }
+
+    fn stalest(&self, minutes: u64, summary: &mut Summary) -> Result<()> {
+        let began = Instant::now();
+        let mut left = 0;
+        let all = Passes::load(self.root)?.stalest_first(self.catalogue, &Checkout::read(self.root)?);
+        for (_, proof) in all.into_iter().filter(|(state, _)| *state != State::Current) {
+            if began.elapsed().as_secs() / 60 + proof.minutes <= minutes {
+                summary.phases.push(self.prove(proof, false)?);
+            } else {
+                left += 1;
+            }
+        }
+        println!("stale proofs that did not fit into {minutes} min: {left}; `make proofs` lists them");
+        Ok(())
+    }
+
+    fn prove(&self, proof: &Proof, in_background: bool) -> Result<Phase> {
+        let name = &proof.name;
+        println!("== {name}, about {} min: {}", proof.minutes, proof.command.trim_end());
+        let before = self.committed(proof).inspect_err(|why| println!("== {name} will not be recorded: {why:#}"));
+        let command = duct::cmd!("nice", "-n", if in_background { "10" } else { "0" }, "sh", "-ec", &proof.command);
+        let mut ended = job::run(self.root, name, &command, !in_background)?;
+        if in_background {
+            println!("== {name} has ended:\n{}", ended.output);
+        }
+        if ended.output.lines().any(|line| line == "running 0 tests") {
+            println!("== {name}: a filter in its command matches no test; correct it in the catalogue");
+            ended.success = false;
+        }
+        let counts = Counts::of(&ended);
+        if counts.failed > 0 {
+            println!("== {name} has FAILED");
+        } else if let Err(why) = before.and_then(|before| self.record(proof, &before, ended.seconds)) {
+            println!("== {name} has passed, but is not recorded: {why:#}");
+        } else {
+            println!("== {name} has passed; commit {} and {}", passes::FILE, page::FILE);
+        }
+        Ok(Phase { name: name.clone(), seconds: ended.seconds, counts: Some(counts) })
+    }
+
+    /// The checkout, or why a pass would say nothing of its commit.
+    fn committed(&self, proof: &Proof) -> Result<Checkout> {
+        if let Some(variable) = self.altered_by {
+            bail!("{variable} is set");
+        }
+        let checkout = Checkout::read(self.root)?;
+        for file in &checkout.uncommitted {
+            ensure!(!proof.has_input(file) && !SOURCES.iter().any(|it| covers(it, file)), "{file} is not committed");
+        }
+        Ok(checkout)
+    }
+
+    fn record(&self, proof: &Proof, before: &Checkout, seconds: u64) -> Result<()> {
+        let inputs = before.hash(proof);
+        ensure!(self.committed(proof)?.hash(proof) == inputs, "its inputs changed while it ran");
+        let date = Timestamp::now().round(Unit::Second)?;
+        let _alone = RECORDING.lock();
+        Passes::record(self.root, proof, Pass { commit: before.commit.clone(), date, seconds, inputs })?;
+        page::write(self.root, self.catalogue)
+    }
+}
