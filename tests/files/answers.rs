@@ -68,17 +68,49 @@ fn good_files_load_as_expected() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+/// A diff of two plans. Places are counted from the title of their step, so a new action in one step changes no other step's diff.
+fn differences(base: &str, plan: &str) -> String {
+    let (mut text, mut step, mut line, mut in_hunk) = (String::new(), "top", 0, false);
+    let diff = similar::TextDiff::from_lines(base, plan);
+    for change in diff.iter_all_changes() {
+        let differs = change.tag() != similar::ChangeTag::Equal;
+        if differs && !in_hunk {
+            text += &format!("@@ {step} +{line}\n");
+        }
+        if differs {
+            text += &format!("{}{change}", change.tag());
+        }
+        in_hunk = differs;
+        match change.value().split_once(": ") {
+            _ if change.old_index().is_none() => {}
+            Some((id, _)) if !id.contains(' ') => (step, line) = (id, 0),
+            _ => line += 1,
+        }
+    }
+    text
+}
+
+/// One plan of each layout is kept whole, and the others as their differences from it.
 #[test]
 fn good_files_give_the_expected_plan() {
     let state = tempfile::tempdir().unwrap();
+    let plan_of = |path: &Path| {
+        let answers = read(&fs::read_to_string(path).unwrap()).unwrap().answers;
+        let places = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
+        let options = plan::Options { step: None, offline: true, format: plan::Format::Text };
+        (answers.storage.layout, plan::text(&Setup::new(answers, places).unwrap(), &options).unwrap())
+    };
+    let bases = ["per-vm", "tutorial"].map(|name| (name, plan_of(&folder("good").join(format!("{name}.yaml")))));
     let mut wrong = Vec::new();
     for path in yaml_files("good", 15) {
-        let answers = read(&fs::read_to_string(&path).unwrap()).unwrap().answers;
-        let places = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };
-        let setup = Setup::new(answers, places).unwrap();
-        let options = plan::Options { step: None, offline: true, format: plan::Format::Text };
-        let found = plan::text(&setup, &options).unwrap();
-        wrong.extend(golden(&path.display().to_string(), &found, &path.with_extension("plan.txt")));
+        let (layout, plan) = plan_of(&path);
+        let (name, (_, base)) = bases.iter().find(|(_, base)| base.0 == layout).unwrap();
+        let (found, extension) = if path.file_stem().unwrap() == *name {
+            (plan, "plan.txt")
+        } else {
+            (format!("--- {name}.plan.txt\n{}", differences(base, &plan)), "plan.diff")
+        };
+        wrong.extend(golden(&path.display().to_string(), &found, &path.with_extension(extension)));
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
