@@ -14,6 +14,7 @@ use super::{busy, fetch, guest, note, reader, thin};
 use crate::exit;
 use crate::node::child;
 use crate::pair::backup::manifest::Transfer;
+use crate::pair::drbd::Role;
 use crate::pair::guest::isolated;
 use crate::pair::lvm::{GROUP, POOL};
 
@@ -103,7 +104,7 @@ fn writes(disk: &str) -> Option<String> {
 
 fn watch(host: &Host, copy: &str, disk: &str, limit: u64, needs_agent: bool) -> Result<String> {
     let (began, console) = (Instant::now(), isolated::console(copy));
-    let lost = || reader::drbd().devices.iter().filter(|it| it.peer_role == "Unknown").count();
+    let lost = || reader::drbd().devices.iter().filter(|it| it.peer_role == Role::Unknown).count();
     let (mut last, mut rounds, lost_before) = (writes(disk), 0, lost());
     for second in 1_u64.. {
         std::thread::sleep(Duration::from_secs(1));

@@ -5,7 +5,7 @@ use super::guest;
 use super::host::Host;
 use super::vm::Vm;
 use crate::node::process::Process;
-use crate::pair::drbd::{self, Device, Proc};
+use crate::pair::drbd::{self, Device, DiskState, Proc, Role};
 
 /// Where the guest is, if it runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub(super) fn locate(vm: &str) -> String {
 }
 
 pub(super) fn is_up_to_date(vm: &Vm) -> bool {
-    devices(&drbd(), vm).is_some_and(|devices| devices.iter().all(|it| it.disk == "UpToDate"))
+    devices(&drbd(), vm).is_some_and(|devices| devices.iter().all(|it| it.disk == DiskState::UpToDate))
 }
 
 pub(super) fn drbd() -> Proc {
@@ -44,16 +44,16 @@ fn devices<'a>(drbd: &'a Proc, vm: &Vm) -> Option<Vec<&'a Device>> {
 }
 
 fn of_mirror(devices: &[&Device], is_first: bool) -> Option<Side> {
-    let is_secondary_of = |role: &str| devices.iter().any(|it| it.role == "Secondary" && it.peer_role == role);
-    let reads = if devices.iter().any(|it| it.disk != "UpToDate") {
+    let is_secondary_of = |role: Role| devices.iter().any(|it| it.role == Role::Secondary && it.peer_role == role);
+    let reads = if devices.iter().any(|it| it.disk != DiskState::UpToDate) {
         false
-    } else if devices.iter().all(|it| it.peer_disk == "UpToDate") {
-        is_secondary_of("Primary") || is_first && devices.iter().all(|it| it.role != "Primary")
+    } else if devices.iter().all(|it| it.peer_disk == DiskState::UpToDate) {
+        is_secondary_of(Role::Primary) || is_first && devices.iter().all(|it| it.role != Role::Primary)
     } else {
         // The peer has no good copy. A Secondary that is alone may be the one that is behind.
-        !is_secondary_of("Unknown")
+        !is_secondary_of(Role::Unknown)
     };
-    reads.then_some(if is_secondary_of("Primary") { Side::Peer } else { Side::Here })
+    reads.then_some(if is_secondary_of(Role::Primary) { Side::Peer } else { Side::Here })
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use crate::judge::status::witness::Connection;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
+use crate::pair::drbd::{DiskState, Role};
 use crate::plan::operation::Invocation;
 use crate::run::failure::{Failure, refused, unreachable};
 use crate::run::session::Needs;
@@ -176,11 +177,12 @@ impl<'a> Preconditions<'a> {
             return Err(refused(None, format!("{peer} can't take over: it is in {}", node.word()), &next));
         }
         for mirror in self.mirrors() {
-            let disk = mirror.on(at.peer()).map_or("not up", Replica::disk);
+            let disk = mirror.on(at.peer()).map_or(DiskState::NotUp, Replica::disk);
             // A copy that has lost its peer goes on calling itself UpToDate.
-            let left_behind = |copy: &Replica| copy.devices().any(|it| it.role == "Primary" && !it.connected());
-            let state = if mirror.on(at).is_some_and(left_behind) { "not connected" } else { disk };
-            if state != "UpToDate" {
+            let left_behind = |copy: &Replica| copy.devices().any(|it| it.role == Role::Primary && !it.connected());
+            let is_cut_off = mirror.on(at).is_some_and(left_behind);
+            if is_cut_off || disk != DiskState::UpToDate {
+                let state = if is_cut_off { "not connected" } else { disk.name() };
                 return Err(refusal(format!(
                     "{peer} can't do without {name}: its copy of {} is {state}",
                     mirror.resource

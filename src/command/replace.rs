@@ -18,6 +18,7 @@ use crate::exit;
 use crate::judge::status::ClusterStatus;
 use crate::node::{At, Lost, host_key};
 use crate::pair::device::bytes;
+use crate::pair::drbd::DiskState;
 use crate::pair::drbd::mirror::{Mirror, Replica};
 use crate::pair::facts::{Depth, Facts};
 use crate::plan::action::Action;
@@ -180,15 +181,15 @@ fn stages(
 fn check_direction(setup: &Setup, status: &ClusterStatus, at: At, continued: bool) -> Result<(), Failure> {
     let [name, peer] = [at, at.peer()].map(|at| setup.answers.names()[at]);
     let ours = || status.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty());
-    let disk = |mirror: &Mirror, at| mirror.on(at).map_or("not up", Replica::disk).to_owned();
+    let disk = |mirror: &Mirror, at| mirror.on(at).map_or(DiskState::NotUp, Replica::disk);
     let is_online = status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.online);
     let has_storage = ours().next().is_some() || status.nodes[at].as_ref().is_ok_and(|node| node.pool.is_some());
-    if !continued && is_online && has_storage && ours().all(|mirror| disk(mirror, at) == "UpToDate") {
+    if !continued && is_online && has_storage && ours().all(|mirror| disk(mirror, at) == DiskState::UpToDate) {
         let what = format!("{name} is a member of the cluster, and its copies are up to date");
         let next = format!("check the name; to change working hardware: hapair node drain {name}, then power it off");
         return Err(refused(None, what, &next));
     }
-    if let Some(mirror) = ours().find(|mirror| disk(mirror, at.peer()) != "UpToDate") {
+    if let Some(mirror) = ours().find(|mirror| disk(mirror, at.peer()) != DiskState::UpToDate) {
         let what =
             format!("{peer} can't be copied from: its copy of {} is {}", mirror.resource, disk(mirror, at.peer()));
         return Err(refused(None, what, "`hapair status` says what to do; keep the old disk until then"));

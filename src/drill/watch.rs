@@ -13,6 +13,7 @@ use crate::judge::status::ClusterStatus;
 use crate::judge::status::node::{self, NodeStatus};
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::pair::cluster::ClusterView;
+use crate::pair::drbd::{Connection, DiskState, Role};
 use crate::run::outcome::Moment;
 
 /// Minimum seconds between two queries of a node. After a slow query the pause is twice as long as the query took, so that it is not
@@ -330,7 +331,9 @@ pub fn drbd_state(node: &NodeStatus) -> (String, bool) {
     node.drbd.device.as_ref().map_or_else(
         || ("not up".to_owned(), false),
         |device| {
-            let good = device.role == "Primary" && device.disk == "UpToDate" && device.connection == "Connected";
+            let good = device.role == Role::Primary
+                && device.disk == DiskState::UpToDate
+                && device.connection == Connection::Connected;
             (format!("{}, {}, {}", device.role, device.disk, device.connection), good)
         },
     )

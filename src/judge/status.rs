@@ -30,6 +30,7 @@ use serde::Serialize;
 use crate::answers::{ANOTHER_WAY, Answers, GOES_WITH_THE_POWER, HypervisorKind};
 use crate::node::{At, Cmd, Lost, Output, Pair};
 use crate::pair::cluster::{ClusterView, FencingView, OperationView, ResourceView};
+use crate::pair::drbd::DiskState;
 use crate::pair::drbd::mirror::Mirror;
 
 use loss::Loss;
@@ -165,7 +166,8 @@ impl<'a> CheckContext<'a> {
 
     /// Whether DRBD or the cluster knows that a node's copy lacks writes.
     fn known_old(&self, mirror: &Mirror, at: At) -> bool {
-        self.banned(mirror, at) || mirror.on(at).is_some_and(|copy| matches!(copy.disk(), "Outdated" | "Inconsistent"))
+        self.banned(mirror, at)
+            || mirror.on(at).is_some_and(|copy| matches!(copy.disk(), DiskState::Outdated | DiskState::Inconsistent))
     }
 
     /// The VMs that run on the node `name`.

@@ -13,7 +13,7 @@ use crate::command::{print, say};
 use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::cluster::{CRM_MON, ClusterView};
-use crate::pair::drbd;
+use crate::pair::drbd::{self, Connection, Role};
 use crate::pair::fencing;
 use crate::plan::variables;
 use crate::run::cancel::Cancel;
@@ -87,8 +87,8 @@ fn prove_each_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
         let text = exec(pair, at, &Cmd::read(["cat", "/proc/drbd"]))?;
         let devices = drbd::proc(&text).devices;
         let sound = |device: &drbd::Device| {
-            let roles = [device.role.as_str(), device.peer_role.as_str()];
-            device.whole() && [["Primary", "Secondary"], ["Secondary", "Primary"]].contains(&roles)
+            let roles = [device.role, device.peer_role];
+            device.whole() && [[Role::Primary, Role::Secondary], [Role::Secondary, Role::Primary]].contains(&roles)
         };
         if devices.len() != disks(&setup.answers) || !devices.iter().all(sound) {
             bail!("{}: not every VM has a healthy mirror that is primary on one node: {text}", node.name);
@@ -153,8 +153,10 @@ pub(super) fn prove_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
         let text = exec(pair, at, &Cmd::read(["cat", "/proc/drbd"]))?;
         let proc = drbd::proc(&text);
         let Some(device) = proc.minor(drbd::MINOR) else { bail!("{}: DRBD's resource is not up: {text}", node.name) };
-        let state = [&device.connection, &device.role, &device.peer_role, &device.disk, &device.peer_disk];
-        if state.map(String::as_str) != ["Connected", "Primary", "Primary", "UpToDate", "UpToDate"] {
+        if device.connection != Connection::Connected
+            || !device.whole()
+            || [device.role, device.peer_role] != [Role::Primary; 2]
+        {
             bail!("{}: DRBD is not Primary and UpToDate on both sides: {text}", node.name);
         }
         let line = text

@@ -1,8 +1,10 @@
 //! The state of DRBD: `/proc/drbd` of 8.0 to 8.4, `drbdsetup status` of 9, generation identifiers.
 
 pub mod mirror;
+mod state;
 pub mod word;
 
+pub use self::state::{Connection, DiskState, Role};
 use crate::change::Progress;
 use crate::node::{Cmd, Output};
 
@@ -62,16 +64,16 @@ fn tenths(kib: u64) -> String {
 pub struct Device {
     /// Minor number; `None` if it was read from `drbdsetup status` of 9.
     pub minor: Option<u32>,
-    /// Connection state, in the terms of 8.x: `Connected`, `SyncSource`, `WFConnection`...
-    pub connection: String,
+    /// Connection state.
+    pub connection: Connection,
     /// Own role.
-    pub role: String,
+    pub role: Role,
     /// The peer's role, `Unknown` while not connected.
-    pub peer_role: String,
+    pub peer_role: Role,
     /// State of this node's disk.
-    pub disk: String,
+    pub disk: DiskState,
     /// State of the peer's disk, `DUnknown` while not connected.
-    pub peer_disk: String,
+    pub peer_disk: DiskState,
     /// The resynchronisation in progress, if any.
     pub sync: Option<Sync>,
     /// KiB that differ between the two sides; `None` if the module does not report it.
@@ -85,40 +87,27 @@ pub struct Device {
 impl Device {
     /// The two sides are connected.
     pub fn connected(&self) -> bool {
-        !matches!(
-            self.connection.as_str(),
-            "" | "Unconfigured"
-                | "StandAlone"
-                | "Disconnecting"
-                | "Unconnected"
-                | "Timeout"
-                | "BrokenPipe"
-                | "NetworkFailure"
-                | "ProtocolError"
-                | "WFConnection"
-                | "WFReportParams"
-                | "TearDown"
-                | "Connecting"
-        )
+        self.connection.is_connected()
     }
 
     /// The two sides are connected, and both disks are up to date.
     pub fn whole(&self) -> bool {
-        self.connected() && self.disk == "UpToDate" && self.peer_disk == "UpToDate"
+        self.connected() && self.disk == DiskState::UpToDate && self.peer_disk == DiskState::UpToDate
+    }
+
+    /// A VM on it can migrate now: both nodes reach a good copy, whichever of them has it.
+    pub fn allows_migration(&self) -> bool {
+        self.connection.is_settled() && (self.disk == DiskState::UpToDate || self.peer_disk == DiskState::UpToDate)
     }
 
     /// Waiting won't bring both copies up to date: DRBD has given up the connection, or a disk.
     pub fn needs_repair(&self) -> bool {
-        let lost = |disk: &str| matches!(disk, "Diskless" | "Failed");
-        self.connection == "StandAlone" || lost(&self.disk) || lost(&self.peer_disk)
+        self.connection == Connection::StandAlone || self.disk.is_lost() || self.peer_disk.is_lost()
     }
 
     /// Data is being copied, or about to be.
     pub fn syncing(&self) -> bool {
-        self.sync.is_some()
-            || ["Sync", "PausedSync", "StartingSync", "WFBitMap", "WFSyncUUID"]
-                .iter()
-                .any(|p| self.connection.starts_with(p))
+        self.sync.is_some() || self.connection.is_syncing()
     }
 }
 
@@ -150,15 +139,15 @@ pub fn proc(text: &str) -> Proc {
             let mut device = Device { minor: Some(minor), ..Device::default() };
             for (n, word) in rest.split_whitespace().enumerate() {
                 match word.split_once(':') {
-                    None if n == 0 => word.clone_into(&mut device.connection),
+                    None if n == 0 => device.connection = Connection::parse(word),
                     // The flags, after the protocol: `r-----` runs, `s-----` is suspended.
                     None => device.is_suspended |= word.starts_with('s'),
-                    Some(("st" | "ro", roles)) => (device.role, device.peer_role) = halves(roles),
-                    Some(("ds", disks)) => (device.disk, device.peer_disk) = halves(disks),
+                    Some(("st" | "ro", roles)) => (device.role, device.peer_role) = halves(roles, Role::parse),
+                    Some(("ds", disks)) => (device.disk, device.peer_disk) = halves(disks, DiskState::parse),
                     _ => {}
                 }
             }
-            if device.connection != "Unconfigured" {
+            if device.connection != Connection::Unconfigured {
                 found.devices.push(device);
             }
         } else if let Some(device) = found.devices.last_mut() {
@@ -175,9 +164,9 @@ pub fn proc(text: &str) -> Proc {
     found
 }
 
-fn halves(pair: &str) -> (String, String) {
+fn halves<T>(pair: &str, parse: fn(&str) -> T) -> (T, T) {
     let (own, peer) = pair.split_once('/').unwrap_or((pair, ""));
-    (own.to_owned(), peer.to_owned())
+    (parse(own), parse(peer))
 }
 
 /// `  8.7% (10803/11811)M`: percent, remaining, total.
@@ -215,41 +204,35 @@ fn finish(line: &str, sync: &mut Sync) {
 pub fn status(text: &str, resource: &str) -> Option<Device> {
     let mut lines =
         text.lines().skip_while(|line| line.split_whitespace().next() != Some(resource) || line.starts_with(' '));
-    let mut device = Device {
-        role: value(lines.next()?, "role")?,
-        peer_role: "Unknown".to_owned(),
-        peer_disk: "DUnknown".to_owned(),
-        ..Device::default()
-    };
+    let mut device = Device { role: Role::parse(value(lines.next()?, "role")?), ..Device::default() };
     let mut connection = None;
     let mut peer = false;
     for line in lines.take_while(|line| line.starts_with(' ')) {
         if line.contains(" role:") || line.contains(" connection:") || line.starts_with("  peer ") {
             peer = true;
-            device.peer_role = value(line, "role").unwrap_or_else(|| "Unknown".into());
+            device.peer_role = value(line, "role").map_or(Role::Unknown, Role::parse);
             connection = value(line, "connection").or(connection);
         }
         if !peer {
-            device.disk = value(line, "disk").unwrap_or(device.disk);
+            device.disk = value(line, "disk").map_or(device.disk, DiskState::parse);
         }
-        device.peer_disk = value(line, "peer-disk").unwrap_or(device.peer_disk);
-        connection = value(line, "replication").filter(|r| r != "Off").or(connection);
+        device.peer_disk = value(line, "peer-disk").map_or(device.peer_disk, DiskState::parse);
+        connection = value(line, "replication").filter(|r| *r != "Off").or(connection);
         if let Some(done) = value(line, "done").and_then(|n| n.parse().ok()) {
             device.sync = Some(Sync { percent: done, ..Sync::default() });
         }
     }
-    device.connection = match connection.as_deref() {
-        _ if !peer => "StandAlone",
-        None | Some("Established") => "Connected",
-        Some("Connecting") => "WFConnection",
-        Some(other) => other,
-    }
-    .to_owned();
+    device.connection = match connection {
+        _ if !peer => Connection::StandAlone,
+        None | Some("Established") => Connection::Connected,
+        Some("Connecting") => Connection::WFConnection,
+        Some(other) => Connection::parse(other),
+    };
     Some(device)
 }
 
-fn value(line: &str, key: &str) -> Option<String> {
-    line.split_whitespace().find_map(|word| word.strip_prefix(key)?.strip_prefix(':')).map(str::to_owned)
+fn value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
+    line.split_whitespace().find_map(|word| word.strip_prefix(key)?.strip_prefix(':'))
 }
 
 /// The state of one resource on a node; see [`look`].

@@ -5,6 +5,7 @@ use crate::answers::{Answers, Layout, Start};
 use crate::exit::WrongUsage;
 use crate::judge::status::ClusterStatus;
 use crate::node::At;
+use crate::pair::drbd::DiskState;
 use crate::pair::drbd::mirror::{Mirror, Replica, Volume};
 use crate::plan::recover::split_brain::Recovery;
 use crate::run::failure::{Failure, refused};
@@ -85,9 +86,9 @@ pub(super) fn propose(
 fn check_copies(answers: &Answers, status: &ClusterStatus, mirror: &Mirror, keep: At) -> Result<(), Failure> {
     let (resource, loser) = (&mirror.resource, keep.peer());
     let (kept, lost) = (answers.names()[keep], answers.names()[loser]);
-    let disk = mirror.on(keep).map_or("not up", Replica::disk);
+    let disk = mirror.on(keep).map_or(DiskState::NotUp, Replica::disk);
     let pool = status.nodes[loser].as_ref().ok().and_then(|node| node.pool);
-    let what = if !["UpToDate", "Consistent", "Outdated"].contains(&disk) {
+    let what = if !DiskState::COMPLETE.contains(&disk) {
         format!("{kept}'s copy of {resource} is {disk}, so it can't be kept")
     } else if mirror.on(loser).is_some_and(|replica| replica.volumes.iter().any(Volume::diskless)) {
         format!("{resource} has lost its disk on {lost}")

@@ -323,8 +323,9 @@ pub(in crate::command) fn of_vm(
         (role, None) => Grade::Warning.with(role.to_lowercase()),
     };
     let mirror = status.mirrors.iter().find(|mirror| mirror.vms.contains(&vm.name));
-    let copy =
-        |mirror: &Mirror, at: At| format!("{} on {}", mirror.on(at).map_or("unknown", |it| it.disk()), names[at]);
+    let copy = |mirror: &Mirror, at: At| {
+        format!("{} on {}", mirror.on(at).map_or("unknown", |it| it.disk().name()), names[at])
+    };
     VmOverview {
         name: vm.name.clone(),
         state,

@@ -130,7 +130,7 @@ fn table(shown: &Shown<'_>) -> String {
                 None => String::new(),
                 Some(device) => match (&device.sync, device.out_of_sync_kib) {
                     (Some(sync), _) => format!("{} {}", device.connection, of_sync(sync)),
-                    (None, None | Some(0)) => device.connection.clone(),
+                    (None, None | Some(0)) => device.connection.to_string(),
                     (None, Some(kib)) => format!("{}, {} MiB out of sync", device.connection, kib.div_ceil(1024)),
                 },
             }),

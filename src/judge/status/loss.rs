@@ -6,6 +6,7 @@ use super::trouble::Trouble;
 use super::{CheckContext, placement, witness};
 use crate::answers::{FencingMethod, HypervisorKind, Layout};
 use crate::node::At;
+use crate::pair::drbd::DiskState;
 
 /// The consequences of losing one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -87,8 +88,8 @@ fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
         ));
     }
     if answers.storage.layout == Layout::Ocfs2 {
-        let disk = survivor.drbd.device.as_ref().map_or("not up", |device| device.disk.as_str());
-        if disk != "UpToDate" {
+        let disk = survivor.drbd.device.as_ref().map_or(DiskState::NotUp, |device| device.disk);
+        if disk != DiskState::UpToDate {
             found.push(format!("{left}'s copy of the data is {disk}"));
         }
         if survivor.mount.as_ref().is_none_or(|mount| mount.read_only) {

@@ -4,8 +4,8 @@ use super::trouble::Trouble;
 use super::{CheckContext, member, split_brain};
 use crate::answers::{Start, Verify};
 use crate::node::At;
-use crate::pair::drbd::Device;
 use crate::pair::drbd::mirror::{Mirror, Replica, Volume};
+use crate::pair::drbd::{Connection, Device, DiskState, Role};
 use crate::pair::lvm::GROUP;
 
 const NEW_DISK: &str = "none: it sets up a new, empty disk and copies the peer's data to it";
@@ -34,7 +34,7 @@ pub(super) fn all(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
 /// What the monthly comparison has found. DRBD goes on calling both copies UpToDate.
 fn differences(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
     seen.answers.alerts.as_ref().filter(|alerts| alerts.verify == Verify::Monthly && mirror.healthy())?;
-    let devices = mirror.on(At::First)?.devices().filter(|device| device.connection == "Connected");
+    let devices = mirror.on(At::First)?.devices().filter(|device| device.connection == Connection::Connected);
     let kib = Some(devices.filter_map(|device| device.out_of_sync_kib).sum::<u64>()).filter(|kib| *kib > 0)?;
     let resource = &mirror.resource;
     let what = format!(
@@ -47,7 +47,8 @@ fn differences(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
     Some(if mirror.shared {
         trouble.hapair(&format!("node reboot {}", seen.names[At::Second]), risk)
     } else {
-        let is_secondary = |at: &At| mirror.on(*at).is_some_and(|copy| copy.all(|device| device.role == "Secondary"));
+        let is_secondary =
+            |at: &At| mirror.on(*at).is_some_and(|copy| copy.all(|device| device.role == Role::Secondary));
         let at = At::BOTH.into_iter().rfind(is_secondary).unwrap_or(At::Second);
         trouble.mend(seen.names[at], format!("drbdadm disconnect {resource} && drbdadm connect {resource}"), risk)
     })
@@ -57,16 +58,16 @@ fn differences(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
 fn resync(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
     let syncing = |at| Some((at, mirror.on(at)?.devices().find(|device| device.syncing())?));
     let (at, device) = At::BOTH.into_iter().find_map(syncing)?;
-    let source = device.connection == "SyncSource" || device.connection.ends_with('S');
+    let source = device.connection.is_sync_source();
     let target = seen.names[if source { at.peer() } else { at }];
-    let done = device.sync.as_ref().map_or(device.connection.clone(), |sync| format!("{:.0} % done", sync.percent));
+    let done = device.sync.as_ref().map_or(device.connection.to_string(), |sync| format!("{:.0} % done", sync.percent));
     let what = format!(
         "{} on {target} is resynchronising ({done}): until that is finished, only {} has a good copy",
         mirror.resource,
         seen.peer(target)
     );
     let mut trouble = Trouble::new("resync", Some(target), what).about(&mirror.promoter());
-    if device.connection.starts_with("PausedSync") {
+    if device.connection.is_paused() {
         // Only the node that paused it can resume it.
         for (name, _) in seen.reached() {
             trouble = trouble.safe(name, format!("drbdadm resume-sync {}", mirror.resource));
@@ -109,8 +110,8 @@ impl Side<'_> {
 
     fn connection(&self) -> Option<Trouble> {
         let Self { name, resource, .. } = *self;
-        let connection = &self.replica.devices().find(|device| !device.connected())?.connection;
-        if connection == "StandAlone" {
+        let connection = self.replica.devices().find(|device| !device.connected())?.connection;
+        if connection == Connection::StandAlone {
             let what = format!("{resource} on {name} has stopped talking to its peer ({connection})");
             let risk = "none: if the two sides have diverged, DRBD refuses and says so";
             let trouble = Trouble::new("standalone", Some(name), what).look(name, "dmesg | grep -i drbd | tail -n 40");
@@ -130,7 +131,7 @@ impl Side<'_> {
 
     /// The command for a new disk. Without a good copy on the peer, it is more likely an install that was interrupted.
     fn new_disk(&self) -> String {
-        let has_source = self.mirror.on(self.at.peer()).is_some_and(|copy| copy.disk() == "UpToDate");
+        let has_source = self.mirror.on(self.at.peer()).is_some_and(|copy| copy.disk() == DiskState::UpToDate);
         if has_source { format!("node replace-disk {}", self.name) } else { "install".to_owned() }
     }
 
@@ -138,7 +139,8 @@ impl Side<'_> {
         let Self { name, resource, .. } = *self;
         let lost: Vec<&Volume> = self.replica.volumes.iter().filter(|volume| volume.diskless()).collect();
         let disk = lost.first()?.disk();
-        let served = self.replica.all(|device| device.disk == "UpToDate" || device.peer_disk == "UpToDate");
+        let served =
+            self.replica.all(|device| device.disk == DiskState::UpToDate || device.peer_disk == DiskState::UpToDate);
         let effect = if served { "uses the peer's" } else { "reaches no good copy" };
         let device = &self.seen.answers.nodes[self.at].device;
         let smart =
@@ -176,17 +178,17 @@ impl Side<'_> {
             let trouble = Trouble::new("not-up-to-date", Some(name), format!("{resource} on {name} is {disk}"));
             let reconnect = format!("drbdadm disconnect {resource}; drbdadm connect {resource}");
             let risk = "none: the good copy is synchronised to this node";
-            return (disk != "UpToDate").then(|| trouble.mend(name, reconnect, risk));
+            return (disk != DiskState::UpToDate).then(|| trouble.mend(name, reconnect, risk));
         }
         if !seen.is_gone(self.at.peer()) {
             return None;
         }
         if seen.known_old(self.mirror, self.at) {
-            let state = if seen.banned(self.mirror, self.at) { "banned as out of date" } else { disk };
+            let state = if seen.banned(self.mirror, self.at) { "banned as out of date" } else { disk.name() };
             let what = format!("{resource} on {name} is {state}: nothing starts on it until {peer} is back");
             return Some(member::switch_on(Trouble::new("not-up-to-date", Some(name), what), peer));
         }
-        (disk == "Consistent").then(|| {
+        (disk == DiskState::Consistent).then(|| {
             let what = format!(
                 "{resource} on {name} is Consistent: without {peer}, DRBD can't tell whether this copy is the latest, so \
                  nothing starts on it"

@@ -8,8 +8,8 @@ use super::vm::{VmStatus, ban};
 use crate::answers::HypervisorKind;
 use crate::node::At;
 use crate::pair::cluster::BanView;
-use crate::pair::drbd::Device;
 use crate::pair::drbd::mirror::HANDLER_BAN;
+use crate::pair::drbd::{Device, DiskState};
 
 /// Pacemaker's -INFINITY.
 const NEVER: i64 = -1_000_000;
@@ -90,7 +90,7 @@ pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Optio
         return Some(format!("{name} lacks the bridge {bridge}"));
     }
     let mirror = seen.mirror_of(&vm.name)?;
-    if !mirror.replicas.iter().flatten().all(|replica| replica.all(allows_migration)) {
+    if !mirror.replicas.iter().flatten().all(|replica| replica.all(Device::allows_migration)) {
         let state = if mirror.connected() { "is not usable on both nodes" } else { "is not connected" };
         return Some(format!("its mirror {} {state}", mirror.resource));
     }
@@ -99,12 +99,6 @@ pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Optio
         let short = seen.answers.hypervisor.kind != HypervisorKind::StandIn && vm.memory_mib? > free;
         short.then(|| format!("{name} has only {free} MiB of free memory"))
     })
-}
-
-/// The rule of the VMs' agent: both nodes reach a good copy, whichever of them has it.
-fn allows_migration(device: &Device) -> bool {
-    ["Connected", "Sync", "PausedSync", "Verify"].iter().any(|state| device.connection.starts_with(state))
-        && (device.disk == "UpToDate" || device.peer_disk == "UpToDate")
 }
 
 /// What keeps this VM, as opposed to all VMs, from starting on the survivor.
@@ -116,9 +110,11 @@ pub(super) fn failover_obstacles(seen: CheckContext<'_>, vm: &VmStatus, survivor
         // A copy that has lost its peer goes on calling itself UpToDate.
         let state = match replica.disk() {
             _ if mirror.split_brain() => "one side of a split brain",
-            "UpToDate" if replica.all(Device::connected) || seen.node(survivor.peer()).is_none() => return None,
-            "UpToDate" => "not connected, so it may lack the latest writes",
-            disk => disk,
+            DiskState::UpToDate if replica.all(Device::connected) || seen.node(survivor.peer()).is_none() => {
+                return None;
+            }
+            DiskState::UpToDate => "not connected, so it may lack the latest writes",
+            disk => disk.name(),
         };
         Some(format!("{name}'s copy of {data} is {state}"))
     });

@@ -124,7 +124,7 @@ mod tests {
             output.text()
         );
         let replicas = parse(&answers, &output);
-        assert_eq!(replicas["vm-a"].disk(), "Diskless");
+        assert_eq!(replicas["vm-a"].disk(), drbd::DiskState::Diskless);
         let names: Vec<String> = devices(&replicas).into_iter().map(|(name, _)| name).collect();
         assert_eq!(names, ["minor-70", "vm-a", "vm-a/16", "vm-b"]);
     }

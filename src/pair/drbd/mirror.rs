@@ -1,6 +1,6 @@
 //! A DRBD resource with its copies on both nodes: the shared one under OCFS2, or that of one VM.
 
-use super::{Device, Generation};
+use super::{Device, DiskState, Generation};
 use crate::node::At;
 
 /// Start of the id of the constraint with which DRBD's fence handler keeps the cluster off an old copy.
@@ -40,14 +40,14 @@ pub struct Volume {
 }
 
 impl Volume {
-    /// State of its disk; `not up` without a device.
-    pub fn disk(&self) -> &str {
-        self.device.as_ref().map_or("not up", |device| &device.disk)
+    /// State of its disk.
+    pub fn disk(&self) -> DiskState {
+        self.device.as_ref().map_or(DiskState::NotUp, |device| device.disk)
     }
 
     /// Whether DRBD runs without the local disk.
     pub fn diskless(&self) -> bool {
-        matches!(self.disk(), "Diskless" | "Failed")
+        self.disk().is_lost()
     }
 
     /// KiB that have changed here since the copies were last equal.
@@ -58,7 +58,7 @@ impl Volume {
     /// The identifiers, if they decide the direction of the next resync. An Inconsistent disk always is the target.
     fn deciding_generation(&self) -> Option<Generation> {
         let connected = self.device.as_ref().is_some_and(Device::connected);
-        self.generation.filter(|_| !connected && !self.diskless() && self.disk() != "Inconsistent")
+        self.generation.filter(|_| !connected && !self.diskless() && self.disk() != DiskState::Inconsistent)
     }
 }
 
@@ -79,14 +79,14 @@ impl Replica {
     }
 
     /// The worst state of its disks.
-    pub fn disk(&self) -> &str {
-        let rank = |disk: &&str| ["Outdated", "Consistent", "UpToDate"].iter().position(|known| known == disk);
-        self.volumes.iter().map(Volume::disk).min_by_key(rank).unwrap_or("not up")
+    pub fn disk(&self) -> DiskState {
+        let rank = |disk: &DiskState| DiskState::COMPLETE.iter().position(|known| known == disk);
+        self.volumes.iter().map(Volume::disk).min_by_key(rank).unwrap_or(DiskState::NotUp)
     }
 
     /// The device that is furthest from healthy.
     pub fn worst(&self) -> Option<&Device> {
-        self.devices().min_by_key(|device| (device.connected(), device.disk == "UpToDate", device.whole()))
+        self.devices().min_by_key(|device| (device.connected(), device.disk == DiskState::UpToDate, device.whole()))
     }
 
     /// KiB that have changed here since the copies were last equal. After a crash this includes DRBD's activity log.

@@ -24,7 +24,7 @@ fn proc_of_80_and_83() {
     let found = proc(SYNC_80);
     assert_eq!(found.version.as_deref(), Some("8.0.3"));
     let d = found.minor(0).expect("minor 0");
-    assert_eq!((d.role.as_str(), d.peer_disk.as_str()), ("Primary", "Inconsistent"));
+    assert_eq!((d.role, d.peer_disk), (Role::Primary, DiskState::Inconsistent));
     let sync = d.sync.as_ref().expect("sync");
     assert_eq!(
         (sync.percent, sync.left_kib, sync.eta_seconds, sync.speed_kib),
@@ -44,13 +44,13 @@ fn proc_of_84_idle_and_alone() {
     );
     assert!(found.minor(0).is_none());
     assert!(found.minor(1).is_some_and(Device::whole));
-    assert!(found.minor(2).is_some_and(|d| !d.connected() && d.peer_role == "Unknown"));
+    assert!(found.minor(2).is_some_and(|d| !d.connected() && d.peer_role == Role::Unknown));
 }
 
 #[test]
 fn status_of_9_and_84() {
     let d = status("r0 role:Primary\n  disk:UpToDate\n  node2 role:Secondary\n    replication:SyncSource peer-disk:Inconsistent done:8.70\n\n", "r0").expect("r0");
-    assert_eq!((d.connection.as_str(), d.peer_role.as_str()), ("SyncSource", "Secondary"));
+    assert_eq!((d.connection, d.peer_role), (Connection::SyncSource, Role::Secondary));
     assert_eq!(d.sync.as_ref().map(|s| s.percent), Some(8.7));
     let d =
         status("r0 role:Primary\n  disk:UpToDate\n  node2 role:Primary\n    peer-disk:UpToDate\n", "r0").expect("r0");
@@ -58,7 +58,7 @@ fn status_of_9_and_84() {
     let d = status("r0 role:Secondary\n  disk:Inconsistent\n  peer role:Secondary\n    replication:Established peer-disk:Inconsistent\n", "r0").expect("r0");
     assert!(d.connected() && !d.whole());
     let d = status("r0 role:Secondary\n  disk:UpToDate\n  node2 connection:Connecting\n", "r0").expect("r0");
-    assert_eq!((d.connection.as_str(), d.peer_disk.as_str()), ("WFConnection", "DUnknown"));
+    assert_eq!((d.connection, d.peer_disk), (Connection::WFConnection, DiskState::DUnknown));
     let d = status("r0 role:Secondary\n  disk:UpToDate\n  node2 connection:StandAlone\n", "r0").expect("r0");
     assert!(!d.connected());
     assert!(status("# No currently configured DRBD found.\n", "r0").is_none());

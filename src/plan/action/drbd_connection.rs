@@ -199,7 +199,7 @@ pub(super) fn trouble(views: &[View; 2], resource: &str, nodes: &[String; 2], di
         }
     }
     for (view, node) in views.iter().zip(nodes) {
-        if view.device.as_ref().is_some_and(|d| d.disk == "Failed") {
+        if view.device.as_ref().is_some_and(|d| d.disk == drbd::DiskState::Failed) {
             return Some(State::failed(
                 format!("{node}: the disk under {resource} reported an error and was detached"),
                 "check `dmesg` there, replace the disk, recreate its partition, then continue",

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::given::number;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::MANAGED;
-use crate::pair::drbd;
+use crate::pair::drbd::{self, Role};
 use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
 
 /// Primary on this node, once both disks are UpToDate.
@@ -45,10 +45,10 @@ impl Act for DrbdRole {
         let Some(d) = view.device else {
             return State::Unknown(format!("{} is not up yet", self.resource));
         };
-        if d.role == "Primary" {
+        if d.role == Role::Primary {
             return State::Satisfied;
         }
-        if d.disk == "Failed" || d.disk == "Diskless" {
+        if d.disk.is_lost() {
             return State::failed(
                 format!("the disk under {} is {}", self.resource, d.disk),
                 "check `dmesg` on that node and repair the disk, then continue",

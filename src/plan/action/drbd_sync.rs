@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::given::{flag, number};
 use crate::change::{Change, Progress};
 use crate::node::{At, Cmd};
-use crate::pair::drbd::{self, Sync, View};
+use crate::pair::drbd::{self, DiskState, Sync, View};
 use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, Settle, State, says};
 
 use super::drbd_connection::{trouble, views};
@@ -88,9 +88,9 @@ impl DrbdSync {
 
     fn both_inconsistent(views: &[View; 2]) -> bool {
         views.iter().all(|v| {
-            v.device
-                .as_ref()
-                .is_some_and(|d| d.connected() && d.disk == "Inconsistent" && d.peer_disk == "Inconsistent")
+            v.device.as_ref().is_some_and(|d| {
+                d.connected() && d.disk == DiskState::Inconsistent && d.peer_disk == DiskState::Inconsistent
+            })
         })
     }
 
@@ -128,7 +128,7 @@ impl Act for DrbdSync {
         let sync = [a, b].into_iter().filter_map(|d| d.sync.as_ref()).max_by_key(|sync| sync.eta_seconds);
         let progress = sync.map(Sync::progress).or_else(|| {
             let d = [a, b].into_iter().find(|d| d.syncing())?;
-            let paused = d.connection.starts_with("Paused");
+            let paused = d.connection.is_paused();
             let detail = if paused { "paused: run `drbdadm resume-sync` to continue" } else { "starting" };
             Some(Progress { percent: None, eta_seconds: None, detail: detail.into() })
         });
@@ -172,7 +172,7 @@ impl Act for DrbdSync {
             ));
         }
         for (d, name) in [(a, first), (b, second)] {
-            if d.disk == "Diskless" {
+            if d.disk == DiskState::Diskless {
                 return State::failed(
                     format!("{name}: {} has no disk: it was detached after an error", self.resource),
                     format!("check `dmesg` there and repair the disk, then run `drbdadm attach {}`", self.resource),

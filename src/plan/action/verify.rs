@@ -8,7 +8,7 @@ use super::{Act, ProbeOutputs, Settle, State, fencing_device};
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView};
-use crate::pair::drbd::{self, Device};
+use crate::pair::drbd::{self, Device, Role};
 use crate::pair::health::{self, Mount};
 use crate::plan::unique;
 
@@ -102,7 +102,7 @@ impl Verify {
             Some(device) if device.whole() && is_primary_on_both(device) => {}
             Some(device @ Device { connection, role, peer_role, disk, peer_disk, .. }) => {
                 let connected = format!("{role}/{peer_role} and {disk}/{peer_disk}");
-                let state = if device.connected() { &connected } else { connection };
+                let state = if device.connected() { connected } else { connection.to_string() };
                 missing.push(Missing { what: format!("DRBD is {state} on {name}"), for_good: device.needs_repair() });
             }
         }
@@ -146,7 +146,7 @@ impl Verify {
 }
 
 fn is_primary_on_both(device: &Device) -> bool {
-    device.role == "Primary" && device.peer_role == "Primary"
+    device.role == Role::Primary && device.peer_role == Role::Primary
 }
 
 /// Whether a list of guests (`xl list`, or just names) contains this one.

@@ -6,7 +6,7 @@ use super::{Disks, VmState, refuse};
 use crate::node::At;
 use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
-use crate::pair::drbd::VOLUMES;
+use crate::pair::drbd::{Role, VOLUMES};
 use crate::pair::lvm::{self, GROUP, POOL, PROMISED};
 use crate::pair::refusal::Refusal;
 use crate::plan::action::disk_copy::COPY;
@@ -55,7 +55,7 @@ impl VmState<'_> {
 
     /// The node where the VM's mirror is Primary, or the first node if it is Primary nowhere.
     pub(super) fn writer(disks: &Disks) -> At {
-        let primary = |at: &At| disks.drbd[*at].iter().flatten().any(|device| device.role == "Primary");
+        let primary = |at: &At| disks.drbd[*at].iter().flatten().any(|device| device.role == Role::Primary);
         At::BOTH.into_iter().find(primary).unwrap_or(At::First)
     }
 
@@ -165,7 +165,7 @@ impl VmState<'_> {
                 format!("`hapair vm show {name}` lists its disks"),
             );
         }
-        if disks.drbd.iter().flatten().flatten().any(|device| device.connection.starts_with("Verify")) {
+        if disks.drbd.iter().flatten().flatten().any(|device| device.connection.is_verifying()) {
             let what =
                 format!("the two copies of {name} are being compared, and DRBD does not resize a disk meanwhile");
             return refuse(what, "try again when /proc/drbd no longer says Verify");

@@ -2,15 +2,8 @@
 
 use super::{VmState, refuse};
 use crate::node::At;
-use crate::pair::drbd::Device;
 use crate::pair::lvm::{GROUP, POOL};
 use crate::pair::refusal::Refusal;
-
-/// Whether DRBD lets either node use the device. The VM's agent has the same rule.
-fn can_migrate(device: &Device) -> bool {
-    ["Connected", "Sync", "PausedSync", "Verify"].iter().any(|state| device.connection.starts_with(state))
-        && (device.disk == "UpToDate" || device.peer_disk == "UpToDate")
-}
 
 impl VmState<'_> {
     /// A write that waits for room in either pool keeps the device open: the stop would fail, and the node would be fenced.
@@ -52,7 +45,7 @@ impl VmState<'_> {
         for at in At::BOTH {
             for device in &disks.drbd[at] {
                 let state = match device {
-                    Some(device) if can_migrate(device) => continue,
+                    Some(device) if device.allows_migration() => continue,
                     Some(device) => format!("{} and {}/{}", device.connection, device.disk, device.peer_disk),
                     None => "not up".to_owned(),
                 };

@@ -1,0 +1,160 @@
+//! The states of a DRBD device, with the names that DRBD prints.
+
+use std::fmt;
+
+use serde::{Serialize, Serializer};
+
+/// Declares an enum whose variants are named as DRBD names them, unless another name is given.
+macro_rules! states {
+    ($(#[$doc:meta])* $type:ident { $($(#[$meta:meta])* $state:ident $(= $name:literal)?,)* }) => {
+        $(#[$doc])*
+        #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+        #[allow(missing_docs, reason = "DRBD's own terms")]
+        pub enum $type {
+            $($(#[$meta])* $state,)*
+        }
+
+        impl $type {
+            /// All states.
+            pub const ALL: &[Self] = &[$(Self::$state),*];
+
+            /// The name in messages and in JSON.
+            pub fn name(self) -> &'static str {
+                match self { $(Self::$state => states!(@name $state $($name)?),)* }
+            }
+
+            /// The state with this name. Any other word gives the default, which never counts as healthy.
+            pub fn parse(name: &str) -> Self {
+                Self::ALL.iter().copied().find(|state| state.name() == name).unwrap_or_default()
+            }
+        }
+
+        impl fmt::Display for $type {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.pad(self.name())
+            }
+        }
+
+        impl Serialize for $type {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.name())
+            }
+        }
+    };
+    (@name $state:ident) => { stringify!($state) };
+    (@name $state:ident $name:literal) => { $name };
+}
+
+states! {
+    /// The state of the connection (`cs:`), in the terms of DRBD 8. A final `S` is the source's side, a `T` the target's.
+    Connection {
+        /// A state that hapair does not know.
+        #[default]
+        Unknown,
+        Unconfigured,
+        StandAlone,
+        Disconnecting,
+        Unconnected,
+        Timeout,
+        BrokenPipe,
+        NetworkFailure,
+        ProtocolError,
+        TearDown,
+        WFConnection,
+        WFReportParams,
+        Connected,
+        /// Only in DRBD 8.0, like the next.
+        SkippedSyncS,
+        SkippedSyncT,
+        StartingSyncS,
+        StartingSyncT,
+        WFBitMapS,
+        WFBitMapT,
+        WFSyncUUID,
+        SyncSource,
+        SyncTarget,
+        PausedSyncS,
+        PausedSyncT,
+        VerifyS,
+        VerifyT,
+        Ahead,
+        Behind,
+    }
+}
+
+impl Connection {
+    /// The two sides talk to each other. `tests/scripts/drbd_states.rs` compares this with the rules of the scripts on a node.
+    pub fn is_connected(self) -> bool {
+        self.is_settled()
+            || self.is_syncing()
+            || matches!(self, Self::SkippedSyncS | Self::SkippedSyncT | Self::Ahead | Self::Behind)
+    }
+
+    /// Writes are mirrored, and the handshake before a resync is over, so each side knows the state of its own copy.
+    pub fn is_settled(self) -> bool {
+        matches!(self, Self::Connected | Self::SyncSource | Self::SyncTarget) || self.is_paused() || self.is_verifying()
+    }
+
+    /// A resync is being prepared, runs or is paused.
+    pub fn is_syncing(self) -> bool {
+        self.is_sync_source()
+            || matches!(
+                self,
+                Self::StartingSyncT | Self::WFBitMapT | Self::WFSyncUUID | Self::SyncTarget | Self::PausedSyncT
+            )
+    }
+
+    /// This node is the source of such a resync.
+    pub fn is_sync_source(self) -> bool {
+        matches!(self, Self::StartingSyncS | Self::WFBitMapS | Self::SyncSource | Self::PausedSyncS)
+    }
+
+    /// A resync is paused.
+    pub fn is_paused(self) -> bool {
+        matches!(self, Self::PausedSyncS | Self::PausedSyncT)
+    }
+
+    /// The two copies are being compared.
+    pub fn is_verifying(self) -> bool {
+        matches!(self, Self::VerifyS | Self::VerifyT)
+    }
+}
+
+states! {
+    /// The role of a node (`ro:`). Only a Primary may write.
+    Role {
+        #[default]
+        Unknown,
+        Secondary,
+        Primary,
+    }
+}
+
+states! {
+    /// The state of a node's copy (`ds:`).
+    DiskState {
+        /// hapair's own word for a volume that has no DRBD device.
+        NotUp = "not up",
+        #[default]
+        DUnknown,
+        Diskless,
+        Attaching,
+        Detaching,
+        Failed,
+        Negotiating,
+        Inconsistent,
+        Outdated,
+        Consistent,
+        UpToDate,
+    }
+}
+
+impl DiskState {
+    /// The states of a complete copy, from the oldest to the latest.
+    pub const COMPLETE: [Self; 3] = [Self::Outdated, Self::Consistent, Self::UpToDate];
+
+    /// DRBD has given up this disk.
+    pub fn is_lost(self) -> bool {
+        matches!(self, Self::Diskless | Self::Failed)
+    }
+}
