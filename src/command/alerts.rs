@@ -23,7 +23,7 @@ use super::operation::{Operation, Options, Runner};
 use crate::answers::Alerts;
 use crate::exit::WrongUsage;
 use crate::judge::status::ClusterStatus;
-use crate::judge::status::trouble::{PAIR_OPTIONS, Trouble};
+use crate::judge::status::trouble::{Kind, PAIR_OPTIONS, Property, Trouble};
 use crate::node::{At, Cmd, Pair};
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
@@ -39,26 +39,8 @@ const WRITE: &str = r#"keep() { cat >"$1.$$" && mv -f "$1.$$" "$1" || rm -f "$1.
 mkdir -p "${1%/*}" && keep "$1" && keep "$2" <"$1""#;
 /// After this many seconds without a check of the first node, the second takes over.
 const OVERDUE: i64 = 150;
-/// Troubles that also come and go in good times, and the seconds that they must last. A VM moves back to its node, or a restore is between
-/// two of its stages and holds no lock.
-const PASSING: [&str; 7] =
-    ["resource-down", "resync", "ban-left", "drbd-fence-left", "no-quorum", "vm-missing", "restore-unfinished"];
+/// Seconds that a trouble must last before it is reported, if it may pass by itself.
 const LASTING: i64 = 120;
-/// The stages of a node or link that is coming back. They have to last as long, if a reported problem has just ended.
-const REJOINING: [&str; 12] = [
-    "node-offline",
-    "hypervisor-down",
-    "bridge-missing",
-    "link-down",
-    "drbd-down",
-    "standalone",
-    "disconnected",
-    "not-up-to-date",
-    "not-mounted",
-    "vm-no-failover",
-    "witness-stopped",
-    "sbd-stopped",
-];
 
 /// What has been reported.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -85,9 +67,9 @@ impl Record {
             let problem = Problem::of(trouble);
             let known = before.iter().find(|(known, _)| problem.is_among(std::slice::from_ref(known)));
             let since = known.map_or(now, |(_, since)| *since);
-            let may_pass = PASSING.contains(&trouble.name)
+            let may_pass = trouble.kind.has(Property::Transient)
                 || known.is_some()
-                || (is_recovering && REJOINING.contains(&trouble.name));
+                || (is_recovering && trouble.kind.has(Property::Rejoin));
             !may_pass || {
                 self.passing.push((problem, since));
                 now - since >= LASTING
@@ -208,7 +190,7 @@ fn changes(
     reported: &[Problem],
 ) -> (Option<Message>, Vec<Problem>) {
     // An earlier release has reported stopped VMs.
-    let all: Vec<Problem> = status.troubles.iter().filter(|it| it.name != "vm-stopped").map(Problem::of).collect();
+    let all: Vec<Problem> = status.troubles.iter().filter(|it| it.kind != Kind::VmStopped).map(Problem::of).collect();
     let causes: Vec<_> = due.iter().filter(|it| !Problem::of(it).is_among(reported)).collect();
     // A problem that has become the consequence of another one is not over.
     let (resolved, mut current): (Vec<Problem>, Vec<Problem>) =
@@ -227,7 +209,7 @@ fn changes(
     let subject = format!("{cluster}: {}", new.first().map_or("healthy again", |first| &first.what));
     let mut text = format!("{cluster} is {}.\n", if all.is_empty() { "healthy again" } else { "degraded" });
     for trouble in causes {
-        let _ = writeln!(text, "\nNew: {} [{}]", trouble.what, trouble.name);
+        let _ = writeln!(text, "\nNew: {} [{}]", trouble.what, trouble.kind);
         for mend in &trouble.mend {
             let place = if mend.on == "here" { "where you run hapair".to_owned() } else { format!("on {}", mend.on) };
             let command = mend.command.replace(&format!(" {PAIR_OPTIONS}"), "");

@@ -6,6 +6,7 @@ use serde_json::json;
 use super::operation::{Connect, Operation, Options, Runner, hand_over, node_named};
 use crate::answers::{Answers, Layout, Start};
 use crate::judge::status::ClusterStatus;
+use crate::judge::status::trouble::Kind;
 use crate::judge::status::witness::Connection;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
@@ -193,13 +194,14 @@ impl<'a> Preconditions<'a> {
             }
         }
         let here = || status.vms.iter().filter(|vm| vm.node.as_deref() == Some(name) && !vm.to_stop);
-        let full = status.troubles.iter().find(|trouble| trouble.name == "pool-full");
+        let full = status.troubles.iter().find(|trouble| trouble.kind == Kind::PoolFull);
         if let Some(full) = full.filter(|_| here().next().is_some()) {
             return Err(refusal(full.what.clone()));
         }
         let bound = here().filter_map(|vm| Some(format!("{} can't move to {peer}: {}", vm.name, vm.bound.as_ref()?)));
         self.require(LIVE_MIGRATION, &bound.collect::<Vec<_>>(), "such a VM is restarted or stays off")?;
-        let short = status.troubles.iter().filter(|it| it.name == MEMORY_SHORT && it.node.as_deref() == Some(peer));
+        let short =
+            status.troubles.iter().filter(|it| it.kind == Kind::MemoryShort && it.node.as_deref() == Some(peer));
         self.require(MEMORY_SHORT, &short.map(|it| it.what.clone()).collect::<Vec<_>>(), "a VM may stay off")?;
         Ok(here().filter(|vm| vm.bound.is_none()).map(|vm| vm.name.as_str()).collect())
     }

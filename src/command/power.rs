@@ -10,6 +10,7 @@ use super::say;
 use crate::answers::{FencingMethod, Vm};
 use crate::exit;
 use crate::judge::status::ClusterStatus;
+use crate::judge::status::trouble::Property;
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Lost, Pair, Transport};
 use crate::plan::operation::{Invocation, run_id};
@@ -30,8 +31,8 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::urgent(setup, "shutdown", options);
     let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
     let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
-    let unsafe_now = ["pool-full", "maintenance", "node-maintenance"];
-    let mut obstacles = status.troubles.iter().filter(|it| unsafe_now.contains(&it.name)).map(|it| it.what.clone());
+    let mut obstacles =
+        status.troubles.iter().filter(|it| it.kind.has(Property::BlocksShutdown)).map(|it| it.what.clone());
     // Without quorum the cluster runs nothing, and would not carry out a stop either.
     let cluster = status.cluster().filter(|(_, view)| view.quorum);
     let unclean = cluster.and_then(|(_, view)| view.nodes.iter().find(|node| node.unclean));

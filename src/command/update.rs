@@ -13,6 +13,7 @@ use super::operation::sequence::{Sequence, Turn, Turns};
 use super::operation::{Operation, Options, Runner};
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::exit;
+use crate::judge::status::trouble::Property;
 use crate::judge::status::{ClusterStatus, proof};
 use crate::node::At;
 use crate::plan::Plan;
@@ -25,20 +26,6 @@ const HEALTH: &str = "health";
 /// The preconditions that `--ignore` can waive.
 pub const CHECKS: &[&str] = &[HEALTH, LIVE_MIGRATION, MEMORY_SHORT];
 
-/// Troubles that a pair may live with, or that the drain judges itself.
-const TOLERATED: &[&str] = &[
-    "vm-stopped",
-    "fencing-not-proved",
-    "pool-filling",
-    "backup-overdue",
-    "backup-not-pruned",
-    "backup-copy-overdue",
-    "backup-damaged",
-    "backup-not-booted",
-    "disk-worn",
-    "vm-hung",
-    MEMORY_SHORT,
-];
 const NEEDS: Needs = Needs::Both("an update needs both nodes");
 
 /// Runs it, and returns the exit code.
@@ -89,7 +76,7 @@ fn stages(setup: &Setup, options: &Options<'_>) -> Result<u8> {
 /// Before a node's turn begins.
 fn require_health(setup: &Setup, status: &ClusterStatus) -> Result<(), Failure> {
     let troubles: Vec<&str> =
-        status.causes().filter(|it| !TOLERATED.contains(&it.name)).map(|it| it.what.as_str()).collect();
+        status.causes().filter(|it| !it.kind.has(Property::AllowsUpdate)).map(|it| it.what.as_str()).collect();
     if !troubles.is_empty() && !setup.ignores(HEALTH) {
         let what = format!("the pair is not healthy: {}", troubles.join("; "));
         return Err(refused(None, what, "`hapair status` says what to do; --ignore health updates all the same"));

@@ -11,6 +11,7 @@ use super::ledger::Ledger;
 use crate::answers::{Answers, Layout};
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::node::{self, NodeStatus};
+use crate::judge::status::trouble::Kind;
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::{Connection, DiskState, Role};
@@ -42,7 +43,7 @@ struct Observations {
     nodes: [Option<Sample>; 2],
     status: Option<ClusterStatus>,
     healthy_since: Option<f64>,
-    noticed: BTreeSet<&'static str>,
+    noticed: BTreeSet<Kind>,
     story: Vec<Moment>,
 }
 
@@ -97,10 +98,10 @@ impl Now {
         }
     }
 
-    /// Whether there is a trouble of this name.
+    /// Whether there is a trouble of this kind.
     #[must_use]
-    pub fn has(&self, name: &str) -> bool {
-        self.status.iter().flat_map(|status| &status.troubles).any(|trouble| trouble.name == name)
+    pub fn has(&self, kind: Kind) -> bool {
+        self.status.iter().flat_map(|status| &status.troubles).any(|trouble| trouble.kind == kind)
     }
 
     /// The cluster's own view, if there is one.
@@ -199,7 +200,7 @@ impl<'a> Watch<'a> {
 
     /// Names of the troubles that were seen since then.
     #[must_use]
-    pub fn noticed(&self) -> BTreeSet<&'static str> {
+    pub fn noticed(&self) -> BTreeSet<Kind> {
         self.seen().noticed.clone()
     }
 
@@ -273,7 +274,7 @@ impl<'a> Watch<'a> {
         } else {
             seen.healthy_since = None;
         }
-        seen.noticed.extend(status.troubles.iter().map(|trouble| trouble.name));
+        seen.noticed.extend(status.troubles.iter().map(|trouble| trouble.kind));
         for (lane, state, good) in lanes(self.answers, &status) {
             let last = seen.story.iter().rev().find(|moment| moment.lane == lane);
             if last.is_none_or(|last| (&last.state, last.good) != (&state, good)) {

@@ -230,7 +230,7 @@ impl ClusterStatus {
         for (name, node) in seen.reached() {
             for trouble in node.handler.troubles(answers, name) {
                 // When both nodes have the same trouble with DRBD's handler, report it once: one command fixes both.
-                if !troubles.iter().any(|known| known.name == trouble.name && known.node == trouble.node) {
+                if !troubles.iter().any(|known| known.kind == trouble.kind && known.node == trouble.node) {
                     troubles.push(trouble);
                 }
             }

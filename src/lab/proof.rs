@@ -11,6 +11,7 @@ use super::wait::{Interrupted, Wait};
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::command::{print, say};
 use crate::judge::status::ClusterStatus;
+use crate::judge::status::trouble::Kind;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::cluster::{CRM_MON, ClusterView};
 use crate::pair::drbd::{self, Connection, Role};
@@ -221,7 +222,7 @@ pub(super) fn prove_fencing(stage: &Stage<'_>) -> Result<()> {
     // `hapair status` compares them with the current fencing configuration.
     let status = ClusterStatus::look(&stage.setup.answers, stage.pair);
     if let Some(trouble) =
-        status.troubles.iter().find(|trouble| ["fencing-not-proved", "fencing-untold"].contains(&trouble.name))
+        status.troubles.iter().find(|trouble| [Kind::FencingNotProved, Kind::FencingUntold].contains(&trouble.kind))
     {
         bail!("`hapair status` reports: {}", trouble.what);
     }

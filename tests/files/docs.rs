@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use hapair::answers::load::Secrets as Values;
+use hapair::judge::status::trouble::Kind;
 
 pub(crate) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -101,19 +102,9 @@ fn the_page_of_the_checks_is_current() {
     current("docs/checks.md", &hapair::judge::preflight::checks::page());
 }
 
-/// Names of the troubles that the sources of `hapair status` know.
-fn troubles() -> BTreeSet<String> {
-    let files = std::fs::read_dir(root().join("src/judge/status")).unwrap().map(|entry| entry.unwrap().path());
-    let sources = files.filter(|path| path.is_file() && !path.ends_with("tests.rs"));
-    let text: String = sources.map(|path| std::fs::read_to_string(path).unwrap()).collect();
-    let made = text.split("Trouble::new(").skip(1).filter_map(|rest| rest.trim_start().strip_prefix('"'));
-    made.filter_map(|rest| rest.split('"').next()).map(str::to_owned).collect()
-}
-
 #[test]
 fn the_manual_tells_of_each_trouble_that_status_names() {
-    let known = troubles();
-    assert!(known.len() > 40, "{known:?}");
+    let known: BTreeSet<String> = Kind::ALL.iter().map(Kind::to_string).collect();
     let read = |name: &str| std::fs::read_to_string(root().join(name)).unwrap();
     let page = read("docs/operate.md");
     let table = page.split("\n| trouble | asks for |").nth(1).unwrap();

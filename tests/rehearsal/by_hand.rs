@@ -89,7 +89,7 @@ fn with_printed_keys(script: &str) -> Result<String> {
 fn renew_keys(stage: &proof::Stage<'_>) -> Result<()> {
     let told = || {
         let status = ClusterStatus::look(&stage.setup.answers, stage.pair);
-        status.troubles.into_iter().filter(|trouble| trouble.name == "printed-key").collect::<Vec<_>>()
+        status.troubles.into_iter().filter(|trouble| trouble.kind.name() == "printed-key").collect::<Vec<_>>()
     };
     let before = told();
     if before.len() != 2 {

@@ -2,15 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::judge::status::trouble::Trouble;
-
-/// What only the node itself can tell, and what a boot doesn't mend.
-const BELOW_THE_PAIR: [&str; 7] =
-    ["diskless", "raid-degraded", "disk-failing", "disk-worn", "filesystem-filling", "pool-filling", "pool-full"];
+use crate::judge::status::trouble::{Kind, Property, Trouble};
 
 /// A trouble that is not the consequence of another one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Problem {
+    /// Kept as text: the record may come from a release that knows more kinds.
     name: String,
     node: Option<String>,
     resource: Option<String>,
@@ -19,14 +16,18 @@ pub(super) struct Problem {
 
 impl Problem {
     pub(super) fn of(trouble: &Trouble) -> Self {
-        let Trouble { name, node, resource, what, .. } = trouble.clone();
-        Self { name: name.to_owned(), node, resource, what }
+        let Trouble { kind, node, resource, what, .. } = trouble.clone();
+        Self { name: kind.to_string(), node, resource, what }
+    }
+
+    fn kind(&self) -> Option<Kind> {
+        Kind::parse(&self.name)
     }
 
     /// Its text changes with a percentage or an error message, while it stays the same problem.
     pub(super) fn is_among(&self, others: &[Self]) -> bool {
         // A node has one disk for all mirrors, and each of them notices its failure only at its next write.
-        let is_per_node = self.name == "diskless";
+        let is_per_node = self.kind() == Some(Kind::Diskless);
         others
             .iter()
             .any(|it| (&it.name, &it.node) == (&self.name, &self.node) && (is_per_node || it.resource == self.resource))
@@ -34,9 +35,11 @@ impl Problem {
 
     /// Whether the problems of the pair show that it is over. A broken disk is not well again because its node has been switched off.
     pub(super) fn has_ended(&self, all: &[Self]) -> bool {
-        let hides_it = |other: &Self| match other.name.as_str() {
-            "node-unreachable" | "host-key" => BELOW_THE_PAIR.contains(&self.name.as_str()),
-            "drbd-down" => self.name == "diskless",
+        let hides_it = |other: &Self| match other.kind() {
+            Some(Kind::NodeUnreachable | Kind::HostKey) => {
+                self.kind().is_some_and(|kind| kind.has(Property::SurvivesReboot))
+            }
+            Some(Kind::DrbdDown) => self.kind() == Some(Kind::Diskless),
             _ => false,
         };
         !self.is_among(all) && !all.iter().any(|other| other.node == self.node && hides_it(other))

@@ -2,85 +2,34 @@
 
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::proof::State;
-use crate::judge::status::trouble::Trouble;
+use crate::judge::status::trouble::{Kind, Property, Trouble};
 use crate::run::record::{DEAD_AFTER, Held};
 
 /// Seconds after which a node that is still drained counts as forgotten.
 const FORGOTTEN: i64 = 4 * 3600;
 
-/// What a node has while it is in standby, off or booting.
-const AWAY: [&str; 12] = [
-    "node-standby",
-    "node-offline",
-    "node-unreachable",
-    "node-unclean",
-    "hypervisor-down",
-    "not-mounted",
-    "drbd-down",
-    "bridge-missing",
-    "witness-lost",
-    "witness-stopped",
-    "sbd-stopped",
-    "sbd-unknown",
-];
-/// What its peer has meanwhile, too.
-const ALONE: [&str; 8] = [
-    "link-down",
-    "disconnected",
-    "standalone",
-    "resync",
-    "not-up-to-date",
-    "drbd-fence-left",
-    "fencing-untold",
-    "vm-no-failover",
-];
-/// What a VM has while it is added, moved, changed or removed.
-const CHANGING: [&str; 10] = [
-    "resource-down",
-    "vm-missing",
-    "ban-left",
-    "vm-no-failover",
-    "drbd-down",
-    "disconnected",
-    "standalone",
-    "resync",
-    "not-up-to-date",
-    "restore-unfinished",
-];
-/// What the nodes have while an install changes them.
-const SETTING_UP: [&str; 8] = [
-    "maintenance",
-    "fencing-not-proved",
-    "link-down",
-    "bridge-missing",
-    "witness-lost",
-    "witness-stopped",
-    "sbd-stopped",
-    "sbd-unknown",
-];
-/// What the pair has while it is stopped or started.
-const REARRANGING: [&str; 5] = ["all-stopped", "maintenance", "no-quorum", "cluster-down", "fencing-not-proved"];
-
 /// Whether the command that holds the nodes' lock brings this about. A node's absence is planned only where the command takes that very
 /// node down, so a command that is not listed hides nothing.
 fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) -> bool {
-    let is_among = |names: &[&str]| names.contains(&trouble.name);
-    let is_away = |node: &str| is_among(&AWAY) && trouble.node.as_deref() == Some(node);
+    let has = |property| trouble.kind.has(property);
+    let is_away = |node: &str| has(Property::NodeAway) && trouble.node.as_deref() == Some(node);
     match command.split(' ').collect::<Vec<_>>()[..] {
         ["shutdown" | "startup" | "undo" | "drill"] => {
-            [&AWAY[..], &ALONE, &CHANGING, &REARRANGING].into_iter().any(is_among)
+            [Property::NodeAway, Property::PeerAway, Property::VmChange, Property::PairRestart].into_iter().any(has)
         }
-        ["vm", "remove", vm] if trouble.name == "vm-forced-stop" => trouble.resource.as_deref() == Some(vm),
-        ["vm", .., vm] => is_among(&CHANGING) && trouble.resource.as_deref() == Some(vm),
-        ["backup", "restore", ..] => is_among(&CHANGING),
+        ["vm", "remove", vm] if trouble.kind == Kind::VmForcedStop => trouble.resource.as_deref() == Some(vm),
+        ["vm", .., vm] => has(Property::VmChange) && trouble.resource.as_deref() == Some(vm),
+        ["backup", "restore", ..] => has(Property::VmChange),
         ["node", _, node] | ["update" | "upgrade" | "watchdog" | "prove", node] => {
-            is_away(node) || is_among(&ALONE) || is_among(&CHANGING)
+            is_away(node) || has(Property::PeerAway) || has(Property::VmChange)
         }
         ["install" | "step" | "witness" | "update", ..] | ["config", "edit"] => {
             // To prove its fencing, each node is switched off once.
             let mut open =
                 status.fencing.proved.iter().filter(|it| !matches!(it.state, State::Proved | State::Skipped));
-            is_among(&CHANGING) || is_among(&SETTING_UP) || open.any(|it| is_away(&it.node) || is_among(&ALONE))
+            has(Property::VmChange)
+                || has(Property::Install)
+                || open.any(|it| is_away(&it.node) || has(Property::PeerAway))
         }
         _ => false,
     }
@@ -94,9 +43,9 @@ fn is_maintenance(status: &ClusterStatus, trouble: &Trouble) -> bool {
     };
     let Some(drained) = view.nodes.iter().find(|node| node.standby && is_recent(&node.name)) else { return false };
     let is_about_vm = status.vms.iter().any(|vm| trouble.resource.as_ref() == Some(&vm.name));
-    (AWAY.contains(&trouble.name) && trouble.node.as_ref() == Some(&drained.name))
-        || ALONE.contains(&trouble.name)
-        || (trouble.name == "resource-down" && !is_about_vm)
+    (trouble.kind.has(Property::NodeAway) && trouble.node.as_ref() == Some(&drained.name))
+        || trouble.kind.has(Property::PeerAway)
+        || (trouble.kind == Kind::ResourceDown && !is_about_vm)
 }
 
 /// `locks`: what the nodes' lock was before and after the look at the pair.
@@ -104,8 +53,8 @@ pub(super) fn is_planned(status: &ClusterStatus, locks: &[Held], trouble: &Troub
     let mut commands =
         locks.iter().filter(|lock| lock.age < DEAD_AFTER).filter_map(|lock| lock.who.split_once(": hapair "));
     let has_job = |vm: &String| status.nodes.iter().flatten().any(|node| node.notes.contains_key(&format!("job-{vm}")));
-    trouble.name == "vm-stopped"
-        || (trouble.name == "restore-unfinished" && trouble.resource.as_ref().is_some_and(has_job))
+    trouble.kind == Kind::VmStopped
+        || (trouble.kind == Kind::RestoreUnfinished && trouble.resource.as_ref().is_some_and(has_job))
         || is_maintenance(status, trouble)
         || commands.any(|(_, command)| is_caused_by(command, status, trouble))
 }
@@ -130,7 +79,7 @@ mod tests {
             who: crate::run::lock::who(command),
             age,
         }));
-        status.causes().filter(|it| !is_planned(&status, &locks, it)).map(|it| it.name).collect()
+        status.causes().filter(|it| !is_planned(&status, &locks, it)).map(|it| it.kind.name()).collect()
     }
 
     #[test]
@@ -154,7 +103,7 @@ mod tests {
     fn a_forced_stop_is_reported_unless_that_vm_is_being_removed() {
         let node = node_with(&answers(), &[("notes", "forced-stop-vm01 \n")]);
         let status = ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)]);
-        let forced = status.troubles.iter().find(|it| it.name == "vm-forced-stop").expect("a trouble");
+        let forced = status.troubles.iter().find(|it| it.kind.name() == "vm-forced-stop").expect("a trouble");
         let commands = ["vm remove vm01", "vm remove vm02", "vm stop vm01", "shutdown"];
         assert_eq!(commands.map(|command| is_caused_by(command, &status, forced)), [true, false, false, false]);
     }
@@ -175,7 +124,7 @@ mod tests {
         let mut node = node_with(&answers(), &[]);
         node.cluster.as_mut().expect("a view").nodes[1].online = false;
         let mut status = ClusterStatus::judge(&answers(), [Ok(node.clone()), Ok(node)]);
-        let lost = status.troubles.iter().find(|it| it.name == "node-offline").expect("a trouble").clone();
+        let lost = status.troubles.iter().find(|it| it.kind.name() == "node-offline").expect("a trouble").clone();
         for (states, is_quiet) in [
             ([State::Proved, State::Never], true),
             ([State::Void, State::Proved], false),

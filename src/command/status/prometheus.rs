@@ -84,7 +84,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
     // Two samples must not have the same labels.
     let mut troubles: BTreeMap<_, usize> = BTreeMap::new();
     for trouble in status.causes() {
-        *troubles.entry((trouble.name, trouble.node.as_deref(), trouble.resource.as_deref())).or_default() += 1;
+        *troubles.entry((trouble.kind.name(), trouble.node.as_deref(), trouble.resource.as_deref())).or_default() += 1;
     }
     for ((name, node, resource), count) in troubles {
         let labels = [("name", name), ("node", node.unwrap_or_default()), ("resource", resource.unwrap_or_default())];

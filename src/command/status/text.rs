@@ -269,7 +269,7 @@ fn checkpoints(shown: &Shown<'_>) -> String {
 }
 
 fn of_trouble(number: usize, trouble: &Trouble) -> String {
-    let mut text = format!("{number}. {} [{}]\n", trouble.what, trouble.name);
+    let mut text = format!("{number}. {} [{}]\n", trouble.what, trouble.kind);
     for mend in &trouble.mend {
         let _ = writeln!(text, "     on {}: {}", mend.on, mend.command);
         let _ = writeln!(text, "         risk: {}", mend.risk);
@@ -285,7 +285,7 @@ fn following(status: &ClusterStatus, cause: &Trouble) -> String {
         .troubles
         .iter()
         .filter(follows)
-        .map(|trouble| format!("       {} [{}]\n", trouble.what, trouble.name))
+        .map(|trouble| format!("       {} [{}]\n", trouble.what, trouble.kind))
         .collect();
     if all.is_empty() {
         String::new()

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::drill::capabilities::Capabilities;
+use crate::judge::status::trouble::Kind;
 use crate::run::outcome::{Moment, Outcome, Part};
 
 /// Everything that is not as it must be, one sentence each. `nodes`: the one with the fault, then its peer.
@@ -53,25 +54,30 @@ fn has_moved(story: &[Moment], from: &str, to: &str) -> bool {
 
 /// Troubles that must not have occurred, and a fault that the pair did not notice, one sentence each. `held`: for how many seconds the
 /// signs of the fault were looked for.
-pub(super) fn unnoticed(part: Part, noticed: &BTreeSet<&'static str>, held: f64) -> Vec<String> {
+pub(super) fn unnoticed(part: Part, noticed: &BTreeSet<Kind>, held: f64) -> Vec<String> {
     let mut seen = Vec::new();
-    if noticed.contains("split-brain") {
+    if noticed.contains(&Kind::SplitBrain) {
         seen.push("split brain: both sides have written independently of each other".to_owned());
     }
-    let wanted: &[&str] = match part {
-        Part::Standby => &["node-standby"],
-        Part::DiskError => &["diskless"],
+    let wanted: &[Kind] = match part {
+        Part::Standby => &[Kind::NodeStandby],
+        Part::DiskError => &[Kind::Diskless],
         // The cluster remembers at least that the counter ended.
-        Part::Kill => &["action-failed"],
-        Part::ClusterLink => &["link-down", "node-unclean", "node-offline"],
-        Part::ReplicationLink => &["disconnected", "standalone", "node-unclean", "node-offline", "node-unreachable"],
-        Part::PoolFull => &["pool-full"],
-        Part::BothLinks | Part::FencingDead => &["node-unclean", "node-offline", "node-unreachable"],
+        Part::Kill => &[Kind::ActionFailed],
+        Part::ClusterLink => &[Kind::LinkDown, Kind::NodeUnclean, Kind::NodeOffline],
+        Part::ReplicationLink => {
+            &[Kind::Disconnected, Kind::Standalone, Kind::NodeUnclean, Kind::NodeOffline, Kind::NodeUnreachable]
+        }
+        Part::PoolFull => &[Kind::PoolFull],
+        Part::BothLinks | Part::FencingDead => &[Kind::NodeUnclean, Kind::NodeOffline, Kind::NodeUnreachable],
         Part::Migrate | Part::Halt | Part::Power | Part::Panic | Part::MovePower => &[],
     };
-    if !wanted.is_empty() && !wanted.iter().any(|name| noticed.contains(name)) {
+    if !wanted.is_empty() && !wanted.iter().any(|kind| noticed.contains(kind)) {
         let what = "the pair did not notice the fault, so nothing was proved";
-        seen.push(format!("{what} (looked for {} in {held:.0} s)", wanted.join(", ")));
+        seen.push(format!(
+            "{what} (looked for {} in {held:.0} s)",
+            wanted.iter().map(|kind| kind.name()).collect::<Vec<_>>().join(", ")
+        ));
     }
     seen
 }
@@ -143,7 +149,7 @@ mod tests {
     }
 
     fn judged(part: Part, names: &[&'static str]) -> Vec<String> {
-        unnoticed(part, &names.iter().copied().collect(), 60.0)
+        unnoticed(part, &names.iter().map(|name| Kind::parse(name).unwrap()).collect(), 60.0)
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use super::super::order::Order;
 use super::super::watch::Now;
 use super::{Drill, HEALTHY, Stop};
-use crate::judge::status::trouble::Trouble;
+use crate::judge::status::trouble::{Kind, Property, Trouble};
 use crate::node::{At, Cmd};
 use crate::run::failure::{Failure, failed};
 use crate::run::outcome::Part;
@@ -12,8 +12,6 @@ use crate::run::outcome::Part;
 const STEADY: f64 = 4.0;
 /// Seconds for which failed attempts to undo something are repeated.
 const AGAIN: f64 = 900.0;
-/// Troubles that are only the record of something that is over.
-const MEMORIES: [&str; 3] = ["action-failed", "ban-left", "fencing-failed"];
 /// Seconds for which DRBD's own constraint may outlast the recovery of both sides: a handler removes it.
 const HANDLER: f64 = 30.0;
 
@@ -34,14 +32,14 @@ impl Drill<'_> {
             }
             let troubles: &[Trouble] = now.status.as_ref().map_or(&[], |status| &status.troubles);
             // When the cluster forgets a failure, it also starts the resource again (a fencing device) that it had given up on.
-            let past = |name| MEMORIES.contains(&name) || name == "resource-down";
-            let memories = troubles.iter().any(|trouble| MEMORIES.contains(&trouble.name))
-                && troubles.iter().all(|trouble| past(trouble.name));
+            let past = |kind: Kind| kind.has(Property::History) || kind == Kind::ResourceDown;
+            let memories = troubles.iter().any(|trouble| trouble.kind.has(Property::History))
+                && troubles.iter().all(|trouble| past(trouble.kind));
             if fresh && memories && now.at - cleaned > 20.0 {
                 cleaned = now.at;
                 self.forget(troubles);
             }
-            if !now.has("drbd-fence-left") {
+            if !now.has(Kind::DrbdFenceLeft) {
                 left = None;
             } else if fresh && now.at - *left.get_or_insert(now.at) > HANDLER {
                 left = None;
@@ -55,7 +53,7 @@ impl Drill<'_> {
     /// Makes the cluster forget failures that are over. Errors don't matter: the caller checks the result in any case.
     fn forget(&self, troubles: &[Trouble]) {
         let mut orders = vec![vec!["crm_resource", "--cleanup"]];
-        for trouble in troubles.iter().filter(|trouble| trouble.name == "fencing-failed") {
+        for trouble in troubles.iter().filter(|trouble| trouble.kind == Kind::FencingFailed) {
             orders.extend(trouble.node.as_deref().map(|node| vec!["stonith_admin", "--cleanup", "--history", node]));
         }
         for words in orders {
@@ -66,7 +64,7 @@ impl Drill<'_> {
     /// Removes a constraint of DRBD's handler that is no longer needed. DRBD itself removes it only after a resynchronisation, and a link
     /// that came back before anything was written needs none.
     fn lift(&self, troubles: &[Trouble]) {
-        let left = troubles.iter().filter(|trouble| trouble.name == "drbd-fence-left");
+        let left = troubles.iter().filter(|trouble| trouble.kind == Kind::DrbdFenceLeft);
         for mend in left.flat_map(|trouble| &trouble.mend) {
             let order = Order::new(At::First, mend.command.clone(), Cmd::write_sh(&mend.command, [] as [&str; 0]));
             let _ = self.run(&order);

@@ -8,6 +8,7 @@ use super::super::watch::Now;
 use super::moved::{self, Move};
 use super::{Drill, HEALTHY, Stop, serving};
 use crate::answers::{Answers, Vm};
+use crate::judge::status::trouble::Kind;
 use crate::node::At;
 use crate::run::outcome::Part;
 
@@ -96,7 +97,7 @@ impl Drill<'_> {
                 // Querying nodes that don't hear each other can take long. Waiting a little longer than planned does no harm.
                 self.wait(part.id(), "some time to pass in which nothing may happen", seconds + LATE_QUERY, |now| {
                     taken.extend(taken_over(answers, before, now));
-                    (now.at - began >= seconds && self.watch.noticed().contains("node-unclean")).then_some(())
+                    (now.at - began >= seconds && self.watch.noticed().contains(&Kind::NodeUnclean)).then_some(())
                 })?;
                 let nodes = self.watch.ledger().nodes(began, self.watch.time());
                 if let Some((_, serving)) = before.acknowledged
@@ -105,7 +106,7 @@ impl Drill<'_> {
                     taken.insert(("the service".to_owned(), serving.peer()));
                 }
                 // `status` reports an unclean node together with `stonith_admin --confirm` (`status::trouble`).
-                if !self.watch.noticed().contains("node-unclean") {
+                if !self.watch.noticed().contains(&Kind::NodeUnclean) {
                     seen.push("`hapair status` did not ask for a confirmation by hand".to_owned());
                 }
                 seen.extend(
@@ -168,7 +169,7 @@ fn has_rebooted(before: &Now, now: &Now, at: At) -> bool {
 /// Whether the service continues and no node is still to be fenced. Otherwise the links would come back in the middle of the fencing,
 /// and until then the service may still run on the node that is to be fenced.
 fn continues(now: &Now) -> bool {
-    now.serves() && !now.has("node-unclean")
+    now.serves() && !now.has(Kind::NodeUnclean)
 }
 
 /// Whether a killed VM runs again: it must have been started since, so its start time has to differ from the one known `before`.

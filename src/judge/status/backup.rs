@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::CheckContext;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::answers::Schedule;
 
 /// The backups of one VM.
@@ -147,7 +147,7 @@ fn of_repositories(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trou
     let mut found = Vec::new();
     if let Some(copy) = copy(seen, backups).filter(|copy| copy.overdue) {
         let trouble = Trouble::new(
-            "backup-copy-overdue",
+            Kind::BackupCopyOverdue,
             None,
             format!("the copy of the backups is overdue: it is {}", copy.words()),
         );
@@ -157,7 +157,7 @@ fn of_repositories(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trou
         let what = format!(
             "restic has found damage in {place}, which later backups may share; docs/backups.md says how to repair it"
         );
-        found.push(Trouble::new("backup-damaged", None, what).mend(
+        found.push(Trouble::new(Kind::BackupDamaged, None, what).mend(
             node,
             "hapair-backup check --all",
             "none: it names what is damaged",
@@ -165,7 +165,7 @@ fn of_repositories(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trou
     }
     for (vm, why) in backups.iter().filter_map(|it| Some((&it.vm, it.boot_failed.as_ref()?))) {
         let trouble =
-            Trouble::new("backup-not-booted", None, format!("the test boot of the backup of {vm} has failed: {why}"));
+            Trouble::new(Kind::BackupNotBooted, None, format!("the test boot of the backup of {vm} has failed: {why}"));
         found.push(trouble.about(vm).hapair(&format!("backup verify {vm}"), "none"));
     }
     found
@@ -180,7 +180,9 @@ pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
         let vms: Vec<&str> = overdue.iter().map(|backup| backup.vm.as_str()).collect();
         let what =
             format!("the backup of {} is overdue; the latest of {}: {}", vms.join(", "), first.vm, first.words());
-        found.push(Trouble::new("backup-overdue", None, what).hapair(&format!("backup run {}", vms.join(" ")), "none"));
+        found.push(
+            Trouble::new(Kind::BackupOverdue, None, what).hapair(&format!("backup run {}", vms.join(" ")), "none"),
+        );
     }
     let prunes = seen.answers.backup.as_ref().is_some_and(|backup| !backup.destination.append_only);
     let days = hours_since(seen, "backup-pruned") / 24;
@@ -192,7 +194,7 @@ pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
         .filter(|_| days >= 8)
         .map(|(node, _)| (node, format!("no old backup has been removed for {days} days")));
     if let Some((node, what)) = failed.or(late).filter(|_| prunes && !backups.is_empty() && found.is_empty()) {
-        let trouble = Trouble::new("backup-not-pruned", None, what);
+        let trouble = Trouble::new(Kind::BackupNotPruned, None, what);
         found.push(trouble.mend(node, "hapair-backup prune", "none: it keeps what backup.keep asks for"));
     }
     found.extend(of_repositories(seen, backups));
@@ -200,7 +202,7 @@ pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
         let words = note(&format!("restore-{vm}")).map(|(_, note)| note.split(' ').collect::<Vec<_>>());
         if let Some([id, source, _, "begun", options @ ..]) = words.as_deref() {
             let trouble =
-                Trouble::new("restore-unfinished", None, format!("the restore of {vm} has not finished")).about(vm);
+                Trouble::new(Kind::RestoreUnfinished, None, format!("the restore of {vm} has not finished")).about(vm);
             let copy = if options.contains(&"--copy") { " --copy" } else { "" };
             let command = format!("backup restore {source} --id {id}{copy} --as {vm}");
             found.push(trouble.hapair(&command, "none: it continues the restore").confirmed_by(vm));

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use super::corosync::REPLICATION_LINK;
 use super::node::NodeStatus;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use super::{CheckContext, member, mirror, pool};
 use crate::answers::{Answers, Layout, Start};
 use crate::node::Lost;
@@ -34,7 +34,7 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<Trouble> {
         }
         None if seen.reached().next().is_some() => {
             let what = "the cluster is not running on any node, so nothing is monitored and nothing is taken over";
-            let trouble = Trouble::new("cluster-down", None, what);
+            let trouble = Trouble::new(Kind::ClusterDown, None, what);
             let mut trouble = seen.reached().fold(trouble, |trouble, (name, _)| member::rejoin(seen, trouble, name));
             trouble.mend.dedup();
             found.push(trouble);
@@ -48,13 +48,13 @@ fn unreachable(name: &str, why: &Lost) -> Trouble {
     let what = format!("{name}: {why}");
     // Whatever answers there may not be the node.
     if matches!(why, Lost::HostKey(_)) {
-        return Trouble::new("host-key", Some(name), what).mend(
+        return Trouble::new(Kind::HostKey, Some(name), what).mend(
             name,
             "for key in /etc/ssh/ssh_host_*_key.pub; do ssh-keygen -lf $key; done",
             "none: read-only. Run it on the node's own console, and accept a key only if its fingerprint is one of these",
         );
     }
-    let trouble = Trouble::new("node-unreachable", Some(name), what);
+    let trouble = Trouble::new(Kind::NodeUnreachable, Some(name), what);
     match why {
         Lost::Auth(_) => trouble.safe(name, "on its console, add your SSH key to /root/.ssh/authorized_keys"),
         Lost::Sudo(_) => trouble.safe(name, "on its console, allow sudo without a password: visudo"),
@@ -68,13 +68,13 @@ fn check_node(seen: CheckContext<'_>, name: &str, node: &NodeStatus, found: &mut
         let effect = if link.name() == REPLICATION_LINK { "; DRBD needs that link to mirror the disks" } else { "" };
         let what =
             format!("{name} can't reach its peer over {} ({}): {}{effect}", link.name(), link.address, link.state);
-        let trouble = Trouble::new("link-down", Some(name), what).about(&link.name());
+        let trouble = Trouble::new(Kind::LinkDown, Some(name), what).about(&link.name());
         found.push(trouble.look(name, "ip -s link; corosync-cfgtool -s"));
     }
     for unit in &node.failed_units {
         // Suggest no restart: o2cb.service and hapair-o2net.service may only be restarted on a node that runs nothing.
         let look = format!("systemctl status {unit}; journalctl -b -u {unit}");
-        let trouble = Trouble::new("unit-failed", Some(name), failed_unit(unit, name)).look(name, look);
+        let trouble = Trouble::new(Kind::UnitFailed, Some(name), failed_unit(unit, name)).look(name, look);
         found.push(if unit == "hapair-drbd.service" {
             trouble.mend(name, "systemctl start hapair-drbd", "none: mirrors that are up stay up")
         } else {
@@ -92,7 +92,7 @@ fn check_node(seen: CheckContext<'_>, name: &str, node: &NodeStatus, found: &mut
             ("drbd-resource", node.printed_keys.iter().any(|file| drbd(&file))),
             ("messaging", node.printed_keys.iter().any(|file| !drbd(&file))),
         ];
-        let trouble = Trouble::new("printed-key", Some(name), what);
+        let trouble = Trouble::new(Kind::PrintedKey, Some(name), what);
         let with = |trouble: Trouble, (step, _): (&str, bool)| {
             trouble.mend("here", format!("hapair step {step} --answers FILE"), NEW_KEY)
         };
@@ -112,7 +112,7 @@ fn check_node(seen: CheckContext<'_>, name: &str, node: &NodeStatus, found: &mut
 fn read_only(answers: &Answers, name: &str) -> Trouble {
     let folder = &answers.storage.mount;
     let what = format!("{folder} is read-only on {name}: OCFS2 switches to read-only after a disk error");
-    Trouble::new("mount-read-only", Some(name), what)
+    Trouble::new(Kind::MountReadOnly, Some(name), what)
         .look(name, "dmesg | grep -i ocfs2")
         .mend(name, format!("crm_standby -v on -N {name}"), "the VMs of this node move to the other node")
         .mend(
@@ -126,14 +126,14 @@ fn not_mounted(seen: CheckContext<'_>, name: &str) -> Trouble {
     let answers = seen.answers;
     let what = format!("{} is not mounted on {name}", answers.storage.mount);
     if answers.storage.start == Start::Cluster {
-        return Trouble::new("not-mounted", Some(name), what).hapair(
+        return Trouble::new(Kind::NotMounted, Some(name), what).hapair(
             &format!("recover retry fs-{}", answers.storage.resource),
             "none: the cluster retries what failed",
         );
     }
     // templates/boot/mountdrbd.sh.tera
     let what = format!("{what}: after a boot, mountdrbd waits for the other node, and Pacemaker waits for mountdrbd");
-    let trouble = Trouble::new("not-mounted", Some(name), what).look(name, "systemctl status mountdrbd");
+    let trouble = Trouble::new(Kind::NotMounted, Some(name), what).look(name, "systemctl status mountdrbd");
     member::go_alone(seen, trouble, name).safe(name, "systemctl start mountdrbd pacemaker")
 }
 
@@ -150,11 +150,11 @@ fn failed_unit(unit: &str, name: &str) -> String {
 fn check_maintenance(view: &ClusterView, found: &mut Vec<Trouble>) {
     if view.stop_all {
         let what = "the cluster is set to stop all resources, by hand or by a shutdown that was interrupted";
-        found.push(Trouble::new("all-stopped", None, what).hapair("startup", "the VMs start"));
+        found.push(Trouble::new(Kind::AllStopped, None, what).hapair("startup", "the VMs start"));
     }
     if view.maintenance {
         found.push(
-            Trouble::new("maintenance", None, "the cluster is in maintenance mode: nothing is taken over").mend(
+            Trouble::new(Kind::Maintenance, None, "the cluster is in maintenance mode: nothing is taken over").mend(
                 "either node",
                 "crm_attribute -n maintenance-mode -D",
                 "the cluster takes control again and acts on the state that it finds",
@@ -166,7 +166,7 @@ fn check_maintenance(view: &ClusterView, found: &mut Vec<Trouble>) {
 fn check_fencing(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
     if !view.fencing_enabled {
         found.push(
-            Trouble::new("fencing-off", None, "fencing is switched off: a VM could run on both nodes at once").mend(
+            Trouble::new(Kind::FencingOff, None, "fencing is switched off: a VM could run on both nodes at once").mend(
                 "either node",
                 "crm_attribute -n stonith-enabled -v true",
                 "from then on, a lost node is fenced",
@@ -179,7 +179,7 @@ fn check_fencing(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Tro
         if targets.insert(&event.target) && event.status == "failed" {
             let target = &event.target;
             let what = format!("fencing of {target} failed ({}, {})", event.action, event.completed);
-            let mut trouble = Trouble::new("fencing-failed", Some(target), what)
+            let mut trouble = Trouble::new(Kind::FencingFailed, Some(target), what)
                 .look("either node", format!("stonith_admin --history {target} --verbose"));
             // A node that has come back may be running VMs again.
             if view.node(target).is_some_and(|node| node.unclean) {
@@ -208,7 +208,7 @@ fn check_handler_bans(seen: CheckContext<'_>, view: &ClusterView, found: &mut Ve
             "{} is still not allowed to be Primary on {}: DRBD forbade it while that side was outdated, but both are UpToDate again ({})",
             ban.resource, ban.node, ban.id
         );
-        found.push(Trouble::new("drbd-fence-left", None, what).mend(
+        found.push(Trouble::new(Kind::DrbdFenceLeft, None, what).mend(
             "either node",
             format!("cibadmin -D --xpath \"//rsc_location[@id='{}']\"", ban.id),
             "none as long as both sides are UpToDate and Connected",
@@ -218,7 +218,7 @@ fn check_handler_bans(seen: CheckContext<'_>, view: &ClusterView, found: &mut Ve
 
 fn check_resources(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
     for (id, what) in view.down().into_iter().filter(|_| !view.maintenance) {
-        let trouble = Trouble::new("resource-down", None, what)
+        let trouble = Trouble::new(Kind::ResourceDown, None, what)
             .about(id)
             .look("either node", format!("crm_resource --why -r {id}"));
         // What is starting, stopping or moving needs time, and a cleanup would only disturb it.
@@ -237,7 +237,7 @@ fn check_resources(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<T
                 failure.resource
             );
         }
-        found.push(Trouble::new("action-failed", Some(&failure.node), what).about(&failure.resource).hapair(
+        found.push(Trouble::new(Kind::ActionFailed, Some(&failure.node), what).about(&failure.resource).hapair(
             &format!("recover retry {}", failure.resource),
             "none: the cluster forgets the failure and checks the resource again",
         ));
@@ -245,13 +245,13 @@ fn check_resources(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<T
     for vm in seen.vms {
         if vm.role == "not in the CIB" {
             found.push(
-                Trouble::new("vm-missing", None, format!("{} is in the answers file but not in the CIB", vm.name))
+                Trouble::new(Kind::VmMissing, None, format!("{} is in the answers file but not in the CIB", vm.name))
                     .about(&vm.name)
                     .mend("here", "hapair install --answers FILE", "none: it adds what is missing"),
             );
         } else if vm.to_stop {
             let name = &vm.name;
-            let trouble = Trouble::new("vm-stopped", None, format!("{name} is stopped on request")).about(name);
+            let trouble = Trouble::new(Kind::VmStopped, None, format!("{name} is stopped on request")).about(name);
             found.push(if seen.answers.vm(name).is_some() {
                 trouble.hapair(&format!("vm start {name}"), "none")
             } else {
@@ -264,7 +264,7 @@ fn check_resources(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<T
             "{} is not allowed to run on {}: a constraint is left over from a manual move ({})",
             ban.resource, ban.node, ban.id
         );
-        found.push(Trouble::new("ban-left", None, what).about(&ban.resource).mend(
+        found.push(Trouble::new(Kind::BanLeft, None, what).about(&ban.resource).mend(
             "either node",
             format!("crm_resource --clear -r {}", ban.resource),
             "none, unless the resource prefers another node",

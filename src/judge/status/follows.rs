@@ -1,7 +1,7 @@
 //! Troubles that are caused by another one and disappear with it: an inactive node takes its side of everything down with it.
 
 use super::corosync::REPLICATION_LINK;
-use super::trouble::{Cause, Trouble};
+use super::trouble::{Cause, Kind, Trouble};
 use super::vm::ban;
 use super::{CheckContext, guest};
 use crate::answers::{Answers, Layout, Start};
@@ -15,7 +15,7 @@ pub(super) fn mark(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
     mark_effects(troubles, |cause, effect| is_part_of_takeover(seen, cause, effect));
     // Last, so that it also takes over what follows from a disconnected mirror.
     mark_effects(troubles, |cause, effect| {
-        (cause.name, effect.name) == ("link-down", "disconnected")
+        (cause.kind, effect.kind) == (Kind::LinkDown, Kind::Disconnected)
             && cause.resource.as_deref() == Some(REPLICATION_LINK)
     });
 }
@@ -39,27 +39,34 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
     let same_node = cause.node == effect.node;
     let fencing = |id: &String| seen.view.is_some_and(|view| view.fencing_devices().any(|device| device.id == *id));
     let shared = seen.answers.storage.layout == Layout::Ocfs2 && !effect.resource.as_ref().is_some_and(fencing);
-    match (cause.name, effect.name) {
-        ("no-quorum", "node-unclean" | "resource-down" | "copy-unconfirmed")
-        | ("node-unclean" | "all-stopped", "resource-down") => true,
-        ("no-quorum" | "cluster-down" | "all-stopped", "drbd-down" | "not-mounted") => {
+    match (cause.kind, effect.kind) {
+        (Kind::NoQuorum, Kind::NodeUnclean | Kind::ResourceDown | Kind::CopyUnconfirmed)
+        | (Kind::NodeUnclean | Kind::AllStopped, Kind::ResourceDown) => true,
+        (Kind::NoQuorum | Kind::ClusterDown | Kind::AllStopped, Kind::DrbdDown | Kind::NotMounted) => {
             cluster_runs_storage(seen.answers)
         }
-        ("standalone" | "drbd-down", "disconnected")
-        | ("restore-unfinished", "vm-stopped")
-        | ("vm-unstable", "action-failed" | "resource-down" | "vm-no-failover" | "vm-crashed") => same_resource,
+        (Kind::Standalone | Kind::DrbdDown, Kind::Disconnected)
+        | (Kind::RestoreUnfinished, Kind::VmStopped)
+        | (Kind::VmUnstable, Kind::ActionFailed | Kind::ResourceDown | Kind::VmNoFailover | Kind::VmCrashed) => {
+            same_resource
+        }
         // Both ends of one broken link.
-        ("disconnected", "disconnected") | ("link-down", "link-down") => {
+        (Kind::Disconnected, Kind::Disconnected) | (Kind::LinkDown, Kind::LinkDown) => {
             same_resource && cause.node.as_deref() == Some(seen.names[0])
         }
-        ("split-brain" | "copy-unconfirmed" | "not-up-to-date", "resource-down" | "action-failed" | "not-mounted") => {
+        (
+            Kind::SplitBrain | Kind::CopyUnconfirmed | Kind::NotUpToDate,
+            Kind::ResourceDown | Kind::ActionFailed | Kind::NotMounted,
+        ) => same_resource || shared,
+        (Kind::Resync | Kind::Standalone | Kind::Disconnected, Kind::ResourceDown | Kind::NotMounted) => {
             same_resource || shared
         }
-        ("resync" | "standalone" | "disconnected", "resource-down" | "not-mounted") => same_resource || shared,
         // The constraint drbd-needs-disk empties that node.
-        ("diskless", "not-mounted") => same_node && cluster_runs_storage(seen.answers),
-        ("diskless", "resource-down") => effect.resource.as_ref().is_some_and(|id| id.ends_with("-clone")) && shared,
-        ("pool-full", "hypervisor-down") => same_node,
+        (Kind::Diskless, Kind::NotMounted) => same_node && cluster_runs_storage(seen.answers),
+        (Kind::Diskless, Kind::ResourceDown) => {
+            effect.resource.as_ref().is_some_and(|id| id.ends_with("-clone")) && shared
+        }
+        (Kind::PoolFull, Kind::HypervisorDown) => same_node,
         _ => false,
     }
 }
@@ -69,7 +76,7 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
 fn is_part_of_takeover(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
     let Some(view) = seen.view.filter(|view| view.quorum && view.fencing_enabled) else { return false };
     let is_lost = |at: &At| {
-        ["node-unreachable", "node-offline"].contains(&cause.name)
+        [Kind::NodeUnreachable, Kind::NodeOffline].contains(&cause.kind)
             && cause.node.as_deref() == Some(seen.names[*at])
             && view.node(seen.names[*at]).is_some_and(|node| !node.online && !node.unclean)
     };
@@ -83,10 +90,10 @@ fn is_part_of_takeover(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble
             && !view.failures.iter().any(|failure| failure.resource == *id && failure.node == name)
     };
     let mut coming = view.down().into_iter().map(|(id, _)| id).filter(is_coming);
-    match effect.name {
-        "resource-down" => coming.any(|id| effect.resource.as_deref() == Some(id)),
+    match effect.kind {
+        Kind::ResourceDown => coming.any(|id| effect.resource.as_deref() == Some(id)),
         // libvirt can't tell the state of a guest whose start waits for the lost node's locks.
-        "hypervisor-down" => {
+        Kind::HypervisorDown => {
             seen.answers.storage.layout == Layout::Ocfs2
                 && effect.node.as_deref() == Some(name)
                 && node.hypervisor_error().is_some_and(guest::is_timeout)
@@ -113,8 +120,8 @@ fn mark_inactive_nodes(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
         };
         let Some(cause) = away.cause(troubles) else { continue };
         for trouble in troubles.iter_mut().filter(|trouble| trouble.because.is_none()) {
-            if trouble.name != cause && away.explains(cause, trouble) {
-                trouble.because = Some(Cause { name: cause, node: Some(away.name.to_owned()), resource: None });
+            if trouble.kind != cause && away.explains(cause, trouble) {
+                trouble.because = Some(Cause { kind: cause, node: Some(away.name.to_owned()), resource: None });
             }
         }
     }
@@ -132,24 +139,24 @@ struct Away<'a> {
 
 impl Away<'_> {
     /// The trouble that makes the node inactive, if it is. A node that only hapair can't reach is still active.
-    fn cause(&self, troubles: &[Trouble]) -> Option<&'static str> {
+    fn cause(&self, troubles: &[Trouble]) -> Option<Kind> {
         let offline = self.view.node(self.name).is_none_or(|node| !node.online);
-        let causes = [("node-unreachable", offline), ("node-offline", true), ("node-standby", true)];
-        let named = |name| troubles.iter().any(|one| one.name == name && one.node.as_deref() == Some(self.name));
-        causes.into_iter().find(|(name, counts)| *counts && named(*name)).map(|(name, _)| name)
+        let causes = [(Kind::NodeUnreachable, offline), (Kind::NodeOffline, true), (Kind::NodeStandby, true)];
+        let found = |kind| troubles.iter().any(|one| one.kind == kind && one.node.as_deref() == Some(self.name));
+        causes.into_iter().find(|(kind, counts)| *counts && found(*kind)).map(|(kind, _)| kind)
     }
 
-    fn explains(&self, cause: &str, trouble: &Trouble) -> bool {
+    fn explains(&self, cause: Kind, trouble: &Trouble) -> bool {
         let on = |node: &str| trouble.node.as_deref() == Some(node);
-        let storage = cause == "node-unreachable" || cluster_runs_storage(self.answers);
-        match trouble.name {
-            "node-offline" => on(self.name),
+        let storage = cause == Kind::NodeUnreachable || cluster_runs_storage(self.answers);
+        match trouble.kind {
+            Kind::NodeOffline => on(self.name),
             // A node that boots brings its mirrors up first, and connects them later.
-            "drbd-down" | "standalone" | "not-mounted" => storage && on(self.name),
-            "disconnected" => storage && on(self.peer),
-            "link-down" => cause != "node-standby" && on(self.peer),
-            "fencing-untold" => cause == "node-unreachable" && self.peer_tells_sbd,
-            "resource-down" => self.view.fencing_devices().any(|device| self.needs(device, trouble)),
+            Kind::DrbdDown | Kind::Standalone | Kind::NotMounted => storage && on(self.name),
+            Kind::Disconnected => storage && on(self.peer),
+            Kind::LinkDown => cause != Kind::NodeStandby && on(self.peer),
+            Kind::FencingUntold => cause == Kind::NodeUnreachable && self.peer_tells_sbd,
+            Kind::ResourceDown => self.view.fencing_devices().any(|device| self.needs(device, trouble)),
             _ => false,
         }
     }

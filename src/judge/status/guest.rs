@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::CheckContext;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::answers::HypervisorKind;
 use crate::node::{Cmd, Output};
 
@@ -120,7 +120,8 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
             let what =
                 format!("KVM is not loaded on {name}, so no VM can run there: is virtualization off in its firmware?");
             found.push(
-                Trouble::new("hypervisor-down", Some(name), what).safe(name, "modprobe kvm_intel || modprobe kvm_amd"),
+                Trouble::new(Kind::HypervisorDown, Some(name), what)
+                    .safe(name, "modprobe kvm_intel || modprobe kvm_amd"),
             );
         }
         let vms = seen.vms_on(name);
@@ -133,7 +134,7 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
                  file systems, and that it reacts to the power button"
             );
             let dismiss = format!("rm -f /run/hapair/forced-stop-{vm}");
-            let trouble = Trouble::new("vm-forced-stop", Some(name), what).about(vm);
+            let trouble = Trouble::new(Kind::VmForcedStop, Some(name), what).about(vm);
             found.push(trouble.mend(name, dismiss, "none: it dismisses this report"));
         }
     }
@@ -142,7 +143,7 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
 
 fn hypervisor_down(name: &str, why: &str, xen: bool) -> Trouble {
     let what = format!("the hypervisor on {name} does not answer ({why}): no VM can start, stop or move there");
-    let trouble = Trouble::new("hypervisor-down", Some(name), what);
+    let trouble = Trouble::new(Kind::HypervisorDown, Some(name), what);
     if xen {
         return trouble.look(name, "cat /sys/hypervisor/type; systemctl status xen");
     }
@@ -155,10 +156,10 @@ fn not_running(node: &str, vm: &str, state: GuestState, xen: bool) -> Option<Tro
     let command = |xl: &str, virsh: &str| if xen { format!("xl {xl} {vm}") } else { format!("virsh {virsh} {vm}") };
     if state == GuestState::Crashed {
         let risk = "the guest's memory is lost; the cluster starts it again and records a failure";
-        let trouble = Trouble::new("vm-crashed", Some(node), what).about(vm);
+        let trouble = Trouble::new(Kind::VmCrashed, Some(node), what).about(vm);
         return Some(trouble.mend(node, command("destroy", "destroy"), risk));
     }
     let resume = command("unpause", if state == GuestState::Suspended { "dompmwakeup" } else { "resume" });
     let risk = if state == GuestState::IO_ERROR { "none: it pauses again if its disk still fails" } else { "none" };
-    Some(Trouble::new("vm-paused", Some(node), what).about(vm).mend(node, resume, risk))
+    Some(Trouble::new(Kind::VmPaused, Some(node), what).about(vm).mend(node, resume, risk))
 }

@@ -1,6 +1,6 @@
 //! DRBD's fence handler and Pacemaker's runner for fencing plugins, on a node whose package versions don't work together.
 
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::answers::Answers;
 use crate::node::Cmd;
 use crate::pair::facts::versions::{self, Versions};
@@ -33,9 +33,9 @@ impl Handler {
     pub(super) fn troubles(&self, answers: &Answers, name: &str) -> Vec<Trouble> {
         let misread = self.versions.misread_cib().filter(|_| self.called.starts_with(SHIPPED));
         let no_runner = self.versions.no_runner().filter(|_| answers.fencing.method.uses_plugins());
-        let install = |what| Trouble::new("fence-handler", None, what).safe("here", "hapair install --answers FILE");
+        let install = |what| Trouble::new(Kind::FenceHandler, None, what).safe("here", "hapair install --answers FILE");
         let runner =
-            |what| Trouble::new("fencing-runner", Some(name), what).safe(name, "apt-get install python3-pacemaker");
+            |what| Trouble::new(Kind::FencingRunner, Some(name), what).safe(name, "apt-get install python3-pacemaker");
         misread.map(install).into_iter().chain(no_runner.map(runner)).collect()
     }
 }
@@ -47,7 +47,7 @@ mod tests {
     fn found(called: &str, versions: &str) -> Vec<&'static str> {
         let answers = crate::judge::preflight::samples::answers();
         let handler = Handler::parse(&format!("{called}\n{versions}"));
-        handler.troubles(&answers, "node1").iter().map(|one| one.name).collect()
+        handler.troubles(&answers, "node1").iter().map(|one| one.kind.name()).collect()
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::CheckContext;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::answers::{HypervisorKind, Vm};
 use crate::node::{At, Cmd};
 use crate::pair::device::bytes;
@@ -99,7 +99,7 @@ impl Hardware {
         for array in &self.degraded_arrays {
             let what = format!("the RAID array {array} on {node} lacks a disk, or is still rebuilding one");
             found.push(
-                Trouble::new("raid-degraded", Some(node), what)
+                Trouble::new(Kind::RaidDegraded, Some(node), what)
                     .about(array)
                     .look(node, format!("mdadm --detail /dev/{array}")),
             );
@@ -107,9 +107,9 @@ impl Hardware {
         for disk in &self.disks {
             let what = |state: &str| format!("a disk of {node} ({}) {state}: replace it", disk.name);
             let trouble = if disk.has_failed {
-                Trouble::new("disk-failing", Some(node), what("says that it is failing"))
+                Trouble::new(Kind::DiskFailing, Some(node), what("says that it is failing"))
             } else if disk.wear >= NEARLY_ALL {
-                Trouble::new("disk-worn", Some(node), what(&format!("has used {} % of its rated writes", disk.wear)))
+                Trouble::new(Kind::DiskWorn, Some(node), what(&format!("has used {} % of its rated writes", disk.wear)))
             } else {
                 continue;
             };
@@ -119,7 +119,7 @@ impl Hardware {
             let percent = (100 * used).checked_div(used + free).unwrap_or_default();
             if percent >= NEARLY_ALL && *free < PLENTY_KIB {
                 let what = format!("{folder} on {node} is {percent} % full, with {} left", bytes(free << 10));
-                let filling = Trouble::new("filesystem-filling", Some(node), what)
+                let filling = Trouble::new(Kind::FilesystemFilling, Some(node), what)
                     .about(folder)
                     .look(node, format!("du -xh --max-depth 3 {folder} | sort -h | tail"));
                 found.push(filling.mend(
@@ -151,7 +151,7 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
         }
         for (bridge, vms) in users {
             let what = format!("{node} lacks the bridge {bridge}, without which {} can't start there", vms.join(", "));
-            let trouble = Trouble::new("bridge-missing", Some(node), what).about(bridge);
+            let trouble = Trouble::new(Kind::BridgeMissing, Some(node), what).about(bridge);
             found.push(if seen.answers.networks.iter().any(|network| network.bridge == bridge) {
                 trouble.hapair("install", "none: it creates the bridge again")
             } else {
@@ -170,7 +170,7 @@ mod tests {
         let found = Hardware::parse(text).troubles("node1");
         found
             .iter()
-            .map(|it| format!("{} {}", it.name, it.resource.clone().unwrap_or_default()))
+            .map(|it| format!("{} {}", it.kind.name(), it.resource.clone().unwrap_or_default()))
             .collect::<Vec<_>>()
             .join("; ")
     }

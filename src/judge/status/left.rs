@@ -1,7 +1,7 @@
 //! Fencing devices and levels in the CIB that are not in the answers file: left over from an earlier method, or added by hand.
 
 use super::CheckContext;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::pair::fencing::object::{beside, ids};
 
 const READ_ONLY: &str = "none: read-only. The devices of the answers file must be Started before you remove any other";
@@ -17,7 +17,7 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
         .into_iter()
         .map(|object| {
             let what = format!("the CIB has the {}, which is not in the answers file: {}", object.words, object.does);
-            let looked = Trouble::new("fencing-left", None, what).mend("either node", "crm_mon -1", READ_ONLY);
+            let looked = Trouble::new(Kind::FencingLeft, None, what).mend("either node", "crm_mon -1", READ_ONLY);
             object.removal.iter().fold(looked, |trouble, command| trouble.mend("either node", command, RISK))
         })
         .collect()

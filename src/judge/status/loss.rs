@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use super::{CheckContext, placement, witness};
 use crate::answers::{FencingMethod, HypervisorKind, Layout};
 use crate::node::At;
@@ -128,7 +128,7 @@ fn more_memory(seen: CheckContext<'_>, lost: At, (needed, free): (u64, u64)) -> 
         "if {gone} is lost, not all of its VMs ({}) can start on {left}: they need {needed} MiB of memory, but only {free} MiB are free there",
         names.join(", ")
     );
-    Trouble::new("memory-short", Some(left), what)
+    Trouble::new(Kind::MemoryShort, Some(left), what)
         .mend(left, "xl list; virsh list; free -m", "none: read-only; it shows what uses the memory")
         .mend("either node", "crm_resource -r VM -m -p target-role -v Stopped", "that VM stops and stays stopped")
         .mend(

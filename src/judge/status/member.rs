@@ -1,7 +1,7 @@
 //! Nodes that don't take part in the cluster as they should, and how to fix that.
 
 use super::CheckContext;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::answers::{Answers, FencingMethod, Layout};
 use crate::pair::cluster::ClusterView;
 use crate::pair::health::NOT_INSTALLED;
@@ -42,19 +42,19 @@ pub(super) fn all(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Tr
     for name in seen.names {
         let Some(node) = view.node(name) else {
             let what = format!("{name} is not known to the cluster");
-            found.push(rejoin(seen, Trouble::new("node-unknown", Some(name), what), name));
+            found.push(rejoin(seen, Trouble::new(Kind::NodeUnknown, Some(name), what), name));
             continue;
         };
         if node.unclean {
             found.push(unclean(seen.answers, name, seen.peer(name)));
         } else if node.standby {
             found.push(
-                Trouble::new("node-standby", Some(name), format!("{name} is in standby: it runs nothing"))
+                Trouble::new(Kind::NodeStandby, Some(name), format!("{name} is in standby: it runs nothing"))
                     .safe("either node", format!("crm_standby -D -N {name}")),
             );
         } else if node.maintenance {
             let what = format!("{name} is in maintenance mode: the cluster leaves it alone");
-            found.push(Trouble::new("node-maintenance", Some(name), what).mend(
+            found.push(Trouble::new(Kind::NodeMaintenance, Some(name), what).mend(
                 "either node",
                 format!("crm_attribute -N {name} -n maintenance -D"),
                 "the cluster takes control again and acts on the state that it finds",
@@ -62,10 +62,10 @@ pub(super) fn all(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Tr
         }
         if node.online && !node.unclean && !node.is_ready() {
             let what = format!("{name} is {} the cluster", if node.shutdown { "leaving" } else { "still joining" });
-            found.push(Trouble::new("node-offline", Some(name), what).look("either node", "crm_mon -1"));
+            found.push(Trouble::new(Kind::NodeOffline, Some(name), what).look("either node", "crm_mon -1"));
         } else if !node.online && !node.unclean {
             let what = format!("{name} is off, or its cluster daemons are not running");
-            found.push(rejoin(seen, Trouble::new("node-offline", Some(name), what), name));
+            found.push(rejoin(seen, Trouble::new(Kind::NodeOffline, Some(name), what), name));
         }
     }
     if !view.quorum {
@@ -90,7 +90,7 @@ fn unclean(answers: &Answers, name: &str, peer: &str) -> Trouble {
              {name} and starts nothing until it has seen it (wait_for_all: no-quorum)"
         ));
     }
-    Trouble::new("node-unclean", Some(name), what)
+    Trouble::new(Kind::NodeUnclean, Some(name), what)
         .mend(peer, format!("stonith_admin --reboot {name}"), "the node is power-cycled")
         .mend(peer, format!("stonith_admin --confirm {name}"), SEEN)
 }
@@ -102,7 +102,7 @@ fn no_quorum(seen: CheckContext<'_>) -> Trouble {
         // Until then every node counts as unclean, which is no reason to fence one.
         let what =
             "the cluster is electing its controller (DC), which takes up to a minute, and may not act until then";
-        return Trouble::new("no-quorum", None, what).look("either node", LOOK);
+        return Trouble::new(Kind::NoQuorum, None, what).look("either node", LOOK);
     }
     let running: Vec<&str> = seen.reached().filter(|(_, node)| node.cluster.is_ok()).map(|(name, _)| name).collect();
     let [left] = running[..] else {
@@ -112,7 +112,7 @@ fn no_quorum(seen: CheckContext<'_>) -> Trouble {
             "they have not seen each other since they started (wait_for_all)"
         };
         let what = format!("the cluster runs on both nodes, but neither may act: {why}");
-        return Trouble::new("no-quorum", None, what).look("each node", LOOK);
+        return Trouble::new(Kind::NoQuorum, None, what).look("each node", LOOK);
     };
     let gone = seen.peer(left);
     let why = if seen.answers.witness.is_some() {
@@ -123,6 +123,6 @@ fn no_quorum(seen: CheckContext<'_>) -> Trouble {
         )
     };
     let what = format!("{left} has no quorum and may not act: {why}");
-    let trouble = Trouble::new("no-quorum", None, what).look(left, LOOK);
+    let trouble = Trouble::new(Kind::NoQuorum, None, what).look(left, LOOK);
     go_alone(seen, rejoin(seen, trouble, gone), left)
 }

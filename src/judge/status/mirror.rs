@@ -1,6 +1,6 @@
 //! What is wrong with DRBD's mirrors, and how to fix it.
 
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use super::{CheckContext, member, split_brain};
 use crate::answers::{Start, Verify};
 use crate::node::At;
@@ -41,7 +41,7 @@ fn differences(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
         "the two copies of {resource} differ in {kib} KiB. A guest's swap can cause a little of that; much of it, or \
          disk errors beside it, point to bad hardware"
     );
-    let trouble = Trouble::new("copies-differ", None, what).about(&mirror.promoter());
+    let trouble = Trouble::new(Kind::CopiesDiffer, None, what).about(&mirror.promoter());
     let trouble = trouble.look("both nodes", "journalctl -k | grep -iE 'out of sync|i/o error'");
     let risk = "those blocks are overwritten there with the other node's: DRBD can't tell which are right";
     Some(if mirror.shared {
@@ -66,7 +66,7 @@ fn resync(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
         mirror.resource,
         seen.peer(target)
     );
-    let mut trouble = Trouble::new("resync", Some(target), what).about(&mirror.promoter());
+    let mut trouble = Trouble::new(Kind::Resync, Some(target), what).about(&mirror.promoter());
     if device.connection.is_paused() {
         // Only the node that paused it can resume it.
         for (name, _) in seen.reached() {
@@ -95,7 +95,7 @@ impl Side<'_> {
         let loaded = self.seen.node(self.at)?.drbd.version.is_some();
         let why = if loaded { "" } else { ": the module is not loaded" };
         let what = format!("the DRBD resource {resource} on {name} is not up{why}");
-        let trouble = Trouble::new("drbd-down", Some(name), what);
+        let trouble = Trouble::new(Kind::DrbdDown, Some(name), what);
         let blank = |volume: &Volume| loaded && volume.device.is_none() && !has_data(volume);
         Some(if self.replica.volumes.is_empty() || self.replica.volumes.iter().any(blank) {
             trouble.hapair(&self.new_disk(), NEW_DISK)
@@ -114,12 +114,13 @@ impl Side<'_> {
         if connection == Connection::StandAlone {
             let what = format!("{resource} on {name} has stopped talking to its peer ({connection})");
             let risk = "none: if the two sides have diverged, DRBD refuses and says so";
-            let trouble = Trouble::new("standalone", Some(name), what).look(name, "dmesg | grep -i drbd | tail -n 40");
+            let trouble =
+                Trouble::new(Kind::Standalone, Some(name), what).look(name, "dmesg | grep -i drbd | tail -n 40");
             return Some(trouble.mend(name, format!("drbdadm connect {resource}"), risk));
         }
         let what = format!("{resource} on {name} can't reach its peer ({connection}): writes go to one side only");
         Some(
-            Trouble::new("disconnected", Some(name), what)
+            Trouble::new(Kind::Disconnected, Some(name), what)
                 .look(name, format!("ip -s link; ss -tan; drbdadm dump {resource} | grep address"))
                 .mend(
                     self.seen.peer(name),
@@ -146,7 +147,7 @@ impl Side<'_> {
         let smart =
             format!("for disk in $(lsblk -nrso PATH,TYPE {device} | sed -n 's/ disk$//p'); do smartctl -a $disk; done");
         let what = format!("{resource} on {name} has lost its disk ({disk}) and {effect}");
-        let trouble = Trouble::new("diskless", Some(name), what).look(name, format!("dmesg | tail -n 40; {smart}"));
+        let trouble = Trouble::new(Kind::Diskless, Some(name), what).look(name, format!("dmesg | tail -n 40; {smart}"));
         // Attaching a volume that has its disk is an error.
         let mut attach = if lost.len() == self.replica.volumes.len() {
             format!("drbdadm attach {resource}")
@@ -175,7 +176,7 @@ impl Side<'_> {
         }
         let (disk, peer) = (self.replica.disk(), seen.peer(name));
         if self.replica.all(Device::connected) {
-            let trouble = Trouble::new("not-up-to-date", Some(name), format!("{resource} on {name} is {disk}"));
+            let trouble = Trouble::new(Kind::NotUpToDate, Some(name), format!("{resource} on {name} is {disk}"));
             let reconnect = format!("drbdadm disconnect {resource}; drbdadm connect {resource}");
             let risk = "none: the good copy is synchronised to this node";
             return (disk != DiskState::UpToDate).then(|| trouble.mend(name, reconnect, risk));
@@ -186,14 +187,14 @@ impl Side<'_> {
         if seen.known_old(self.mirror, self.at) {
             let state = if seen.banned(self.mirror, self.at) { "banned as out of date" } else { disk.name() };
             let what = format!("{resource} on {name} is {state}: nothing starts on it until {peer} is back");
-            return Some(member::switch_on(Trouble::new("not-up-to-date", Some(name), what), peer));
+            return Some(member::switch_on(Trouble::new(Kind::NotUpToDate, Some(name), what), peer));
         }
         (disk == DiskState::Consistent).then(|| {
             let what = format!(
                 "{resource} on {name} is Consistent: without {peer}, DRBD can't tell whether this copy is the latest, so \
                  nothing starts on it"
             );
-            let trouble = member::switch_on(Trouble::new("copy-unconfirmed", Some(name), what), peer);
+            let trouble = member::switch_on(Trouble::new(Kind::CopyUnconfirmed, Some(name), what), peer);
             member::go_alone(seen, trouble, name)
         })
     }

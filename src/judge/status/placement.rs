@@ -3,7 +3,7 @@
 use super::CheckContext;
 use super::guest::GuestState;
 use super::hardware::missing_bridges;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use super::vm::{VmStatus, ban};
 use crate::answers::HypervisorKind;
 use crate::node::At;
@@ -134,7 +134,7 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
         let (id, node) = (vm.name.as_str(), seen.names[target]);
         let veto = Veto::find(seen, id, target)?;
         let what = format!("{}: if {} is lost, it may stay off", veto.words(id, node), seen.peer(node));
-        let trouble = Trouble::new("vm-no-failover", Some(node), what).about(id);
+        let trouble = Trouble::new(Kind::VmNoFailover, Some(node), what).about(id);
         if let Veto::Constraint(ban) = veto {
             let reported = [HANDLER_BAN, "cli-ban-", "hapair-recover-"].iter().any(|start| ban.id.starts_with(start));
             let delete = format!("cibadmin -D --xpath \"//rsc_location[@id='{}']\"", ban.id);

@@ -1,6 +1,6 @@
 //! How full the pool of the VMs' disks is, in the layout with one mirror per VM.
 
-use super::trouble::{PAIR_OPTIONS, Trouble};
+use super::trouble::{Kind, PAIR_OPTIONS, Trouble};
 use crate::pair::lvm::usage::Room;
 use crate::pair::lvm::{GROUP, POOL};
 
@@ -17,7 +17,7 @@ pub(super) fn trouble(name: &str, room: Room) -> Option<Trouble> {
             "on {name} the metadata of the pool of the VMs' disks is full or damaged: writes to new blocks fail, and DRBD \
              detaches those disks and uses the peer's"
         );
-        let mut trouble = Trouble::new("pool-full", Some(name), what).look(name, usage);
+        let mut trouble = Trouble::new(Kind::PoolFull, Some(name), what).look(name, usage);
         if room.metadata >= MANY {
             trouble = trouble.mend(name, more_metadata, "none: the volume group has a reserve for this");
         }
@@ -36,10 +36,10 @@ pub(super) fn trouble(name: &str, room: Room) -> Option<Trouble> {
              stop or move such a VM, or put its node into standby: the stop would hang too, and the node would be fenced with \
              all its VMs"
         );
-        Trouble::new("pool-full", Some(name), what)
+        Trouble::new(Kind::PoolFull, Some(name), what)
     } else {
         let what = format!("the pool of the VMs' disks on {name} is {fullest} % full, and a full pool stops the VMs");
-        Trouble::new("pool-filling", Some(name), what)
+        Trouble::new(Kind::PoolFilling, Some(name), what)
     };
     let trouble = trouble.hapair(
         "vm list",
@@ -69,7 +69,7 @@ mod tests {
         let of = |data: &str| {
             let status =
                 format!("0 3072000 thin-pool 1 10/4096 {data} - rw discard_passdown queue_if_no_space - 1024\n");
-            room(&status).and_then(|room| trouble("node1", room)).map(|trouble| trouble.name)
+            room(&status).and_then(|room| trouble("node1", room)).map(|trouble| trouble.kind.name())
         };
         assert_eq!(
             ["120/24000", "19200/24000", "24000/24000"].map(of),
@@ -86,7 +86,10 @@ mod tests {
         let data = of("10/4096 24000/24000 - out_of_data_space");
         assert!(data.what.contains("Do NOT stop") && data.mend[1].command.contains("pool grow"), "{data:?}");
         let metadata = of("4090/4096 120/24000 - ro");
-        assert!(metadata.name == "pool-full" && metadata.what.contains("writes to new blocks fail"), "{metadata:?}");
+        assert!(
+            metadata.kind.name() == "pool-full" && metadata.what.contains("writes to new blocks fail"),
+            "{metadata:?}"
+        );
         assert!(metadata.mend[1].command.contains("--poolmetadatasize"));
     }
 }

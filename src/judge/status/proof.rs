@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::CheckContext;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::pair::fencing::{Configuration, Proof};
 
 /// Whether the fencing of one node is proved.
@@ -115,9 +115,9 @@ pub(super) fn troubles(proved: &[Proved]) -> Vec<Trouble> {
     open.map(|one| {
         if one.state == State::Untold {
             let look = "(. /etc/default/sbd && IFS=';' && for disk in $SBD_DEVICE; do sbd -d \"$disk\" dump; done)";
-            return Trouble::new("fencing-untold", Some(&one.node), one.words()).look("the node named above", look);
+            return Trouble::new(Kind::FencingUntold, Some(&one.node), one.words()).look("the node named above", look);
         }
-        let mut trouble = Trouble::new("fencing-not-proved", Some(&one.node), one.words());
+        let mut trouble = Trouble::new(Kind::FencingNotProved, Some(&one.node), one.words());
         if one.state == State::Skipped {
             trouble = trouble.mend(
                 "both nodes",

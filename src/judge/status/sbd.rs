@@ -4,7 +4,7 @@
 
 use super::CheckContext;
 use super::node::NodeStatus;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::answers::{Answers, FencingMethod};
 use crate::node::At;
 use crate::pair::fencing::sbd::{Disk, Header, Sbd};
@@ -32,7 +32,7 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
                 }
             }
             Err(why) => found.push(
-                Trouble::new("sbd-unknown", Some(name), format!("SBD on {name} can't be checked: {why}"))
+                Trouble::new(Kind::SbdUnknown, Some(name), format!("SBD on {name} can't be checked: {why}"))
                     .look(name, "cat /etc/default/sbd; systemctl status sbd"),
             ),
         }
@@ -57,7 +57,7 @@ fn daemon(name: &str, node: &NodeStatus, sbd: &Sbd, found: &mut Vec<Trouble>) {
     }
     let task = if sbd.disks.is_empty() { "resets" } else { "reads the messages to" };
     let what = format!("the cluster runs on {name} but SBD does not, so nothing {task} {name}: {MUST_READ}");
-    let looked = Trouble::new("sbd-stopped", Some(name), what).look(name, "journalctl -b -u sbd");
+    let looked = Trouble::new(Kind::SbdStopped, Some(name), what).look(name, "journalctl -b -u sbd");
     found.push(restarted(looked, name));
 }
 
@@ -66,7 +66,7 @@ fn watchdog(answers: &Answers, name: &str, sbd: &Sbd, found: &mut Vec<Trouble>) 
     let one = |path: &str| if path == "/dev/watchdog" { "/dev/watchdog0".to_owned() } else { path.to_owned() };
     if let Some(held) = sbd.held.iter().find(|held| one(held) != one(&sbd.watchdog)) {
         let what = format!("SBD on {name} uses the watchdog {held}, but is configured for {}", sbd.watchdog);
-        found.push(restarted(Trouble::new("sbd-watchdog", Some(name), what), name));
+        found.push(restarted(Trouble::new(Kind::SbdWatchdog, Some(name), what), name));
     }
     if let FencingMethod::Sbd { watchdog, .. } = &answers.fencing.method {
         let set = Some(sbd.setting("SBD_WATCHDOG_DEV")).filter(|set| !set.is_empty()).unwrap_or("/dev/watchdog");
@@ -75,7 +75,7 @@ fn watchdog(answers: &Answers, name: &str, sbd: &Sbd, found: &mut Vec<Trouble>) 
             let what =
                 format!("SBD on {name} is configured for the watchdog {set}, but the answers file says {watchdog}");
             found.push(
-                Trouble::new("sbd-watchdog", Some(name), what).safe("here", "hapair step stonith --answers FILE"),
+                Trouble::new(Kind::SbdWatchdog, Some(name), what).safe("here", "hapair step stonith --answers FILE"),
             );
         }
     }
@@ -84,7 +84,7 @@ fn watchdog(answers: &Answers, name: &str, sbd: &Sbd, found: &mut Vec<Trouble>) 
             "the watchdog {} of {name} is softdog, a software timer in the kernel: it can't reset a node whose kernel hangs",
             sbd.watchdog
         );
-        found.push(Trouble::new("sbd-softdog", Some(name), what).mend(
+        found.push(Trouble::new(Kind::SbdSoftdog, Some(name), what).mend(
             name,
             "modprobe DRIVER (iTCO_wdt, sp5100_tco, ipmi_watchdog...); keep softdog from being loaded; reboot",
             "the node reboots: move its VMs away first",
@@ -102,7 +102,7 @@ fn check_disk(names: [&str; 2], name: &str, sbd: &Sbd, disk: &Disk, found: &mut 
                  delivered, fencing fails, and a node resets itself when its cluster crashes or is stopped"
             );
             found.push(
-                Trouble::new("sbd-disk", Some(name), what)
+                Trouble::new(Kind::SbdDisk, Some(name), what)
                     .look(name, format!("ls -l {path}; blockdev --getsize64 {path}; dmesg | tail -n 30"))
                     .safe(name, "restore the path to it (iSCSI: iscsiadm -m session --rescan; multipath -ll)")
                     .look(name, format!("sbd -d {path} list")),
@@ -115,7 +115,7 @@ fn check_disk(names: [&str; 2], name: &str, sbd: &Sbd, disk: &Disk, found: &mut 
                     format!("SBD runs on {name} but does not watch {path}, one of its configured disks: {MUST_READ}");
                 // A watcher that has ended is restarted after five seconds (`-t` of sbd(8)).
                 let look = "sleep 10; systemctl status sbd; journalctl -b -u sbd";
-                let looked = Trouble::new("sbd-unwatched", Some(name), what).look(name, look);
+                let looked = Trouble::new(Kind::SbdUnwatched, Some(name), what).look(name, look);
                 found.push(restarted(looked, name));
             }
             for node in names {
@@ -125,7 +125,7 @@ fn check_disk(names: [&str; 2], name: &str, sbd: &Sbd, disk: &Disk, found: &mut 
                         "{node} has no slot on {path}, as seen from {name}, so no message can reach {node} there"
                     );
                     found.push(
-                        Trouble::new("sbd-slot", Some(node), what)
+                        Trouble::new(Kind::SbdSlot, Some(node), what)
                             .look(name, format!("sbd -d {path} list; ls -l {path}"))
                             .mend(
                                 node,
@@ -149,7 +149,7 @@ fn gone(name: &str, sbd: &Sbd, disk: &Disk) -> Trouble {
     let create =
         format!("sbd -d {path} -1 {} -4 {} create", time("Timeout (watchdog)", "5"), time("Timeout (msgwait)", "10"));
     let what = format!("the SBD disk {path} has lost its header, as seen from {name}: no message can be left there");
-    Trouble::new("sbd-header", Some(name), what)
+    Trouble::new(Kind::SbdHeader, Some(name), what)
         .mend(name, format!("ls -l {path}; wipefs {path}; blkid -p {path}"), "none: read-only; it shows whether something else was written there")
         .mend(
             "either node",
@@ -178,7 +178,7 @@ fn two_disks(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
                 disk.path, seen.names[0], seen.names[1]
             );
             found.push(
-                Trouble::new("sbd-two-disks", None, what)
+                Trouble::new(Kind::SbdTwoDisks, None, what)
                     .look("both nodes", format!("ls -l {}; lsblk -o NAME,SERIAL,WWN", disk.path)),
             );
         }
@@ -209,14 +209,14 @@ fn messages(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
             let what = format!(
                 "{what} although SBD is running there. If the message stays, SBD does not read it: {MUST_READ}"
             );
-            let looked = Trouble::new("sbd-message", Some(name), what)
+            let looked = Trouble::new(Kind::SbdMessage, Some(name), what)
                 .look(name, format!("sleep 10; sbd -d {} list", disk.path));
             found.push(restarted(looked, name));
         } else if clean {
             let what =
                 format!("{what} and keeps SBD, and with it the cluster, from starting there (SBD_STARTMODE=clean)");
             found.push(
-                Trouble::new("sbd-message", Some(name), what)
+                Trouble::new(Kind::SbdMessage, Some(name), what)
                     .mend(
                         seen.peer(name),
                         clear,

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::CheckContext;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::node::At;
 use crate::pair::drbd::mirror::{Mirror, Replica};
 
@@ -29,7 +29,7 @@ pub(super) fn trouble(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble
     };
     let vm = if mirror.shared { String::new() } else { format!(" {}", mirror.promoter()) };
     let fate = if mirror.shared { "is lost" } else { "is lost to the VM, but stays there as a snapshot" };
-    let trouble = Trouble::new("split-brain", None, what).about(&mirror.promoter());
+    let trouble = Trouble::new(Kind::SplitBrain, None, what).about(&mirror.promoter());
     Some(choices.into_iter().fold(trouble, |trouble, keep| {
         let loser = seen.names[keep.peer()];
         let risk = format!("what {loser} wrote since the split {fate}; a VM that runs on that copy is restarted");

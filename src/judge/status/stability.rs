@@ -3,7 +3,7 @@
 
 use super::CheckContext;
 use super::node::NodeStatus;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use super::vm::VmStatus;
 
 /// Seconds for which a crash counts.
@@ -22,7 +22,7 @@ fn unstable(seen: CheckContext<'_>, vm: &str) -> Option<Trouble> {
     let nodes: Vec<&str> = counts.iter().map(|(name, _)| *name).collect();
     let what =
         format!("{vm} has crashed or powered itself off {total} times within an hour, on {}", nodes.join(" and "));
-    let trouble = Trouble::new("vm-unstable", None, what).about(vm);
+    let trouble = Trouble::new(Kind::VmUnstable, None, what).about(vm);
     Some(nodes.into_iter().fold(trouble, |trouble, node| {
         let trouble = trouble
             .look(node, format!("tail /var/log/libvirt/qemu/{vm}.log /var/log/xen/xl-{vm}.log; journalctl -k | tail"));
@@ -36,7 +36,7 @@ fn hung(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Trouble> {
     let seconds = seen.node(at)?.notes.get(&format!("hung-{name}"))?;
     let silent = if check.target == "agent" { "its guest agent" } else { &check.target };
     let what = format!("{name} runs on {node}, but {silent} has not answered for {seconds} s");
-    let trouble = Trouble::new("vm-hung", None, what).about(name);
+    let trouble = Trouble::new(Kind::VmHung, None, what).about(name);
     Some(trouble.hapair(&format!("vm console {name}"), "none: read-only, unless you type something"))
 }
 
@@ -56,7 +56,7 @@ mod tests {
         answers.vms[0].check =
             Some(GuestCheck { target: "192.0.2.7:22".to_owned(), timeout: 300, on_hang: OnHang::Report });
         let nodes = notes.map(|notes| Ok(node_with(&answers, &[("notes", &format!("now 9000\n{notes}"))])));
-        ClusterStatus::judge(&answers, nodes).troubles.iter().map(|trouble| trouble.name).collect()
+        ClusterStatus::judge(&answers, nodes).troubles.iter().map(|trouble| trouble.kind.name()).collect()
     }
 
     #[test]

@@ -100,7 +100,7 @@ fn with_view(change: impl Fn(&mut ClusterView)) -> ClusterStatus {
 }
 
 fn names(status: &ClusterStatus) -> Vec<&'static str> {
-    status.troubles.iter().map(|trouble| trouble.name).collect()
+    status.troubles.iter().map(|trouble| trouble.kind.name()).collect()
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn every_drbd_state_has_its_own_name_and_its_own_remedy() {
     ] {
         let sick = node(&format!("version: 8.4.11 (api:1)\n 0: {state} C r-----\n    oos:4096\n"), MOUNTS);
         let status = status([Ok(sick), Ok(node(GOOD, MOUNTS))]);
-        let trouble = status.troubles.iter().find(|trouble| trouble.name == name);
+        let trouble = status.troubles.iter().find(|trouble| trouble.kind.name() == name);
         let trouble = trouble.unwrap_or_else(|| panic!("{state}: {:?}", names(&status)));
         assert!(trouble.mend.iter().any(|mend| mend.command.contains(command)), "{trouble:?}");
         assert!(trouble.mend.iter().all(|mend| !mend.risk.is_empty()));
@@ -172,7 +172,7 @@ fn with_one_node_lost_the_other_one_is_still_reported() {
     left.cluster = Ok(seen);
     let status = status([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
     assert!(names(&status).starts_with(&["node-unreachable"]));
-    let unclean = status.troubles.iter().find(|trouble| trouble.name == "node-unclean").unwrap();
+    let unclean = status.troubles.iter().find(|trouble| trouble.kind.name() == "node-unclean").unwrap();
     let confirm = unclean.mend.iter().find(|mend| mend.command == "stonith_admin --confirm node2").unwrap();
     assert!(confirm.risk.contains("destroyed"));
     assert!(status.losses[1].lost_already);
@@ -199,7 +199,7 @@ fn alone(change: impl Fn(&mut crate::pair::cluster::NodeView)) -> NodeStatus {
 }
 
 fn causes(status: &ClusterStatus) -> Vec<&'static str> {
-    status.causes().map(|trouble| trouble.name).collect()
+    status.causes().map(|trouble| trouble.kind.name()).collect()
 }
 
 #[test]
@@ -208,9 +208,9 @@ fn a_node_that_is_off_is_the_one_cause_of_everything_else() {
     left.links = vec![corosync::Link { number: "0".into(), address: "10.0.0.1".into(), state: "disconnected".into() }];
     let gone = status([Ok(left.clone()), Err(Lost::Unreachable("no answer".into()))]);
     assert_eq!(causes(&gone), ["node-unreachable"]);
-    let cause = trouble::Cause { name: "node-unreachable", node: Some("node2".into()), resource: None };
+    let cause = trouble::Cause { kind: trouble::Kind::NodeUnreachable, node: Some("node2".into()), resource: None };
     let follows = gone.troubles.iter().filter(|trouble| trouble.because.as_ref() == Some(&cause));
-    let follows: Vec<&str> = follows.map(|trouble| trouble.name).collect();
+    let follows: Vec<&str> = follows.map(|trouble| trouble.kind.name()).collect();
     assert_eq!(follows, ["link-down", "disconnected", "node-offline", "resource-down"]);
     // A node that only hapair can't reach is still active: it causes no other trouble.
     left.cluster = Ok(view());
@@ -225,7 +225,9 @@ fn a_broken_cable_is_one_cause_and_explains_only_the_mirrors_that_use_it() {
         let link = |number: &&str| format!("LINK ID {number} udp\nnodeid: 2: disconnected\n");
         node.links = corosync::links(&broken.iter().map(link).collect::<String>());
         let status = status([Ok(node.clone()), Ok(node)]);
-        let words = |it: &Trouble| it.resource.clone().filter(|_| it.name == "link-down").unwrap_or(it.name.to_owned());
+        let words = |it: &Trouble| {
+            it.resource.clone().filter(|_| it.kind.name() == "link-down").unwrap_or(it.kind.name().to_owned())
+        };
         status.causes().map(words).collect::<Vec<_>>()
     };
     assert_eq!(causes(&["0"]), ["link 0"]);

@@ -1,13 +1,18 @@
 //! Something that is wrong, with the commands that fix it and their risks. hapair never runs them by itself: most of them
 //! need somebody who knows what happened.
 
+mod kind;
+
 use serde::Serialize;
+
+pub use self::kind::{Kind, Property};
 
 /// Something that is wrong.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Trouble {
-    /// Its name, for programs: `split-brain`, `node-unclean`...
-    pub name: &'static str,
+    /// Its kind.
+    #[serde(rename = "name")]
+    pub kind: Kind,
     /// The node, if it is about one node.
     pub node: Option<String>,
     /// The cluster's resource or clone, or the node's disk, array, file system, bridge or link, if it is about one.
@@ -25,8 +30,9 @@ pub struct Trouble {
 /// The trouble that causes another one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Cause {
-    /// Its name.
-    pub name: &'static str,
+    /// Its kind.
+    #[serde(rename = "name")]
+    pub kind: Kind,
     /// The node that it is about, if it is about one.
     pub node: Option<String>,
     /// The resource that it is about, if it is about one.
@@ -54,11 +60,11 @@ pub const PAIR_OPTIONS: &str = "--answers FILE";
 impl Trouble {
     /// How its consequences refer to it.
     pub fn as_cause(&self) -> Cause {
-        Cause { name: self.name, node: self.node.clone(), resource: self.resource.clone() }
+        Cause { kind: self.kind, node: self.node.clone(), resource: self.resource.clone() }
     }
 
-    pub(super) fn new(name: &'static str, node: Option<&str>, what: impl Into<String>) -> Self {
-        Self { name, node: node.map(str::to_owned), resource: None, what: what.into(), mend: Vec::new(), because: None }
+    pub(super) fn new(kind: Kind, node: Option<&str>, what: impl Into<String>) -> Self {
+        Self { kind, node: node.map(str::to_owned), resource: None, what: what.into(), mend: Vec::new(), because: None }
     }
 
     pub(super) fn mend(mut self, on: &str, command: impl Into<String>, risk: &str) -> Self {

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::CheckContext;
-use super::trouble::Trouble;
+use super::trouble::{Kind, Trouble};
 use crate::answers::Answers;
 use crate::node::{At, Cmd, Output};
 
@@ -102,7 +102,8 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     };
     let stopped = |name: &str| {
         let what = format!("corosync-qdevice does not run on {name}: if {} is lost, {name} {effect}", seen.peer(name));
-        let trouble = Trouble::new("witness-stopped", Some(name), what).look(name, "journalctl -b -u corosync-qdevice");
+        let trouble =
+            Trouble::new(Kind::WitnessStopped, Some(name), what).look(name, "journalctl -b -u corosync-qdevice");
         trouble.hapair("install", "none: it sets up what is missing")
     };
     let mut found: Vec<Trouble> = with(Connection::Stopped).map(stopped).collect();
@@ -113,7 +114,7 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
             "the witness {address} does not answer {}: a node that is left alone without its vote {effect}",
             apart.join(" and ")
         );
-        let trouble = Trouble::new("witness-lost", only, what)
+        let trouble = Trouble::new(Kind::WitnessLost, only, what)
             .look(first, "corosync-qdevice-tool -s; journalctl -n 5 -u corosync-qdevice");
         let trouble = trouble.safe("the witness", "switch it on, or repair the way to its TCP port 5403");
         found.push(

@@ -8,7 +8,7 @@ fn a_missing_mount_is_fixed_by_whatever_mounts_it() {
         let mut answers = answers();
         answers.storage.start = start;
         let status = ClusterStatus::judge(&answers, [Ok(node(GOOD, "")), Ok(node(GOOD, MOUNTS))]);
-        let trouble = status.troubles.into_iter().find(|trouble| trouble.name == "not-mounted").unwrap();
+        let trouble = status.troubles.into_iter().find(|trouble| trouble.kind.name() == "not-mounted").unwrap();
         trouble.mend.into_iter().map(|mend| mend.command).collect::<Vec<_>>()
     };
     assert_eq!(typed(crate::answers::Start::Cluster), ["hapair recover retry fs-r0 --answers FILE"]);
@@ -28,7 +28,7 @@ fn a_node_that_waits_for_its_peer_is_not_told_to_go_alone_while_the_peer_answers
             Ok(node)
         };
         let status = status([look(true), look(both)]);
-        status.troubles.into_iter().find(|trouble| trouble.name == "no-quorum").unwrap()
+        status.troubles.into_iter().find(|trouble| trouble.kind.name() == "no-quorum").unwrap()
     };
     let alone = of(false);
     let last = alone.mend.last().unwrap();
@@ -41,7 +41,7 @@ fn a_node_that_waits_for_its_peer_is_not_told_to_go_alone_while_the_peer_answers
 fn the_health_of_a_failed_disk_is_read_by_its_name() {
     let text = "version: 8.4.11 (api:1)\n 0: cs:Connected ro:Primary/Primary ds:Diskless/UpToDate C r-----\n";
     let status = status([Ok(node(text, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
-    let trouble = status.troubles.iter().find(|trouble| trouble.name == "diskless").unwrap();
+    let trouble = status.troubles.iter().find(|trouble| trouble.kind.name() == "diskless").unwrap();
     let device = &answers().nodes[0].device;
     assert!(trouble.mend[0].command.contains(&format!("lsblk -nrso PATH,TYPE {device} ")), "{trouble:?}");
 }
@@ -60,7 +60,7 @@ fn every_command_names_nodes_and_devices() {
     for mend in status.troubles.iter().flat_map(|trouble| &trouble.mend) {
         assert!(!names.iter().any(|name| mend.on == *name || mend.command.contains(name)), "{mend:?}");
     }
-    let unclean = status.troubles.iter().find(|trouble| trouble.name == "node-unclean").unwrap();
+    let unclean = status.troubles.iter().find(|trouble| trouble.kind.name() == "node-unclean").unwrap();
     assert!(unclean.what.contains("about 150 s") && unclean.what.contains("wait_for_all"), "{}", unclean.what);
     assert!(unclean.mend.iter().all(|mend| mend.on == "node1"));
 }

@@ -37,7 +37,7 @@ fn compared(first: &str, second: &str) -> ClusterStatus {
 }
 
 fn commands(status: &ClusterStatus, name: &str) -> Vec<String> {
-    let trouble = status.troubles.iter().find(|trouble| trouble.name == name);
+    let trouble = status.troubles.iter().find(|trouble| trouble.kind.name() == name);
     let trouble = trouble.unwrap_or_else(|| panic!("no {name}: {:?}", names(status)));
     assert!(trouble.mend.iter().all(|mend| !mend.risk.is_empty()));
     trouble.mend.iter().map(|mend| mend.command.clone()).collect()
@@ -136,7 +136,7 @@ fn an_unread_message_is_reported_where_it_matters() {
         commands(&kept, "sbd-message"),
         ["sbd -d /dev/sdz message node2 clear", "systemctl start corosync pacemaker"]
     );
-    let trouble = kept.troubles.iter().find(|trouble| trouble.name == "sbd-message").unwrap();
+    let trouble = kept.troubles.iter().find(|trouble| trouble.kind.name() == "sbd-message").unwrap();
     assert!(trouble.mend[0].on == "node1" && trouble.mend[0].risk.contains("switched off"), "{trouble:?}");
 }
 

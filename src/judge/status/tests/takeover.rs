@@ -15,7 +15,7 @@ fn causes(change: impl Fn(&mut NodeStatus, &mut ClusterView)) -> Vec<&'static st
     (view.resources[0].role, view.resources[0].nodes) = ("Stopped".to_owned(), Vec::new());
     change(&mut node, &mut view);
     node.cluster = Ok(view);
-    status([Err(Lost::Unreachable("no answer".to_owned())), Ok(node)]).causes().map(|it| it.name).collect()
+    status([Err(Lost::Unreachable("no answer".to_owned())), Ok(node)]).causes().map(|it| it.kind.name()).collect()
 }
 
 #[test]

@@ -12,8 +12,8 @@ fn judge(outputs: [&str; 2]) -> ClusterStatus {
 }
 
 fn of_witness(status: &ClusterStatus) -> Vec<(&str, Option<&str>)> {
-    let troubles = status.troubles.iter().filter(|trouble| trouble.name.starts_with("witness"));
-    troubles.map(|trouble| (trouble.name, trouble.node.as_deref())).collect()
+    let troubles = status.troubles.iter().filter(|trouble| trouble.kind.name().starts_with("witness"));
+    troubles.map(|trouble| (trouble.kind.name(), trouble.node.as_deref())).collect()
 }
 
 #[test]
