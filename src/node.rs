@@ -406,6 +406,12 @@ impl Pair {
         &self.0[at]
     }
 
+    /// Like [`Pair::read_both`], with one read for each node.
+    pub fn read_one(&self, reads: [&Cmd; 2]) -> Result<[Output; 2], (At, Lost)> {
+        let outputs = self.read_both(reads.map(std::slice::from_ref))?;
+        Ok(outputs.map(|mut outputs| outputs.pop().unwrap_or_else(|| Output::NOT_ASKED.clone())))
+    }
+
     /// Runs reads on both nodes in parallel, one round trip each; the outputs are in the order of the reads.
     ///
     /// # Errors

@@ -80,10 +80,13 @@ pub fn prepared(pair: &Pair, plan: &Plan, until: Option<&str>, lines: &[Line]) -
         first.into_iter().chain(files).collect::<Vec<Cmd>>()
     });
     let outputs = pair.read_both([&reads[0], &reads[1]]).map_err(unanswered(pair))?;
-    let mut changed = Vec::new();
+    let (mut changed, mut public_keys, mut has_cluster) = (Vec::new(), [None, None], [false; 2]);
     for at in At::BOTH {
+        let [key, _authorized, cib, files @ ..] = &outputs[at][..] else { continue };
+        public_keys[at] = key.ok().then(|| key.line());
+        has_cluster[at] = cib.ok();
         let (name, kept) = (&pair.at(at).name, crate::pair::device::STATE);
-        for ((path, guard), output) in paths[at].iter().zip(&outputs[at][3..]) {
+        for ((path, guard), output) in paths[at].iter().zip(files) {
             match output.code {
                 0 => changed.push(format!(
                     "{path} on {name} has been changed since hapair wrote it, so it stays; the original is in {kept}/backup."
@@ -95,11 +98,7 @@ pub fn prepared(pair: &Pair, plan: &Plan, until: Option<&str>, lines: &[Line]) -
             }
         }
     }
-    let known = Known {
-        public_keys: outputs.each_ref().map(|outputs| outputs[0].ok().then(|| outputs[0].line())),
-        cluster_on_second: outputs.each_ref().map(|outputs| outputs[2].ok()) == [false, true],
-        begun: journal::begun(lines),
-    };
+    let known = Known { public_keys, cluster_on_second: has_cluster == [false, true], begun: journal::begun(lines) };
     let mut undo = undo::plan(plan, until, &names, &known);
     let taken_back = |step: &PlannedStep| undo.plan.steps.iter().any(|back| back.step.id == step.step.id);
     let trusts = |step: &PlannedStep| step.actions.iter().any(|a| matches!(a.any(), Some(Action::SshTrust(_))));

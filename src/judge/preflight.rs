@@ -185,8 +185,8 @@ pub fn measure_now(
     messaging: &str,
     facts: &[Facts; 2],
 ) -> Result<wire::Wire, (At, Lost)> {
-    let reads = [wire::Used::read()];
-    let used = pair.read_both([&reads, &reads])?.map(|outputs| wire::Used::parse(&outputs[0].text()));
+    let read = wire::Used::read();
+    let used = pair.read_one([&read, &read])?.map(|output| wire::Used::parse(&output.text()));
     wire::measure(pair, answers, messaging, facts, &used)
 }
 

@@ -36,6 +36,11 @@ impl FromIterator<(&'static str, Output)> for Outputs {
 impl Output {
     /// Stands for a read that was not made.
     pub const NOT_ASKED: &'static Output = &Output { code: -1, stdout: Vec::new(), stderr: Vec::new() };
+
+    /// The first `N` outputs, for a pattern that names them. Those that are missing are [`Output::NOT_ASKED`].
+    pub fn leading<const N: usize>(outputs: &[Output]) -> [&Output; N] {
+        std::array::from_fn(|read| outputs.get(read).unwrap_or(Output::NOT_ASKED))
+    }
 }
 
 impl Node {

@@ -13,7 +13,7 @@ use crate::command::vm::definition::steps_for_all_vms;
 use crate::command::vm::described::refuse_other_file;
 use crate::command::{install, say, vm};
 use crate::exit;
-use crate::node::{At, Cmd, Pair};
+use crate::node::{At, Cmd, Output, Pair};
 use crate::pair::backup::catalog::Saved;
 use crate::pair::backup::manifest::Manifest;
 use crate::pair::backup::{TPM_FILE, Which};
@@ -54,8 +54,8 @@ struct Note {
 
 impl Note {
     fn read(pair: &Pair, vm: &str) -> Result<Option<Self>> {
-        let read = [Cmd::read(["cat", &format!("/var/lib/hapair/restore-{vm}")])];
-        let outputs = pair.read_both([&read, &read]).map_err(unanswered(pair))?;
+        let read = Cmd::read(["cat", &format!("/var/lib/hapair/restore-{vm}")]);
+        let outputs = pair.read_one([&read, &read]).map_err(unanswered(pair))?;
         let parse = |text: String| match text.split(' ').collect::<Vec<_>>()[..] {
             [id, source, token, stage, ref options @ ..] => Some(Self {
                 id: id.to_owned(),
@@ -66,7 +66,7 @@ impl Note {
             }),
             _ => None,
         };
-        Ok(outputs.iter().filter_map(|output| parse(output[0].line())).max_by_key(|note| note.written))
+        Ok(outputs.iter().filter_map(|output| parse(output.line())).max_by_key(|note| note.written))
     }
 }
 
@@ -336,9 +336,9 @@ impl Restore<'_> {
 
 /// Whether a VM that was removed has left its disk.
 fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
-    let read = [match setup.answers.storage.layout {
+    let read = match setup.answers.storage.layout {
         Layout::DrbdPerVm => Cmd::read(["lvs", &format!("{GROUP}/{}", mirror(vm))]),
         Layout::Ocfs2 => Cmd::read(["test", "-e", &vm_disk(&setup.answers, vm, 0)]),
-    }];
-    Ok(pair.read_both([&read, &read]).map_err(unanswered(pair))?.iter().any(|outputs| outputs[0].ok()))
+    };
+    Ok(pair.read_one([&read, &read]).map_err(unanswered(pair))?.iter().any(Output::ok))
 }

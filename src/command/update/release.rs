@@ -12,7 +12,7 @@ use crate::command::operation::sequence::{Sequence, Turn, Turns};
 use crate::command::operation::{Operation, Options, Runner};
 use crate::exit::{self, WrongUsage};
 use crate::judge::status::ClusterStatus;
-use crate::node::{At, Cmd, Pair};
+use crate::node::{At, Cmd, Output, Pair};
 use crate::pair::facts::Depth;
 use crate::plan::action::{Action, State};
 use crate::plan::operation::{Invocation, run_id};
@@ -71,8 +71,8 @@ fn stages(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
     next.measure()?;
     let pair = next.connect(false)?;
     // An ordinary turn that was interrupted has left a node in standby, which the install may refuse.
-    let note = [Cmd::read(["test", "-e", "/var/lib/hapair/update"])];
-    let is_proving = pair.read_both([&note, &note]).map_err(unanswered(&pair))?.iter().any(|outputs| outputs[0].ok());
+    let note = Cmd::read(["test", "-e", "/var/lib/hapair/update"]);
+    let is_proving = pair.read_one([&note, &note]).map_err(unanswered(&pair))?.iter().any(Output::ok);
     let confirm = is_confirmed.then(|| next.answers.cluster.clone()).or(options.confirm.clone());
     let confirmed = Options { confirm, ..options.clone() };
     let install = install::Run::whole(&format!("update --release {id}"), options.clone());

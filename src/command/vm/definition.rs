@@ -7,6 +7,7 @@ use crate::answers::{HypervisorKind, Interface};
 use crate::command::install;
 use crate::command::operation::{Options, Runner};
 use crate::exit::WrongUsage;
+use crate::node::Output;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::live::Live;
 use crate::plan::action::State;
@@ -91,11 +92,11 @@ pub(super) fn live(setup: &Setup, vm: &str) -> Result<Option<Live>> {
     if setup.answers.hypervisor.kind != HypervisorKind::Kvm {
         return Ok(None);
     }
-    let (pair, read) = (setup.connect(false)?, [Live::read(vm)]);
-    let outputs = pair.read_both([&read, &read]).map_err(unanswered(&pair))?;
-    if let Some(failed) = outputs.iter().map(|outputs| &outputs[0]).find(|output| !output.ok()) {
+    let (pair, read) = (setup.connect(false)?, Live::read(vm));
+    let outputs = pair.read_one([&read, &read]).map_err(unanswered(&pair))?;
+    if let Some(failed) = outputs.iter().find(|output| !output.ok()) {
         let what = format!("libvirt does not tell the devices of {vm}: {}", failed.errors().trim());
         return Err(refused(None, what, "`hapair status` says what to do").into());
     }
-    Ok(outputs.iter().map(|outputs| outputs[0].text()).find(|text| !text.is_empty()).map(Live))
+    Ok(outputs.iter().map(Output::text).find(|text| !text.is_empty()).map(Live))
 }

@@ -207,21 +207,22 @@ fn offset(node: &Node) -> Result<Option<Offset>, Lost> {
 }
 
 fn parse(outputs: &[Output]) -> Asked {
-    let text = |index: usize| outputs.get(index).map(Output::text).unwrap_or_default();
+    let [own, peer, used, fencing, apt, sshd, owner] = Output::leading::<BEFORE_LOGINS>(outputs);
     Asked {
-        own: addresses(&text(0)),
-        peer: addresses(&text(1)),
-        used: Used::parse(&text(2)),
-        fencing: text(3)
+        own: addresses(&own.text()),
+        peer: addresses(&peer.text()),
+        used: Used::parse(&used.text()),
+        fencing: fencing
+            .text()
             .lines()
             .filter_map(|line| line.rsplit_once(' '))
             .map(|(target, word)| (target.to_owned(), word == "yes"))
             .collect(),
-        sources: sources(outputs.get(4).filter(|output| output.ok())),
+        sources: sources(Some(apt).filter(|output| output.ok())),
         logins: Vec::new(),
         clock: None,
-        sshd: text(5),
-        cloud_init: outputs.get(6).and_then(hosts_owner::cloud_init),
+        sshd: sshd.text(),
+        cloud_init: hosts_owner::cloud_init(owner),
     }
 }
 

@@ -97,8 +97,8 @@ fn images(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Images, (At, 
             copied.iter().flat_map(|(_, _, target)| [format!("data:{target}"), format!("data:{target}{UNFINISHED}")]),
         );
     }
-    let reads = [first, on(Machine::Second)].map(|wants| [Cmd::read_sh(HOST, wants)]);
-    let [first, second] = pair.read_both([&reads[0], &reads[1]])?.map(|outputs| host(&outputs[0].text()));
+    let reads = [first, on(Machine::Second)].map(|wants| Cmd::read_sh(HOST, wants));
+    let [first, second] = pair.read_one(reads.each_ref())?.map(|output| host(&output.text()));
     let size = |on: &BTreeMap<String, String>, path: &str| on.get(&format!("data:{path}"))?.parse::<u64>().ok();
     let data = copied.iter().filter(|(_, _, target)| size(&first, target).is_none()).map(|(machine, path, target)| {
         let data = match machine {
@@ -149,8 +149,8 @@ pub fn ask(pair: &Pair, answers: &Answers, facts: &[Facts; 2]) -> Result<Guests,
     }
     let wanted: Vec<String> = guests.own.iter().flat_map(|own| &own.guest.needs).filter_map(asked).collect();
     if !wanted.is_empty() {
-        let reads = [Cmd::read_sh(HOST, wanted)];
-        guests.host = pair.read_both([&reads, &reads])?.map(|outputs| host(&outputs[0].text()));
+        let read = Cmd::read_sh(HOST, wanted);
+        guests.host = pair.read_one([&read, &read])?.map(|output| host(&output.text()));
     }
     Ok(guests)
 }

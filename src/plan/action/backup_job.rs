@@ -53,7 +53,7 @@ impl Act for BackupJob {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let Some(job) = Job::parse(&seen.get(at, 0).text()) else { return State::drift(self.title()) };
+        let Some(job) = Job::parse(&seen.only(at).text()) else { return State::drift(self.title()) };
         match (job.token == self.token, job.state.clone()) {
             (true, JobState::Done(_)) => {
                 self.finished.get_or_init(|| job);
@@ -75,7 +75,7 @@ impl Act for BackupJob {
     }
 
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        if Job::parse(&seen.get(at, 0).text()).is_some_and(|job| job.runs(&self.kind)) {
+        if Job::parse(&seen.only(at).text()).is_some_and(|job| job.runs(&self.kind)) {
             return Ok(Vec::new());
         }
         let words = [PROGRAM, "start", &self.kind, &self.vm, &self.token]

@@ -136,10 +136,11 @@ impl Act for BootEntry {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        if unfit::has_secure_boot(seen.get(at, 1)) {
+        let [menu, secure_boot] = seen.of(at);
+        if unfit::has_secure_boot(secure_boot) {
             return State::Refused(unfit::secure_boot());
         }
-        let Some(entry) = next_entry(&self.loader, &seen.get(at, 0).text()) else {
+        let Some(entry) = next_entry(&self.loader, &menu.text()) else {
             let (menu, packages) =
                 if is_legacy(&self.loader) { (LEGACY_MENU, "grub") } else { (MENU, "grub-pc or grub-efi-amd64") };
             return State::preflight(

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use self::compare::{Comparison, Replaced, compare, in_section};
 use super::command::{Command, script};
 use super::given::flag;
+use super::probe::first_ok;
 use super::undoing::Undoing;
 use super::{Act, ByHand, Order, ProbeOutputs, Scope, State, says};
 use crate::change::Change;
@@ -121,10 +122,11 @@ impl Act for Cib {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+        let [cib] = seen.of_both();
         if let Err(error) = self.objects() {
             return State::preflight(format!("{error:#}"), "fix the step or its template");
         }
-        let Some((_, live)) = seen.first_ok(0) else {
+        let Some((_, live)) = first_ok(cib) else {
             return State::Unknown(not_read(seen));
         };
         let live = live.text();
@@ -199,7 +201,8 @@ exit 0"#;
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let (at, live) = seen.first_ok(0).with_context(|| not_read(seen))?;
+        let [cib] = seen.of_both();
+        let (at, live) = first_ok(cib).with_context(|| not_read(seen))?;
         let live = live.text();
         let found = self.compared(&live)?;
         let load = Order::new(at, self.load(&self.section, found.payload));
@@ -223,7 +226,7 @@ pub(super) fn ids(cib: &str, tag: &str) -> Vec<String> {
 
 /// Why the CIB could not be read from any node.
 fn not_read(seen: &ProbeOutputs<'_>) -> String {
-    let output = seen.get(At::First, 0);
+    let output = seen.only(At::First);
     match output.code {
         127 => "Pacemaker is not installed yet".to_owned(),
         NOT_CONNECTED => "the cluster is not running yet".to_owned(),

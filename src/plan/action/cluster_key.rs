@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::cib::Hold;
 use super::file::File;
 use super::file::whole::reads;
+use super::probe::first_ok;
 use super::{Act, ByHand, Order, ProbeOutputs, RenderedFile, State};
 use crate::node::{At, Cmd};
 
@@ -58,18 +59,20 @@ impl ClusterKey {
     }
 
     fn runs(at: At, seen: &ProbeOutputs<'_>) -> bool {
-        seen.get(at, 2).ok()
+        let [_stat, _file, daemon, _cib] = seen.of(at);
+        daemon.ok()
     }
 
     /// Whether the daemon runs while the file holds another key.
     fn has_another(at: At, seen: &ProbeOutputs<'_>, wanted: &RenderedFile) -> bool {
-        let file = seen.get(at, 1);
+        let [_stat, file, _daemon, _cib] = seen.of(at);
         Self::runs(at, seen) && file.ok() && file.stdout != wanted.content
     }
 
     /// A node where the cluster accepts commands, and whether an earlier run left it in maintenance mode.
     fn cluster(seen: &ProbeOutputs<'_>) -> Option<(At, bool)> {
-        seen.first_ok(3).map(|(at, cib)| (at, HOLD.is_in(&cib.text())))
+        let [_stat, _file, _daemon, cib] = seen.of_both();
+        first_ok(cib).map(|(at, cib)| (at, HOLD.is_in(&cib.text())))
     }
 }
 
@@ -103,10 +106,11 @@ impl Act for ClusterKey {
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+        let [_stat, file, _daemon, _cib] = seen.of_both();
         let wanted = self.wanted()?;
         let cluster = Self::cluster(seen);
         let mut orders: Vec<Order> = cluster.iter().map(|(at, _)| Order::new(*at, HOLD.begin())).collect();
-        for at in At::BOTH.into_iter().filter(|at| seen.get(*at, 1).stdout != wanted.content) {
+        for at in At::BOTH.into_iter().filter(|at| file[*at].stdout != wanted.content) {
             orders.extend(self.file().orders(at, seen)?);
         }
         // Each on its own: a daemon that is not connected does not hear the other.

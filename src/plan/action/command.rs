@@ -127,7 +127,7 @@ impl Act for Command {
         if let Err(error) = self.check() {
             return State::preflight(format!("{error:#}"), "fix the step");
         }
-        let output = seen.get(at, 0);
+        let output = seen.only(at);
         match output.code {
             0 => State::Satisfied,
             // The check itself can't run yet: an earlier step installs its program.

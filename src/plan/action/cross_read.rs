@@ -36,7 +36,7 @@ printf '%s %s\n' "$2" "$word" >"$1/.hapair-$2.new" && mv "$1/.hapair-$2.new" "$1
 impl CrossRead {
     /// The content of the two files, as this node reads them.
     fn said(at: At, seen: &ProbeOutputs<'_>) -> [String; 2] {
-        let text = seen.get(at, 0).text();
+        let text = seen.only(at).text();
         let mut lines = text.lines().map(str::to_owned);
         [lines.next().unwrap_or_default(), lines.next().unwrap_or_default()]
     }
@@ -53,7 +53,7 @@ impl Act for CrossRead {
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         for at in At::BOTH {
-            if seen.get(at, 0).code == 7 {
+            if seen.only(at).code == 7 {
                 return State::Unknown(format!("nothing is mounted at {} on {} yet", self.path, self.nodes[at]));
             }
         }

@@ -41,7 +41,8 @@ pub struct DiskCopy {
 
 impl DiskCopy {
     fn source(&self, seen: &ProbeOutputs<'_>) -> Result<File, State> {
-        let source = format::raw(seen.get(At::First, 1), &self.source)?;
+        let [_lvm, source] = seen.of(At::First);
+        let source = format::raw(source, &self.source)?;
         let disk = self.mib << 20;
         if source.bytes > disk {
             return Err(State::preflight(
@@ -70,7 +71,8 @@ impl Act for DiskCopy {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let volumes = At::BOTH.map(|at| Lvm::parse(seen.get(at, 0)).volume(&self.backing).cloned());
+        let [lvm, _source] = seen.of_both();
+        let volumes = lvm.map(|output| Lvm::parse(output).volume(&self.backing).cloned());
         let made = volumes.iter().all(|volume| volume.as_ref().is_some_and(|volume| !volume.is_new()));
         if made && !volumes.iter().flatten().any(|volume| volume.tags.iter().any(|tag| tag == lvm::EMPTY)) {
             return State::Satisfied;

@@ -79,8 +79,9 @@ impl Act for DiskImage {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let there = |at: At| seen.get(at, 1).line().strip_prefix("image ").map(str::to_owned);
-        let mounted = not_mounted(seen, &self.guard);
+        let [mount, image, source] = seen.of_both();
+        let there = |at: At| image[at].line().strip_prefix("image ").map(str::to_owned);
+        let mounted = not_mounted(mount, &self.guard);
         if mounted.is_none() {
             match (there(At::First), there(At::Second)) {
                 (Some(kind), Some(_)) if kind.starts_with("regular") => return State::Satisfied,
@@ -104,7 +105,7 @@ impl Act for DiskImage {
         // node sees the disk: then the other one is being replaced.
         if !self.source.is_empty()
             && At::BOTH.into_iter().all(|at| there(at).is_none())
-            && let Err(state) = format::raw(seen.get(At::First, 2), &self.source)
+            && let Err(state) = format::raw(source[At::First], &self.source)
         {
             return state;
         }

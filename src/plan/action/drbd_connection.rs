@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::command::{Command, script};
 use super::given::number;
 use super::undoing::Undoing;
-use crate::node::{At, Cmd};
+use crate::node::{At, Cmd, Output};
 use crate::pair::cluster::MANAGED;
 use crate::pair::drbd::{self, View};
 use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
@@ -81,7 +81,8 @@ done
 impl DrbdConnection {
     /// The first file that is not the same on both nodes, in words.
     fn mismatch(&self, seen: &ProbeOutputs<'_>) -> Option<String> {
-        let texts = At::BOTH.map(|at| seen.get(at, 1).text());
+        let [_state, checksums, _adjustment] = seen.of_both();
+        let texts = checksums.map(Output::text);
         self.files.iter().find_map(|file| {
             let sums = texts
                 .each_ref()
@@ -102,7 +103,8 @@ impl DrbdConnection {
     }
 
     fn pending(at: At, seen: &ProbeOutputs<'_>) -> bool {
-        seen.get(at, 2).text().lines().any(|line| line.trim_start().starts_with("drbd"))
+        let [_state, _checksums, adjustment] = seen.of(at);
+        adjustment.text().lines().any(|line| line.trim_start().starts_with("drbd"))
     }
 }
 
@@ -120,14 +122,15 @@ impl Act for DrbdConnection {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let views = views(seen, &self.resource, self.minor);
+        let [state, _checksums, _adjustment] = seen.of_both();
+        let views = views(state, &self.resource, self.minor);
         if let Some(state) = trouble(&views, &self.resource, &self.nodes, &self.dialect) {
             return state;
         }
         if let Some(why) = self.mismatch(seen) {
             return State::Unknown(why);
         }
-        if At::BOTH.iter().all(|at| seen.get(*at, 0).ok() && views[*at].version.is_none()) {
+        if At::BOTH.iter().all(|at| state[*at].ok() && views[*at].version.is_none()) {
             return State::drift(format!("bring up {} on both nodes", self.resource));
         }
         for at in At::BOTH {
@@ -157,11 +160,12 @@ impl Act for DrbdConnection {
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+        let [state, _checksums, _adjustment] = seen.of_both();
         let args = [self.resource.clone(), self.minor.to_string()];
         let adjust = Order::both(&Cmd::write_sh(&format!("{MANAGED}{ADJUST}"), args));
         // A volume that joins a connected resource gets the default rates from its peer, which has not attached its own disk yet.
         let is_connected = |view: &View| view.device.as_ref().is_some_and(drbd::Device::connected);
-        let may_grow = self.minor != drbd::MINOR && views(seen, &self.resource, self.minor).iter().all(is_connected);
+        let may_grow = self.minor != drbd::MINOR && views(state, &self.resource, self.minor).iter().all(is_connected);
         let passes = if may_grow { 2 } else { 1 };
         Ok(std::iter::repeat_n(adjust, passes).flatten().collect())
     }
@@ -185,8 +189,8 @@ impl Act for DrbdConnection {
 }
 
 /// A resource, as each node sees it; the outputs of [`drbd::look`] come first.
-pub(super) fn views(seen: &ProbeOutputs<'_>, resource: &str, minor: u32) -> [View; 2] {
-    At::BOTH.map(|at| drbd::view(seen.get(at, 0), resource, minor))
+pub(super) fn views(states: [&Output; 2], resource: &str, minor: u32) -> [View; 2] {
+    states.map(|state| drbd::view(state, resource, minor))
 }
 
 /// What neither waiting nor `drbdadm adjust` fixes: a split brain, a failed disk.

@@ -74,7 +74,7 @@ impl DrbdMetadata {
     }
 
     fn judge_one(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<(Device, Todo), State> {
-        let devices = At::BOTH.map(|at| device::parse(&seen.get(at, 0).text()));
+        let devices = At::BOTH.map(|at| device::parse(&seen.only(at).text()));
         let name = &self.nodes[at];
         let own = &devices[at];
         if let Some((what, next)) = own.unusable() {

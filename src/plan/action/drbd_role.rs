@@ -41,7 +41,7 @@ impl Act for DrbdRole {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let view = drbd::view(seen.get(at, 0), &self.resource, self.minor);
+        let view = drbd::view(seen.only(at), &self.resource, self.minor);
         let Some(d) = view.device else {
             return State::Unknown(format!("{} is not up yet", self.resource));
         };

@@ -113,7 +113,8 @@ impl Act for DrbdSync {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let views = views(seen, &self.resource, self.minor);
+        let [state] = seen.of_both();
+        let views = views(state, &self.resource, self.minor);
         let [Some(a), Some(b)] = views.each_ref().map(|v| v.device.as_ref()) else {
             let at = if views[At::First].device.is_none() { At::First } else { At::Second };
             return State::Unknown(format!("{} is not up on {} yet", self.resource, self.nodes[at]));
@@ -194,7 +195,8 @@ impl Act for DrbdSync {
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let views = views(seen, &self.resource, self.minor);
+        let [state] = seen.of_both();
+        let views = views(state, &self.resource, self.minor);
         let new = Self::both_inconsistent(&views) && Self::both_fresh(&views);
         if self.mode == "skip" && new {
             if self.dialect == "8.0" {

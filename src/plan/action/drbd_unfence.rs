@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::cib::ids;
 use super::drbd_connection::views;
 use super::given::number;
+use super::probe::first_ok;
 use super::{Act, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 use crate::pair::drbd::{self, Device};
@@ -28,9 +29,10 @@ pub struct DrbdUnfence {
 impl DrbdUnfence {
     /// A node that has the CIB, and the id of a ban that is no longer needed.
     fn stale_ban(&self, seen: &ProbeOutputs<'_>) -> Option<(At, String)> {
-        let views = views(seen, &self.resource, self.minor);
+        let [state, cib] = seen.of_both();
+        let views = views(state, &self.resource, self.minor);
         let in_sync = views.iter().all(|view| view.device.as_ref().is_some_and(Device::whole));
-        let (at, cib) = seen.first_ok(1).filter(|_| in_sync)?;
+        let (at, cib) = first_ok(cib).filter(|_| in_sync)?;
         // The id that crm-fence-peer.sh gives it.
         let id = format!("drbd-fence-by-handler-{0}-drbd-{0}-clone", self.resource);
         ids(&cib.text(), "rsc_location").contains(&id).then_some((at, id))

@@ -160,7 +160,8 @@ impl Trial {
         }
         let (xml, salt) = (cib.text(), &kept[by].install);
         let cib = hash(&xml, salt).map_err(State::Unknown)?;
-        let views = views(seen, 1)?.map(|view| if self.renews.is_some() { without_idle_devices(view) } else { view });
+        let views = views(outputs.each_ref().map(|node| &node["cluster"]))?
+            .map(|view| if self.renews.is_some() { without_idle_devices(view) } else { view });
         let told = At::BOTH.map(|at| sbd::parse(&outputs[at]["sbd"]));
         let parts = by_sbd(&xml).then(|| told.each_ref().map(|sbd| sbd.as_ref().map_err(Clone::clone)));
         let names = self.nodes.each_ref().map(String::as_str);

@@ -11,6 +11,7 @@ use roxmltree::{Document, Node};
 use serde::{Deserialize, Serialize};
 
 use super::given::flag;
+use super::probe::first_ok;
 use super::{Act, ByHand, Order, ProbeOutputs, State, says};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::{look, parse};
@@ -69,8 +70,9 @@ fn overridden<'a>(cib: &'a Document<'_>) -> Option<&'a str> {
 impl FencingDelay {
     /// The head start that it should have, and those that will do.
     fn wanted(&self, seen: &ProbeOutputs<'_>) -> (u64, std::ops::RangeInclusive<u64>) {
+        let [_cib, record] = seen.of_both();
         let usual: u64 = self.usual.parse().unwrap_or_default();
-        let proofs = At::BOTH.into_iter().flat_map(|at| parse(seen.get(at, 1)).proofs.into_values());
+        let proofs = At::BOTH.into_iter().flat_map(|at| parse(record[at]).proofs.into_values());
         // A device whose proof has no time may be the slower one.
         let times: Option<Vec<u64>> = proofs.map(|proof| proof.device_seconds).collect();
         let exactly = |seconds: u64| (seconds, seconds..=seconds);
@@ -114,7 +116,8 @@ impl Act for FencingDelay {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let text = seen.first_ok(0).map(|(_, cib)| cib.text()).unwrap_or_default();
+        let [cib, _record] = seen.of_both();
+        let text = first_ok(cib).map(|(_, cib)| cib.text()).unwrap_or_default();
         let Ok(cib) = Document::parse(&text) else {
             return State::Unknown("the cluster is not running yet".to_owned());
         };
@@ -137,7 +140,8 @@ impl Act for FencingDelay {
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let (at, cib) = seen.first_ok(0).context("the cluster does not answer")?;
+        let [cib, _record] = seen.of_both();
+        let (at, cib) = first_ok(cib).context("the cluster does not answer")?;
         let text = cib.text();
         let mut commands = Vec::new();
         // The device of an earlier method.

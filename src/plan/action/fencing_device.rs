@@ -7,6 +7,7 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::given::{flag, limit, number, words};
+use super::probe::first_ok;
 use super::wait::{views, waiting};
 use super::{Act, Order, ProbeOutputs, Settle, State, no_standby};
 use crate::node::{At, Cmd};
@@ -66,7 +67,8 @@ fn tops(view: &ClusterView, left: &[&Object]) -> Vec<String> {
 impl FencingDevice {
     /// The fencing objects in the CIB, from the first node that answers.
     fn objects(seen: &ProbeOutputs<'_>) -> Result<Vec<Object>, State> {
-        let (_, cib) = seen.first_ok(2).ok_or_else(|| State::Unknown("the CIB can't be read".to_owned()))?;
+        let [_crm_mon, _device_list, cib] = seen.of_both();
+        let (_, cib) = first_ok(cib).ok_or_else(|| State::Unknown("the CIB can't be read".to_owned()))?;
         objects(&cib.text()).map_err(State::Unknown)
     }
 
@@ -98,6 +100,7 @@ impl FencingDevice {
         left: &[&Object],
         seen: &ProbeOutputs<'_>,
     ) -> Vec<String> {
+        let [_crm_mon, device_list, _cib] = seen.of_both();
         let mut missing = missing(view, left);
         let absent = self.objects.iter().filter(|id| objects.iter().all(|object| object.id != **id));
         missing.extend(absent.map(|id| format!("{id} is not in the CIB")));
@@ -105,7 +108,7 @@ impl FencingDevice {
             let (target, shooter) = (&self.nodes[at], at.peer());
             let standby = view.node(&self.nodes[shooter]).is_some_and(|node| node.standby);
             // A watchdog is known only to its own node.
-            if !standby && self.objects != [WATCHDOG] && !knows_device(&seen.get(shooter, 1).text()) {
+            if !standby && self.objects != [WATCHDOG] && !knows_device(&device_list[shooter].text()) {
                 missing.push(format!("{} knows no device that can shoot {target}", self.nodes[shooter]));
             }
         }
@@ -128,7 +131,8 @@ impl Act for FencingDevice {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let [view, _] = match views(seen, 0) {
+        let [crm_mon, _device_list, _cib] = seen.of_both();
+        let [view, _] = match views(crm_mon) {
             Ok(views) => views,
             Err(state) => return state,
         };
@@ -163,7 +167,8 @@ impl Act for FencingDevice {
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let (Ok([view, _]), Ok(objects)) = (views(seen, 0), Self::objects(seen)) else { return Ok(Vec::new()) };
+        let [crm_mon, _device_list, _cib] = seen.of_both();
+        let (Ok([view, _]), Ok(objects)) = (views(crm_mon), Self::objects(seen)) else { return Ok(Vec::new()) };
         let left = beside(&objects, &self.objects);
         let is_due = self.may_remove(&left) && self.missing(&view, &objects, &left, seen).is_empty();
         let commands = left.iter().filter(|_| is_due).flat_map(|object| &object.removal);

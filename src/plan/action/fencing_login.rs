@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Act, ProbeOutputs, State};
-use crate::node::{At, Cmd};
+use crate::node::{At, Cmd, Output};
 use crate::pair::fencing::login::{Login, judge, read};
 
 /// BMCs that accept their user and password. Orders nothing.
@@ -62,8 +62,9 @@ impl Act for FencingLogin {
             return State::Unknown("the BMCs can't be determined from the answers".to_owned());
         };
         let mut state = State::Satisfied;
-        for (index, bmc) in bmcs.iter().enumerate() {
-            match judge(seen.get(at, index), &bmc.address, &bmc.user, &self.target) {
+        let outputs = seen.outputs[at].iter().chain(std::iter::repeat(Output::NOT_ASKED));
+        for (bmc, output) in bmcs.iter().zip(outputs) {
+            match judge(output, &bmc.address, &bmc.user, &self.target) {
                 Login::Works | Login::HasMore => {}
                 Login::NotTried(package) => state = State::Unknown(format!("{package} is not installed yet")),
                 Login::Fails(what, next) => return State::preflight(what, next),

@@ -92,8 +92,9 @@ impl Act for File {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
+        let [stat, content] = seen.of(at);
         match self.whole() {
-            Ok(whole) => whole.judge(seen.get(at, 0), seen.get(at, 1)),
+            Ok(whole) => whole.judge(stat, content),
             Err(error) => State::preflight(format!("{error:#}"), "fix the step"),
         }
     }

@@ -119,11 +119,13 @@ impl Filesystem {
     }
 
     fn seen(at: At, seen: &ProbeOutputs<'_>) -> (Device, Super) {
-        (device::parse(&seen.get(at, 0).text()), Super::parse(&seen.get(at, 1).text()))
+        let [probe, superblock] = seen.of(at);
+        (device::parse(&probe.text()), Super::parse(&superblock.text()))
     }
 
     /// The refusal if the answers' consent does not cover what the DRBD device holds; `what` says what that is.
     fn not_covered(&self, what: &str, seen: &ProbeOutputs<'_>) -> Option<State> {
+        let [_probe, superblock] = seen.of_both();
         let refuse = |why: String, next| Some(State::refused(RefusalKind::Consent, format!("{what}; {why}"), next));
         let by_hand = format!(
             "inspect it; if it may be lost, run `wipefs -a {0} && dd if=/dev/zero of={0} bs=1M` on {1}, then continue",
@@ -136,7 +138,7 @@ impl Filesystem {
         }
         let mut missing = Vec::new();
         for at in At::BOTH {
-            let text = seen.get(at, 1).text();
+            let text = superblock[at].text();
             // Only the identities of the backing device matter: its content belongs to DRBD.
             let disk = device::parse(text.split_once("=== backing\n").map_or("", |(_, part)| part));
             let (node, erase) = (&self.nodes[at], self.erase(at));

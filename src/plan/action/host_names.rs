@@ -94,7 +94,8 @@ struct Found {
 
 impl Found {
     fn read(at: At, seen: &ProbeOutputs<'_>) -> Self {
-        let text = seen.get(at, 0).text();
+        let [names, hosts, owner] = seen.of(at);
+        let text = names.text();
         let all =
             |key: &str| text.lines().filter_map(|line| line.strip_prefix(key)).map(str::to_owned).collect::<Vec<_>>();
         Self {
@@ -105,11 +106,11 @@ impl Found {
                 .iter()
                 .map(|line| line.split_whitespace().next().unwrap_or_default().to_owned())
                 .collect(),
-            hosts: seen.get(at, 1).text(),
+            hosts: hosts.text(),
             // The word after the address, as `hostname -f` would print it.
             full: all("full=").concat().split_whitespace().nth(1).unwrap_or_default().to_owned(),
             // If it can't be told, the preflight reports that.
-            cloud_init: hosts_owner::cloud_init(seen.get(at, 2)).filter(CloudInit::can_be_told),
+            cloud_init: hosts_owner::cloud_init(owner).filter(CloudInit::can_be_told),
         }
     }
 
@@ -210,7 +211,8 @@ impl Act for HostNames {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        if seen.get(at, 0).code < 0 {
+        let [names, _hosts, _owner] = seen.of(at);
+        if names.code < 0 {
             return State::Unknown("the node was not queried".to_owned());
         }
         let found = Found::read(at, seen);

@@ -90,9 +90,10 @@ impl ImageImport {
     }
 
     fn disk(&self, seen: &ProbeOutputs<'_>) -> Result<DiskSource, State> {
+        let [source, _job, _storage, _target, _upload] = seen.of(self.at());
         let (path, place, file) = if self.local.is_empty() {
             let place = if self.on_second { "on the second node" } else { "on the first node" };
-            (&self.source, place, File::parse(seen.get(self.at(), 0)))
+            (&self.source, place, File::parse(source))
         } else {
             let read = Local::new().exec(&self.reading().read(&self.local));
             (&self.local, "here", read.ok().and_then(|output| File::parse(&output)))
@@ -122,7 +123,8 @@ impl ImageImport {
 
     /// How much of a file on this machine is on the node, while something is missing.
     fn upload(&self, seen: &ProbeOutputs<'_>) -> Option<Upload<'_>> {
-        Upload::unfinished(&self.local, seen.get(self.at(), 4))
+        let [_source, _job, _storage, _target, upload] = seen.of(self.at());
+        Upload::unfinished(&self.local, upload)
     }
 
     fn lacks_download(&self) -> bool {
@@ -131,14 +133,15 @@ impl ImageImport {
 
     /// Whether the VM's disk has its data; `None` while it can't be told.
     fn done(&self, seen: &ProbeOutputs<'_>) -> Result<bool, State> {
+        let [_source, _job, storage, _target, _upload] = seen.of_both();
         if !self.resource.is_empty() {
-            let volume = Lvm::parse(seen.get(self.at(), 2)).volume(&self.backing).cloned();
+            let volume = Lvm::parse(storage[self.at()]).volume(&self.backing).cloned();
             return match volume {
                 Some(volume) if !volume.is_new() => Ok(!volume.tags.iter().any(|tag| tag == lvm::EMPTY)),
                 _ => Err(State::Unknown(format!("the disk {} does not exist yet", self.backing))),
             };
         }
-        match not_mounted(seen, &self.mount) {
+        match not_mounted(storage, &self.mount) {
             Some(state) => Err(state),
             None => Ok(At::BOTH.into_iter().all(|at| self.is_on(at, seen))),
         }
@@ -146,15 +149,17 @@ impl ImageImport {
 
     /// Whether a node has the finished disk.
     fn is_on(&self, at: At, seen: &ProbeOutputs<'_>) -> bool {
+        let [_source, _job, storage, target, _upload] = seen.of(at);
         if self.resource.is_empty() {
-            return seen.get(at, 3).text().starts_with("target regular");
+            return target.text().starts_with("target regular");
         }
-        Lvm::parse(seen.get(at, 2)).volume(&self.backing).is_some_and(super::disk_copy::is_filled)
+        Lvm::parse(storage).volume(&self.backing).is_some_and(super::disk_copy::is_filled)
     }
 
     /// The progress of a copy that runs, or why it failed.
     fn copying(&self, seen: &ProbeOutputs<'_>) -> Option<State> {
-        let text = seen.get(self.at(), 1).text();
+        let [_source, job, _storage, _target, _upload] = seen.of(self.at());
+        let text = job.text();
         if let Some(why) = text.strip_prefix("failed ") {
             let what = format!("{} was not copied: {}", self.target(), why.trim());
             return Some(State::failed(what, "correct that; the next run continues the copy"));
@@ -330,6 +335,16 @@ mod tests {
         let larger = QCOW2.replace("0000000040000000", "0000000040000001");
         let State::Refused(refusal) = judge(&larger, "", "") else { panic!("not refused") };
         assert_eq!(refusal.next, "write `disk: 1025M` in the answers");
+    }
+
+    #[test]
+    fn no_image_is_copied_while_the_shared_file_system_is_not_mounted() {
+        let judge = |code: i32| {
+            let node = [says(QCOW2), says(""), Output { code, ..Output::default() }, says("")];
+            import("").judge(At::First, &ProbeOutputs { outputs: [&node, &node], ..ProbeOutputs::NOTHING })
+        };
+        assert!(matches!(judge(0), State::Drift(_)));
+        assert!(matches!(judge(1), State::Unknown(why) if why.starts_with("/drbd0 is not mounted")));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cib::ids;
 use super::given::words;
+use super::probe::first_ok;
 use super::{Act, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 
@@ -57,14 +58,16 @@ impl Act for JoinBan {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        match seen.first_ok(0) {
+        let [cib] = seen.of_both();
+        match first_ok(cib) {
             Some((_, cib)) if !self.commands(&cib.text()).is_empty() => State::drift(self.title()),
             _ => State::Satisfied,
         }
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let Some((at, cib)) = seen.first_ok(0) else { return Ok(Vec::new()) };
+        let [cib] = seen.of_both();
+        let Some((at, cib)) = first_ok(cib) else { return Ok(Vec::new()) };
         let mut commands = self.commands(&cib.text());
         if self.node.is_empty() {
             // VMs that prefer the new node move there now.

@@ -95,7 +95,7 @@ impl Act for KernelModule {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let text = seen.get(at, 0).text();
+        let text = seen.only(at).text();
         let value = |key: &str| text.lines().find_map(|l| l.strip_prefix(key)).filter(|v| !v.is_empty());
         let release = value("release=").unwrap_or("?");
         let loaded = value("loaded=").is_some();

@@ -98,7 +98,7 @@ impl Act for Mount {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let text = seen.get(at, 0).text();
+        let text = seen.only(at).text();
         let value = |key: &str| text.lines().find_map(|l| l.strip_prefix(key));
         if let Some((what, fstype, options)) = mounted(&text) {
             if what != self.device || fstype != self.fstype {
@@ -138,7 +138,7 @@ impl Act for Mount {
     }
 
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let text = seen.get(at, 0).text();
+        let text = seen.only(at).text();
         if let Some((_, _, options)) = mounted(&text) {
             let options = format!("remount,{}", self.missing(options).join(","));
             return Ok(vec![Order::new(at, Cmd::write(["mount", "-o", &options, &self.path]))]);

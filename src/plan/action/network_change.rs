@@ -7,7 +7,7 @@ use similar::TextDiff;
 
 use super::command::Command;
 use super::{Order, ProbeOutputs, State};
-use crate::node::{At, Cmd, Output};
+use crate::node::{At, Cmd};
 use crate::pair::network::{Configuration, Edit};
 
 /// Seconds that are enough for a rollback, and for a reboot after that.
@@ -19,7 +19,7 @@ pub(super) fn script<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<String
 }
 
 pub(super) fn parse(at: At, seen: &ProbeOutputs<'_>) -> Configuration {
-    Configuration::parse(seen.outputs[at].first().unwrap_or(Output::NOT_ASKED))
+    Configuration::parse(seen.only(at))
 }
 
 pub(super) fn diff(node: &Configuration, edit: &Edit) -> String {

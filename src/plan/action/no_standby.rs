@@ -54,7 +54,7 @@ impl Act for NoStandby {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let mut views = At::BOTH.into_iter().filter_map(|at| ClusterView::parse(&seen.get(at, 0).text()).ok());
+        let mut views = At::BOTH.into_iter().filter_map(|at| ClusterView::parse(&seen.only(at).text()).ok());
         views.find_map(|view| refusal(&view, &self.reason)).unwrap_or(State::Satisfied)
     }
 }

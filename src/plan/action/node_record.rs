@@ -60,7 +60,7 @@ impl NodeRecord {
 
     /// The missing records: node, file and content.
     fn missing(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<(At, String, String)>, String> {
-        let texts = At::BOTH.map(|at| seen.get(at, 0).text());
+        let texts = At::BOTH.map(|at| seen.only(at).text());
         let value = |at: At, key: &str| texts[at].lines().find_map(|line| line.strip_prefix(key)).map(plain);
         let file = |name: &str| format!("{}-{}.{name}", self.kind(), self.resource);
         let mut missing = Vec::new();

@@ -91,7 +91,7 @@ impl Act for OwnProgram {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        match Self::todo(seen.get(at, 0), BUILD) {
+        match Self::todo(seen.only(at), BUILD) {
             Todo::Nothing => State::Satisfied,
             Todo::Copy => State::drift(self.title()),
             Todo::Remove => State::drift(format!("remove {}, which hides hapair's package", self.path)),
@@ -99,7 +99,7 @@ impl Act for OwnProgram {
     }
 
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        if Self::todo(seen.get(at, 0), BUILD) == Todo::Remove {
+        if Self::todo(seen.only(at), BUILD) == Todo::Remove {
             return Ok(vec![Order::new(at, Cmd::write(["rm", "-f", "--", &self.path]))]);
         }
         let mut program = Vec::new();

@@ -133,7 +133,7 @@ impl Act for Packages {
             let what = format!("{name:?} is not the name of a package or service");
             return State::preflight(what, "fix the step or the platform file");
         }
-        let output = seen.get(at, 0);
+        let output = seen.only(at);
         if !output.ok() {
             return State::Unknown("dpkg-query does not answer: this is not a system with Debian packages".to_owned());
         }
@@ -187,7 +187,7 @@ impl Act for Packages {
     }
 
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let text = seen.asked(at).then(|| seen.get(at, 0).text());
+        let text = seen.asked(at).then(|| seen.only(at).text());
         let args = self.args(text.as_deref());
         let start = Cmd::write_sh(&format!("{ALIVE}{START}"), args).stdin(RUN);
         Ok(vec![Order::new(at, start)])

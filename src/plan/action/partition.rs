@@ -119,9 +119,10 @@ impl Partition {
 
     /// What is to be done on one node, regardless of the other.
     fn judge_one(&self, at: At, devices: &[Device; 2], seen: &ProbeOutputs<'_>) -> Result<Todo, State> {
+        let [_probe, lvm] = seen.of(at);
         let device = &devices[at];
         if self.pool {
-            match Lvm::parse(seen.get(at, 1)).claim(device, &self.cluster) {
+            match Lvm::parse(lvm).claim(device, &self.cluster) {
                 Claim::Free => {}
                 Claim::Ours | Claim::HalfMade => return Ok(Todo::Nothing),
                 Claim::Refused(kind, what, next) => return Err(State::refused(kind, what, next)),
@@ -271,7 +272,8 @@ impl Partition {
     }
 
     fn devices(seen: &ProbeOutputs<'_>) -> [Device; 2] {
-        At::BOTH.map(|at| device::parse(&seen.get(at, 0).text()))
+        let [probe, _lvm] = seen.of_both();
+        probe.map(|output| device::parse(&output.text()))
     }
 
     fn todo(&self, devices: &[Device; 2], seen: &ProbeOutputs<'_>) -> Result<([Todo; 2], u64), State> {

@@ -24,20 +24,32 @@ impl<'a> ProbeOutputs<'a> {
         !self.outputs[at].is_empty()
     }
 
-    /// Output number `index` of a node; an empty one with exit code -1 if the node was not queried.
-    pub fn get(&self, at: At, index: usize) -> &'a Output {
-        self.outputs[at].get(index).unwrap_or(Output::NOT_ASKED)
+    /// The outputs of a node, to be named in the order of the reads: `let [stat, content] = seen.of(at)`.
+    pub fn of<const N: usize>(&self, at: At) -> [&'a Output; N] {
+        Output::leading(self.outputs[at])
+    }
+
+    /// Like [`Self::of`], with the outputs of both nodes for each read.
+    pub fn of_both<const N: usize>(&self) -> [[&'a Output; 2]; N] {
+        let nodes = At::BOTH.map(|at| self.of::<N>(at));
+        std::array::from_fn(|read| nodes.map(|outputs| outputs[read]))
+    }
+
+    /// The output of a node, for an action that has one read.
+    pub fn only(&self, at: At) -> &'a Output {
+        let [output] = self.of(at);
+        output
     }
 
     /// The outputs of a node by the names of these reads, which are those of the action.
     pub fn named(&self, at: At, reads: &Reads) -> Outputs {
         reads.iter().map(|(name, _)| *name).zip(self.outputs[at].iter().cloned()).collect()
     }
+}
 
-    /// The first node on which read number `index` succeeded, with its output.
-    pub fn first_ok(&self, index: usize) -> Option<(At, &'a Output)> {
-        At::BOTH.into_iter().map(|at| (at, self.get(at, index))).find(|(_, output)| output.ok())
-    }
+/// The first node on which a read succeeded, with its output.
+pub(super) fn first_ok(outputs: [&Output; 2]) -> Option<(At, &Output)> {
+    At::BOTH.into_iter().zip(outputs).find(|(_, output)| output.ok())
 }
 
 /// What can't be read from the nodes: kept in the journal.

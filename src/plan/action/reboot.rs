@@ -53,7 +53,8 @@ impl Act for Reboot {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let hypervisor = seen.get(at, 0).text();
+        let [hypervisor, boot_id, menu] = seen.of(at);
+        let hypervisor = hypervisor.text();
         let under_xen = hypervisor.lines().any(|line| line == "xen");
         if hypervisor.contains("control_d") {
             return State::Satisfied;
@@ -64,8 +65,8 @@ impl Act for Reboot {
                 "use a physical machine, or a virtual machine of another kind",
             );
         }
-        let boot_id = seen.get(at, 1).line();
-        let entry = next_entry(&self.loader, &seen.get(at, 2).text());
+        let boot_id = boot_id.line();
+        let entry = next_entry(&self.loader, &menu.text());
         let memory = seen.memory;
         if memory.boot_before[at].as_ref() == Some(&boot_id) {
             return State::drift("wait for the node to go down");

@@ -75,7 +75,7 @@ impl Act for Ring {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let found = Found::parse(&seen.get(at, 0).text());
+        let found = Found::parse(&seen.only(at).text());
         let messaging = found.messaging();
         if let Some(refusal) = messaging.foreign(&self.cluster, &self.nodes) {
             return State::Refused(refusal);

@@ -205,7 +205,7 @@ impl Act for Service {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let output = seen.get(at, 0);
+        let output = seen.only(at);
         if !output.ok() {
             return State::Unknown(format!("the state of {} can't be read: {}", self.name, output.errors().trim()));
         }
@@ -240,7 +240,7 @@ impl Act for Service {
     }
 
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let is = if seen.asked(at) { self.is(&seen.get(at, 0).text()) } else { self.opposite() };
+        let is = if seen.asked(at) { self.is(&seen.only(at).text()) } else { self.opposite() };
         let verbs: Vec<&str> = self.missing(&is).into_iter().map(|(verb, _)| verb).collect();
         // systemd reloads all its units after each of these, unless it is told not to because another one follows.
         let reloads = |verb: &&str| ["unmask", "disable", "mask", "enable"].contains(verb);

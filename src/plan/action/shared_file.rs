@@ -13,7 +13,7 @@ use super::file::whole::{self, Whole};
 use super::given::{flag, mode};
 use super::undoing::Undoing;
 use super::{Act, Order, ProbeOutputs, RenderedFile, State};
-use crate::node::{At, Cmd};
+use crate::node::{At, Cmd, Output};
 
 /// What stays on the mount after an undo, whoever created it.
 pub(super) const STAYS: &str = "The cluster file system stays with the VMs' disks and configurations.";
@@ -62,20 +62,20 @@ pub(super) fn mounted(guard: &str) -> Cmd {
     Cmd::read_sh(MOUNTED, [guard])
 }
 
-/// The state to report if the shared file system is not mounted on both nodes.
-pub(super) fn not_mounted(seen: &ProbeOutputs<'_>, guard: &str) -> Option<State> {
+/// The state to report if the shared file system is not mounted on both nodes, by their outputs of [`mounted`].
+pub(super) fn not_mounted(mounts: [&Output; 2], guard: &str) -> Option<State> {
     let missing: Vec<&str> = At::BOTH
         .into_iter()
-        .filter(|at| !seen.get(*at, 0).ok())
+        .filter(|at| !mounts[*at].ok())
         .map(|at| if at == At::First { "the first node" } else { "the second node" })
         .collect();
     (!missing.is_empty()).then(|| State::Unknown(format!("{guard} is not mounted on {} yet", missing.join(" and "))))
 }
 
-/// Judges a file on the shared mount, about which both nodes must report the same: outputs 1 and 2 are those of
-/// [`whole::reads`], after [`mounted`].
-pub(super) fn judge(seen: &ProbeOutputs<'_>, whole: &Whole<'_>) -> State {
-    let states = At::BOTH.map(|at| whole.judge(seen.get(at, 1), seen.get(at, 2)));
+/// Judges a file on the shared mount, about which both nodes must report the same.
+fn judge(seen: &ProbeOutputs<'_>, whole: &Whole<'_>) -> State {
+    let [_mount, stat, content] = seen.of_both();
+    let states = At::BOTH.map(|at| whole.judge(stat[at], content[at]));
     states.into_iter().find(|state| *state != State::Satisfied).unwrap_or(State::Satisfied)
 }
 
@@ -109,8 +109,9 @@ impl Act for SharedFile {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+        let [mount, _stat, _content] = seen.of_both();
         match self.whole() {
-            Ok(whole) => not_mounted(seen, &self.guard).unwrap_or_else(|| from_when(judge(seen, &whole), &self.holds)),
+            Ok(whole) => not_mounted(mount, &self.guard).unwrap_or_else(|| from_when(judge(seen, &whole), &self.holds)),
             Err(error) => State::preflight(format!("{error:#}"), "fix the step"),
         }
     }

@@ -68,7 +68,7 @@ impl Act for SshKey {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let output = seen.get(at, 0);
+        let output = seen.only(at);
         let key = format!("{SSH}/id_{}", self.kind);
         match output.code {
             0 if output.line().starts_with(&format!("ssh-{} ", self.kind)) => State::Satisfied,

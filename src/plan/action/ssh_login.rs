@@ -35,7 +35,7 @@ impl Act for SshLogin {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let output = seen.get(at, 0);
+        let output = seen.only(at);
         let errors = output.errors();
         let last = errors.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default().trim();
         let peer = &self.peer;

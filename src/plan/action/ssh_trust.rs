@@ -14,7 +14,7 @@ use super::file::{backup_name, edit};
 use super::ssh_key::{SSH, kind, public_key_read};
 use super::undoing::Undoing;
 use super::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
-use crate::node::{At, Cmd};
+use crate::node::{At, Cmd, Output};
 
 /// Prints the numbers of the hashed lines for these names: only ssh-keygen can tell. `$1` known_hosts, the rest: names.
 const HASHED: &str = r#"file=$1
@@ -64,18 +64,19 @@ impl SshTrust {
     }
 
     fn has(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Has> {
-        let (name, key, host_keys) = (&self.nodes[at], seen.get(at, 0), seen.get(at, 2).line());
+        let [key, hashed, host_keys, folder, file, authorized, known] = seen.of(at);
+        let (name, host_keys) = (&self.nodes[at], host_keys.line());
         ensure!(key.ok(), "root of {name} has no key yet");
         ensure!(!host_keys.is_empty(), "{name} has no host keys in /etc/ssh");
-        let mode = |index| seen.get(at, index).line().split_whitespace().next().map(str::to_owned);
+        let mode = |stat: &Output| stat.line().split_whitespace().next().map(str::to_owned);
         Ok(Has {
             key: key.line(),
-            hashed: seen.get(at, 1).text().lines().filter_map(|line| line.parse().ok()).collect(),
+            hashed: hashed.text().lines().filter_map(|line| line.parse().ok()).collect(),
             host_keys,
-            folder_mode: mode(3),
-            file_mode: mode(4),
-            authorized: seen.get(at, 5).text(),
-            known: seen.get(at, 6).text(),
+            folder_mode: mode(folder),
+            file_mode: mode(file),
+            authorized: authorized.text(),
+            known: known.text(),
         })
     }
 

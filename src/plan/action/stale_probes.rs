@@ -7,6 +7,7 @@ use roxmltree::{Document, Node};
 use serde::{Deserialize, Serialize};
 
 use super::given::words;
+use super::probe::first_ok;
 use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::node::{At, Cmd};
 use crate::plan::unique;
@@ -30,7 +31,8 @@ pub struct StaleProbes {
 impl StaleProbes {
     /// Node and resource of each failed probe whose agent is there by now.
     fn stale(&self, seen: &ProbeOutputs<'_>) -> Vec<(At, &String)> {
-        let status = seen.first_ok(0).map(|(_, status)| status.text()).unwrap_or_default();
+        let [probes, agents] = seen.of_both();
+        let status = first_ok(probes).map(|(_, status)| status.text()).unwrap_or_default();
         let Ok(document) = Document::parse(&status) else { return Vec::new() };
         let failed_probe = |operation: &Node<'_, '_>| {
             ["operation", "interval", "rc-code"].map(|name| operation.attribute(name))
@@ -41,8 +43,8 @@ impl StaleProbes {
             let id = self.resources.iter().find(|id| resource.attribute("id") == Some(id.as_str()))?;
             let node = operation.ancestors().find_map(|element| element.attribute("uname"))?;
             let at = At::BOTH.into_iter().find(|at| self.nodes[*at] == node)?;
-            let installed = seen.get(at, 1).text().lines().any(|agent| resource.attribute("type") == Some(agent));
-            (installed && seen.get(at, 0).ok()).then_some((at, id))
+            let installed = agents[at].text().lines().any(|agent| resource.attribute("type") == Some(agent));
+            (installed && probes[at].ok()).then_some((at, id))
         }))
     }
 }

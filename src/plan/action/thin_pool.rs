@@ -51,9 +51,10 @@ impl ThinPool {
     }
 
     fn todo(&self, at: At, device: &Device, seen: &ProbeOutputs<'_>) -> Result<Todo, State> {
+        let [_probe, lvm] = seen.of(at);
         let refuse = |kind, what: String, next: String| Err(State::refused(kind, what, next));
         let name = device.name();
-        let lvm = Lvm::parse(seen.get(at, 1));
+        let lvm = Lvm::parse(lvm);
         match lvm.claim(device, &self.cluster) {
             Claim::Ours if lvm.pool().is_some_and(Volume::zeroes) => return Ok(Todo::Nothing),
             Claim::Ours => return Ok(Todo::Zero),
@@ -101,7 +102,8 @@ impl Act for ThinPool {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let device = device::parse(&seen.get(at, 0).text());
+        let [probe, _lvm] = seen.of(at);
+        let device = device::parse(&probe.text());
         let (name, size) = (device.name(), device::bytes(device.size));
         match self.todo(at, &device, seen) {
             Err(state) => state,
@@ -132,7 +134,8 @@ impl Act for ThinPool {
     }
 
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let device = device::parse(&seen.get(at, 0).text());
+        let [probe, _lvm] = seen.of(at);
+        let device = device::parse(&probe.text());
         let script = match self.todo(at, &device, seen) {
             Err(state) => bail!("must not be done: {state:?}"),
             Ok(Todo::Nothing) => return Ok(Vec::new()),

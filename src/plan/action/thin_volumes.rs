@@ -61,7 +61,7 @@ impl ThinVolumes {
     }
 
     fn missing(&self, seen: &ProbeOutputs<'_>) -> Result<Vec<Missing>, State> {
-        let found = At::BOTH.map(|at| Lvm::parse(seen.get(at, 0)));
+        let found = At::BOTH.map(|at| Lvm::parse(seen.only(at)));
         for at in At::BOTH {
             if found[at].pool().is_none() {
                 return Err(State::Unknown(format!("{}: the thin pool does not exist yet", self.nodes[at])));

@@ -164,11 +164,11 @@ impl Act for Verify {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let views = match views(seen, 0) {
+        let outputs = At::BOTH.map(|at| seen.named(at, &self.probes()));
+        let views = match views(outputs.each_ref().map(|node| &node["cluster"])) {
             Ok(views) => views,
             Err(state) => return state,
         };
-        let outputs = At::BOTH.map(|at| seen.named(at, &self.probes()));
         let mut missing: Vec<Missing> =
             At::BOTH.into_iter().flat_map(|at| self.storage(&self.nodes[at], &outputs[at])).collect();
         let view = &views[0];

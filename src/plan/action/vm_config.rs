@@ -50,24 +50,25 @@ impl VmConfig {
     /// The wanted copy. Whoever can't read the source must not be able to read the copy; an existing copy that is more restricted
     /// stays so.
     fn wanted<'a>(&'a self, seen: &ProbeOutputs<'a>) -> Whole<'a> {
-        let source = seen.get(At::First, 3);
-        let (mode, owner) = rights(seen.get(At::First, 4)).unwrap_or((0o600, "root:root".to_owned()));
-        let (mode, owner) = match rights(seen.get(At::First, 1)) {
+        let [_mount, stat, copy, source, source_stat] = seen.of(At::First);
+        let (mode, owner) = rights(source_stat).unwrap_or((0o600, "root:root".to_owned()));
+        let (mode, owner) = match rights(stat) {
             Some((there, owner)) => (mode & there, owner),
             None => (mode, owner),
         };
-        let secret = [source, seen.get(At::First, 2)].iter().any(|text| masked(&text.text()).is_some());
+        let secret = [source, copy].iter().any(|text| masked(&text.text()).is_some());
         let bytes = source.stdout.as_slice().into();
         Whole { path: &self.path, bytes, mode: Some(mode), owner, secret, guard: &self.mount }
     }
 
     /// Judges the copy. The nodes may have different names for its owner: the first node's counts.
     fn judge_copy(&self, seen: &ProbeOutputs<'_>) -> State {
-        let (wanted, there) = (self.wanted(seen), seen.get(At::First, 2));
-        let mut state = wanted.judge(seen.get(At::First, 1), there);
+        let [_mount, stat, copies, _source, _source_stat] = seen.of_both();
+        let (wanted, there) = (self.wanted(seen), copies[At::First]);
+        let mut state = wanted.judge(stat[At::First], there);
         if state == State::Satisfied {
             let any_owner = Whole { mode: None, ..wanted.clone() };
-            state = any_owner.judge(seen.get(At::Second, 1), seen.get(At::Second, 2));
+            state = any_owner.judge(stat[At::Second], copies[At::Second]);
         }
         if matches!(state, State::Drift(_)) && wanted.secret && there.stdout != *wanted.bytes {
             state = State::Drift(self.without_passwords(there, &wanted.bytes));
@@ -108,9 +109,9 @@ impl Act for VmConfig {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let source = seen.get(At::First, 3);
-        let mounted = not_mounted(seen, &self.mount);
-        let copies = [seen.get(At::First, 2), seen.get(At::Second, 2)];
+        let [mount, _stat, copies, source, _source_stat] = seen.of_both();
+        let source = source[At::First];
+        let mounted = not_mounted(mount, &self.mount);
         if !source.ok() {
             // Removed after it was copied: the cluster uses the copy.
             if mounted.is_none() && copies.iter().all(|copy| copy.ok() && !copy.stdout.is_empty()) {
@@ -153,7 +154,7 @@ impl Act for VmConfig {
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let source = seen.get(At::First, 3);
+        let [_mount, _stat, _copies, source, _source_stat] = seen.of(At::First);
         // Writes what was judged, even if the source has changed since.
         source.ok().then_some(()).with_context(|| format!("{} can't be read", self.source))?;
         Ok(vec![shared_file::write(&self.wanted(seen))])

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::cib::ids;
 use super::command::{Command, script};
 use super::given::words;
+use super::probe::first_ok;
 use super::undoing::Undoing;
 use super::{Act, ByHand, Order, ProbeOutputs, Scope, State, says};
 use crate::node::{At, Cmd};
@@ -75,7 +76,8 @@ impl Act for VmOrder {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let Some((_, cib)) = seen.first_ok(0) else {
+        let [cib] = seen.of_both();
+        let Some((_, cib)) = first_ok(cib) else {
             return if self.orders.is_empty() {
                 State::Satisfied
             } else {
@@ -101,7 +103,8 @@ impl Act for VmOrder {
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
-        let (at, cib) = seen.first_ok(0).context("the cluster does not answer")?;
+        let [cib] = seen.of_both();
+        let (at, cib) = first_ok(cib).context("the cluster does not answer")?;
         let (cib, mut orders) = (cib.text(), Vec::new());
         if !live(&cib).is_empty() {
             orders.push(Order::new(at, Cmd::write(["cibadmin", "--delete-all", "--force", "--xpath", &all_of_ours()])));

@@ -7,7 +7,7 @@ use super::given::{limit, number, words};
 use super::no_standby::without_idle_devices;
 use super::{Act, ProbeOutputs, Settle, State};
 use crate::change::{Change, Progress};
-use crate::node::{At, Cmd};
+use crate::node::{At, Cmd, Output};
 use crate::pair::cluster::{CRM_MON, ClusterView, NOT_CONNECTED};
 use crate::plan::unique;
 
@@ -51,9 +51,9 @@ pub struct Wait {
 }
 
 /// What both nodes see, or why that is not known.
-pub(crate) fn views(seen: &ProbeOutputs<'_>, index: usize) -> Result<[ClusterView; 2], State> {
+pub(crate) fn views(crm_mon: [&Output; 2]) -> Result<[ClusterView; 2], State> {
     let view = |at: At| {
-        let output = seen.get(at, index);
+        let output = crm_mon[at];
         match output.code {
             0 => ClusterView::parse(&output.text()).map(without_idle_devices).map_err(State::drift),
             127 => Err(State::Unknown("Pacemaker is not installed yet".to_owned())),
@@ -115,7 +115,8 @@ impl Act for Wait {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        let views = match views(seen, 0) {
+        let [crm_mon] = seen.of_both();
+        let views = match views(crm_mon) {
             Ok(views) => views,
             Err(state) => return state,
         };

@@ -57,7 +57,7 @@ impl Act for WatchdogReset {
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let text = seen.get(at, 0).text();
+        let text = seen.only(at).text();
         let says = |word: &str| text.lines().any(|line| line == word);
         let has_failed = |line: &str| line.starts_with(&format!("{} ", self.device)) && line.ends_with(" failed");
         if Self::is_done(&self.device, &text) {
@@ -85,7 +85,7 @@ impl Act for WatchdogReset {
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let begin =
             Cmd::write_sh(&call("begin"), [self.device.clone(), self.seconds.to_string()]).stdin(call("test_reset"));
-        let is_running = seen.get(at, 0).text().lines().any(|line| line == "running");
+        let is_running = seen.only(at).text().lines().any(|line| line == "running");
         Ok((!is_running).then(|| Order::new(at, begin)).into_iter().collect())
     }
 

@@ -47,11 +47,13 @@ fn credentials(output: &Output) -> Option<String> {
 }
 
 fn of_witness<'a>(seen: &ProbeOutputs<'a>) -> &'a Output {
-    seen.get(At::First, 1)
+    let [_client, server] = seen.of(At::First);
+    server
 }
 
 fn of_a_node(seen: &ProbeOutputs<'_>) -> Option<String> {
-    At::BOTH.into_iter().find_map(|at| credentials(seen.get(at, 0)))
+    let [client, _server] = seen.of_both();
+    At::BOTH.into_iter().find_map(|at| credentials(client[at]))
 }
 
 impl Witness {
@@ -70,10 +72,10 @@ impl Witness {
 
     /// Why this machine can't be the witness.
     fn objection(&self, seen: &ProbeOutputs<'_>) -> Option<State> {
+        let [client, _server] = seen.of_both();
         const THIRD: &str = "use a third machine, which neither runs on the pair nor depends on it";
         let witness = of_witness(seen);
-        let shares =
-            |at: At, key: &str| values(witness, key).iter().any(|it| values(seen.get(at, 0), key).contains(it));
+        let shares = |at: At, key: &str| values(witness, key).iter().any(|it| values(client[at], key).contains(it));
         for at in At::BOTH {
             let node = &self.nodes[at];
             if shares(at, "boot") {
@@ -153,19 +155,21 @@ impl Act for WitnessCertificate {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+        let [client, _server] = seen.of_both();
         match credentials(of_witness(seen)).or_else(|| of_a_node(seen)) {
             None => State::Unknown("the witness has not issued it yet".to_owned()),
-            wanted if At::BOTH.into_iter().all(|at| credentials(seen.get(at, 0)) == wanted) => State::Satisfied,
+            wanted if At::BOTH.into_iter().all(|at| credentials(client[at]) == wanted) => State::Satisfied,
             _ => State::drift(self.title()),
         }
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+        let [client, _server] = seen.of_both();
         let issued = credentials(of_witness(seen));
         // A witness that counts but can't be reached is worse than none.
         let tests = At::BOTH.into_iter().filter(|_| issued.is_some()).map(|at| self.0.reach(at));
         let wanted = issued.clone().or_else(|| of_a_node(seen)).context("the witness has issued no certificate")?;
-        let without = At::BOTH.into_iter().filter(|at| credentials(seen.get(*at, 0)).as_ref() != Some(&wanted));
+        let without = At::BOTH.into_iter().filter(|at| credentials(client[*at]).as_ref() != Some(&wanted));
         Ok(tests.chain(without.map(|at| self.0.import(at, format!("{wanted}\n")))).collect())
     }
 
