@@ -4,6 +4,7 @@
 mod backup;
 mod console;
 mod device_time;
+mod drbd_states;
 mod drill_scripts;
 mod executable;
 mod fence_peer;

@@ -25,7 +25,7 @@ attach_copy_done() { is_up "$1" && disks_are "$1" 'UpToDate|Consistent' && [ -z 
 # The peer may have come back since hapair looked, or only its SSH may be down.
 require_solitude() {
 	corosync-quorumtool -s 2>/dev/null | grep -qE '^Nodes: +1$' || fail "Corosync does not report this node as its only member"
-	if grep -qE 'cs:(Connected|Sync|PausedSync|Verify|WFBitMap)' /proc/drbd 2>/dev/null; then
+	if grep -qE 'cs:(Connected|[A-Za-z]*Sync|Verify|WFBitMap|Ahead|Behind)' /proc/drbd 2>/dev/null; then
 		fail "DRBD is connected to the other node, so that node is running"
 	fi
 }
