@@ -12,18 +12,16 @@ use serde::{Deserialize, Serialize};
 use super::operation::Options;
 use super::say;
 use crate::exit;
-use crate::judge::status::stability::MEMORY;
 use crate::judge::timeline::journal;
 use crate::node::Transport as _;
 use crate::node::local::Local;
+use crate::pair::crashes::{PER_NODE, PERIOD};
 use crate::plan::vm::VmOperation;
 use crate::run::atomic;
 use crate::run::cancel::Cancel;
 use crate::run::setup::Setup;
 
 const RECORD: &str = "/run/hapair/crash-check";
-/// After each run of this many crashes here, the peer is tried.
-const CRASHES_PER_NODE: usize = 3;
 /// The guest may still be starting, or another command may hold the lock.
 const RETRY_FOR: SignedDuration = SignedDuration::from_mins(10);
 
@@ -87,11 +85,11 @@ fn note(root: &Path, vm: &str, time: i64) -> Result<bool> {
     }
     let path = root.join(format!("var/lib/hapair/crashed-{vm}"));
     let earlier = fs::read_to_string(&path).unwrap_or_default();
-    let recent = earlier.split_whitespace().filter_map(|past| past.parse().ok()).filter(|past| time - past < MEMORY);
+    let recent = earlier.split_whitespace().filter_map(|past| past.parse().ok()).filter(|past| time - past < PERIOD);
     let times: Vec<String> = recent.chain([time]).map(|time: i64| time.to_string()).collect();
     atomic::write(&path, format!("{}\n", times.join(" ")).as_bytes(), 0o644)
         .with_context(|| format!("writing {}", path.display()))?;
-    Ok(times.len().is_multiple_of(CRASHES_PER_NODE))
+    Ok(times.len().is_multiple_of(PER_NODE))
 }
 
 #[cfg(test)]

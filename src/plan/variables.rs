@@ -18,6 +18,7 @@ use crate::answers::{
     Answers, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, SyncRate, Vm, VmSource,
 };
 use crate::node::At;
+use crate::pair::crashes;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
 use crate::pair::facts::setup::WATCHDOG_DRIVERS;
@@ -117,6 +118,7 @@ impl Source<'_> {
             "fencing": fencing::variables(answers),
             "witness": answers.witness.as_ref().map_or("", |witness| &witness.address),
             "timing": answers.timeouts(),
+            "crashes": { "per_node": crashes::PER_NODE, "period": crashes::PERIOD, "period_in_words": crashes::PERIOD_IN_WORDS },
             "pace": answers.pace(),
             "monitor_pace": answers.monitor_pace(),
             "fencing_delay": answers.fencing_delay(),

@@ -21,6 +21,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "watchdog_drivers": hapair::pair::facts::setup::WATCHDOG_DRIVERS,
         "peer": { "name": "node2", "id": 2, "address": "10.0.0.2" },
         "drbd": { "volumes": 1000 },
+        "crashes": { "per_node": 3, "period": 3600, "period_in_words": "an hour" },
         "timing": { "fast": true },
     });
     for name in [

@@ -24,6 +24,7 @@ impl Node {
             "platform": { "paths": { "fence_peer": "true" } },
             "peer": { "name": "node2", "address": "10.0.0.2" },
             "drbd": { "volumes": 1000 },
+            "crashes": { "per_node": 3, "period": 3600, "period_in_words": "an hour" },
         });
         let mut agent = Templates::load(None).unwrap().render("vm/agent.tera", &values).unwrap();
         for folder in ["/run/hapair", "/var/lib/hapair", "/run/libvirt/qemu"] {

@@ -5,14 +5,12 @@ use super::CheckContext;
 use super::node::NodeStatus;
 use super::trouble::{Kind, Trouble};
 use super::vm::VmStatus;
-
-/// Seconds for which a crash counts.
-pub const MEMORY: i64 = 3600;
+use crate::pair::crashes::{PERIOD, PERIOD_IN_WORDS};
 
 /// How often a guest has lately ended unasked on a node.
 fn crashes(node: &NodeStatus, vm: &str) -> usize {
     let times = node.notes.get(&format!("crashed-{vm}")).into_iter().flat_map(|times| times.split(' '));
-    times.filter_map(|time| node.seconds_since(time)).filter(|age| *age < MEMORY).count()
+    times.filter_map(|time| node.seconds_since(time)).filter(|age| *age < PERIOD).count()
 }
 
 fn unstable(seen: CheckContext<'_>, vm: &str) -> Option<Trouble> {
@@ -20,8 +18,10 @@ fn unstable(seen: CheckContext<'_>, vm: &str) -> Option<Trouble> {
         seen.reached().map(|(name, node)| (name, crashes(node, vm))).filter(|(_, count)| *count > 0).collect();
     let total = Some(counts.iter().map(|(_, count)| count).sum::<usize>()).filter(|total| *total > 1)?;
     let nodes: Vec<&str> = counts.iter().map(|(name, _)| *name).collect();
-    let what =
-        format!("{vm} has crashed or powered itself off {total} times within an hour, on {}", nodes.join(" and "));
+    let what = format!(
+        "{vm} has crashed or powered itself off {total} times within {PERIOD_IN_WORDS}, on {}",
+        nodes.join(" and ")
+    );
     let trouble = Trouble::new(Kind::VmUnstable, None, what).about(vm);
     Some(nodes.into_iter().fold(trouble, |trouble, node| {
         let trouble = trouble
