@@ -2,7 +2,7 @@
 apply() {
 	# A guest that ends before its stop has begun counts as crashed.
 	tries=0
-	until crm_mon -1 --output-as=xml | grep -q "<resource id=\"$1\" .*\(role=\"Stop\|pending=\"Stopping\)"; do
+	until crm_mon -1 --output-as=xml | grep '<resource ' | grep -F " id=\"$1\"" | grep -qE 'role="Stop|pending="Stopping'; do
 		[ $((tries += 1)) -le 10 ] || { : >"/run/hapair/killed-$1" && break; }
 		sleep 1
 	done

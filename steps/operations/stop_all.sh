@@ -8,5 +8,5 @@ check() {
 	case $state in *' active="true"'* | *' pending="S'* | *' pending="M'*) exit 1 ;; esac
 	case $state in *' stop-all-resources="true"'*) exit 0 ;; esac
 	# Or hold.sh has taken over.
-	! printf '%s\n' "$state" | grep -q '<node .* online="true" standby="false"'
+	! printf '%s\n' "$state" | grep ' online="true"' | grep -q ' standby="false"'
 }

@@ -12,8 +12,7 @@ use crate::pair::cluster::{CRM_MON, ClusterView, NOT_CONNECTED};
 use crate::plan::unique;
 
 /// A condition for a shell: both nodes are online.
-pub(super) const MEMBERS: &str =
-    r#"[ "$(crm_mon -1 --output-as=xml | grep -c '<node .*online="true".*pending="false" unclean="false"')" -eq 2 ]"#;
+pub(super) const MEMBERS: &str = r#"[ "$(crm_mon -1 --output-as=xml | grep ' online="true"' | grep ' pending="false"' | grep -c ' unclean="false"')" -eq 2 ]"#;
 
 /// What to wait for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -145,7 +144,7 @@ impl Act for Wait {
             Goal::Membership => {
                 format!("{MEMBERS} && crm_mon -1 --output-as=xml | grep -q 'with_quorum=\"true\"'")
             }
-            Goal::Dc => "crm_mon -1 --output-as=xml | grep -q '<current_dc present=\"true\"'".to_owned(),
+            Goal::Dc => "crm_mon -1 --output-as=xml | grep -q '<current_dc.* present=\"true\"'".to_owned(),
             Goal::Quorum => "crm_mon -1 --output-as=xml | grep -q 'with_quorum=\"true\"'".to_owned(),
             Goal::Resources => format!("crm_resource --wait --timeout={seconds}s"),
         };

@@ -40,7 +40,7 @@ confirm_off() {
 }
 confirm_off_done() {
 	cib_has "//node_state[@uname='$1'][@expected='down']" &&
-		crm_mon -1 --output-as=xml | grep -q "<node name=\"$1\" .* online=\"false\".* unclean=\"false\""
+		crm_mon -1 --output-as=xml | grep -F " name=\"$1\"" | grep ' online="false"' | grep -q ' unclean="false"'
 }
 
 # The constraint that the fence handler would set, and lifts after the resync. $1 its id, $2 its XML, $3 the VM, if it is a VM's mirror.

@@ -20,7 +20,7 @@ retry() {
 cib_has() { cibadmin -Q --xpath "$1" >/dev/null 2>&1; }
 has_constraint() { cib_has "//rsc_location[@id='$1']"; }
 set_constraint() { cibadmin --modify --allow-create -o constraints --xml-text "$1"; }
-has_controller() { crm_mon -1 --output-as=xml 2>/dev/null | grep -q '<current_dc present="true"'; }
+has_controller() { crm_mon -1 --output-as=xml 2>/dev/null | grep -q '<current_dc.* present="true"'; }
 
 # Prints the nodes on which the cluster resource $1 runs; fails if the cluster does not answer.
 hosts() {
@@ -43,7 +43,7 @@ mount_shared() {
 }
 mount_shared_done() { grep -qF " $1 ocfs2 " /proc/mounts && has_controller; }
 
-has_failed() { crm_mon -1 --output-as=xml | grep -qE "<failure op_key=\"$1_(start|stop|promote|demote|monitor|migrate)_"; }
+has_failed() { crm_mon -1 --output-as=xml | grep -qE "<failure.* op_key=\"$1_(start|stop|promote|demote|monitor|migrate)_"; }
 
 # The arguments are cluster resources. A start that began before the recovery may still fail, so one cleanup is not enough.
 start_resources() {
@@ -60,7 +60,7 @@ start_resources_done() {
 	state=$(crm_mon -1 --inactive --output-as=xml) || return 1
 	for id; do
 		# A VM that is not in the CIB, or was stopped on request, stays off.
-		instances=$(printf '%s\n' "$state" | grep -F "<resource id=\"$id\" ") || continue
+		instances=$(printf '%s\n' "$state" | grep '<resource ' | grep -F " id=\"$id\"") || continue
 		printf '%s\n' "$instances" | grep -qE ' role="(Started|Promoted|Master)"| target_role="Stopped"' || return 1
 		if has_failed "$id"; then return 1; fi
 	done

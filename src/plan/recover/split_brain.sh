@@ -79,7 +79,9 @@ resync_done() { disks_are "$1" UpToDate/UpToDate; }
 
 # $1 cluster resource, $2 node.
 await_host() { retry 600 await_host_done "$@" || fail "$1 does not start on $2"; }
-await_host_done() { crm_mon -1 --output-as=xml | grep -A 1 "<resource id=\"$1\" .* role=\"Started\"" | grep -qF "<node name=\"$2\""; }
+await_host_done() {
+	crm_mon -1 --output-as=xml | grep -A 1 -F " id=\"$1\"" | grep -A 1 ' role="Started"' | grep -qF " name=\"$2\""
+}
 
 finish() { rm -f "$records/split-brain-$1"; }
 finish_done() { [ ! -e "$records/split-brain-$1" ]; }
