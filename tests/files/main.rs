@@ -8,6 +8,7 @@ mod docs;
 mod drbd_words;
 mod guest_checks;
 mod imports;
+mod markers;
 mod operate;
 mod parsers;
 mod period_parsers;

@@ -9,7 +9,15 @@ use crate::plan::variables;
 use crate::plan::{Plan, PlannedAction, PlannedStep};
 
 /// What a node notes about a guest or its data, by the start of the path. The backups tidy up their own notes.
-const NOTES: [&str; 5] = [
+const NOTES: &[&str] = &[
+    "/run/hapair/cancelled-",
+    "/run/hapair/killed-",
+    "/run/hapair/mend-",
+    "/run/hapair/moved-",
+    "/run/hapair/moving-",
+    "/run/hapair/no-button-",
+    "/run/hapair/sent-",
+    "/run/hapair/verdict-",
     "/run/hapair/forced-stop-",
     "/var/lib/hapair/crashed-",
     "/var/lib/hapair/fenced-",
@@ -59,7 +67,7 @@ done
         }
     };
     // The next VM of this name is another guest.
-    let notes = NOTES.map(|start| format!("{start}{vm}"));
+    let notes: Vec<String> = NOTES.iter().map(|start| format!("{start}{vm}")).collect();
     let forgotten = r#"for note; do [ ! -e "$note" ] || exit 1; done"#;
     let forget = script(format!("forget what has happened to {vm}"), r#"rm -f "$@""#, forgotten, &notes);
     let actions = [("1-vm", command), ("2-vm", forget)].map(|(id, command)| {
@@ -101,12 +109,12 @@ mod tests {
             let words = words.iter().map(|word| word.replace("/run/hapair/", &root).replace("/var/lib/hapair/", &root));
             Local::new().exec(&Cmd::write(words)).expect("an output").ok()
         };
-        let notes = ["forced-stop-web", "rollback-web", "restore-web", "crashed-web", "crashed-web2"];
+        let notes = ["killed-web", "forced-stop-web", "rollback-web", "restore-web", "crashed-web", "crashed-web2"];
         for note in notes {
             std::fs::write(folder.path().join(note), "").expect("a note");
         }
         assert_eq!([run(&command.unless), run(&command.run), run(&command.unless)], [false, true, true]);
-        assert_eq!(notes.map(|note| folder.path().join(note).exists()), [false, false, false, false, true]);
+        assert_eq!(notes.map(|note| folder.path().join(note).exists()), [false, false, false, false, false, true]);
     }
 
     #[test]
