@@ -3,6 +3,7 @@
 
 mod backup;
 mod console;
+mod crm_mon;
 mod device_time;
 mod drbd_states;
 mod drill_scripts;
