@@ -20,7 +20,8 @@ groups:
   FENCING: [src/pair/fencing, src/plan/action/fencing*, src/command/prove, templates/cib/fencing*, templates/corosync, steps/15*, steps/16*]
   PER_VM: [templates/vm, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
   OCFS2: [templates/ocfs2, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
-  STATUS: [src/judge/status, src/command/status, src/pair/cluster, src/pair/drbd, src/pair/health, src/pair/unfit]
+  STATUS: [src/judge/status, src/command/status, src/pair/cluster, src/pair/drbd, src/pair/health, src/pair/unfit,
+    src/pair/crashes]
   OPERATIONS: [steps/operations, src/plan/operation, src/command/operation, src/command/consent, src/command/node, src/pair/cluster,
     src/pair/refusal]
   VMS: [src/command/vm, src/plan/vm, src/plan/variables, src/plan/action/thin*, src/plan/action/vm*, src/plan/action/disk*, src/pair/guest,
@@ -189,7 +190,7 @@ proofs:
     claim: "with OCFS2: the scenario `everyday`; synced writes to new blocks survive a power cut; a guest that keeps crashing changes nodes"
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run everyday new-blocks crashes
-    inputs: [OCFS2, VMS, OPERATIONS, BACKUP, src/command/crash_check, templates/health]
+    inputs: [OCFS2, VMS, OPERATIONS, BACKUP, src/command/crash_check, src/pair/crashes, templates/health]
     minutes: 55
   - name: own-configuration-ocfs2
     claim: "`own-configuration` with OCFS2"

@@ -72,8 +72,8 @@ impl Witness {
 
     /// Why this machine can't be the witness.
     fn objection(&self, seen: &ProbeOutputs<'_>) -> Option<State> {
-        let [client, _server] = seen.of_both();
         const THIRD: &str = "use a third machine, which neither runs on the pair nor depends on it";
+        let [client, _server] = seen.of_both();
         let witness = of_witness(seen);
         let shares = |at: At, key: &str| values(witness, key).iter().any(|it| values(client[at], key).contains(it));
         for at in At::BOTH {
