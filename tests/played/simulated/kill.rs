@@ -12,7 +12,7 @@ use hapair::run::event::{Event, Sink};
 use hapair::run::journal::{self, Journal};
 
 use super::model::{Model, World};
-use super::whole::{Hit, Whole};
+use super::whole::{Hit, Left, Whole};
 use super::{RESUME, folder, installed, plan};
 
 /// A journal whose process dies after the event number `at`. From then on nothing is written and nothing is begun.
@@ -99,20 +99,30 @@ fn a_new_version_changes_nothing_on_an_installed_pair() {
 /// Kills a run of `plan` from `fresh` at every event, resumes it, and compares the end; gives a line for people.
 pub fn matrix(fresh: &Model, plan: &Plan) -> String {
     let whole = Whole::new(fresh, plan);
+    // Most events change nothing on the nodes. The engine runs once for such kills, and each of their journals gets its events.
+    let groups: Vec<&[Left]> = whole.kills.chunk_by(Left::resumes_like).collect();
     let next = AtomicUsize::new(0);
     let done = AtomicUsize::new(0);
     std::thread::scope(|scope| {
         for _ in 0..std::thread::available_parallelism().map_or(2, std::num::NonZero::get) {
             scope.spawn(|| {
-                while let Some(kill) = whole.kills.get(next.fetch_add(1, Ordering::SeqCst)) {
-                    let what = format!("killed at event {}, {:?}", kill.at, kill.hit);
-                    let (model, state) = whole.killed(fresh, kill);
-                    whole.reached(&model, plan, state.path(), kill.between_steps, &what);
-                    let lines = Journal::read(state.path(), "xencluster").unwrap();
-                    // Of a kill between an action's end and its result nothing is told later, but that it is so.
-                    let last = kill.hit == Hit::Before;
-                    assert!(last || journal::unfinished(&lines).is_none(), "{what}");
-                    done.fetch_add(1, Ordering::SeqCst);
+                while let Some(group) = groups.get(next.fetch_add(1, Ordering::SeqCst)) {
+                    let mut events = Vec::new();
+                    for kill in *group {
+                        let what = format!("killed at event {}, {:?}", kill.at, kill.hit);
+                        let (model, state) = whole.killed(fresh, kill);
+                        if events.is_empty() {
+                            events = whole.reached(&model, plan, state.path(), kill.between_steps, &what);
+                        } else {
+                            let (mut journal, _) = Journal::open(state.path(), "xencluster").unwrap();
+                            events.iter().try_for_each(|event| journal.event(event)).unwrap();
+                        }
+                        let lines = Journal::read(state.path(), "xencluster").unwrap();
+                        // Of a kill between an action's end and its result nothing is told later, but that it is so.
+                        let last = kill.hit == Hit::Before;
+                        assert!(last || journal::unfinished(&lines).is_none(), "{what}");
+                        done.fetch_add(1, Ordering::SeqCst);
+                    }
                 }
             });
         }

@@ -34,6 +34,13 @@ pub struct Left {
     journal: (usize, Vec<u8>),
 }
 
+impl Left {
+    /// Whether the engine does the same after both kills. It only writes to the journal, so that depends on the nodes alone.
+    pub fn resumes_like(&self, other: &Self) -> bool {
+        self.between_steps == other.between_steps && (self.at == other.at || self.world == other.world)
+    }
+}
+
 pub struct Whole {
     /// Two for each event.
     pub kills: Vec<Left>,
@@ -88,11 +95,13 @@ struct Resumed {
     ends: Arc<BTreeMap<String, Arc<World>>>,
     changed: bool,
     caught_up: bool,
+    events: Vec<Event>,
 }
 
 impl Sink for Resumed {
     fn event(&mut self, event: &Event) -> anyhow::Result<()> {
         anyhow::ensure!(!self.caught_up, "nothing more is told");
+        self.events.push(event.clone());
         self.journal.event(event)?;
         if let Event::StepDone { step, changed, .. } = event {
             // Until it changes something a run goes by its first look, which the other one did not.
@@ -133,16 +142,17 @@ impl Whole {
     /// The same command once more, by a new process: it has only the state folder and the nodes, and must reach the same end.
     ///
     /// What a run does depends on the nodes alone. So it is followed only until a step that it had a part in ends with the nodes as they
-    /// were then in the run that was left alone, unless `to_the_end`: the rest would be the same once more.
-    pub fn reached(&self, model: &Model, plan: &Plan, state: &Path, to_the_end: bool, what: &str) {
+    /// were then in the run that was left alone, unless `to_the_end`: the rest would be the same once more. Returns its events.
+    pub fn reached(&self, model: &Model, plan: &Plan, state: &Path, to_the_end: bool, what: &str) -> Vec<Event> {
         let (journal, _) = Journal::open(state, "xencluster").unwrap();
         let ends = if to_the_end { Arc::default() } else { Arc::clone(&self.ends) };
         let nodes = Arc::clone(&model.world);
-        let sink = Mutex::new(Resumed { journal, nodes, ends, changed: false, caught_up: false });
+        let sink = Mutex::new(Resumed { journal, nodes, ends, changed: false, caught_up: false, events: Vec::new() });
         let (pair, cancel) = (model.pair(), Cancel::default());
         let ended = Engine::new(&pair, &sink, &cancel, super::RESUME.to_owned()).run(plan, None);
-        if sink.into_inner().unwrap().caught_up {
-            return;
+        let Resumed { caught_up, events, .. } = sink.into_inner().unwrap();
+        if caught_up {
+            return events;
         }
         assert!(matches!(ended, Ok(Ended::Done { .. })), "{what}: {ended:?}");
         let is = model.world();
@@ -153,5 +163,6 @@ impl Whole {
             assert_eq!(is, wanted, "{what}");
         }
         assert!(is == self.end, "{what}: another end state");
+        events
     }
 }
