@@ -79,7 +79,7 @@ tests: test-programs
 
 test-programs:
 	tests/tools test
-	$(BUILD) --tests
+	$(CARGO) build --bins --examples --tests
 
 test-often:
 	tests/tools test
