@@ -31,10 +31,11 @@ impl Sshd {
         sshd.keygen("user");
         sshd.keygen("stranger");
         fs::copy(sshd.path("user.pub"), sshd.path("authorized")).unwrap();
-        // The usual key exchange takes more processor time than everything else in these tests.
+        // The usual key exchange takes more processor time than everything else in these tests. So can the user's own
+        // ~/.bashrc, which bash reads for each command that comes by SSH.
         let config = format!(
             "KexAlgorithms curve25519-sha256\nPort {port}\nListenAddress 127.0.0.1\nHostKey {0}/host\nPidFile {0}/pid\nAuthorizedKeysFile {0}/authorized\n\
-             StrictModes no\nUsePAM no\nPasswordAuthentication no\nPermitRootLogin prohibit-password\n{1}\n",
+             StrictModes no\nUsePAM no\nPasswordAuthentication no\nPermitRootLogin prohibit-password\nSetEnv HOME={0}\n{1}\n",
             sshd.dir.path().display(),
             extra.replace("HERE", &sshd.dir.path().display().to_string())
         );
