@@ -428,7 +428,7 @@ pub trait Act {
     }
 
     /// Repeated for several VMs, it neither needs nor disturbs what it does for another one, and its orders are soon over. So the orders
-    /// for all are given after one check, and are followed by one.
+    /// for all are given after one check, and are followed by one, which also reads for the next action.
     fn can_be_batched(&self) -> bool {
         false
     }

@@ -92,6 +92,13 @@ fn actions_of<'p>(steps: &[&'p PlannedStep]) -> Vec<&'p PlannedAction> {
     steps.iter().flat_map(|step| &step.actions).collect()
 }
 
+/// The steps or series from number `first` on that share one check. Those that were done will hardly change anything, so it reaches up to
+/// the next one that was not.
+fn checked_together<'p, T>(all: &'p [T], was_done: &[bool], first: usize) -> &'p [T] {
+    let open = (first..all.len()).find(|later| !was_done[*later]);
+    &all[first..open.map_or(all.len(), |last| last + 1)]
+}
+
 /// Calls `work` once for an action on the pair, or else for both nodes at the same time. Adds up what it has changed.
 fn wherever_it_runs(action: &PlannedAction, work: impl Fn(At) -> Result<usize, Stop> + Sync) -> Result<usize, Stop> {
     if action.is_pair() {
@@ -196,9 +203,7 @@ impl<'a> Engine<'a> {
             })?;
             let began = Instant::now();
             if ahead.is_empty() {
-                // Steps that were done will hardly change anything, so they share one check with the next one that was not.
-                let last = (index..steps.len()).find(|later| !was_done[*later]).unwrap_or(steps.len() - 1);
-                let next = &steps[index..=last];
+                let next = checked_together(steps, &was_done, index);
                 ahead = self.look(Some(step), &actions_of(next))?.by_step(next);
             }
             let count = self.step(step, &ahead[0])?;
@@ -231,16 +236,7 @@ impl<'a> Engine<'a> {
         }
         let mut changed = 0;
         match step.step.on {
-            Target::Both => {
-                let mut first = 0;
-                for series in batch::series(&step.actions) {
-                    // The check of the whole step is valid until something is changed.
-                    let seen =
-                        if changed == 0 { seen.slice(first, series.len()) } else { self.look(Some(step), &series)? };
-                    first += series.len();
-                    changed += self.series(step, &series, &seen)?;
-                }
-            }
+            Target::Both => changed = self.in_series(step, seen)?,
             Target::InTurn => {
                 // Actions on the pair as a whole separate the parts that one node finishes before the other begins.
                 for part in step.actions.chunk_by(|action, next| !action.is_pair() && !next.is_pair()) {

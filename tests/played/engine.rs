@@ -416,3 +416,23 @@ fn ctrl_c_in_a_batch_finishes_what_was_begun_and_begins_no_more() {
     assert_eq!((rig.run(&for_vms(4, LOAD)).unwrap(), rig.files()[0].len()), (Ended::Interrupted, 2));
     assert_eq!(journal::unfinished(&Journal::read(rig.state.path(), "test").unwrap()), None);
 }
+
+#[test]
+fn the_check_after_a_batch_serves_the_actions_that_follow_and_sees_what_it_has_undone() {
+    let run = |followers: &[&str], undone: &'static str| {
+        let mut rig = Rig::new();
+        let mut plan = Plan { steps: vec![step("vms", "both", followers)], hash: String::new() };
+        rig.run(&plan).unwrap();
+        plan.steps[0].actions.insert(0, for_vms(1, LOAD).steps[0].actions[0].clone());
+        let world = rig.worlds[0].clone();
+        rig.transports[0] = Arc::new(Scripted::new(move |cmd| {
+            if cmd.argv[1] == "-M" {
+                world.files.lock().unwrap().remove(undone);
+            }
+            world.answer(cmd)
+        }));
+        (rig.run(&plan).unwrap(), rig.transports[0].trips())
+    };
+    assert_eq!(run(&ALL, ""), (Ended::Done { changed: 1 }, 3), "check, order, check");
+    assert_eq!(run(&ALL, "/d").0, Ended::Done { changed: 2 });
+}

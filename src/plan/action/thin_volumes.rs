@@ -145,6 +145,10 @@ impl Act for ThinVolumes {
         }
     }
 
+    fn can_be_batched(&self) -> bool {
+        true
+    }
+
     fn nodes_in_parallel(&self) -> bool {
         true
     }

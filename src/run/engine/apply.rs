@@ -53,16 +53,7 @@ impl Engine<'_> {
             return Err(self.reboot_here(step, action, down, &orders));
         }
         let carry_out = || {
-            if instance.nodes_in_parallel() {
-                let own = |at: At| orders.iter().filter(move |order| order.at == at);
-                let results = At::both(|at| own(at).try_for_each(|order| self.order(step, action, order, false)));
-                results.into_iter().collect::<Result<(), Stop>>()?;
-            } else {
-                for (number, order) in orders.iter().enumerate() {
-                    // Only the last order can end its own connection.
-                    self.order(step, action, order, reboots && number + 1 == orders.len())?;
-                }
-            }
+            self.give_orders(step, action, &orders, reboots)?;
             let Some(locks) = self.locks.filter(|_| instance.goes_on_alone()) else {
                 return self.until_satisfied(step, action, at, settle.as_ref());
             };
@@ -78,6 +69,24 @@ impl Engine<'_> {
         }
         self.confirm(step, action, at, began)?;
         Ok(1)
+    }
+
+    /// Runs the orders of an action, up to the first that fails. `reboots`: the last one may end its own connection.
+    pub(super) fn give_orders(
+        &self,
+        step: &PlannedStep,
+        action: &PlannedAction,
+        orders: &[Order],
+        reboots: bool,
+    ) -> Result<(), Stop> {
+        if action.any().is_some_and(|instance| instance.nodes_in_parallel()) {
+            let own = |at: At| orders.iter().filter(move |order| order.at == at);
+            let results = At::both(|at| own(at).try_for_each(|order| self.order(step, action, order, false)));
+            return results.into_iter().collect();
+        }
+        (1..)
+            .zip(orders)
+            .try_for_each(|(number, order)| self.order(step, action, order, reboots && number == orders.len()))
     }
 
     /// Records the intent, unless the action is satisfied. Returns when that was.
@@ -186,13 +195,7 @@ impl Engine<'_> {
         }
     }
 
-    pub(super) fn order(
-        &self,
-        step: &PlannedStep,
-        action: &PlannedAction,
-        order: &Order,
-        reboots: bool,
-    ) -> Result<(), Stop> {
+    fn order(&self, step: &PlannedStep, action: &PlannedAction, order: &Order, reboots: bool) -> Result<(), Stop> {
         let node = self.pair.at(order.at);
         let name = if order.cmd.is_for_witness() { "the witness" } else { &node.name };
         self.say(&Event::Command { node: name.to_owned(), command: order.cmd.shown() })?;

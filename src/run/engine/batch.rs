@@ -1,24 +1,32 @@
-//! The same action for several VMs. Their checks share most of their reads, so one round trip serves all of them.
+//! Actions whose checks share a round trip: the same action for several VMs, and files that follow each other. The check after their
+//! orders also serves as the check before the next action.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 use std::time::Instant;
 
-use super::{Engine, Looked, Stop, wherever_it_runs};
+use super::{Engine, Looked, Stop, checked_together, wherever_it_runs};
+use crate::exit;
 use crate::node::At;
-use crate::plan::action::State;
+use crate::plan::action::{Action, State};
 use crate::plan::{PlannedAction, PlannedStep};
 
-/// Splits actions into series: those of one kind, each for another VM and with another title. Any other action is a series of its own.
-pub(super) fn series(actions: &[PlannedAction]) -> Vec<Vec<&PlannedAction>> {
+/// The index of an action whose orders are given, and when its intent was recorded.
+type Begun = (usize, Instant);
+
+/// Splits actions into series: those of one kind, each with another title and, except for files, for another VM. Any other action is a
+/// series of its own.
+fn series(actions: &[PlannedAction]) -> Vec<Vec<&PlannedAction>> {
+    let is_file = |action: &PlannedAction| matches!(action.any(), Some(Action::File(_)));
     let kind = |action: &PlannedAction| {
-        let instance = action.vm.as_ref().and(action.any())?;
+        let instance = action.any().filter(|_| action.vm.is_some() || is_file(action))?;
         Some((instance.kind(), action.is_pair(), instance.can_be_batched()))
     };
     let mut all: Vec<Vec<&PlannedAction>> = Vec::new();
     let (mut vms, mut titles) = (BTreeSet::new(), BTreeSet::new());
     for action in actions {
         let title = action.any().map(|instance| instance.title());
-        let is_another = !vms.contains(&action.vm) && !titles.contains(&title);
+        let is_another = (is_file(action) || !vms.contains(&action.vm)) && !titles.contains(&title);
         match all.last_mut() {
             Some(last) if is_another && kind(action).is_some() && kind(action) == kind(last[0]) => last.push(action),
             _ => {
@@ -34,54 +42,127 @@ pub(super) fn series(actions: &[PlannedAction]) -> Vec<Vec<&PlannedAction>> {
 }
 
 impl Engine<'_> {
-    /// Carries out a series, and returns how many of its actions changed something.
-    pub(super) fn series(&self, step: &PlannedStep, series: &[&PlannedAction], seen: &Looked) -> Result<usize, Stop> {
-        let memory = self.memory();
-        let is_open = |&index: &usize| {
-            seen.states(index, series[index], &memory).iter().any(|(_, state)| *state != State::Satisfied)
-        };
-        let open: Vec<_> =
-            (0..series.len()).filter(is_open).map(|index| (series[index], seen.slice(index, 1))).collect();
-        if open.len() > 1 && series[0].any().is_some_and(|instance| instance.can_be_batched()) {
-            return wherever_it_runs(series[0], |at| self.batch(step, &open, at));
-        }
+    /// Carries out a step on both nodes at once, and returns how many of its actions changed something. `seen` is its check.
+    pub(super) fn in_series(&self, step: &PlannedStep, seen: &Looked) -> Result<usize, Stop> {
+        let all = series(&step.actions);
+        let mut ahead = seen.split(all.iter().map(Vec::len));
+        let was_done: Vec<bool> = all.iter().zip(&ahead).map(|(it, seen)| self.open(it, seen).is_empty()).collect();
         let mut changed = 0;
-        for (action, seen) in open {
-            let seen = if changed == 0 { seen } else { self.look(Some(step), &[action])? };
-            changed += self.on_both(step, action, &seen)?;
+        for (index, series) in all.iter().enumerate() {
+            let seen = match ahead.pop_front() {
+                Some(seen) => seen,
+                None => {
+                    let next = checked_together(&all, &was_done, index);
+                    let looked = self.look(Some(step), &next.concat())?;
+                    ahead = looked.split(next.iter().map(Vec::len)).split_off(1);
+                    looked.slice(0, series.len())
+                }
+            };
+            let open = self.open(series, &seen);
+            if open.is_empty() {
+                continue;
+            }
+            // A check is valid until something is changed.
+            ahead.clear();
+            if series[0].any().is_some_and(|instance| instance.can_be_batched()) {
+                let next = checked_together(&all, &was_done, index + 1);
+                let (count, looked) = self.batch(step, &open, &next.concat())?;
+                ahead.extend(looked.iter().flat_map(|looked| looked.split(next.iter().map(Vec::len))));
+                changed += count;
+                continue;
+            }
+            for (number, (action, seen)) in open.into_iter().enumerate() {
+                let seen = if number == 0 { seen } else { self.look(Some(step), &[action])? };
+                changed += self.on_both(step, action, &seen)?;
+            }
         }
         Ok(changed)
     }
 
-    /// Gives the orders of all, and then checks them.
-    fn batch(&self, step: &PlannedStep, open: &[(&PlannedAction, Looked)], at: At) -> Result<usize, Stop> {
-        let mut begun: Vec<(&PlannedAction, Instant)> = Vec::new();
-        for (action, seen) in open {
-            // What was begun is finished first.
-            if self.cancel.requested() {
-                self.finish(step, &begun, at)?;
-                return self.interrupted(step);
-            }
-            let Some(began) = self.announce(step, action, at, seen)? else { continue };
-            for order in self.orders(step, action, at, seen)? {
-                self.order(step, action, &order, false)?;
-            }
-            begun.push((action, began));
-        }
-        self.finish(step, &begun, at)?;
-        Ok(begun.len())
+    /// The actions of a series that are not satisfied, each with its part of the check.
+    fn open<'p>(&self, series: &[&'p PlannedAction], seen: &Looked) -> Vec<(&'p PlannedAction, Looked)> {
+        let memory = self.memory();
+        let is_open = |&index: &usize| {
+            seen.states(index, series[index], &memory).iter().any(|(_, state)| *state != State::Satisfied)
+        };
+        (0..series.len()).filter(is_open).map(|index| (series[index], seen.slice(index, 1))).collect()
     }
 
-    fn finish(&self, step: &PlannedStep, begun: &[(&PlannedAction, Instant)], at: At) -> Result<(), Stop> {
-        let actions: Vec<&PlannedAction> = begun.iter().map(|(action, _)| *action).collect();
-        let seen = self.look(Some(step), &actions)?;
-        for (index, &(action, began)) in begun.iter().enumerate() {
-            if seen.state(index, action, at, &self.memory()) != State::Satisfied {
-                let settle = action.on(at).and_then(|instance| instance.settle());
-                self.until_satisfied(step, action, at, settle.as_ref())?;
+    /// Gives the orders of all on both nodes, and then checks them together with the actions in `next`. Returns the number of changes,
+    /// and the check of `next` unless it had to wait for the end state after that check.
+    fn batch(
+        &self,
+        step: &PlannedStep,
+        open: &[(&PlannedAction, Looked)],
+        next: &[&PlannedAction],
+    ) -> Result<(usize, Option<Looked>), Stop> {
+        let begun = [OnceLock::new(), OnceLock::new()];
+        let given = wherever_it_runs(open[0].0, |at| {
+            let mut own = Vec::new();
+            let result = self.give(step, open, at, &mut own);
+            let count = begun[at].get_or_init(|| own).len();
+            result.map(|()| count)
+        });
+        let begun = begun.map(|own| own.into_inner().unwrap_or_default());
+        let actions: Vec<&PlannedAction> = open.iter().map(|(action, _)| *action).collect();
+        match given {
+            Ok(count) => Ok((count, self.finish(step, &actions, &begun, next)?)),
+            Err(Stop::Interrupted) => {
+                self.finish(step, &actions, &begun, &[])?;
+                self.interrupted(step)
             }
-            self.confirm(step, action, at, began)?;
+            Err(stop) => {
+                // The journal gets what has succeeded, unless asking would only wait for a lost node. The first failure is the one to report.
+                if !matches!(&stop, Stop::Failed(failure) if failure.exit == exit::UNREACHABLE) {
+                    let _ = self.finish(step, &actions, &begun, &[]);
+                }
+                Err(stop)
+            }
+        }
+    }
+
+    fn give(
+        &self,
+        step: &PlannedStep,
+        open: &[(&PlannedAction, Looked)],
+        at: At,
+        begun: &mut Vec<Begun>,
+    ) -> Result<(), Stop> {
+        for (index, (action, seen)) in open.iter().enumerate() {
+            if self.cancel.requested() {
+                return Err(Stop::Interrupted);
+            }
+            let Some(began) = self.announce(step, action, at, seen)? else { continue };
+            self.give_orders(step, action, &self.orders(step, action, at, seen)?, false)?;
+            begun.push((index, began));
         }
         Ok(())
+    }
+
+    fn finish(
+        &self,
+        step: &PlannedStep,
+        actions: &[&PlannedAction],
+        begun: &[Vec<Begun>; 2],
+        next: &[&PlannedAction],
+    ) -> Result<Option<Looked>, Stop> {
+        if begun.iter().all(Vec::is_empty) {
+            return Ok(None);
+        }
+        let seen = self.look(Some(step), &[actions, next].concat())?;
+        let waits = wherever_it_runs(actions[0], |at| {
+            let mut waits = 0;
+            for &(index, began) in &begun[at] {
+                let action = actions[index];
+                if seen.state(index, action, at, &self.memory()) != State::Satisfied {
+                    let settle = action.on(at).and_then(|instance| instance.settle());
+                    self.until_satisfied(step, action, at, settle.as_ref())?;
+                    waits += 1;
+                }
+                self.confirm(step, action, at, began)?;
+            }
+            Ok(waits)
+        })?;
+        Ok((waits == 0).then(|| seen.slice(actions.len(), next.len())))
     }
 }

@@ -108,13 +108,18 @@ impl Looked {
 
     /// The results for each of these steps, which are those that were queried.
     pub(super) fn by_step(&self, steps: &[&PlannedStep]) -> VecDeque<Looked> {
+        self.split(steps.iter().map(|step| step.actions.len()))
+    }
+
+    /// The results in consecutive groups, with these numbers of actions.
+    pub(super) fn split(&self, counts: impl Iterator<Item = usize>) -> VecDeque<Looked> {
         let mut first = 0;
-        let own = |step: &&PlannedStep| {
-            let seen = self.slice(first, step.actions.len());
-            first += step.actions.len();
+        let own = |count: usize| {
+            let seen = self.slice(first, count);
+            first += count;
             seen
         };
-        steps.iter().map(own).collect()
+        counts.map(own).collect()
     }
 
     /// The states of all actions of these steps, which are those that were queried.
