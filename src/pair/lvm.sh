@@ -1,5 +1,5 @@
 # Who owns a device according to LVM, and what the volume group of the VMs holds: $1 device, $2 volume group. Lines "key=value".
-real=$(readlink -f "$1" 2>/dev/null)
+real=${1:+$(readlink -f "$1" 2>/dev/null)}
 uuid=
 [ -r "/sys/block/${real#/dev/}/dm/uuid" ] && read -r uuid <"/sys/block/${real#/dev/}/dm/uuid"
 case $uuid in LVM-*) echo logical=yes ;; esac
@@ -7,7 +7,8 @@ command -v lvs >/dev/null 2>&1 || exit 0
 echo installed=yes
 # Otherwise LVM complains about every file descriptor that the caller has left open.
 export LVM_SUPPRESS_FD_WARNINGS=1
-disks=$(pvs --noheadings --separator '|' -o pv_name,vg_name,vg_tags 2>/dev/null)
+# Without a device, only the volumes are asked for.
+disks=${1:+$(pvs --noheadings --separator '|' -o pv_name,vg_name,vg_tags 2>/dev/null)}
 while IFS='|' read -r disk group tags; do
 	disk=${disk##* }
 	[ -n "$disk" ] || continue
@@ -17,8 +18,8 @@ while IFS='|' read -r disk group tags; do
 done <<END
 $disks
 END
-case $disks in
-*"|$2|"*)
+case $1$disks in
+"" | *"|$2|"*)
 	lvs --noheadings --units b --nosuffix --separator '|' -o lv_name,lv_size,lv_attr,lv_tags,data_percent,metadata_percent "$2" 2>/dev/null |
 		while read -r volume; do printf 'volume=%s\n' "$volume"; done
 	;;

@@ -185,16 +185,22 @@ fi
 umask 022
 [ -d "$dir/" ] || mkdir -p "$dir"
 umask 077
-mkdir -p "$kept/backup" "$kept/absent" "$kept/written" "$kept/changed"
+[ -d "$kept/backup" ] && [ -d "$kept/absent" ] && [ -d "$kept/written" ] && [ -d "$kept/changed" ] ||
+    mkdir -p "$kept/backup" "$kept/absent" "$kept/written" "$kept/changed"
 sum() {
-    if command -v sha256sum >/dev/null 2>&1; then sha256sum <"$1"; else sha1sum <"$1"; fi | cut -d ' ' -f 1
+    if command -v sha256sum >/dev/null 2>&1; then line=$(sha256sum <"$1"); else line=$(sha1sum <"$1"); fi
+    echo "${line%% *}"
+}
+# Removes what an interrupted run has left, and otherwise starts no process.
+discard() {
+    if [ -e "$1" ] || [ -L "$1" ]; then rm -f "$1"; fi
 }
 ours() {
     [ ! -L "$path" ] && [ -e "$kept/written/$key" ] && grep -qxF -e "$(sum "$path")" "$kept/written/$key"
 }
 # Saves the file at $path as $1: completely or not at all.
 keep() {
-    rm -f "$kept/.new"
+    discard "$kept/.new"
     cp -a "$path" "$kept/.new"
     [ -L "$kept/.new" ] || sync "$kept/.new"
     mv -T "$kept/.new" "$1"
@@ -212,7 +218,7 @@ elif [ -z "$old" ] && { [ -e "$path" ] || [ -L "$path" ]; } && ! ours; then
     while [ -e "$kept/changed/$key.$n" ] || [ -L "$kept/changed/$key.$n" ]; do n=$((n + 1)); done
     keep "$kept/changed/$key.$n"
 fi
-rm -f "$new"
+discard "$new"
 if [ "$mode" = keep ] && [ -e "$path" ]; then
     # Copies mode and owner; the content is replaced right below.
     cp -p "$path" "$new"
@@ -245,11 +251,10 @@ keep) [ -e "$path" ] || chmod 0644 "$new" ;;
     chmod "$mode" "$new"
     ;;
 esac
-sync "$new"
 # Before the file is in its place: later the record distinguishes it from what somebody else wrote.
-rm -f "$kept/.new"
+discard "$kept/.new"
 { if [ -e "$kept/written/$key" ]; then cat "$kept/written/$key"; fi; sum "$new"; } >"$kept/.new"
-sync "$kept/.new"
+sync "$new" "$kept/.new"
 mv -f -T "$kept/.new" "$kept/written/$key"
 # The file may be on another file system, whose data may reach the disk before this one's.
 sync "$kept" "$kept/backup" "$kept/absent" "$kept/written" "$kept/changed"

@@ -213,7 +213,7 @@ fn cut(cmd: &Cmd, before: &str) -> Cmd {
 fn cut_off_at_any_line_that_changes_something_it_goes_on_and_is_put_back() {
     const WRITE: [&str; 7] = [
         "if [ ! -e \"$kept/backup/$key\" ]",
-        "rm -f \"$new\"\nif [ \"$mode\" = keep ]",
+        "discard \"$new\"\nif [ \"$mode\" = keep ]",
         "case $mode in",
         "# Before the file is in its place",
         "mv -f -T \"$kept/.new\" \"$kept/written/$key\"",

@@ -2,14 +2,16 @@
 
 use anyhow::{Context as _, Result};
 
-use super::query;
+use super::no_cluster;
 use crate::answers::{HypervisorKind, Interface};
 use crate::command::install;
 use crate::command::operation::{Options, Runner};
 use crate::exit::WrongUsage;
-use crate::node::Output;
+use crate::node::{Cmd, Output, Pair};
+use crate::pair::cluster::CRM_MON;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::live::Live;
+use crate::pair::health::cluster_view;
 use crate::plan::action::State;
 use crate::plan::{Plan, PlannedStep};
 use crate::run::failure::{refused, unanswered};
@@ -49,8 +51,7 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
     if let Subject::Copy(identity) = subject {
         session.survey.found.vm_identities.insert(vm.to_owned(), identity);
     }
-    // The cluster has to answer.
-    query(&session, vm)?;
+    require_cluster(&session.pair)?;
     let (whole, _) = runner.install_plan(&session)?;
     install::check(&session, true, &[], &|text| runner.note(text))?;
     let own = next.answers.vm(vm).context("the VM is not in the answers")?;
@@ -68,6 +69,16 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
     let mut plan = whole.of_vm(vm);
     plan.steps.extend(steps_for_all_vms(next, &whole));
     Ok((session, plan))
+}
+
+/// Refuses unless Pacemaker answers on at least one node.
+fn require_cluster(pair: &Pair) -> Result<()> {
+    let read = Cmd::read(CRM_MON);
+    let outputs = pair.read_one([&read, &read]).map_err(unanswered(pair))?;
+    match outputs.each_ref().map(cluster_view) {
+        [Err(why), Err(_)] => Err(no_cluster(Some(&why)).into()),
+        _ => Ok(()),
+    }
 }
 
 /// The steps that depend on the list of VMs. The alerts of an earlier release have such a list too, which their step replaces.
