@@ -17,6 +17,8 @@
 #                    takeovers beside a pair that is configured by hand, a dozen VMs, and the disks beside plain DRBD (hours)
 # make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
 # make bench-sample  one of those: a sample of twelve guests beside `virsh domstats`, on a saved pair (minutes)
+# make bench-add     one of those: `vm add` of a blank disk beside the bare commands, on a saved pair (minutes for each round)
+# make bench-install one of those: a first install beside the script that `plan --format sh` prints (two installs for each round)
 # make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
 # make bench-dozen   one of those: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
@@ -136,6 +138,7 @@ drill:
 
 BENCH = PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/lab/run --command
 BENCH_BACKUP = FRESH="--engine uml --answers tests/bench/backup.yaml --spare-gib 1450" $(BENCH) tests/bench/backup
+BENCH_INSTALL = PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/bench/install
 BENCH_DOZEN = FRESH="--engine uml --answers tests/bench/dozen.yaml" $(BENCH) tests/bench/dozen
 
 bench:
@@ -147,6 +150,8 @@ bench:
 	FRESH="$(STAND_INS) --layout ocfs2" $(BENCH) tests/bench/run
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/list
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/sample
+	LAYOUT=drbd-per-vm $(BENCH) tests/bench/add
+	$(BENCH_INSTALL)
 	$(BENCH_BACKUP)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
 	$(BENCH_DOZEN)
@@ -163,7 +168,12 @@ bench-backup:
 	$(CARGO) build --release
 	$(BENCH_BACKUP)
 
-bench-list bench-sample: bench-%:
+bench-install:
+	tests/tools soak
+	$(CARGO) build --release
+	$(BENCH_INSTALL)
+
+bench-list bench-sample bench-add: bench-%:
 	tests/tools soak
 	$(CARGO) build --release
 	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/$*
