@@ -9,9 +9,14 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
+use sha2::{Digest as _, Sha256};
+
 use super::local::run;
 use super::target::Target;
 use super::{Lost, Output};
+use crate::answers::load::public_key;
 
 /// Timeout of programs that only read files.
 const SHORT: Duration = Duration::from_secs(10);
@@ -163,10 +168,11 @@ pub fn scan(host: &str, port: u16, limit: Duration) -> Result<Vec<HostKey>, Lost
     Ok(keys)
 }
 
-/// SHA256 fingerprint of a public key (`ssh-ed25519 AAAA...`).
+/// SHA256 fingerprint of a public key (`ssh-ed25519 AAAA...`), unless it is damaged.
 pub fn fingerprint(public: &str) -> Option<String> {
-    let out = local(&["ssh-keygen", "-lf", "-"], format!("{public}\n").as_bytes())?;
-    out.text().split_ascii_whitespace().find(|word| word.starts_with("SHA256:")).map(str::to_owned)
+    let mut words = public.split_whitespace();
+    let (kind, key) = (words.next()?, STANDARD.decode(words.next()?).ok()?);
+    public_key::is_whole(kind, &key).then(|| format!("SHA256:{}", STANDARD_NO_PAD.encode(Sha256::digest(&key))))
 }
 
 /// Adds a key to a list of known hosts.
@@ -397,6 +403,15 @@ mod tests {
     use super::*;
 
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIC0nBXuT3Jyj0xaRkG1mEyPgmrBqLRgMbyUbmxHzCcmY";
+
+    #[test]
+    fn a_fingerprint_is_as_ssh_shows_it() {
+        // ssh-keygen -l -f prints the same for this key.
+        let line = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl github";
+        assert_eq!(fingerprint(line).as_deref(), Some("SHA256:+DiY3wvvV6TuJJhbpZisF/zLDA0zPMSvHdkr4UvCOqU"));
+        assert_eq!(fingerprint("ssh-ed25519"), None);
+        assert_eq!(fingerprint("ssh-ed25519 ???"), None);
+    }
 
     #[test]
     fn names_and_fingerprints() {

@@ -316,7 +316,9 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
                 .to_owned(),
             host_keys: ["ed25519", "ecdsa", "rsa", "dsa"]
                 .iter()
-                .filter_map(|kind| identity::fingerprint(&file(&format!("/etc/ssh/ssh_host_{kind}_key.pub"))))
+                .filter_map(|kind| {
+                    crate::node::host_key::fingerprint(&file(&format!("/etc/ssh/ssh_host_{kind}_key.pub")))
+                })
                 .collect(),
         },
         dom0: hypervisor == "xen" && file("/proc/xen/capabilities").contains("control_d"),

@@ -23,7 +23,8 @@ fn fields(mut key: &[u8]) -> Option<Vec<&[u8]>> {
     Some(found)
 }
 
-fn is_whole(kind: &str, key: &[u8]) -> bool {
+/// Whether a decoded key has all the fields of its type.
+pub(crate) fn is_whole(kind: &str, key: &[u8]) -> bool {
     match fields_of_type(kind).filter(|_| !kind.contains("-cert-")) {
         Some(count) => fields(key).is_some_and(|all| all.len() == count && all[0] == kind.as_bytes()),
         // A certificate, or a newer type.

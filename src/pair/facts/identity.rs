@@ -1,8 +1,5 @@
 //! What distinguishes one machine from another.
 
-use base64::Engine as _;
-use sha2::{Digest, Sha256};
-
 /// Identities of a machine; empty where it does not report one.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Identity {
@@ -30,25 +27,9 @@ impl Identity {
     }
 }
 
-/// The fingerprint `SHA256:...` of a line in a public key file: `ssh-ed25519 AAAA... root@node1`.
-pub fn fingerprint(line: &str) -> Option<String> {
-    let key = base64::engine::general_purpose::STANDARD.decode(line.split_whitespace().nth(1)?).ok()?;
-    let digest = base64::engine::general_purpose::STANDARD_NO_PAD.encode(Sha256::digest(key));
-    Some(format!("SHA256:{digest}"))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_fingerprint_is_as_ssh_shows_it() {
-        // ssh-keygen -l -f prints the same for this key.
-        let line = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl github";
-        assert_eq!(fingerprint(line).as_deref(), Some("SHA256:+DiY3wvvV6TuJJhbpZisF/zLDA0zPMSvHdkr4UvCOqU"));
-        assert_eq!(fingerprint("ssh-ed25519"), None);
-        assert_eq!(fingerprint("ssh-ed25519 ???"), None);
-    }
 
     #[test]
     fn a_placeholder_uuid_is_ignored() {
