@@ -118,7 +118,8 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             let left = edit::remove(&text, &format!("vms[{number}]"))?;
             remove(&request, *disk, &setup.edited(&left, None)?)
         }
-        (VmEdit::Change { .. } | VmEdit::Remove { .. }, None) => Err(super::unknown(setup, vm).into()),
+        (VmEdit::Change { .. }, None) => Err(super::unknown(setup, vm).into()),
+        (VmEdit::Remove { .. }, None) => Err(WrongUsage(format!("{}; {}", super::unknown(setup, vm).0, super::devices::REMOVED)).into()),
     }
 }
 

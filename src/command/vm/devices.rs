@@ -1,5 +1,7 @@
 //! `hapair vm disk` and `hapair vm nic`: add and remove a device, in the answers and in the running guest.
 
+use std::path::PathBuf;
+
 use anyhow::{Context as _, Result};
 use serde_json::json;
 
@@ -8,7 +10,8 @@ use super::lists::Entry;
 use super::{query, unknown};
 use crate::answers::{Answers, HypervisorKind, Layout, PCI_PORTS, Vm, written};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
-use crate::exit::WrongUsage;
+use crate::command::say;
+use crate::exit::{self, WrongUsage};
 use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::guest::live::{Device, Live};
@@ -16,8 +19,12 @@ use crate::plan::PlannedStep;
 use crate::plan::action::Action;
 use crate::plan::operation::Invocation;
 use crate::plan::variables::{card_mac, vm_macs};
+use crate::run::atomic;
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
+
+/// A removal ends with the answers file, and then the nodes' copy of it.
+pub(super) const REMOVED: &str = "if removing it was interrupted: hapair install";
 
 /// What to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -36,6 +43,7 @@ struct Request<'a> {
     setup: &'a Setup,
     vm: &'a Vm,
     options: &'a Options<'a>,
+    edit: &'a DeviceEdit,
 }
 
 /// Runs it, and returns the exit code.
@@ -50,8 +58,14 @@ pub fn run(setup: &Setup, name: &str, edit: &DeviceEdit, options: &Options<'_>) 
         let what = format!("{name} has a configuration of your own");
         return Err(refused(None, what, &format!("edit {path} on the first node, and run hapair install")).into());
     }
-    let request = Request { setup, vm, options };
+    let request = Request { setup, vm, options, edit };
+    let is_unfinished = std::fs::read_to_string(request.note()).is_ok_and(|note| note == request.outcome(answers));
+    if is_unfinished {
+        say(&format!("The same command was interrupted, and is continued: {name} gets no further device."));
+    }
     match edit {
+        DeviceEdit::AddDisk(_) if is_unfinished => request.add_disk(setup),
+        DeviceEdit::AddCard(..) if is_unfinished => request.add_last_card(setup, request.live()?.as_ref()),
         DeviceEdit::AddDisk(bytes) => request.add_disk(&setup.edited(&entry.with_disk(*bytes)?, None)?),
         DeviceEdit::RemoveDisk(number) => request.remove_disk(entry, *number),
         DeviceEdit::AddCard(bridge, mac) => request.add_card(entry, bridge, mac.clone()),
@@ -65,6 +79,17 @@ fn can_plug(answers: &Answers) -> bool {
 }
 
 impl Request<'_> {
+    /// Exists while a device is being added. The answers have it from the start, so the same command would otherwise add another.
+    fn note(&self) -> PathBuf {
+        self.setup.state.join(format!("adding-device-{}", self.vm.name))
+    }
+
+    /// The text of that note: the request, and how many devices the VM has in these answers.
+    fn outcome(&self, answers: &Answers) -> String {
+        let devices = answers.vm(&self.vm.name).map_or(0, |vm| vm.disks().len() + vm.interfaces().len());
+        format!("{:?} {devices}\n", self.edit)
+    }
+
     fn live(&self) -> Result<Option<Live>> {
         definition::live(self.setup, &self.vm.name)
     }
@@ -89,15 +114,19 @@ impl Request<'_> {
         let mut buses = (1..=PCI_PORTS).chain(free.into_iter().filter(|bus| *bus <= PCI_PORTS)).rev();
         let has_buses = setup.answers.hypervisor.kind == HypervisorKind::Kvm && vm.definition().is_none();
         let bus = buses.find(|bus| has_buses && !vm.pci_buses().contains(bus));
-        let next = setup.edited(&entry.with_card(bridge, &mac, bus)?, None)?;
-        let mac = next.answers.vm(&vm.name).and_then(|vm| vm_macs(&next.answers, vm).pop()).unwrap_or(mac);
-        self.add(&next, live.as_ref(), &format!("card {} ({mac})", taken.len() + 1), |_| Device::Card(mac.clone()))
+        self.add_last_card(&setup.edited(&entry.with_card(bridge, &mac, bus)?, None)?, live.as_ref())
+    }
+
+    fn add_last_card(&self, next: &Setup, live: Option<&Live>) -> Result<u8> {
+        let macs = next.answers.vm(&self.vm.name).map(|vm| vm_macs(&next.answers, vm)).unwrap_or_default();
+        let mac = macs.last().context("the answers lack the new card")?;
+        self.add(next, live, &format!("card {} ({mac})", macs.len()), |_| Device::Card(mac.clone()))
     }
 
     /// `device` gets the minor number of the VM.
     fn add(&self, next: &Setup, live: Option<&Live>, what: &str, device: impl Fn(u32) -> Device) -> Result<u8> {
-        let (name, options) = (self.vm.name.as_str(), definition::resumed_by_install(next, self.options));
-        let runner = Runner::begin(next, &format!("vm change {name}"), &options)?;
+        let (name, options) = (self.vm.name.as_str(), self.options);
+        let runner = Runner::begin(next, &format!("vm change {name}"), options)?;
         let (session, mut plan) = definition::plan(&runner, name, Subject::Existing)?;
         let state = query(&session, name)?;
         let device = device(state.disks.as_ref().map_or(0, |disks| disks.minor));
@@ -127,7 +156,18 @@ impl Request<'_> {
             "" => format!("{name} has its {what}. Now set it up inside the guest."),
             why => format!("{name} gets its {what} at its next start, since {why}: hapair vm restart {name}"),
         };
-        runner.execute(&session, Operation { edit: Some(Edit::Before(next)), ..Operation::new(plan, Some(summary)) })
+        let operation = Operation { edit: Some(Edit::Before(next)), ..Operation::new(plan, Some(summary)) };
+        if options.dry_run {
+            return runner.execute(&session, operation);
+        }
+        let note = self.note();
+        atomic::write(&note, self.outcome(&next.answers).as_bytes(), 0o600)
+            .with_context(|| format!("writing {}", note.display()))?;
+        let code = runner.execute(&session, operation)?;
+        if code == exit::DONE {
+            std::fs::remove_file(&note).with_context(|| format!("removing {}", note.display()))?;
+        }
+        Ok(code)
     }
 
     /// Comes first, so that nothing has changed if the guest keeps the device.
@@ -141,10 +181,11 @@ impl Request<'_> {
     }
 
     fn remove_card(&self, entry: Entry<'_>, which: &str) -> Result<u8> {
-        let (Self { setup, vm, options }, name) = (self, self.vm.name.as_str());
+        let (Self { setup, vm, options, .. }, name) = (self, self.vm.name.as_str());
         let macs = vm_macs(&setup.answers, vm);
         let is_meant = |place: &usize| which == (place + 1).to_string() || which.eq_ignore_ascii_case(&macs[*place]);
-        let missing = || WrongUsage(format!("{name} has no card {which}; `hapair vm show {name}` lists its cards"));
+        let missing =
+            || WrongUsage(format!("{name} has no card {which}; `hapair vm show {name}` lists its cards; {REMOVED}"));
         let place = (0..macs.len()).find(is_meant).ok_or_else(missing)?;
         if let Some(own) = vm.definition().filter(|_| place + 1 < macs.len()) {
             let what = format!("the later cards of {name} would take the places of the earlier ones in {}", own.path);
@@ -164,8 +205,9 @@ impl Request<'_> {
     }
 
     fn remove_disk(&self, entry: Entry<'_>, number: u32) -> Result<u8> {
-        let (Self { setup, vm, options }, name) = (self, self.vm.name.as_str());
-        let missing = || WrongUsage(format!("{name} has no disk {number}; `hapair vm show {name}` lists its disks"));
+        let (Self { setup, vm, options, .. }, name) = (self, self.vm.name.as_str());
+        let missing =
+            || WrongUsage(format!("{name} has no disk {number}; `hapair vm show {name}` lists its disks; {REMOVED}"));
         let place = vm.numbered_disks().position(|(own, _)| own + 1 == number).ok_or_else(missing)?;
         if place == 0 {
             let next = format!("to delete the whole VM: hapair vm remove {name} --delete-disk");
