@@ -102,7 +102,12 @@ fn prepare<'a>(setup: &'a Setup, turn: &Turn<'_>, pending: &Pending) -> Result<O
         "fence": proof.is_some(),
         "reboot": proof.is_none(),
     }));
-    Ok(Operation { preview: ignored, ..Operation::load(setup, &invocation)? })
+    let mut operation = Operation { preview: ignored, ..Operation::load(setup, &invocation)? };
+    // The interrupted turn has done all but remove its mark. Once more, it would restart the node for nothing.
+    if pending.is_empty() {
+        operation.plan.steps.iter_mut().for_each(|step| step.actions.clear());
+    }
+    Ok(operation)
 }
 
 /// The kernel modules without which a node is of no use.
