@@ -154,7 +154,10 @@ impl Timeline<'_> {
                 self.add(time, REBOOTED, Some(at), Some(vm), text);
             }
             Sign::Run { host, command } => {
-                self.fenced = [None; 2];
+                // `recover` continues a takeover, and may be run again after it has confirmed the fencing.
+                if !command.starts_with("hapair recover") {
+                    self.fenced = [None; 2];
+                }
                 self.add(time, "run", None, None, format!("run on {host}: {command}"));
             }
             Sign::Result { operation, resource, failure } => self.result(time, at, &operation, resource, failure),
