@@ -5,6 +5,7 @@
 # make check         of those: format, lints, generated pages (`make docs` writes them)
 # make tests         of those: the unit and integration tests
 # make test-often    the same 20 times, several at a time, so that every core is busy (TIMES=N): none may fail
+# make case NAME=a   a case on the simulated pair (seconds); also make kills, histories, history and replay: docs/simulated-pair.md
 # make proofs        lists the proofs of tests/proofs.yaml, the stalest first
 # make prove         runs the stalest for an hour (MINUTES=N), or NAME='a b', and records each pass
 # make matrix        the same for PART=name, or for all proofs but those in QEMU (days); make matrix-xen runs those
@@ -48,7 +49,8 @@ export CARGO
 
 BUILT = $(or $(CARGO_TARGET_DIR),target)
 # With a test program among its targets, cargo builds the dependencies as the tests need them. Otherwise half of them are built twice.
-BUILD = $(CARGO) build --bins --example prove
+BUILD = $(CARGO) build --bins --examples
+export SIMULATOR_PROGRAM = $(abspath $(BUILT))/debug/examples/simulator
 BEGAN := $(shell date +%s)
 PROVE = $(BUILT)/debug/examples/prove --began $(BEGAN)
 # Machines without a pair, on which a small service stands in for each VM.
@@ -81,10 +83,9 @@ tests: test-programs
 
 test-programs:
 	tests/tools test
-	$(CARGO) build --bins --examples --tests
+	$(BUILD) --tests
 
-test-often:
-	tests/tools test
+test-often: test-programs
 	tests/often $(TIMES)
 
 check: lint
@@ -117,6 +118,20 @@ matrix-xen: test-programs
 figures guards xen-guest own-kernel: test-programs
 	$(PROVE) run $@
 
+case: TEST = each_case_has_its_log
+kills: TEST = if_hapair_is_killed
+histories: TEST = no_seeded_history
+history: TEST = the_named_events
+case kills histories history:
+	tests/tools rehearse
+	$(BUILD) --test soak
+	$(CARGO) test --quiet --test soak -- --include-ignored $(TEST)
+
+replay:
+	$(if $(NAME),,$(error say which, such as NAME=takeover; there are: $(notdir $(wildcard tests/cases/*))))tests/tools soak
+	$(BUILD) --test soak
+	tests/lab/run --command $(CARGO) test --quiet --offline --test soak -- --ignored --nocapture the_log_is_as_expected
+
 soak:
 	tests/tools soak
 	$(BUILD)
@@ -141,8 +156,7 @@ BENCH_BACKUP = FRESH="--engine uml --answers tests/bench/backup.yaml --spare-gib
 BENCH_INSTALL = PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/bench/install
 BENCH_DOZEN = FRESH="--engine uml --answers tests/bench/dozen.yaml" $(BENCH) tests/bench/dozen
 
-bench:
-	tests/tools test
+bench: test-programs
 	tests/tools bench
 	$(CARGO) build --release
 	tests/bench/offline $(BUILT)/release/hapair $(ROUNDS)
@@ -178,8 +192,7 @@ bench-list bench-sample bench-add: bench-%:
 	$(CARGO) build --release
 	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/$*
 
-screenshots:
-	tests/tools test
+screenshots: test-programs
 	$(CARGO) test --quiet --test program -- --ignored --nocapture web::screenshots
 	cp $(BUILT)/tmp/screenshots/healthy-1200-light.png docs/web.png
 

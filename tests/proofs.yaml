@@ -12,7 +12,7 @@
 
 # These change what a command does. A run with one of them set is not recorded.
 variables: [ARGS, CASES, CUTS, EVENTS, FRESH, FROM, GENERATED, GUESTS, KEEP, LAYOUT, MACHINES, MANAGERS, PLATFORM, PROGRAM, RELEASED,
-  REPLAY, ROUNDS, SEED, STAGES, UPDATE_DOCS, UPDATE_GOLDEN, WITH, WITNESS]
+  REPLAY, ROUNDS, SEED, SEEDS, STAGES, UPDATE_DOCS, UPDATE_GOLDEN, WITH, WITNESS]
 
 groups:
   ENGINE: [src/node, src/run, src/change.rs, src/folder.rs, src/random.rs]
@@ -63,7 +63,7 @@ pairs:
 
 proofs:
   - name: test
-    claim: all unit and integration tests, the real parsers on every rendered file, and the lints
+    claim: all unit and integration tests, the real parsers on every rendered file, the cases of the simulated pair, and the lints
     pair: none
     command: make test
     inputs: [src, steps, templates, tests, Cargo.toml, Cargo.lock, build.rs, Makefile]
@@ -89,6 +89,46 @@ proofs:
     inputs: [ENGINE, INSTALL, FENCING, PER_VM, src/answers, src/cli, src/command.rs, src/exit.rs, src/judge.rs, src/lib.rs, src/main.rs,
       src/pair.rs, src/ui/report, templates/guest, templates/ssh]
     minutes: 15
+  - name: kills
+    claim: on the simulated pair, each operation is killed before each of its orders, and ends as it does without that
+    pair: none
+    command: make kills
+    inputs: [ENGINE, INSTALL, OPERATIONS, VMS, BACKUP, WITNESS, SOAK, tests/cases, tests/simulator, tests/soak]
+    minutes: 15
+  - name: histories-1
+    part_of: [histories]
+    claim: "on the simulated pair, 25 drawn events break none of the soak's rules: seeds 1 to 25"
+    pair: none
+    command: make histories SEEDS=1-25 EVENTS=25
+    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
+    minutes: 25
+  - name: histories-2
+    part_of: [histories]
+    claim: "on the simulated pair, 25 drawn events break none of the soak's rules: seeds 26 to 50"
+    pair: none
+    command: make histories SEEDS=26-50 EVENTS=25
+    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
+    minutes: 25
+  - name: histories-3
+    part_of: [histories]
+    claim: "on the simulated pair, 25 drawn events break none of the soak's rules: seeds 51 to 75"
+    pair: none
+    command: make histories SEEDS=51-75 EVENTS=25
+    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
+    minutes: 25
+  - name: histories-4
+    part_of: [histories]
+    claim: "on the simulated pair, 25 drawn events break none of the soak's rules: seeds 76 to 100"
+    pair: none
+    command: make histories SEEDS=76-100 EVENTS=25
+    inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
+    minutes: 25
+  - name: replay
+    claim: five cases of the simulated pair have the same log on machines
+    pair: saved
+    command: make replay NAME='mirror-link split-brain old-copy poweroff takeover'
+    inputs: [PER_VM, STATUS, tests/cases, tests/simulator]
+    minutes: 20
   - name: update
     part_of: [maintenance]
     claim: "`update`, also killed half way and with a package that fails, restarts no guest"

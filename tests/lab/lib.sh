@@ -101,7 +101,12 @@ END
 # `run` shows the output, `try` keeps it for `said`, and `hapair` also has to succeed.
 # shellcheck disable=SC2086 # Words.
 run() { $program "$@" $options </dev/null; }
-try() { run "$@" >"$work/said" 2>&1; }
+try() {
+	until run "$@" >"$work/said" 2>&1; do
+		# The simulated pair may kill it before each order.
+		ended=$? && [ "$ended.${SIMULATOR:+simulated}" = 137.simulated ] || return "$ended"
+	done
+}
 hapair() { try "$@" || fail "hapair $*: $(tail -n 25 "$work/said")"; }
 said() { grep -qE -e "$1" "$work/said" || fail "hapair did not say \"$1\": $(tail -n 25 "$work/said")"; }
 
@@ -284,6 +289,8 @@ new_timeout() { echo $((200 + $(revisions 1 | wc -l))); }
 # An sshd for the nodes' root, with a repository in $store. Sets `sshd` and `repository`, the keys for the answers.
 sftp_server() {
 	store=$work/store
+	# The simulated pair has no SSH of its own, but a folder that both nodes see.
+	[ -z "${SIMULATOR-}" ] || { repository="repository: /simulator/backups-${work##*.}" && return; }
 	if [ ! -d "$store" ]; then
 		mkdir "$store"
 		ssh-keygen -q -t ed25519 -N '' -f "$work/host"

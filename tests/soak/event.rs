@@ -129,7 +129,7 @@ pub(crate) struct Setup {
     pub(crate) per_vm: bool,
     /// And watchdogs.
     pub(crate) witness: bool,
-    /// Four guests, and alerts.
+    /// Several guests. With four, the pair also sends alerts.
     pub(crate) office: bool,
 }
 

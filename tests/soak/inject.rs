@@ -49,6 +49,9 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
                 Ok(())
             })
         }
+        // Its root file system is memory, of which it gets less.
+        Event::FillRoot(at) if lab::is_simulated() => lab.machine("fill-root", at).map(drop),
+        Event::FreeRoot(at) if lab::is_simulated() => lab.machine("free-root", at).map(drop),
         Event::FillRoot(at) => ssh(at, FILL_ROOT),
         Event::FreeRoot(at) => ssh(at, "rm /filler /filler.rest"),
         Event::During(..) => bail!("{event} outlasts its injection: see overlap.rs"),

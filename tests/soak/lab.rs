@@ -2,6 +2,7 @@
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::os::unix::net::UnixStream;
+use std::os::unix::process::ExitStatusExt as _;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -31,7 +32,12 @@ pub(crate) const VMS: [Vm; 4] = [
 ];
 
 pub(crate) fn vms() -> &'static [Vm] {
-    if std::env::var("GUESTS").is_ok_and(|guests| guests == "4") { &VMS } else { &VMS[..1] }
+    &VMS[..std::env::var("GUESTS").ok().and_then(|guests| guests.parse().ok()).unwrap_or(1)]
+}
+
+/// Whether this runs beside the simulated pair, and not beside machines.
+pub(crate) fn is_simulated() -> bool {
+    std::env::var_os("SIMULATOR").is_some()
 }
 
 /// No command of a soak takes that long, in seconds.
@@ -126,9 +132,22 @@ impl Lab {
         })
     }
 
-    fn run_hapair(&self, command: &str) -> Result<std::process::Output> {
+    /// After each kill by the simulated pair, it runs the command again, or `install` if hapair asks for that.
+    pub(crate) fn run_hapair(&self, command: &str) -> Result<std::process::Output> {
         let words = [self.program.as_str()].into_iter().chain(command.split_whitespace());
-        run(&words.chain(self.options.iter().map(String::as_str)).collect::<Vec<_>>())
+        let words: Vec<_> = words.chain(self.options.iter().map(String::as_str)).collect();
+        let mut was_killed = false;
+        loop {
+            let output = run(&words)?;
+            if std::mem::replace(&mut was_killed, true)
+                && String::from_utf8_lossy(&output.stderr).contains("was interrupted: hapair install")
+            {
+                return self.run_hapair("install");
+            }
+            if !is_simulated() || output.status.signal() != Some(9) && output.status.code() != Some(128 + 9) {
+                return Ok(output);
+            }
+        }
     }
 
     pub(crate) fn hapair(&self, command: &str) -> Result<String> {

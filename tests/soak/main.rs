@@ -4,6 +4,7 @@
 
 mod advice;
 mod alerts;
+mod case;
 mod daily;
 mod event;
 mod guest;
@@ -16,6 +17,9 @@ mod restarts;
 mod rules;
 mod scenario;
 mod server;
+mod simulated;
+#[path = "../simulator/launch.rs"]
+mod simulator;
 mod witness;
 
 use std::time::Instant;
@@ -72,8 +76,9 @@ fn no_event_breaks_a_rule() -> Result<()> {
             let pair = ["LAYOUT", "PLATFORM", "FROM", "WITNESS", "GUESTS"]
                 .map(|name| format!("{name}={}", variable(name).unwrap_or_default()))
                 .join(" ");
+            let target = if lab::is_simulated() { "history" } else { "scenario" };
             format!(
-                "{:#?}\n{:#}\nevent {} ({event}) failed; to replay it:\n  make scenario {pair} NAME='{}'",
+                "{:#?}\n{:#}\nevent {} ({event}) failed; to replay it:\n  make {target} {pair} NAME='{}'",
                 soak.now.iter().map(|now| &now.pair).collect::<Vec<_>>(),
                 soak.now[0].status["troubles"],
                 index + 1,
@@ -111,7 +116,7 @@ impl Soak {
         let vms = lab::vms();
         let guests = vms.iter().map(|vm| Guest::start(*vm, vms.len().try_into()?)).collect::<Result<Vec<_>>>()?;
         let now = snapshots(&lab, &guests, &Faults::default())?;
-        let inbox = (vms.len() > 1).then(Inbox::open).transpose()?;
+        let inbox = (vms.len() == lab::VMS.len()).then(Inbox::open).transpose()?;
         let checkers = vms.iter().map(|_| Checker::default()).collect();
         let (boots, alerts, restarts) = (now.iter().map(LastBoot::of).collect(), Vec::new(), Vec::new());
         Ok(Self { lab, guests, checkers, boots, now, subject: 0, interrupted: None, inbox, alerts, restarts })
@@ -194,9 +199,7 @@ impl Soak {
             (Some(at), None) => format!("on {}, without a disk", NODES[at]),
             (None, _) => "off".to_owned(),
         };
-        let troubles = self.now[0].status["troubles"].as_array().into_iter().flatten();
-        let causes: Vec<&str> =
-            troubles.filter(|it| it["because"].is_null()).filter_map(|it| it["name"].as_str()).collect();
+        let causes = self.now[0].causes();
         let mut parts = vec![if causes.is_empty() { "healthy".to_owned() } else { causes.join(", ") }];
         parts.extend((!self.alerts.is_empty()).then(|| format!("alerts: {}", self.alerts.join(", "))));
         parts.extend((!self.restarts.is_empty()).then(|| format!("restarts: {}", self.restarts.join(", "))));

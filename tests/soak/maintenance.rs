@@ -6,7 +6,7 @@ use anyhow::{Context, Result, ensure};
 use hapair::node::At;
 
 use crate::event::Run;
-use crate::lab::{CLUSTER, Lab, NODES};
+use crate::lab::{self, CLUSTER, Lab, NODES};
 use crate::observe::until;
 
 /// `half_way` is text of the event at which it is killed.
@@ -79,21 +79,23 @@ pub(crate) fn shutdown(lab: &Lab, run: Run) -> Result<()> {
     command(lab, "startup", run, "to join the cluster")
 }
 
-/// The new device takes the place of the two small partitions at the start of the data disk.
+/// On machines, the new device takes the place of the two small partitions at the start of the data disk.
 pub(crate) fn grow_pool(lab: &Lab, run: Run) -> Result<()> {
     const JOIN: &str = r"if [ -e /dev/ubdb2 ]; then
         sfdisk -q --no-reread --no-tell-kernel --delete /dev/ubdb 2 && delpart /dev/ubdb 2 &&
         echo ,128MiB | sfdisk -q --no-reread --no-tell-kernel -N 1 /dev/ubdb && resizepart /dev/ubdb 1 262144 && echo new; fi";
     let sectors =
         |at: At| -> Result<u64> { Ok(lab.ssh(at, "blockdev --getsz /dev/mapper/hapair-pool_tdata")?.trim().parse()?) };
+    let simulated = ("/dev/sdc", "pvs -o pv_name /dev/sdc >/dev/null || echo new");
+    let (device, prepare) = if lab::is_simulated() { simulated } else { ("/dev/ubdb1", JOIN) };
     let mut new = Vec::new();
     for at in At::BOTH {
-        if !lab.ssh(at, JOIN)?.is_empty() {
+        if !lab.ssh(at, prepare)?.is_empty() {
             new.push((at, sectors(at)?));
         }
     }
     let run = if new.is_empty() { Run::Straight } else { run };
-    command(lab, "pool grow /dev/ubdb1", run, "lvextend")?;
+    command(lab, &format!("pool grow {device}"), run, "lvextend")?;
     for (at, before) in new {
         ensure!(sectors(at)? > before + (100 << 11), "the pool of {} has not grown", NODES[at]);
     }

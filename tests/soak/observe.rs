@@ -33,6 +33,10 @@ fn within<T>(limit: Duration, what: &str, mut ask: impl FnMut() -> Result<T>) ->
         match ask() {
             Ok(value) => return Ok(value),
             Err(error) if began.elapsed() > limit => return Err(error.context(format!("gave up waiting for {what}"))),
+            // Simulated time costs nothing, but each question does.
+            Err(_) if lab::is_simulated() => {
+                std::thread::sleep(began.elapsed().clamp(2 * SHORTEST_PAUSE, 2 * LONGEST_PAUSE));
+            }
             // A node that is slow to answer needs its time for what is being waited for.
             Err(_) => std::thread::sleep((3 * asked.elapsed()).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)),
         }

@@ -19,8 +19,7 @@ done
 if [ -L /run/systemd/units/invocation:pacemaker.service ]; then
     echo "pacemaker yes"
     cib=$(cibadmin -Q 2>/dev/null) || exit 0
-    dc=${cib#*dc-uuid=\"}
     read -r me </proc/sys/kernel/hostname
-    [ "node${dc%%\"*}" != "$me" ] || echo "controller $(timeout 10 crmadmin -q -S "$me" 2>&1)"
+    case $cib in *" dc-uuid=\"${me#node}\""*) echo "controller $(timeout 10 crmadmin -q -S "$me" 2>&1)" ;; esac
     echo "$cib"
 fi

@@ -1,10 +1,11 @@
 //! Rule 6: `hapair events` explains each restart of a guest by the event that caused it.
 
 use anyhow::{Context as _, Result, ensure};
+use hapair::node::At;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use crate::event::{Event, Work};
+use crate::event::{Event, Fault, Work};
 use crate::lab::Lab;
 use crate::rules::Snapshot;
 
@@ -17,11 +18,18 @@ pub(crate) struct LastBoot {
     seen: Timestamp,
     /// The first event after which it did not answer.
     culprit: Option<Event>,
+    /// A disk had failed. The node with the other copy refuses to send its guests away when it shuts down, which is a failed move.
+    had_one_copy: bool,
 }
 
 impl LastBoot {
     pub(crate) fn of(now: &Snapshot) -> Self {
-        Self { id: now.guest.as_ref().map(|guest| guest.boot_id.clone()), seen: Timestamp::now(), culprit: None }
+        Self {
+            id: now.guest.as_ref().map(|guest| guest.boot_id.clone()),
+            seen: Timestamp::now(),
+            culprit: None,
+            had_one_copy: At::BOTH.into_iter().any(|at| now.faults.has(Fault::Disk(at))),
+        }
     }
 
     /// Returns the explanation, if there was a restart.
@@ -37,7 +45,10 @@ impl LastBoot {
         let new: Vec<&Value> = told["events"].as_array().into_iter().flatten().filter(is_new).collect();
         let story = || new.iter().filter_map(|it| it["text"].as_str()).collect::<Vec<_>>().join("; ");
         let cause = cause(&new).with_context(|| format!("rule 6: nothing explains the restart: {}", story()))?;
-        let expected = causes(culprit);
+        let expected = match culprit {
+            Event::Poweroff(_) | Event::Reboot(_) if old.had_one_copy => &["stopped", "failure"],
+            _ => causes(culprit),
+        };
         ensure!(expected.contains(&cause), "rule 6: {culprit} is told as {cause}, not as {expected:?}: {}", story());
         Ok(Some(format!("{} {cause}", now.vm.name)))
     }

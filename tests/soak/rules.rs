@@ -29,6 +29,12 @@ impl Snapshot {
         vms.find(|vm| vm["name"] == self.vm.name).unwrap_or(&Value::Null)
     }
 
+    /// The problems in `status` that don't follow from another one.
+    pub(crate) fn causes(&self) -> Vec<&str> {
+        let troubles = self.status["troubles"].as_array().into_iter().flatten();
+        troubles.filter(|it| it["because"].is_null()).filter_map(|it| it["name"].as_str()).collect()
+    }
+
     pub(crate) fn says_can_move(&self) -> bool {
         let vm = self.said();
         vm["node"].is_string() && vm["bound"].is_null()
@@ -83,6 +89,7 @@ impl Checker {
             return Ok(());
         }
         match event {
+            Event::Scenario(Scenario { restarts: Restarts::AsLogged, .. }, _) => return Ok(()),
             Event::During(Work::Update, strike) => return check_interrupted_update(before, strike, after),
             Event::PowerCut(_)
             | Event::Blackout(_)

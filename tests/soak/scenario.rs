@@ -20,6 +20,8 @@ pub(crate) enum Restarts {
     ThePair,
     /// The guest may crash.
     Anything,
+    /// It may also stay off: a case's log says what is expected.
+    AsLogged,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,0 +1,55 @@
+#!/bin/sh
+# image.sh ROOTFS-TAR PRELOAD-SOURCE FAKE-PROGRAMS SIMULATOR: makes the current folder the root of a simulated machine.
+set -eu
+tar --exclude='./dev/*' --no-same-owner -xf "$1"
+mkdir -p simulator usr/lib/real etc/drbd.d etc/corosync/qdevice/net etc/corosync/qnetd/nssdb etc/lvm etc/network var/lib/pacemaker/cib
+# hapair and the simulator are built for this machine's C library, which may be newer.
+for library in $(ldd "$4" | grep -o '/[^ ]*'); do
+	for file in "$library" "${library%/*}/libm.so.6"; do
+		[ ! -e "$file" ] || cp -L --remove-destination "$file" "usr/lib/$(uname -m)-linux-gnu/"
+	done
+done
+printf %s "$2" | cc -O2 -Wall -Wextra -U_FORTIFY_SOURCE -shared -fPIC -x c -o usr/lib/simulator.so -
+echo /usr/lib/simulator.so >etc/ld.so.preload
+
+for program in $3; do
+	for file in "usr/bin/$program" "usr/sbin/$program"; do
+		[ ! -e "$file" ] || mv "$file" usr/lib/real/
+		ln -sf /simulator/simulator "$file"
+	done
+done
+ln -s /simulator/hapair usr/bin/hapair
+# Nothing is lost in a simulated power cut, and `sync` would wait for this machine's disks. No demo guest's initramfs is ever booted.
+for program in sync busybox cpio; do ln -sf true usr/bin/$program; done
+echo kernel >boot/vmlinuz-6.1.0
+echo '# LVM' >etc/lvm/lvmlocal.conf
+echo 'Include /etc/ssh/sshd_config.d/*.conf' >etc/ssh/sshd_config
+echo 'the certificate of the witness' >etc/corosync/qnetd/nssdb/qnetd-cacert.crt
+rm -f etc/apt/sources.list.d/*
+echo 'deb http://mirror.example/debian bookworm main' >etc/apt/sources.list
+: >etc/resolv.conf
+
+# Debian's units, as far as their order and their dependencies go.
+rm -rf usr/lib/systemd/system etc/systemd/system
+mkdir -p usr/lib/systemd/system etc/systemd/system/multi-user.target.wants
+while read -r unit settings; do
+	echo "$settings" | tr ' ' '\n' >"usr/lib/systemd/system/$unit"
+done <<END
+corosync.service After=network-online.target Requires=network-online.target WantedBy=multi-user.target
+pacemaker.service After=corosync.service Requires=corosync.service WantedBy=multi-user.target
+corosync-qdevice.service After=corosync.service Requires=corosync.service WantedBy=multi-user.target
+corosync-qnetd.service WantedBy=multi-user.target
+sbd.service Before=pacemaker.service PartOf=corosync.service RequiredBy=corosync.service
+libvirtd.service WantedBy=multi-user.target
+libvirtd.socket Wants=libvirtd.service WantedBy=multi-user.target
+libvirt-guests.service WantedBy=multi-user.target
+drbd.service WantedBy=multi-user.target
+ssh.service WantedBy=multi-user.target
+systemd-timesyncd.service WantedBy=multi-user.target
+virtlogd.service
+virt-guest-shutdown.target
+network-online.target
+multi-user.target Wants=timers.target
+timers.target
+END
+for unit in ssh systemd-timesyncd; do ln -s /usr/lib/systemd/system/$unit.service etc/systemd/system/multi-user.target.wants/; done
