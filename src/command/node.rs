@@ -3,7 +3,7 @@
 use anyhow::Result;
 use serde_json::json;
 
-use super::operation::{Connect, Operation, Options, Runner, hand_over, node_named};
+use super::operation::{Operation, Options, Runner, hand_over, node_named};
 use crate::answers::{Answers, Layout, Start};
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::trouble::Kind;
@@ -42,16 +42,6 @@ pub enum NodeOperation {
 /// # Errors
 /// An unknown node (2), a state in which it is not safe (4), a needed node that does not answer (5), a held lock (7).
 pub fn run(setup: &Setup, name: &str, request: NodeOperation, options: &Options<'_>) -> Result<u8> {
-    run_on(setup, name, request, options, &Setup::connect_even_one)
-}
-
-pub(super) fn run_on(
-    setup: &Setup,
-    name: &str,
-    request: NodeOperation,
-    options: &Options<'_>,
-    connect: Connect<'_>,
-) -> Result<u8> {
     let at = node_named(&setup.answers, name)?;
     let (verb, needs) = match request {
         NodeOperation::Drain => ("drain", Needs::Both("a node is drained only while both are up")),
@@ -65,7 +55,7 @@ pub(super) fn run_on(
         }
     }
     let runner = Runner::begin(setup, &format!("node {verb} {name}"), options)?;
-    let session = runner.live(connect, needs)?;
+    let session = runner.live(&Setup::connect_even_one, needs)?;
     let status = ClusterStatus::look(&setup.answers, &session.pair);
     let (invocation, ignored) = prepare(setup, &status, at, request, &format!("node-{verb}"))?;
     runner.execute(&session, Operation { preview: ignored, ..Operation::load(setup, &invocation)? })

@@ -359,6 +359,3 @@ pub(super) fn node_named(answers: &Answers, name: &str) -> Result<At, WrongUsage
     let found = At::BOTH.into_iter().find(|at| names[*at] == name);
     found.ok_or_else(|| WrongUsage(format!("there is no node {name} in the answers, only {}", names.join(" and "))))
 }
-
-#[cfg(test)]
-mod tests;

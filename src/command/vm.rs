@@ -16,7 +16,7 @@ pub mod show;
 
 use anyhow::Result;
 
-use super::operation::{Connect, Edit, Operation, Options, Runner};
+use super::operation::{Edit, Operation, Options, Runner};
 use crate::answers::{HypervisorKind, Layout, Vm};
 use crate::command::answers_file;
 use crate::exit::WrongUsage;
@@ -40,16 +40,6 @@ pub fn label() -> String {
 /// # Errors
 /// An unknown VM (2), a held lock (7), something that can't be done now (4), a node that does not answer (5).
 pub fn run(setup: &Setup, name: &str, request: &VmOperation, options: &Options<'_>) -> Result<u8> {
-    run_on(setup, name, request, options, &Setup::connect_even_one)
-}
-
-pub(super) fn run_on(
-    setup: &Setup,
-    name: &str,
-    request: &VmOperation,
-    options: &Options<'_>,
-    connect: Connect<'_>,
-) -> Result<u8> {
     let number = setup.answers.vms.iter().position(|vm| vm.name == name).ok_or_else(|| unknown(setup, name))?;
     let grown = match *request {
         VmOperation::Grow(disk, mib) if setup.config.is_some() => {
@@ -60,7 +50,7 @@ pub(super) fn run_on(
         _ => None,
     };
     let runner = Runner::begin(setup, &format!("vm {} {name}", request.verb()), options)?;
-    let session = runner.live(connect, request.needs_both().map_or(Needs::Either, Needs::Both))?;
+    let session = runner.live(&Setup::connect_even_one, request.needs_both().map_or(Needs::Either, Needs::Both))?;
     if !matches!(request, VmOperation::Stop | VmOperation::PowerOff) {
         session.refuse_restoring(name)?;
     }

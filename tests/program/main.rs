@@ -9,6 +9,8 @@ mod pages;
 mod pair;
 mod resume;
 mod screen;
+#[path = "../simulator/launch.rs"]
+mod simulator;
 mod ssh;
 mod sshd;
 mod web;

@@ -21,7 +21,7 @@ fn promtool(arguments: &[&str], input: &str) {
 fn metrics_and_rules_pass_promtool() {
     let cluster = Cluster::new();
     let metrics = || {
-        let output = cluster.pair.command(&["status", "--health", "--format", "prometheus"]).output().unwrap();
+        let output = cluster.command(&["status", "--health", "--format", "prometheus"]).output().unwrap();
         let text = String::from_utf8(output.stdout).unwrap();
         promtool(&["check", "metrics"], &text);
         text

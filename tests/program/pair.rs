@@ -28,8 +28,6 @@ mount --bind local usr/local
 mount -t proc proc proc
 mount --bind boot_id proc/sys/kernel/random/boot_id
 mount --bind cpuinfo proc/cpuinfo
-# A test may have its own /proc, with links to the real one.
-if [ -e srv/proc ]; then mount --rbind proc mnt && mount --bind srv/proc proc; fi
 mount -t sysfs sysfs sys
 for folder in dev run tmp; do mount -t tmpfs tmpfs $folder; done
 mkdir dev/shm
@@ -82,11 +80,6 @@ impl Drop for Pair {
 
 impl Pair {
     pub(crate) fn new() -> Self {
-        Self::with(|_, _| {})
-    }
-
-    /// `prepare` gets the number of each machine before it boots.
-    pub(crate) fn with(prepare: impl Fn(&Self, usize)) -> Self {
         let second = free_port();
         let sshd = Sshd::start(&format!("Port {second}\nForceCommand HERE/enter"));
         let mut pair = Self { ports: [sshd.port, second], sshd, machines: Vec::new() };
@@ -94,7 +87,6 @@ impl Pair {
         pair.program("enter", ENTER);
         for number in [1, 2] {
             pair.machine(number);
-            prepare(&pair, number);
             pair.boot(number);
         }
         let key = fs::read_to_string(pair.sshd.path("host.pub")).unwrap();
@@ -198,13 +190,13 @@ impl Pair {
     }
 
     /// Its /run, which is seen from within only.
-    pub(crate) fn run_folder(&self, number: usize) -> PathBuf {
+    fn run_folder(&self, number: usize) -> PathBuf {
         let pid = fs::read_to_string(self.root(number).with_extension("pid")).unwrap();
         format!("/proc/{pid}/root{}/run", self.root(number).display()).into()
     }
 
     /// Writes a program by a process of its own: what this one writes may still be open in what another test starts, and can't be run then.
-    pub(crate) fn program(&self, name: &str, text: &str) {
+    fn program(&self, name: &str, text: &str) {
         fs::write(self.sshd.path("text"), text).unwrap();
         let (from, to) = (self.sshd.path("text"), self.sshd.path(name));
         assert!(Command::new("install").args(["-m", "755"]).arg(from).arg(to).status().unwrap().success());
@@ -239,13 +231,17 @@ impl Pair {
         command
     }
 
-    /// Runs it without a terminal: exit code, and all that it said, in which there is no secret.
     pub(crate) fn hapair(&self, words: &[&str]) -> (i32, String) {
-        let Output { status, stdout, stderr } = self.command(words).stdin(Stdio::null()).output().unwrap();
-        let said = format!("{}{}", String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
-        assert_no_secret(&said);
-        (status.code().unwrap(), said)
+        run(self.command(words))
     }
+}
+
+/// Runs hapair without a terminal: exit code, and all that it said, in which there is no secret.
+pub(crate) fn run(mut command: Command) -> (i32, String) {
+    let Output { status, stdout, stderr } = command.stdin(Stdio::null()).output().unwrap();
+    let said = format!("{}{}", String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
+    assert_no_secret(&said);
+    (status.code().unwrap(), said)
 }
 
 pub(crate) fn assert_no_secret(said: &str) {

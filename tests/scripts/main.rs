@@ -27,6 +27,5 @@ mod saved_address;
 mod shared_record;
 mod stand_in;
 mod takeover;
-mod vm_agent;
 mod vm_fence_peer;
 mod vm_guest;

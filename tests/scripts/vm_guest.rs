@@ -1,8 +1,8 @@
-//! What the agent of a VM does with its guest, with scripts in place of `virsh` and `xl`.
+//! What the agent of a VM does with its guest, with scripts in place of `virsh` and `xl`: Xen, and states that the simulated pair does not reach.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use hapair::plan::template::Templates;
 use serde_json::json;
@@ -90,27 +90,6 @@ fn a_xen_guest_without_drivers_gets_the_power_button() {
 }
 
 #[test]
-fn a_guest_is_woken_and_asked_until_it_shuts_down() {
-    let node = Node::new("kvm", "[ $(grep -c shutdown calls) -lt 3 ] || rm web.pid");
-    node.paused("user");
-    assert_eq!((node.agent("stop", &[]), node.read("forced-stop-web").as_str()), (Some(0), ""));
-    assert!(node.read("calls").lines().next().unwrap().contains("resume"), "{}", node.read("calls"));
-}
-
-#[test]
-fn without_libvirt_a_stop_kills_qemu_and_says_so() {
-    let node = Node::new("kvm", "false");
-    let mut qemu = Command::new("sh").args(["-c", "read -r _", "guest=web,"]).stdin(Stdio::piped()).spawn().unwrap();
-    node.write("web.pid", &qemu.id().to_string());
-    let input = qemu.stdin.take();
-    let ended = std::thread::spawn(move || qemu.wait().unwrap());
-    assert_eq!(node.agent("stop", &[("timeout", "2000")]), Some(0));
-    drop(input);
-    assert_eq!(ended.join().unwrap().code(), None, "it was not ended by a signal");
-    assert!(node.read("forced-stop-web").contains("did not shut down"));
-}
-
-#[test]
 fn only_an_io_error_that_is_over_resumes_a_guest() {
     for (reason, disks, resumed) in [
         ("ioerror", "Diskless/UpToDate", true),
@@ -123,18 +102,6 @@ fn only_an_io_error_that_is_over_resumes_a_guest() {
         node.agent("repair", &[]);
         assert_eq!(node.read("calls").contains("resume"), resumed, "{reason}, {disks}");
     }
-}
-
-#[test]
-fn a_migration_is_aborted_when_the_mirror_loses_its_link() {
-    let virsh = r#"case $* in *" migrate "*)
-        echo " 1: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s-----" >drbd
-        ! timeout 60 sh -c 'until grep -q domjobabort calls; do sleep 1; done' ;;
-    esac"#;
-    let node = Node::new("kvm", virsh);
-    node.mirror("Connected ro:Primary/Secondary ds:UpToDate/UpToDate");
-    assert_eq!(node.agent("migrate_to", &[]), Some(1));
-    assert!(node.read("calls").contains("domjobabort"));
 }
 
 #[test]

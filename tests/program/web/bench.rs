@@ -1,6 +1,5 @@
 //! `make bench`: the overview with 50 VMs beside `status --health`, on simulated nodes, which answer faster than real ones.
 
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use super::server::Server;
@@ -16,19 +15,14 @@ fn timed(work: impl FnOnce()) -> Duration {
 #[test]
 #[ignore = "a benchmark: make bench"]
 fn overview() {
-    let program = std::env::var("PROGRAM").expect("PROGRAM names the hapair to measure");
+    assert!(std::env::var_os("PROGRAM").is_some(), "PROGRAM names the hapair to measure");
     let rounds: usize = std::env::var("ROUNDS").map_or(5, |rounds| rounds.parse().unwrap());
     let cluster = Cluster::with_vms(50);
-    let hapair = |words: &[&str]| {
-        let mut command = Command::new(&program);
-        command.args(cluster.pair.command(words).get_args());
-        command
-    };
-    let server = Server::start(hapair(&["web"]));
+    let server = Server::start(cluster.command(&["web"]));
     until("the nodes have been asked", || server.get("").text.contains("office: healthy"));
     let round = |_| {
         let page = timed(|| assert!(server.get("").text.contains("app43")));
-        (page, timed(|| assert!(hapair(&["status", "--health"]).output().unwrap().status.success())))
+        (page, timed(|| assert!(cluster.command(&["status", "--health"]).output().unwrap().status.success())))
     };
     let (pages, statuses): (Vec<_>, Vec<_>) = (0..rounds).map(round).unzip();
     let [page, status] = [pages, statuses].map(|mut times| {

@@ -18,11 +18,11 @@ fn the_overview_follows_the_pair_until_both_nodes_are_gone() {
     let server = cluster.serve(&[]);
     browser.open(&server.url(""));
     browser.wait_for("#verdict", "office: healthy");
-    browser.wait_for(NODE1, "if node1 is lost: web, mail, dns, archive would start on node2");
+    browser.wait_for(NODE1, "if node1 is lost: web, archive would start on node2");
     browser.set_size(360, 700);
     assert_eq!(browser.value("document.documentElement.scrollWidth <= innerWidth"), true);
 
-    cluster.edit_state("", "failure &lt;img id=injected src=x&gt;\n");
+    cluster.fail_web("<img id=injected src=x>");
     browser.wait_for(".problems", "<img id=injected src=x>");
     assert_eq!(browser.value("document.querySelector('#injected') === null"), true);
 
@@ -30,13 +30,12 @@ fn the_overview_follows_the_pair_until_both_nodes_are_gone() {
     browser.wait_for(NODE2, "can't be reached");
     browser.wait_for(NODE2, "in the cluster it is UNCLEAN");
     assert!(!browser.text(NODE2).contains("runs") && browser.text(NODE1).contains("runs"));
-    let agrees =
-        || cluster.pair.hapair(&["status", "--health"]).1.lines().next() == Some(browser.text("#verdict").trim());
+    let agrees = || cluster.hapair(&["status", "--health"]).1.lines().next() == Some(browser.text("#verdict").trim());
     until("the page has the verdict of status", agrees);
 
-    cluster.pair.set_power(1, false);
+    cluster.switch("power-off 1");
     browser.wait_for("#verdict", "neither node can be reached");
-    cluster.pair.set_power(1, true);
+    cluster.switch("power-on 1");
     browser.wait_for(NODE1, "online");
 
     cluster.edit_answers("vms: [", "vms: [{ name: new }, ");
@@ -53,7 +52,7 @@ fn the_overview_follows_the_pair_until_both_nodes_are_gone() {
 fn usage_is_sorted_drawn_and_exported_and_a_failure_has_a_button() {
     let (cluster, browser) = (Cluster::new(), Browser::start());
     cluster.add_samples();
-    let metrics = cluster.pair.hapair(&["status", "--health", "--format", "prometheus"]).1;
+    let metrics = cluster.hapair(&["status", "--health", "--format", "prometheus"]).1;
     assert!(metrics.contains(r#"node="node1",vm="web",direction="written"} 900000"#), "{metrics}");
     let server = cluster.serve(&[]);
     browser.open(&server.url("?sort=Processor"));
@@ -61,12 +60,13 @@ fn usage_is_sorted_drawn_and_exported_and_a_failure_has_a_button() {
     browser.wait_for(NODE1, "820 GiB used, 1.1 TiB free; full in 140 days");
 
     // Its history is on the node that it has left.
-    cluster.edit_state("vm web node1", "vm web node2");
+    assert_eq!(cluster.hapair(&["vm", "move", "web", "node2"]).0, 0);
     browser.open(&server.url("vm/web?span=month"));
     browser.wait_for("#graphs", "written 878.9 KiB/s");
     assert_eq!(browser.value("document.querySelectorAll('#graphs path').length"), 6);
 
-    cluster.edit_state("", "failure no luck\n");
+    cluster.fail_web("no luck");
+    cluster.switch("mend virsh create");
     browser.open(&server.url(""));
     browser.click("Try again…");
     browser.wait_for("dialog", "hapair recover retry web");
@@ -78,11 +78,11 @@ fn usage_is_sorted_drawn_and_exported_and_a_failure_has_a_button() {
 #[test]
 fn a_report_has_what_the_nodes_tell_and_no_password() {
     let cluster = Cluster::new();
-    cluster.edit_state("", "failure no luck with geheim-eins\n");
+    cluster.fail_web("no luck with geheim-eins");
     cluster.lose_node2();
-    let file = cluster.pair.place().join("report.txt");
+    let file = cluster.place().join("report.txt");
     let report = ["report", "--out", file.to_str().unwrap()];
-    assert_eq!([cluster.pair.hapair(&report).0, cluster.pair.hapair(&report).0], [0, 2]);
+    assert_eq!([cluster.hapair(&report).0, cluster.hapair(&report).0], [0, 2]);
     let text = std::fs::read_to_string(&file).unwrap();
     assert!(
         text.contains("no luck with ********") && text.contains("===== node1: DRBD") && !text.contains("geheim"),
@@ -104,15 +104,15 @@ fn a_move_by_keyboard_is_previewed_takes_the_lock_and_outlives_its_tab() {
     assert!(browser.text("dialog .log").contains("move web to node2"));
     assert_eq!(cluster.calls("--ban"), 0);
 
-    cluster.edit_state("", "hold\n");
+    cluster.switch("hang crm_resource --ban");
     browser.tab_to("Move");
     browser.type_keys(ENTER);
     browser.wait_for("dialog #run .log", "node1  vm: move web to node2");
-    assert_eq!(cluster.pair.hapair(&["vm", "stop", "mail"]).0, 7);
+    assert_eq!(cluster.hapair(&["vm", "stop", "db"]).0, 7);
     browser.open("about:blank");
-    cluster.edit_state("hold\n", "");
+    cluster.switch("mend crm_resource --ban");
     until("the move is over", || server.get("runs/1").text.contains(">done<"));
-    assert!(cluster.state().contains("vm web node2"));
+    assert!(cluster.on(2, "virsh list --name").contains("web"));
 
     browser.open(&server.url("history"));
     browser.wait_for("main", "done in");
@@ -124,6 +124,7 @@ fn a_move_by_keyboard_is_previewed_takes_the_lock_and_outlives_its_tab() {
 fn consent_and_refusals_are_those_of_the_command_line() {
     let (cluster, browser) = (Cluster::new(), Browser::start());
     let server = cluster.serve(&[]);
+    assert_eq!(cluster.hapair(&["vm", "snapshot", "archive", "before-upgrade"]).0, 0);
     browser.open(&server.url("vm/archive"));
     browser.click("Shut down…");
     browser.run("Shut down");
@@ -164,7 +165,7 @@ fn the_serial_console_follows_a_move_and_a_missing_package_is_named() {
     browser.wait_for("#console", "web on node1 login:");
     browser.type_keys(&format!("root{ENTER}"));
     browser.wait_for("#console", "the guest got root");
-    cluster.edit_state("vm web node1", "vm web node2");
+    assert_eq!(cluster.hapair(&["vm", "move", "web", "node2"]).0, 0);
     browser.wait_for("#console", "web on node2 login:");
     browser.type_keys(&format!("{SHIFT}{ESCAPE}"));
     assert_eq!(browser.text(":focus"), "Serial console");
@@ -172,12 +173,12 @@ fn the_serial_console_follows_a_move_and_a_missing_package_is_named() {
 
     browser.click("Screen");
     browser.wait_for("#console-state", "web has no VNC screen");
-    let answers = cluster.pair.place().join("web.yaml");
+    let answers = cluster.place().join("answers.yaml");
     let console = format!("console\0web\0--answers\0{}", answers.display());
     until("the serial console has ended", || crate::sshd::with_argument(&console).is_empty());
 
-    let mut bare = cluster.pair.command(&["web"]);
-    bare.env("XDG_DATA_DIRS", cluster.pair.place());
+    let mut bare = cluster.command(&["web"]);
+    bare.env("XDG_DATA_DIRS", cluster.place());
     let page = Server::start(bare).get("vm/web").text;
     assert!(page.contains("apt install node-xterm") && page.contains("apt install novnc"), "{page}");
 }
@@ -187,7 +188,7 @@ fn the_history_has_the_last_drill_long_after_its_run() {
     let cluster = Cluster::new();
     let server = cluster.serve(&[]);
     let run = |command: &str, end: Event| {
-        let (mut journal, _) = Journal::open(&cluster.pair.place().join("state/office"), "office").unwrap();
+        let (mut journal, _) = Journal::open(&cluster.place().join("state/office"), "office").unwrap();
         let [version, cluster, plan] = [""; 3].map(str::to_owned);
         let nodes = ["node1", "node2"].map(str::to_owned);
         journal

@@ -101,7 +101,7 @@ fn bad_input_starts_nothing() {
     assert_eq!(server.get(&"a".repeat(2000)).status, 414);
     assert!(server.get("vm/%3Cb%3E").text.contains("There is no VM &lt;b&gt;"));
     // The message quotes a line with a password, and every response is searched for those.
-    cluster.edit_answers("user: admin, password", "usr: admin, password");
+    cluster.edit_answers("user: fence, password", "usr: fence, password");
     until("the page says what is wrong", || server.get("").text.contains("usr"));
 }
 
@@ -109,9 +109,9 @@ fn bad_input_starts_nothing() {
 fn pages_are_served_without_asking_the_nodes() {
     let cluster = Cluster::with_vms(0);
     let server = cluster.serve(&[]);
-    let looks = cluster.calls("crm_mon");
+    let looks = cluster.calls("node1 crm_mon");
     for _ in 0..200 {
         assert!(server.get("").text.contains("No VM yet"));
     }
-    assert!(cluster.calls("crm_mon") < looks + 100);
+    assert!(cluster.calls("node1 crm_mon") < looks + 100);
 }

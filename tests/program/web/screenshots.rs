@@ -6,11 +6,6 @@ use std::path::Path;
 use super::browser::Browser;
 use super::simulated::Cluster;
 
-const SYNC: [&str; 2] = [
-    "cs:SyncSource ro:Primary/Secondary ds:UpToDate/Inconsistent C r-----\n    oos:409600\n\t[===>....] sync'ed: 38.7% (400/652)M\n\tfinish: 0:01:04 speed: 10,024 (9,876) K/sec",
-    "cs:SyncTarget ro:Secondary/Primary ds:Inconsistent/UpToDate C r-----\n    oos:409600\n\t[===>....] sync'ed: 38.7% (400/652)M\n\tfinish: 0:01:04 speed: 10,024 (9,876) K/sec",
-];
-
 #[test]
 #[ignore = "writes pictures for a person to look at: make screenshots"]
 fn take() {
@@ -30,12 +25,13 @@ fn take() {
     browser.click("Add VM…");
     browser.wait_for("dialog", "Gateway");
     save("add");
-    cluster.edit_state("vm archive node1", "vm archive -");
+    cluster.hapair(&["vm", "snapshot", "archive", "before-upgrade"]);
+    cluster.hapair(&["vm", "stop", "archive"]);
     browser.open(&server.url("vm/archive"));
     browser.click("Roll back…");
     browser.wait_for("dialog", "Type the cluster's name");
     save("preview");
-    cluster.edit_state("vm archive -", "vm archive node1");
+    cluster.hapair(&["vm", "start", "archive"]);
     browser.open(&server.url("vm/web"));
     browser.set_size(1200, 720);
     browser.wait_for("#graphs", "Network");
@@ -48,15 +44,14 @@ fn take() {
     save("run");
     browser.open(&server.url("history"));
     save("history");
-    cluster.edit_state("vm web node2", "vm web node1");
-    cluster.set_mirrors(|node, vm| (vm == "web").then_some(SYNC[node - 1]));
+    cluster.on(1, "drbdadm disk-options --resync-rate=700k vm-web; drbdadm invalidate vm-web");
     browser.open(&server.url(""));
     browser.wait_for("main", "Resync");
     save("resync");
     cluster.lose_node2();
     browser.wait_for("main", "in the cluster it is UNCLEAN");
     save("degraded");
-    cluster.pair.set_power(1, false);
+    cluster.switch("power-off 1");
     browser.wait_for("#verdict", "neither");
     save("unreachable");
 

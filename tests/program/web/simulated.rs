@@ -1,40 +1,34 @@
-//! A running pair with a mirror for each VM, on the machines of `pair.rs`: `cluster.pl` stands in for Pacemaker, LVM and libvirt.
+//! The simulated pair, for a hapair that runs outside its namespaces, where a browser reaches it.
 
 use std::fs;
-use std::io::Write as _;
-use std::os::unix::fs::symlink;
-use std::path::Path;
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::os::unix::net::UnixStream;
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
 
 use hapair::pair::metrics::history::{History, SPANS};
 use hapair::pair::metrics::{Pool, Sample, Usage};
 
 use super::server::Server;
-use crate::pair::Pair;
+use crate::simulator;
 use crate::sshd::until;
 
-const CIB: &str = r#"<configuration><resources><primitive id="fence-node1" class="stonith" type="fence_ipmilan"><instance_attributes id="p"><nvpair id="c" name="password" value="geheim-eins"/></instance_attributes></primitive></resources></configuration>"#;
-const INSTALL: &str = "0f8c1d7a9be14c5fa3c2f1be77d0a6e4";
-const PROGRAMS: &str = "crm_mon cibadmin crm_simulate crm_resource corosync-cfgtool dmsetup pvs lvs virsh";
-
-/// Each VM with its node; `archive` has a snapshot.
-const FEW: [(&str, &str); 7] = [
-    ("web", "node1"),
-    ("mail", "node1"),
-    ("db", "node2"),
-    ("files", "node2"),
-    ("dns", "node1"),
-    ("git", "node2"),
-    ("archive", "node1"),
-];
+/// Each VM with its node.
+const FEW: [(&str, &str); 3] = [("web", "node1"), ("db", "node2"), ("archive", "node1")];
+/// Waits for the VMs, slows the clock down, says where the pair is, and keeps it until the input ends.
+const KEEP: &str = r#". tests/lab/lib.sh; sleep 50; within 600 "a healthy pair" is_healthy; switch "pause-ms 100"; echo "${SIMULATOR%/*}"; cat"#;
 
 pub(crate) struct Cluster {
-    pub(crate) pair: Pair,
+    simulator: Child,
+    folder: PathBuf,
     vms: Vec<(String, String)>,
 }
 
-fn write(root: &Path, path: &str, text: &str) {
-    fs::create_dir_all(root.join(path).parent().unwrap()).unwrap();
-    fs::write(root.join(path), text).unwrap();
+impl Drop for Cluster {
+    fn drop(&mut self) {
+        let status = self.simulator.wait().unwrap();
+        assert!(status.success() || std::thread::panicking(), "the simulated pair has failed");
+    }
 }
 
 impl Cluster {
@@ -46,72 +40,94 @@ impl Cluster {
         let more = (1..).map(|number| (format!("app{number:02}"), format!("node{}", number % 2 + 1)));
         let vms: Vec<_> =
             FEW.map(|(vm, node)| (vm.to_owned(), node.to_owned())).into_iter().chain(more).take(count).collect();
-        let cluster = Self { pair: Pair::with(|pair, number| prepare(pair, number, &vms)), vms };
-        let listed: Vec<_> =
-            cluster.vms.iter().map(|(vm, _)| format!("{{ name: {vm}, memory: 2G, disk: 20G }}")).collect();
-        cluster.edit_answers("vms: []", &format!("hypervisor: {{ kind: kvm }}\nvms: [{}]", listed.join(",\n  ")));
-        cluster.edit_answers("/dev/sda3 }", "/dev/sda3, layout: drbd-per-vm }");
-        cluster.edit_answers("cluster: web", "cluster: office");
-        cluster.set_mirrors(|_, _| None);
-        cluster
+        let listed: Vec<_> = vms
+            .iter()
+            .map(|(vm, node)| format!("{{ name: {vm}, memory: 2G, disk: 20G, image: demo, prefer: {node} }}"))
+            .collect();
+        let answers = tempfile::NamedTempFile::new().unwrap();
+        let text = simulator::ANSWERS
+            .replace("xencluster", "office")
+            .replace("vms:", &format!("vms: [{}]", listed.join(",\n  ")));
+        fs::write(&answers, text).unwrap();
+        let mut command = simulator::command(answers.path());
+        let mut simulator =
+            command.args(["sh", "-c", KEEP]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let folder =
+            BufReader::new(simulator.stdout.take().unwrap()).lines().next().expect("the simulated pair starts");
+        Self { simulator, folder: folder.unwrap().into(), vms }
+    }
+
+    /// Where the answers and the state folder are.
+    pub(super) fn place(&self) -> PathBuf {
+        self.folder.join("desk")
+    }
+
+    /// hapair with these words and the pair's answers, not started yet.
+    pub(crate) fn command(&self, words: &[&str]) -> Command {
+        let mut command = Command::new(simulator::hapair());
+        command
+            .args(words)
+            .arg("--answers")
+            .arg(self.place().join("answers.yaml"))
+            .arg("--state-dir")
+            .arg(self.place().join("state"));
+        command.env("PATH", format!("{}/bin:{}", self.folder.display(), std::env::var("PATH").unwrap()));
+        command.env("SIMULATOR", self.folder.join("shared")).env("XDG_RUNTIME_DIR", &self.folder).env("NO_COLOR", "1");
+        command
+    }
+
+    pub(super) fn hapair(&self, words: &[&str]) -> (i32, String) {
+        crate::pair::run(self.command(words))
+    }
+
+    fn ssh(&self, node: usize, script: &str) -> duct::Expression {
+        duct::cmd!(self.folder.join("bin/ssh"), format!("198.18.77.{node}"), script)
+            .env("SIMULATOR", self.folder.join("shared"))
+    }
+
+    pub(super) fn on(&self, node: usize, script: &str) -> String {
+        self.ssh(node, script).stdin_null().read().unwrap()
+    }
+
+    /// docs/simulated-pair.md lists the requests.
+    pub(super) fn switch(&self, request: &str) -> String {
+        let mut stream = UnixStream::connect(self.folder.join("shared/switches")).unwrap();
+        writeln!(stream, "{request}").unwrap();
+        std::io::read_to_string(stream).unwrap()
     }
 
     pub(super) fn edit_answers(&self, old: &str, new: &str) {
-        let file = self.pair.place().join("web.yaml");
+        let file = self.place().join("answers.yaml");
         fs::write(&file, fs::read_to_string(&file).unwrap().replace(old, new)).unwrap();
     }
 
     /// Waits for its first look at the nodes.
     pub(super) fn serve(&self, options: &[&str]) -> Server {
-        let server = Server::start(self.pair.command(&[&["web"], options].concat()));
+        let server = Server::start(self.command(&[&["web"], options].concat()));
         until("the nodes have been asked", || !server.get("").text.contains("Asking the nodes"));
         server
     }
 
-    /// See `cluster.pl`.
-    pub(super) fn state(&self) -> String {
-        fs::read_to_string(self.pair.root(1).join("srv/cluster")).unwrap()
+    /// How often the nodes have called a program with these words.
+    pub(super) fn calls(&self, words: &str) -> usize {
+        self.switch(&format!("count {words}")).trim().parse().unwrap()
     }
 
-    /// In place, so that it stays one file and is never empty.
-    pub(super) fn edit_state(&self, old: &str, new: &str) {
-        let text = self.state().replacen(old, new, 1) + &"\n".repeat(old.len());
-        fs::File::options()
-            .write(true)
-            .open(self.pair.root(1).join("srv/cluster"))
-            .unwrap()
-            .write_all(text.as_bytes())
-            .unwrap();
-    }
-
-    /// How often node1 has run a command that contains this.
-    pub(super) fn calls(&self, part: &str) -> usize {
-        fs::read_to_string(self.pair.root(1).join("srv/calls"))
-            .unwrap_or_default()
-            .lines()
-            .filter(|line| line.contains(part))
-            .count()
-    }
-
-    /// `state` gets the node's number and the VM, and returns its lines in /proc/drbd, unless the mirror is healthy.
-    pub(super) fn set_mirrors(&self, state: impl Fn(usize, &str) -> Option<&'static str>) {
-        for number in [1, 2] {
-            let line = |(index, (vm, host)): (usize, &(String, String))| {
-                let role = |node: usize| if *host == format!("node{node}") { "Primary" } else { "Secondary" };
-                let healthy = format!(
-                    "cs:Connected ro:{}/{} ds:UpToDate/UpToDate C r-----\n    oos:0",
-                    role(number),
-                    role(3 - number)
-                );
-                format!(" {}: {}\n", index + 1, state(number, vm).unwrap_or(&healthy))
-            };
-            let lines: String = self.vms.iter().enumerate().map(line).collect();
-            write(&self.pair.root(number), "srv/proc/drbd", &format!("version: 8.4.11 (api:1/proto:86-101)\n{lines}"));
-        }
+    /// From now on no VM starts, for this reason; and the cluster has tried that with `web`.
+    pub(super) fn fail_web(&self, reason: &str) {
+        self.switch(&format!("fail virsh create: {reason}"));
+        // However long a test takes, the cluster does not forget it.
+        self.on(
+            1,
+            "crm_resource -r web -m -p failure-timeout -v 0
+            for role in Stopped Started; do crm_resource -r web -m -p target-role -v $role; crm_resource --wait; done",
+        );
     }
 
     /// A month of samples in which each VM is busier than the one before it, and the pools grow.
     pub(super) fn add_samples(&self) {
+        // A sample counts for a few minutes of the nodes' time.
+        self.switch("pause-ms 500");
         let now = jiff::Timestamp::now().as_second();
         let usage = |index: u32, time: i64| {
             let load =
@@ -126,15 +142,23 @@ impl Cluster {
             }
         };
         for number in [1, 2] {
-            let root = self.pair.root(number);
+            let root = tempfile::tempdir().unwrap();
+            let histories = root.path().join("var/lib/hapair/metrics");
             let own = || (0..).zip(&self.vms).filter(|(_, (_, node))| *node == format!("node{number}"));
             let pool = Pool { used: 820 << 30, size: 2000 << 30, full_in_days: Some(140) };
             let vms = own().map(|(index, (vm, _))| (vm.clone(), usage(index, now))).collect();
-            let sample = Sample { time: now, node: Some(usage(3, now)), vms, pool: Some(pool) };
-            write(
-                &self.pair.run_folder(number),
-                "hapair/metrics",
-                &format!("{}\n", serde_json::to_string(&sample).unwrap()),
+            let sample = Sample {
+                time: self.on(number, "date +%s").trim().parse().unwrap(),
+                node: Some(usage(3, now)),
+                vms,
+                pool: Some(pool),
+            };
+            self.on(
+                number,
+                &format!(
+                    "mkdir -p /run/hapair; echo '{}' >/run/hapair/metrics",
+                    serde_json::to_string(&sample).unwrap()
+                ),
             );
             for (index, name) in
                 own().take(4).map(|(index, (vm, _))| (index, format!("vm-{vm}"))).chain([(3, "node".into())])
@@ -148,61 +172,17 @@ impl Cluster {
                         .rev()
                 });
                 for time in times {
-                    History::add(&root.join("var/lib/hapair/metrics").join(&name), time, usage(index, time).values())
-                        .unwrap();
+                    History::add(&histories.join(&name), time, usage(index, time).values()).unwrap();
                 }
             }
+            let archive = duct::cmd!("tar", "-C", root.path(), "-c", "var");
+            archive.pipe(self.ssh(number, "tar -C / --no-same-owner -x")).run().unwrap();
         }
     }
 
-    /// node2 loses power, and node1 notices.
+    /// node2 loses power together with its BMC, and node1 notices.
     pub(crate) fn lose_node2(&self) {
-        self.pair.set_power(2, false);
-        self.edit_state("", "lost node2\n");
-        self.set_mirrors(|_, _| Some("cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C r-----\n    oos:0"));
-    }
-}
-
-fn prepare(pair: &Pair, number: usize, vms: &[(String, String)]) {
-    let root = pair.root(number);
-    let memory = format!("MemTotal: 268435456 kB\nMemAvailable: {} kB\n", (250 - number * 9 - vms.len()) << 20);
-    let record = format!(
-        "hapair-record=1\ncluster=office\ninstall={INSTALL}\nnode=node{number}\npeer=node{}\nsince=2026-03-01T10:00:00Z\nversion=0.1.0\n",
-        3 - number
-    );
-    for (path, text) in [
-        ("srv/cib", CIB),
-        ("srv/proc/meminfo", &memory),
-        ("srv/proc/loadavg", &format!("0.{number}4 0.31 0.28 1/99 1\n")),
-        ("srv/proc/modules", "kvm_intel 1 0\n"),
-        ("var/lib/hapair/record", &record),
-    ] {
-        write(&root, path, text);
-    }
-    for name in ["self", "sys", "uptime", "mounts", "cpuinfo"] {
-        symlink(format!("/mnt/{name}"), root.join("srv/proc").join(name)).unwrap();
-    }
-    let hash = hapair::pair::fencing::hash(CIB, INSTALL).unwrap();
-    for (victim, by) in [("node1", "node2"), ("node2", "node1")] {
-        let proof = format!(
-            "victim={victim}\nby={by}\nmethod=ipmi\ndate=2026-03-01T10:20:00Z\nseconds=24\nold-boot=a\nnew-boot=b\nconfiguration={hash}\n"
-        );
-        write(&root, &format!("var/lib/hapair/fencing-{victim}.proved"), &proof);
-    }
-    for (index, (vm, _)) in vms.iter().enumerate() {
-        write(
-            &root,
-            &format!("etc/drbd.d/vm-{vm}.res"),
-            &format!("device /dev/drbd{0} minor {0};\ndisk /dev/hapair/vm-{vm};\n", index + 1),
-        );
-    }
-    if number == 1 {
-        write(&root, "srv/cluster", &vms.iter().map(|(vm, node)| format!("vm {vm} {node}\n")).collect::<String>());
-    } else {
-        fs::hard_link(pair.root(1).join("srv/cluster"), root.join("srv/cluster")).unwrap();
-    }
-    pair.program(root.join("local/cluster.pl").to_str().unwrap(), include_str!("cluster.pl"));
-    for program in PROGRAMS.split(' ') {
-        symlink("../cluster.pl", root.join("local/bin").join(program)).unwrap();
+        self.switch("unplug 2");
+        self.on(1, "until crm_mon -1 | grep -q UNCLEAN; do sleep 5; done");
     }
 }
