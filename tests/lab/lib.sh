@@ -103,8 +103,10 @@ END
 run() { $program "$@" $options </dev/null; }
 try() {
 	until run "$@" >"$work/said" 2>&1; do
-		# The simulated pair may kill it before each order.
-		ended=$? && [ "$ended.${SIMULATOR:+simulated}" = 137.simulated ] || return "$ended"
+		# The simulated pair may kill it before each order. Some commands then leave the rest to `install`.
+		ended=$?
+		! { [ -n "${SIMULATOR-}" ] && grep -q 'was interrupted: hapair install' "$work/said"; } || { set -- install && continue; }
+		[ "$ended.${SIMULATOR:+simulated}" = 137.simulated ] || return "$ended"
 	done
 }
 hapair() { try "$@" || fail "hapair $*: $(tail -n 25 "$work/said")"; }

@@ -66,6 +66,10 @@ fn play(soak: &mut Soak, line: &str, kills: &mut usize) -> Result<Vec<String>> {
             return Ok(log);
         }
         Some(("killed", rest)) => return play(soak, rest, kills),
+        Some((event, rest)) if rest.starts_with("then ") => {
+            play(soak, event, kills)?;
+            play(soak, &rest["then ".len()..], kills)?;
+        }
         Some(("switch", request)) => return soak.lab.switch(request).map(|_| log),
         Some((place, command)) => {
             log = run(&soak.lab, place, command)?;

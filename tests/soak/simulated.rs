@@ -18,6 +18,8 @@ const VMS: [&str; 4] = [
     "disk: 32M, image: demo, prefer: node1, priority: 5",
     "disk: 32M, image: demo, prefer: node2, after: [vm02]",
 ];
+/// Scripts of operations that give no order on this pair: one is for Xen, and the others check what is in order here.
+const NOT_NEEDED: [&str; 4] = ["allow_migrate.sh", "kernel.sh", "may_go_down.sh", "pin_names.sh"];
 const CASE: &str = "case::the_log_is_as_expected";
 const HISTORY: &str = "no_event_breaks_a_rule";
 
@@ -137,6 +139,7 @@ fn each_case_has_its_log_and_each_operation_a_case() -> Result<()> {
             unused.push(path);
         }
     }
+    unused.retain(|path| !NOT_NEEDED.iter().any(|name| path.ends_with(name)));
     ensure!(unused.is_empty(), "no case runs {unused:?}");
     Ok(())
 }
