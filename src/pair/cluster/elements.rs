@@ -46,7 +46,7 @@ pub(super) fn failure(node: Node<'_, '_>) -> FailureView {
         task,
         node: text(node, "node"),
         result: if status.is_empty() || status == "complete" { text(node, "exitstatus") } else { status },
-        reason: text(node, "exitreason"),
+        reason: unescaped(&text(node, "exitreason")),
     }
 }
 
@@ -78,4 +78,10 @@ pub(super) fn text(node: Node<'_, '_>, name: &str) -> String {
 
 pub(super) fn truth(node: Node<'_, '_>, name: &str) -> bool {
     node.attribute(name).is_some_and(is_true)
+}
+
+/// The crm_mon of Pacemaker 2.1.5 escapes an agent's reason twice.
+fn unescaped(reason: &str) -> String {
+    let entities = [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&amp;", "&")];
+    entities.iter().fold(reason.to_owned(), |text, (entity, character)| text.replace(entity, character))
 }
