@@ -104,9 +104,9 @@ run() { $program "$@" $options </dev/null; }
 try() {
 	until run "$@" >"$work/said" 2>&1; do
 		# The simulated pair may kill it before each order. Some commands then leave the rest to `install`.
-		ended=$?
+		try_code=$?
 		! { [ -n "${SIMULATOR-}" ] && grep -q 'was interrupted: hapair install' "$work/said"; } || { set -- install && continue; }
-		[ "$ended.${SIMULATOR:+simulated}" = 137.simulated ] || return "$ended"
+		[ "$try_code.${SIMULATOR:+simulated}" = 137.simulated ] || return "$try_code"
 	done
 }
 hapair() { try "$@" || fail "hapair $*: $(tail -n 25 "$work/said")"; }
