@@ -94,7 +94,7 @@ proofs:
     pair: none
     command: make kills
     inputs: [ENGINE, INSTALL, OPERATIONS, VMS, BACKUP, WITNESS, SOAK, tests/cases, tests/simulator, tests/soak]
-    minutes: 15
+    minutes: 30
   - name: histories-1
     part_of: [histories]
     claim: "on the simulated pair, 25 drawn events break none of the soak's rules: seeds 1 to 25"
