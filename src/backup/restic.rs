@@ -137,6 +137,12 @@ impl Restic {
         }
     }
 
+    /// The checksum of a snapshot's content.
+    pub(super) fn tree(&self, id: &str) -> Result<String> {
+        let found = Snapshot::parse(&self.run(&["--no-lock", "snapshots", "--json", id])?.text())?.pop();
+        Ok(found.context("what was just saved is gone from the repository; try again")?.tree)
+    }
+
     /// All of hapair's snapshots. restic skips one that it can't read, and only warns; whoever relied on that list would take the rest of
     /// that backup for rubbish.
     pub(super) fn snapshots(&self) -> Result<Vec<Snapshot>> {

@@ -112,6 +112,7 @@ mod tests {
                 ];
                 let time = now().timestamp() - jiff::SignedDuration::from_hours(hours);
                 all.push(Snapshot {
+                    tree: String::new(),
                     id: format!("{word}/{kind}"),
                     original: None,
                     time,

@@ -89,8 +89,8 @@ pub(super) fn run(job: &Job<'_>) -> Result<()> {
         snapshot: snapshot.clone(),
         pieces: Some(dates.pieces().count() as u64),
     };
-    let manifest =
-        Manifest::text(&vm.description, &vm::names(), &sources.iter().map(volume).collect::<Vec<_>>(), &config);
+    let (volumes, tree) = (sources.iter().map(volume).collect::<Vec<_>>(), restic.tree(&snapshot)?);
+    let manifest = Manifest::text(&vm.description, &vm::names(), &volumes, &tree, &config);
     // What no restore would accept must not be reported as done.
     Manifest::parse(&manifest)
         .map_err(|why| anyhow::anyhow!("it could not be restored: {why:#}; run hapair install"))?;

@@ -123,8 +123,8 @@ pub(super) fn manifest(pair: &Pair, saved: &Saved, which: Which) -> Result<Manif
         .map_err(|why| unusable(&format!("{why:#}")))?;
     for volume in &mut manifest.volumes {
         saved
-            .find_volume(&volume.snapshot)
-            .ok_or_else(|| unusable("the snapshot with its disks is gone"))?
+            .find_volume(&volume.snapshot, manifest.tree.as_deref())
+            .map_err(|why| unusable(&why.to_string()))?
             .clone_into(&mut volume.snapshot);
     }
     Ok(manifest)

@@ -119,7 +119,7 @@ mod tests {
             .take(vm.disks().len())
             .map(|number| Volume { number, bytes, snapshot: String::new(), pieces: None })
             .collect();
-        let manifest = Manifest { description, vms: None, volumes, config: String::new() };
+        let manifest = Manifest { description, vms: None, volumes, tree: None, config: String::new() };
         let pair = read(PAIR, None);
         let (text, file) = add(&pair, PAIR, &manifest.description, &disks_mib(&pair, &manifest), naming).expect("a VM");
         read(&text, file).vms.remove(0)

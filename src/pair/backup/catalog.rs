@@ -1,7 +1,7 @@
 //! restic's snapshots, and the backups that they make up. A backup is its volumes, and then a snapshot with its manifest: restic also
 //! saves what was cut off, so only what has a manifest counts.
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, bail};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -27,6 +27,9 @@ pub struct Snapshot {
     /// The id that it had before it was copied, or got other tags.
     #[serde(default)]
     pub original: Option<String>,
+    /// The checksum of its content, which is the same in a copy.
+    #[serde(default)]
+    pub tree: String,
     /// When restic began it.
     pub time: Timestamp,
     /// The name of its pair.
@@ -120,10 +123,24 @@ impl Saved {
         all
     }
 
-    /// The id in this repository of a snapshot that its manifest names. `restic copy` gives each a new one.
-    pub fn find_volume(&self, named: &str) -> Option<&str> {
-        let copied = || self.volumes.iter().find(|it| it.original.as_ref().is_some_and(|id| id.starts_with(named)));
-        self.volumes.iter().find(|it| it.id.starts_with(named)).or_else(copied).map(|it| it.id.as_str())
+    /// The id in this repository of a snapshot that its manifest names. `restic copy` gives each a new one, and any writer can claim
+    /// that a snapshot is such a copy. So the content decides: `tree`, if the manifest has it.
+    ///
+    /// # Errors
+    /// Why no snapshot can be trusted to be that one.
+    pub fn find_volume(&self, named: &str, tree: Option<&str>) -> Result<&str> {
+        let is_named = |it: &&Snapshot| it.original.iter().chain([&it.id]).any(|id| id.starts_with(named));
+        let mut found = self.volumes.iter().filter(is_named).filter(|it| tree.is_none_or(|tree| it.tree == tree));
+        let first = found.next().context("the snapshot with its disks is gone")?;
+        if let Some(other) = found.find(|it| it.tree != first.tree) {
+            bail!(
+                "the snapshots {:.8} and {:.8} both claim to have its disks, and differ, so one is forged; the dates of their files on \
+                 the server tell which to remove with `restic forget`",
+                first.id,
+                other.id
+            );
+        }
+        Ok(&first.id)
     }
 
     /// The command that prints its manifest.
@@ -170,7 +187,28 @@ mod tests {
         copied["original"] = json!("ee".repeat(32));
         let manifest = snapshot("aa", "hapair-backup bytes=5 guest=off vm=web run=1");
         let all = saved(&[manifest, copied, snapshot("cc", "hapair-volume vm=web run=2")]);
-        let found = ["eeeeeeee", "bbbbbbbb", "cccccccc"].map(|id| all[0].find_volume(id).map(|id| &id[..2]));
+        let found = ["eeeeeeee", "bbbbbbbb", "cccccccc"].map(|id| all[0].find_volume(id, None).ok().map(|id| &id[..2]));
         assert_eq!(found, [Some("bb"), Some("bb"), None]);
+    }
+
+    #[test]
+    fn a_snapshot_that_only_claims_to_be_the_copy_is_never_taken() {
+        let copy = |(id, tree): &(&str, &str)| {
+            let mut it = snapshot(id, "hapair-volume vm=web run=1");
+            (it["original"], it["tree"]) = (json!("ee".repeat(32)), json!(tree));
+            it
+        };
+        let found = |copies: &[(&str, &str)], tree| {
+            let manifest = snapshot("aa", "hapair-backup bytes=5 guest=off vm=web run=1");
+            let all = saved(&copies.iter().map(copy).chain([manifest]).collect::<Vec<_>>());
+            all[0].find_volume("eeeeeeee", tree).map_or_else(|why| why.to_string(), |id| id[..2].to_owned())
+        };
+        // The second one even has the short id.
+        for forged in [("ff", "forged"), ("ee", "forged")] {
+            assert_eq!(found(&[forged, ("bb", "real")], Some("real")), "bb");
+            assert!(found(&[forged], Some("real")).contains("is gone"));
+            assert!(found(&[forged, ("bb", "real")], None).contains("one is forged"));
+        }
+        assert_eq!(found(&[("bb", "real"), ("cc", "real")], None), "bb");
     }
 }

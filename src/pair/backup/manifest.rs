@@ -10,6 +10,9 @@ use crate::answers::load::value;
 
 /// More than a thin pool can address.
 const MOST_BYTES: u64 = 1 << 48;
+/// The volumes after the disks hold the state of UEFI and TPM. They may be restored to a node's root file system.
+const MOST_STATE_BYTES: u64 = 32 << 20;
+const LAST_DISK: u32 = 15;
 
 /// The keys that a backup writes, with `[]` for an index. Others, such as `from` and `iso`, would name files of the pair.
 const KEYS: [&str; 32] = [
@@ -173,17 +176,22 @@ pub struct Manifest {
     pub vms: Option<Vec<String>>,
     /// Its volumes.
     pub volumes: Vec<Volume>,
+    /// The checksum of the content of the snapshot with its volumes; releases up to 0.2.0 did not save it.
+    pub tree: Option<String>,
     /// Its configuration for the hypervisor.
     pub config: String,
 }
 
 impl Manifest {
     /// The text of format 2. `description` is JSON, on one line.
-    pub fn text(description: &str, vms: &[String], volumes: &[Volume], config: &str) -> String {
+    pub fn text(description: &str, vms: &[String], volumes: &[Volume], tree: &str, config: &str) -> String {
         let line =
             |it: &Volume| format!("volume {} {} {} {}\n", it.number, it.bytes, it.snapshot, it.pieces.unwrap_or(0));
         let volumes: String = volumes.iter().map(line).collect();
-        format!("hapair-backup 2\ndescription {description}\nvms {}\n{volumes}config\n{config}", vms.join(" "))
+        format!(
+            "hapair-backup 2\ndescription {description}\nvms {}\n{volumes}tree {tree}\nconfig\n{config}",
+            vms.join(" ")
+        )
     }
 
     /// Parses it.
@@ -205,7 +213,8 @@ impl Manifest {
         let mut volume = |line: &str| {
             let mut words = line.split(' ');
             let number = words.next()?.parse().ok().filter(|number| *number <= TPM_FILE && numbers.insert(*number))?;
-            let bytes = words.next()?.parse().ok().filter(|bytes| *bytes <= MOST_BYTES)?;
+            let most = if number <= LAST_DISK { MOST_BYTES } else { MOST_STATE_BYTES };
+            let bytes = words.next()?.parse().ok().filter(|bytes| *bytes <= most)?;
             let snapshot =
                 words.next().filter(|id| id.len() >= 8 && id.chars().all(|c| c.is_ascii_hexdigit()))?.to_owned();
             let pieces = if has_pieces { Some(words.next()?.parse().ok()?) } else { None };
@@ -216,7 +225,8 @@ impl Manifest {
             lines("volume ").map(|line| volume(line).with_context(|| damaged(line))).collect::<Result<_>>()?;
         ensure!(numbers.contains(&0), "its manifest names no disk");
         let vms = lines("vms ").next().map(|names| names.split(' ').map(str::to_owned).collect());
-        Ok(Self { description, vms, volumes, config: config.to_owned() })
+        let tree = lines("tree ").next().map(str::to_owned);
+        Ok(Self { description, vms, volumes, tree, config: config.to_owned() })
     }
 }
 
@@ -247,7 +257,7 @@ mod tests {
         assert_eq!((first.volumes.len(), first.config.as_str(), first.vms), (1, "volume x\nconfig\n", None));
 
         let volumes = [Volume { pieces: Some(1), ..first.volumes[0].clone() }];
-        let second = Manifest::parse(&Manifest::text(VM, &["web".to_owned()], &volumes, "x")).expect("format 2");
+        let second = Manifest::parse(&Manifest::text(VM, &["web".to_owned()], &volumes, "ab", "x")).expect("format 2");
         assert_eq!((&second.volumes[..], second.vms), (&volumes[..], Some(vec!["web".to_owned()])));
         let [job] = &transfers(&volumes[0], Which::Copy)[..] else { panic!("not one volume") };
         assert_eq!(
@@ -296,5 +306,15 @@ mod tests {
                 Description { keys, ..serde_json::from_str(VM).unwrap() }.check().unwrap();
             }
         }
+    }
+
+    #[test]
+    fn only_a_disk_may_be_large() {
+        let is_read = |number: u32, bytes: u64| {
+            let volumes = format!("volume 0 4096 0ff78386 1\nvolume {number} {bytes} 0ff78386 1");
+            Manifest::parse(&format!("hapair-backup 2\ndescription {VM}\n{volumes}\nconfig\n")).is_ok()
+        };
+        assert_eq!([15, 16, 17, 18].map(|number| is_read(number, 1 << 30)), [true, false, false, false]);
+        assert!(is_read(17, 8 << 20));
     }
 }

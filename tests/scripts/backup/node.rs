@@ -197,11 +197,10 @@ impl Node {
     /// The arguments of a job that restores the latest backup, found as `hapair backup restore` does.
     pub(super) fn latest(&self, which: Which) -> String {
         let saved = Saved::all(&self.snapshots(which)).pop().unwrap();
-        let mut volume = Manifest::parse(&self.restic_in(which, &format!("dump {} /web.manifest", saved.id)))
-            .unwrap()
-            .volumes
-            .remove(0);
-        volume.snapshot = saved.find_volume(&volume.snapshot).unwrap().to_owned();
+        let mut manifest =
+            Manifest::parse(&self.restic_in(which, &format!("dump {} /web.manifest", saved.id))).unwrap();
+        let mut volume = manifest.volumes.remove(0);
+        volume.snapshot = saved.find_volume(&volume.snapshot, manifest.tree.as_deref()).unwrap().to_owned();
         volume.arguments(which, "web", self.path(DISK).to_str().unwrap())
     }
 
