@@ -7,6 +7,9 @@ use anyhow::{Context as _, Result, anyhow, bail};
 use crate::backup::host;
 use crate::node::process::{Process, Running};
 
+/// From a range that neither Debian nor systemd gives out, below those of `hapair-pygrub`.
+const USER_AND_GROUP: &str = "2099999999:2099999999";
+
 pub(super) struct Guestfish {
     process: Running,
     /// Ends each answer. A guest can't guess it.
@@ -32,6 +35,14 @@ impl Guestfish {
         let process =
             Process::new(words).env([("LIBGUESTFS_BACKEND", "direct"), ("LIBGUESTFS_MEMSIZE", "512")]).start()?;
         let mut fish = Self { process, mark: crate::random::hex::<16>()? };
+        // The kernel in that VM parses what a guest has written, so QEMU gives up root's rights once it has opened its files.
+        let qemu = fish.ask("get-hv", &[])?.concat();
+        if host::run(&[&qemu, "-help"])?.contains("\n-runas ") {
+            fish.ask("config", &["-runas", USER_AND_GROUP])?;
+        } else {
+            fish.ask("config", &["-run-with", &format!("user={USER_AND_GROUP}")])?;
+        }
+        fish.ask("config", &["-sandbox", "on,obsolete=deny,spawn=deny"])?;
         fish.ask("run", &[])?;
         Ok(fish)
     }

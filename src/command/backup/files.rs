@@ -1,7 +1,8 @@
 //! `hapair backup files`: a node reads them from the repository, and sends them here. `src/backup/files.rs` has the other end.
 
-use std::fs::{self, File};
+use std::fs::{self, File, Permissions};
 use std::io::{self, BufRead as _, PipeReader, Write as _};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -78,6 +79,7 @@ fn fetch(folder: &Path, target: &Path, ask: impl FnOnce(Take<'_>) -> Result<()>)
     fs::create_dir_all(folder).with_context(|| format!("{} can't be created", folder.display()))?;
     let partial = tempfile::Builder::new()
         .prefix(".hapair-")
+        .permissions(Permissions::from_mode(0o700))
         .tempdir_in(folder)
         .with_context(|| format!("{} can't be written", folder.display()))?;
     let new = partial.path().join("new");
@@ -104,14 +106,17 @@ fn fetch(folder: &Path, target: &Path, ask: impl FnOnce(Take<'_>) -> Result<()>)
     Ok(fs::rename(&new, target)?)
 }
 
-/// An archive can't write outside its folder, and its files get neither their owners nor a setuid bit.
+/// An archive can't write outside its folder, and its files get neither their owners nor a setuid bit. No other user gets at them.
 fn receive(mut stream: PipeReader, is_folder: bool, new: &Path) -> io::Result<()> {
     if is_folder {
-        tar::Archive::new(&mut stream).unpack(new)?;
+        let mut archive = tar::Archive::new(&mut stream);
+        archive.set_mask(0o022);
+        archive.unpack(new)?;
+        fs::set_permissions(new, Permissions::from_mode(0o700))?;
         io::copy(&mut stream, &mut io::sink()).map(drop)
     } else {
         let mut file = File::create_new(new)?;
-        file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
+        file.set_permissions(Permissions::from_mode(0o600))?;
         io::copy(&mut stream, &mut file).and_then(|_| file.sync_all())
     }
 }
@@ -150,8 +155,6 @@ fn ask(setup: &Setup, pair: &Pair, words: &[&str], take: Take<'_>) -> Result<()>
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt as _;
-
     use super::*;
 
     /// A name is written as it is, which the builder would refuse.
@@ -165,7 +168,7 @@ mod tests {
                 header.set_entry_type(tar::EntryType::Symlink);
                 header.set_link_name(link).unwrap();
             }
-            header.set_mode(0o4755);
+            header.set_mode(0o4777);
             header.set_size(content.len() as u64);
             header.set_cksum();
             archive.append(&header, content).unwrap();
@@ -196,7 +199,8 @@ mod tests {
         assert_eq!([count(&out), count(&outside)], [0, 0]);
 
         fetched(&out, "folder", &archive(&[("./a/tool", None), ("../../../outside/file", None)]), Ok(())).unwrap();
-        assert_eq!(out.join("got/a/tool").metadata().unwrap().permissions().mode() & 0o7000, 0);
+        let mode = |name| out.join(name).metadata().unwrap().permissions().mode() & 0o7777;
+        assert_eq!(["got", "got/a/tool"].map(mode), [0o700, 0o755]);
         assert_eq!((fs::read(out.join("got/a/tool")).unwrap(), count(&out), count(&outside)), (b"text".to_vec(), 1, 0));
     }
 }
