@@ -107,8 +107,22 @@ pub fn named(
     kept: &BTreeMap<String, Secret>,
     is_open: bool,
 ) -> Result<Loaded, LoadError> {
-    let references = References { secrets, env: &environment, base: path.parent().unwrap_or(Path::new(".")), kept };
+    let references =
+        References { secrets, env: &environment, base: path.parent().unwrap_or(Path::new(".")), kept, typed: None };
     load(source, path, references, is_open).map_err(LoadError::Problems)
+}
+
+/// The same for a text from a node, which must not get at this machine's files and variables. Only `typed` are looked for here.
+pub fn stored(
+    source: &str,
+    path: &Path,
+    secrets: Secrets,
+    kept: &BTreeMap<String, Secret>,
+    typed: &[&str],
+) -> Result<Loaded, LoadError> {
+    let base = path.parent().unwrap_or(Path::new("."));
+    load(source, path, References { secrets, env: &environment, base, kept, typed: Some(typed) }, false)
+        .map_err(LoadError::Problems)
 }
 
 /// Loads a text. `name` is its name in messages, `base` the folder to which `file:PATH` is relative.
@@ -119,7 +133,7 @@ pub fn text(
     env: &dyn Fn(&str) -> Option<String>,
     secrets: Secrets,
 ) -> Result<Loaded, Problems> {
-    load(source, name, References { secrets, env, base, kept: &BTreeMap::new() }, false)
+    load(source, name, References { secrets, env, base, kept: &BTreeMap::new(), typed: None }, false)
 }
 
 /// Loads a text with its secrets. Those in `kept`, by the PATH of `file:PATH`, have not been written to a file yet.
@@ -127,7 +141,7 @@ pub fn text(
 /// # Errors
 /// Everything that is wrong, including missing secrets.
 pub fn unwritten(source: &str, name: &Path, base: &Path, kept: &BTreeMap<String, Secret>) -> Result<Loaded, Problems> {
-    load(source, name, References { secrets: Secrets::Resolve, env: &environment, base, kept }, false)
+    load(source, name, References { secrets: Secrets::Resolve, env: &environment, base, kept, typed: None }, false)
 }
 
 /// A text of at most 64 KiB, without the line breaks at its end. `path` may begin with `~`, or be relative to `base`.
@@ -135,7 +149,7 @@ pub fn unwritten(source: &str, name: &Path, base: &Path, kept: &BTreeMap<String,
 /// # Errors
 /// Why it can't be read.
 pub fn small_text(path: &str, base: &Path) -> Result<String, String> {
-    References { secrets: Secrets::Resolve, env: &environment, base, kept: &BTreeMap::new() }.file(path)
+    References { secrets: Secrets::Resolve, env: &environment, base, kept: &BTreeMap::new(), typed: None }.file(path)
 }
 
 /// The public SSH keys in a file, at least one.

@@ -1,6 +1,7 @@
 //! Which answers a command uses, and edits of their text.
 
 use std::fmt::Display;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
@@ -41,6 +42,9 @@ pub fn find(
         return Ok(Source::File(named));
     }
     if Path::new(USUAL).exists() {
+        let user = rustix::process::geteuid().as_raw();
+        let through_sudo = std::env::var("SUDO_UID").ok().and_then(|uid| uid.parse().ok()).filter(|_| user == 0);
+        require_owner(Path::new(USUAL), &[0, user, through_sudo.unwrap_or(user)])?;
         told(&format!("answers: ./{USUAL}"));
         return Ok(Source::File(USUAL.into()));
     }
@@ -50,6 +54,16 @@ pub fn find(
     Err(WrongUsage(format!(
         "{command} needs an answers file: --answers FILE, ${VARIABLE} or ./{USUAL}; or a pair that is installed: --host root@NODE; \
          to create a file with the wizard: hapair ask"
+    )))
+}
+
+/// Whoever writes the answers chooses the hosts, and the files that are sent to them. A link has an owner of its own.
+fn require_owner(path: &Path, trusted: &[u32]) -> Result<(), WrongUsage> {
+    let mut owners = [path.symlink_metadata(), path.metadata()].into_iter().flatten().map(|it| it.uid());
+    let Some(owner) = owners.find(|owner| !trusted.contains(owner)) else { return Ok(()) };
+    let path = path.display();
+    Err(WrongUsage(format!(
+        "./{path} belongs to another user (uid {owner}); if you trust it, name it with --answers {path}, or else work in another folder"
     )))
 }
 
@@ -92,4 +106,22 @@ fn with_list(mut text: String, path: &str, items: &str) -> Result<String> {
         text = edit::remove(&text, &surplus)?;
     }
     Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_of_another_user_is_not_taken_unasked() {
+        let folder = tempfile::tempdir().unwrap();
+        let (file, link, user) =
+            (folder.path().join("file"), folder.path().join("link"), rustix::process::geteuid().as_raw());
+        write(&file, b"").unwrap();
+        std::os::unix::fs::symlink(&file, &link).unwrap();
+        for path in [file, link] {
+            assert!(require_owner(&path, &[user]).is_ok());
+            assert!(require_owner(&path, &[user + 1]).is_err_and(|why| why.0.contains("--answers")));
+        }
+    }
 }

@@ -6,6 +6,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
+use hapair::run::config::revision::{Content, Revision};
+
 use crate::pair::{Pair, assert_no_secret};
 use crate::sshd::whoami;
 
@@ -239,4 +241,33 @@ fn own_templates_are_kept_with_the_answers() {
     desk.says("step hosts --templates-dir own", 0, &[]);
     new.says(&format!("render --out out {}", host(&pair, 2)), 0, &[]);
     assert_eq!(fs::read_to_string(new.folder.join("out/node1/etc/apt/apt.conf.d/52hapair")).unwrap(), "// our own\n");
+}
+
+#[test]
+fn a_node_can_name_no_file_or_variable_of_the_workstation() {
+    let pair = Pair::new();
+    let (desk, new) = (Workstation::new(&pair, "desk"), Workstation::empty(&pair, "new"));
+    desk.install();
+    fs::write(new.folder.join("private"), "geheim-eins\n").unwrap();
+    let first: Content = serde_json::from_slice(&fs::read(&revisions(&pair, 1)[0]).unwrap()).unwrap();
+    for (name, lines) in [
+        ("a.yaml", "backup: { repository: /mnt/backup, password: 'file:private' }"),
+        ("b.yaml", "backup: { repository: /mnt/backup, password: 'env:XDG_RUNTIME_DIR' }"),
+        ("c.yaml", "alerts: { webhook: 'file:./private' }"),
+    ] {
+        let forged =
+            Revision::new(Content { answers: format!("{}{lines}\n", first.answers), ..first.clone() }).unwrap();
+        for file in [1, 2].map(|node| revisions(&pair, node).remove(0)) {
+            fs::remove_file(&file).unwrap();
+            fs::write(
+                file.with_file_name(format!("{}.json", forged.name)),
+                serde_json::to_string(&forged.content).unwrap(),
+            )
+            .unwrap();
+        }
+        new.says(&format!("check {}", host(&pair, 1)), 3, &["the pair keeps nothing for"]);
+        // Nor does an export make the name the user's own.
+        new.says(&format!("config export {name} {}", host(&pair, 1)), 0, &[]);
+        new.says(&format!("check --answers {name}"), 3, &["the secret is empty"]);
+    }
 }

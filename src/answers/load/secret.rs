@@ -32,6 +32,8 @@ pub(in crate::answers) struct References<'a> {
     pub(in crate::answers) base: &'a Path,
     /// What is not to be looked for on this machine, by `PATH` or `env:NAME`: files that have not been written yet, or the pair's copies.
     pub(in crate::answers) kept: &'a BTreeMap<String, Secret>,
+    /// The text has come from a node, and only these names in it from this user: no other is looked for on this machine.
+    pub(in crate::answers) typed: Option<&'a [&'a str]>,
 }
 
 impl References<'_> {
@@ -46,7 +48,7 @@ impl References<'_> {
             if self.secrets == Secrets::Leave {
                 return Ok((Secret::new(text), None));
             }
-            let kept = self.kept.get(text).map(|kept| kept.reveal().to_owned());
+            let kept = self.find_kept(text)?.map(str::to_owned);
             Zeroizing::new(kept.or_else(|| (self.env)(name)).ok_or_else(|| {
                 format!(
                     "the environment variable {name} is not set; run `export {name}=...` before hapair, or \
@@ -82,10 +84,24 @@ impl References<'_> {
         self.read(path).map(|(text, _)| text.to_string())
     }
 
+    /// `None` if the name may be looked for on this machine.
+    fn find_kept(&self, name: &str) -> Result<Option<&str>, String> {
+        let kept = self.kept.get(name).map(Secret::reveal);
+        let is_lacking = |typed: &[&str]| kept.map_or(!typed.contains(&name), str::is_empty);
+        if self.secrets == Secrets::Resolve && self.typed.is_some_and(is_lacking) {
+            return Err(format!(
+                "the pair keeps nothing for {}, and what a node names is never read from this machine; run `hapair config export FILE`, \
+                 give the value in that file, and install it",
+                quote(name)
+            ));
+        }
+        Ok(kept)
+    }
+
     /// The text of a file, and whether others can read it.
     fn read(&self, path: &str) -> Result<(Zeroizing<String>, bool), String> {
-        if let Some(kept) = self.kept.get(path) {
-            return Ok((Zeroizing::new(kept.reveal().to_owned()), false));
+        if let Some(kept) = self.find_kept(path)? {
+            return Ok((Zeroizing::new(kept.to_owned()), false));
         }
         let full = full(path, self.env, self.base)?;
         read(&full).map_err(|error| format!("the file {} cannot be read: {error}", quote(&full.to_string_lossy())))

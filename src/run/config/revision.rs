@@ -132,10 +132,10 @@ impl Revision {
         number(&self.name)
     }
 
-    /// Its answers.
+    /// Its answers. A name that it lacks stands for an empty text, and so never for a file or a variable of this machine.
     pub fn document(&self) -> Document {
-        let named = self.content.named.iter().map(|(name, text)| (name.clone(), Secret::new(text)));
-        Document { text: self.content.answers.clone(), named: named.collect() }
+        let Content { answers, named, .. } = &self.content;
+        Document::new(answers, |name| Some(Secret::new(named.get(name).map_or("", String::as_str))))
     }
 
     /// Which one it is, who made it, when and how.

@@ -9,7 +9,7 @@ use super::fetch::Fetched;
 use super::{GlobalOptions, Setup};
 use crate::answers::document::{Document, read_named};
 use crate::answers::load::{self, Secrets};
-use crate::answers::settings::Named;
+use crate::answers::settings::{Named, Setting, Settings};
 use crate::answers::{Reach, Secret};
 use crate::node::At;
 use crate::run::config::proposal::Stale;
@@ -234,7 +234,14 @@ impl Config {
         let beside = |(name, text): &Beside| (name.clone(), Secret::new(text.trim_end_matches(['\r', '\n'])));
         kept.extend(self.beside.iter().map(beside));
         let (name, head) = (self.source.name(), self.head().map(|head| head.document().named).unwrap_or_default());
-        let mut loaded = load::named(text, name, self.secrets, &kept, false)?;
+        let mut loaded = if self.is_pairs() {
+            let settings = Settings::of(text, &kept);
+            let typed: Vec<&str> =
+                settings.iter().filter_map(Setting::name).filter(|it| !kept.contains_key(*it)).collect();
+            load::stored(text, name, self.secrets, &kept, &typed)?
+        } else {
+            load::named(text, name, self.secrets, &kept, false)?
+        };
         let find = |it: &str| {
             kept.get(it).cloned().or_else(|| read_named(it, atomic::folder(name))).or_else(|| head.get(it).cloned())
         };
