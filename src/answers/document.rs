@@ -1,6 +1,8 @@
 //! The answers as their author wrote them, together with the secrets and small files that they name. Unlike a file, this is complete
 //! on any machine.
 
+mod redact;
+
 use std::ops::Range;
 use std::path::Path;
 
@@ -21,7 +23,7 @@ pub struct Document {
 
 impl std::fmt::Debug for Document {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.masked())
+        f.write_str(&self.redacted())
     }
 }
 
@@ -46,7 +48,7 @@ impl Document {
         Settings::of(&self.text, &self.named)
     }
 
-    /// The text with a mask in place of each secret.
+    /// The text with a mask in place of each secret, for its owner to edit. Others get [`Document::redacted`].
     pub fn masked(&self) -> String {
         let settings = self.settings();
         let places = places(&self.text, settings.iter().filter(|setting| setting.is_secret));
@@ -138,13 +140,16 @@ fn places<'a>(text: &str, settings: impl Iterator<Item = &'a Setting>) -> Vec<(&
 
 /// The text with other words in these places.
 fn splice(text: &str, mut words: Vec<(Range<usize>, String)>) -> String {
-    words.sort_by_key(|(range, _)| std::cmp::Reverse(range.start));
+    words.sort_by_key(|(range, _)| range.start);
     words.dedup_by_key(|(range, _)| range.start);
-    let mut chars: Vec<char> = text.chars().collect();
+    let (chars, mut result, mut done) = (text.chars().collect::<Vec<_>>(), String::new(), 0);
     for (range, word) in words {
-        chars.splice(range, word.chars());
+        result.extend(chars.get(done..range.start).unwrap_or_default());
+        result += &word;
+        done = done.max(range.end);
     }
-    chars.into_iter().collect()
+    result.extend(&chars[done..]);
+    result
 }
 
 #[cfg(test)]

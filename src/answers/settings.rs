@@ -44,12 +44,29 @@ impl Setting {
     }
 
     /// Where a password is kept makes no difference to the pair.
-    fn value(&self) -> &str {
+    pub fn value(&self) -> &str {
         self.content.as_ref().map_or(&self.written, Secret::reveal)
     }
 
-    fn shown(&self) -> &str {
-        if self.is_secret { MASK } else { &self.written }
+    /// Whether it is or names a password, a key or a URL with a token. The other parameters of a fence agent are only masked like one.
+    pub fn is_credential(&self) -> bool {
+        let last = self.key.rsplit('.').next().unwrap_or_default();
+        let is_plain =
+            self.key.starts_with("vms[") || self.key.starts_with("fencing.") && !report::suggests_secret(last);
+        !is_plain && (self.is_secret || self.name().is_some())
+    }
+
+    /// The query of its URL, which may be a signature.
+    pub(super) fn query(&self) -> Option<&str> {
+        Some(self.written.split_once("://")?.1.split_once('?')?.1)
+    }
+
+    pub(super) fn shown(&self) -> String {
+        match self.query().and_then(|query| self.written.strip_suffix(query)) {
+            _ if self.is_secret => MASK.to_owned(),
+            Some(url) => format!("{url}{MASK}"),
+            None => self.written.clone(),
+        }
     }
 }
 

@@ -189,7 +189,7 @@ fn store_volumes(
 
 /// Beside the manifest are the pair's answers, without their secrets.
 fn store_manifest(job: &Job<'_>, restic: &Restic, replica: &Replica, manifest: &str, tags: &str) -> Result<String> {
-    let answers = replica.head().map(|revision| ("answers.yaml".to_owned(), revision.document().masked()));
+    let answers = replica.head().map(|revision| ("answers.yaml".to_owned(), revision.document().redacted()));
     let files: Vec<_> = [(format!("{}.manifest", job.vm), manifest.to_owned())].into_iter().chain(answers).collect();
     let folder = job.file("manifest");
     fs::create_dir_all(&folder)?;

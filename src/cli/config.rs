@@ -12,7 +12,7 @@ pub enum ConfigCommand {
         /// An earlier revision, as `hapair config history` numbers them [default: the last one]
         #[arg(long, value_name = "NUMBER")]
         revision: Option<u64>,
-        /// Show the secrets that are written in them, too
+        /// Show the secrets that are written in them too, and the comments
         #[arg(long)]
         secrets: bool,
     },

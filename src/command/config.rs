@@ -49,7 +49,7 @@ pub fn show(setup: &Setup, number: Option<u64>, with_secrets: bool, format: Form
     let unknown =
         || WrongUsage(format!("there is no revision {}; `hapair config history` lists them", number.unwrap_or(0)));
     let revision = found.ok_or_else(unknown)?;
-    let text = if with_secrets { revision.document().text } else { revision.document().masked() };
+    let text = if with_secrets { revision.document().text } else { revision.document().redacted() };
     if format == Format::Json {
         print_json(&format!("{:#}\n", json!({"revision": revision.number(), "answers": text})))?;
     } else {

@@ -78,10 +78,13 @@ pub fn text(setup: &Setup, days: u16) -> Result<String> {
             Err(lost) => add(node, &lost.to_string()),
         }
     }
-    // An agent may quote what it was given.
-    let mut answers = setup.answers.clone();
-    for (_, secret) in answers.secrets().into_iter().filter(|(_, secret)| secret.reveal().len() >= 4) {
-        text = text.replace(secret.reveal(), "********");
+    // An agent may quote what it was given, also in the time of an earlier revision.
+    let mut words = setup.config()?.document.secret_words();
+    words.extend(setup.read_store(true)?.history().iter().flat_map(|it| it.document().secret_words()));
+    words.sort_by(|a, b| (b.len(), b).cmp(&(a.len(), a)));
+    words.dedup();
+    for word in words.iter().filter(|word| word.len() >= 4) {
+        text = text.replace(word, "********");
     }
     Ok(text)
 }

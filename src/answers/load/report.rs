@@ -198,7 +198,7 @@ fn may_be_secret(key: &str, pattern: &str) -> bool {
 }
 
 /// Whether the name of a key suggests that its value is secret.
-pub(super) fn suggests_secret(key: &str) -> bool {
+pub(in crate::answers) fn suggests_secret(key: &str) -> bool {
     let key = key.to_lowercase();
     ["pass", "pwd", "secret", "token", "community", "key"].iter().any(|word| key.contains(word))
         || fields::nearest(&key, ["password"]).is_some()
