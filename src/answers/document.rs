@@ -3,6 +3,7 @@
 
 mod redact;
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
@@ -54,6 +55,14 @@ impl Document {
         let places = places(&self.text, settings.iter().filter(|setting| setting.is_secret));
         // Without quotes it would be an alias.
         splice(&self.text, places.into_iter().map(|(_, range)| (range, format!("'{MASK}'"))).collect())
+    }
+
+    /// The text with other values for some of its keys. Anchors stay.
+    pub fn with_values(&self, values: &BTreeMap<String, String>) -> String {
+        let settings = self.settings();
+        let changed = settings.iter().filter(|it| values.get(&it.key).is_some_and(|new| *new != it.written));
+        let words = places(&self.text, changed).into_iter().map(|(key, range)| (range, edit::scalar(&values[key])));
+        splice(&self.text, words.collect())
     }
 
     /// An edited copy of [`Document::masked`], with the secrets back where the masks are left.

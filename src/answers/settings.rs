@@ -38,9 +38,9 @@ impl Setting {
         self.written.strip_prefix("file:").or(self.written.starts_with(ENV).then_some(&self.written))
     }
 
-    /// What has to be written for it to name this file.
+    /// What has to be written for it to name this file or variable.
     pub fn naming(&self, file: &str) -> String {
-        if self.key.starts_with("vms[") { file.to_owned() } else { format!("file:{file}") }
+        if self.key.starts_with("vms[") || file.starts_with(ENV) { file.to_owned() } else { format!("file:{file}") }
     }
 
     /// Where a password is kept makes no difference to the pair.

@@ -1,5 +1,6 @@
 //! Writes the pair's answers to a file, with the files that they name.
 
+use std::collections::BTreeMap;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -7,7 +8,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 
 use crate::answers::document::{Document, read_named};
-use crate::answers::edit;
+use crate::answers::settings::{Named, Setting, Settings};
+use crate::answers::{Secret, edit, load};
 use crate::run::atomic;
 
 /// Writes answers so that they load on this machine, and returns them as they are then. What they name and this machine lacks goes into
@@ -16,14 +18,20 @@ use crate::run::atomic;
 /// # Errors
 /// When a file can't be written.
 pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<()>) -> Result<Document> {
-    let (base, mut text) = (atomic::folder(path), document.text.clone());
-    let is_there = |name: &str, content| read_named(name, base).as_ref() == Some(content);
+    let (base, mut values) = (atomic::folder(path), BTreeMap::new());
+    let is_there = |name: &str, content: &Secret| read_named(name, base).as_ref() == Some(content);
+    let old = Settings::of(&load::read(path).map(|(text, _)| text).unwrap_or_default(), &Named::new());
     for setting in document.settings().iter() {
-        let Some((name, content)) = setting.name().and_then(|name| document.named.get_key_value(name)) else {
+        let Some(name) = &reference(setting, &old) else { continue };
+        // An alias follows its anchor.
+        let is_alias = edit::find(&document.text, &setting.path).is_some_and(|node| node.origin.is_some());
+        if is_alias || setting.name().is_some_and(|name| !document.named.contains_key(name)) {
             continue;
-        };
+        }
+        let content = &Secret::new(setting.value());
         // A variable is gone with this shell, but whoever has set it wants no file instead.
         if is_there(name, content) {
+            values.insert(setting.key.clone(), setting.naming(name));
             continue;
         }
         let wanted = name.rsplit(['/', ':']).next().unwrap_or(name).trim_start_matches(['~', '.']);
@@ -37,11 +45,9 @@ pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<(
             create(&base.join(&own), &format!("{}\n", content.reveal()))?;
             tell(format!("wrote {}", base.join(&own).display()))?;
         }
-        // An alias follows its anchor.
-        if own != *name && edit::find(&text, &setting.path).is_some_and(|node| node.origin.is_none()) {
-            text = edit::set(&text, &setting.path, &setting.naming(&own))?;
-        }
+        values.insert(setting.key.clone(), setting.naming(&own));
     }
+    let text = document.with_values(&values);
     match std::fs::read(path) {
         Ok(old) => {
             let comment = |line: &str| line.split_once('#').map(|(_, words)| words.trim().to_owned());
@@ -53,7 +59,7 @@ pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<(
                 ))?;
             }
             // It may get secrets that it did not have.
-            if document.text != document.masked() {
+            if text != Document::new(&text, |_| None).masked() {
                 let mode = path.metadata()?.permissions().mode() & 0o770;
                 std::fs::set_permissions(path, Permissions::from_mode(mode))
                     .with_context(|| format!("writing {}", path.display()))?;
@@ -63,6 +69,15 @@ pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<(
         Err(_) => create(path, &text)?,
     }
     Ok(Document::new(&text, |name| read_named(name, base)))
+}
+
+/// The file or variable that is to hold a value. The file may be under version control: it keeps its own references, and gets no password
+/// unless it has one already.
+fn reference(setting: &Setting, old: &Settings) -> Option<String> {
+    let own = old.get(&setting.key).filter(|it| !it.key.starts_with("vms[")).and_then(Setting::name);
+    let has_none = || old.iter().next().is_some() && !old.iter().any(|it| it.is_credential() && it.name().is_none());
+    let new = || (setting.is_credential() && has_none()).then(|| setting.key.replace(['.', '['], "-").replace(']', ""));
+    own.or(setting.name()).map(str::to_owned).or_else(new)
 }
 
 /// Copies a file to `FILE.old`, or to the first name after that which is free.
@@ -112,5 +127,21 @@ mod tests {
         assert_eq!(owner(), before);
         assert_eq!(std::fs::read(&file).expect("the file"), b"two");
         assert_eq!(file.metadata().expect("the file").mode() & 0o777, 0o666);
+    }
+
+    #[test]
+    fn a_file_with_references_gets_no_password() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = |name: &str| folder.path().join(name);
+        create(&path("bmc"), "hidden-1\n").expect("written");
+        let old = "fencing:\n  a: { password: 'file:bmc' }\n  b: { password: 'file:bmc' }\n";
+        create(&path("pair.yaml"), old).expect("written");
+        let text = "fencing:\n  a: { plug: '7', password: hidden-1 }\n  b: { password: &new hidden-2 }\n\
+                backup: { password: *new }\nalerts: { webhook: 'https://h/hidden-3' }\n";
+        let theirs = Document::new(text, |_| None);
+        let own = write(&path("pair.yaml"), &theirs, &|_| Ok(())).expect("written");
+        assert!(!own.text.contains("hidden") && own.text.contains("plug: '7'"), "{}", own.text);
+        assert_eq!(own.named.keys().collect::<Vec<_>>(), ["alerts-webhook", "bmc", "bmc-2"]);
+        assert!(own.settings().changes(&theirs.settings()).is_empty());
     }
 }
