@@ -259,6 +259,7 @@ fn config(args: &OperationArgs, places: GlobalOptions, order: ConfigCommand) -> 
         ConfigCommand::Show { revision, secrets } => {
             config::show(&as_it_is(&source, places)?, revision, secrets, args.format)
         }
+        ConfigCommand::ForgetSecrets => config::forget_secrets(&as_it_is(&source, places)?, args.dry_run),
         ConfigCommand::History => config::history(&as_it_is(&source, places)?, args.format),
         ConfigCommand::Export { file } => config::export(&as_it_is(&source, places)?, &file, args.dry_run),
         ConfigCommand::Edit { ignore } => {

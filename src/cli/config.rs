@@ -26,6 +26,10 @@ pub enum ConfigCommand {
     },
     /// List who has changed what, and when
     History,
+    /// Remove replaced passwords and keys from the earlier revisions
+    ///
+    /// Their comments go too. Make sure that you no longer need any, such as the password of an old repository.
+    ForgetSecrets,
     /// Write the answers to a file, or bring a file up to date
     ///
     /// The secrets and small files that they name are written beside it, readable by you only. A file that exists keeps its logins, and

@@ -14,12 +14,12 @@ use crate::answers::document::{Document, read_named};
 use crate::answers::load;
 use crate::answers::settings::{Change, Settings};
 use crate::exit::{self, WrongUsage};
-use crate::node::interactive;
+use crate::node::{At, interactive};
 use crate::run::config::export;
 use crate::run::config::proposal::{self, Stale};
 use crate::run::config::revision::{FileVersion, Revision};
 use crate::run::config::store::Store;
-use crate::run::failure::refused;
+use crate::run::failure::{refused, unanswered};
 use crate::run::setup::Setup;
 use crate::run::{atomic, state};
 use crate::ui::report::Format;
@@ -103,6 +103,31 @@ pub fn history(setup: &Setup, format: Format) -> Result<u8> {
     } else {
         print(&text)?;
     }
+    Ok(exit::DONE)
+}
+
+/// Removes the secrets that are no longer in use from both nodes.
+///
+/// # Errors
+/// As [`show`], and if the nodes disagree (4) or either does not answer (5).
+pub fn forget_secrets(setup: &Setup, dry_run: bool) -> Result<u8> {
+    let pair = setup.connect(!dry_run)?;
+    let (store, lost) = Store::read(&pair, &setup.answers.cluster, true);
+    if let Some(lost) = At::BOTH.into_iter().zip(lost).find_map(|(at, lost)| Some((at, lost?))) {
+        return Err(unanswered(&pair)(lost).into());
+    }
+    let behind =
+        |at| refused(Some(&pair.at(at).name), "it lacks the last revision".to_owned(), &setup.command("install"));
+    if let Some(failure) = store.conflict().or_else(|| store.behind().map(behind)) {
+        return Err(failure.into());
+    }
+    let numbers: Vec<String> = store.forget_secrets(&pair, dry_run)?.iter().map(u64::to_string).collect();
+    say(&if numbers.is_empty() {
+        "No earlier revision has a replaced secret.".to_owned()
+    } else {
+        let verb = if dry_run { "would be" } else { "were" };
+        format!("Replaced secrets and comments {verb} removed from these revisions: {}", numbers.join(", "))
+    });
     Ok(exit::DONE)
 }
 

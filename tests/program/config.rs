@@ -271,3 +271,27 @@ fn a_node_can_name_no_file_or_variable_of_the_workstation() {
         new.says(&format!("check --answers {name}"), 3, &["the secret is empty"]);
     }
 }
+
+#[test]
+fn replaced_secrets_can_be_removed_and_the_history_still_works() {
+    let pair = Pair::new();
+    let [desk, drawer] = ["desk", "drawer"].map(|name| Workstation::new(&pair, name));
+    desk.install();
+    let lines = format!("{BACKUP}alerts: {{ webhook: 'https://example.org/outdated' }} # outdated\n");
+    fs::write(desk.folder.join("restic"), "outdated\n").unwrap();
+    desk.edit("vms:", &format!("{lines}vms:"));
+    desk.install();
+    desk.edit(&format!("{lines}vms: []"), MAIL);
+    desk.install();
+    let count =
+        || [1, 2].map(|node| fs::read_to_string(&revisions(&pair, node)[1]).unwrap().matches("outdated").count());
+    desk.says("config forget-secrets --dry-run", 0, &["would be removed"]);
+    assert_eq!(count(), [3, 3]);
+    desk.says("config forget-secrets", 0, &["were removed"]);
+    desk.says("config forget-secrets", 0, &["No earlier revision"]);
+    fs::remove_dir_all(pair.root(1).join("etc/hapair/config")).unwrap();
+    desk.install();
+    assert!(count() == [0, 0] && are_equal(&pair));
+    desk.says("config history", 0, &["revision 2", "backup.repository: /mnt/backup (added)"]);
+    drawer.says("plan", 4, &["would take back", "vms[mail]"]);
+}

@@ -115,16 +115,33 @@ impl Revision {
     ///
     /// # Errors
     /// Why it can't be used, to follow "its revision N". No error quotes the file.
-    pub(super) fn parse(name: &str, line: &str) -> Result<Self> {
+    pub(super) fn parse(name: &str, file: &str) -> Result<Self> {
         #[derive(Deserialize)]
         struct Head {
             format: u32,
         }
-        ensure!(name.ends_with(&format!("-{}", short_hash(line.as_bytes()))), Damaged);
+        // One whose secrets were removed keeps its name, and has its new checksum on a second line.
+        let (line, checksum) = file.split_once('\n').unwrap_or((file, name.rsplit('-').next().unwrap_or_default()));
+        ensure!(checksum == short_hash(line.as_bytes()), Damaged);
         let Head { format } = serde_json::from_str(line).ok().context(Damaged)?;
         ensure!(format <= FORMAT, "has format {format}, written by a newer hapair; use that version");
         let content = serde_json::from_str(line).ok().context(Damaged)?;
-        Ok(Self { name: name.to_owned(), content, line: line.to_owned() })
+        Ok(Self { name: name.to_owned(), content, line: file.to_owned() })
+    }
+
+    /// Its file without the secrets that `head` no longer has; `None` if it has none.
+    pub(super) fn without_replaced_secrets(&self, head: &Self) -> Option<String> {
+        let (own, keys) = (self.document(), &self.content.keys);
+        let left = own.without_replaced_secrets(&head.document());
+        let new_keys = if *keys == head.content.keys { keys.clone() } else { Secrets::placeholders() };
+        if (&left, &new_keys) == (&own, keys) {
+            return None;
+        }
+        let mut fields: serde_json::Value = serde_json::from_str(self.line.lines().next()?).ok()?;
+        fields["named"] = left.named.iter().map(|(name, text)| (name.clone(), text.reveal())).collect();
+        (fields["answers"], fields["keys"]) = (left.text.into(), serde_json::json!(new_keys));
+        let line = fields.to_string();
+        Some(format!("{line}\n{}", short_hash(line.as_bytes())))
     }
 
     /// From 1.

@@ -1,5 +1,6 @@
 //! The revisions on both nodes: which one counts, and how a node gets those that it lacks.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::revision::{Damaged, Revision, number};
@@ -11,6 +12,8 @@ pub const FOLDER: &str = "/etc/hapair/config";
 
 const READ: &str = include_str!("read.sh");
 const WRITE: &str = include_str!("write.sh");
+/// Instead of a parent, for [`WRITE`].
+const IN_PLACE: &str = "in-place";
 
 /// What one node has.
 #[derive(Debug, Clone, Default)]
@@ -125,6 +128,26 @@ impl Store {
     pub fn behind(&self) -> Option<At> {
         let (_, leader, _) = self.leader().filter(|_| self.conflict().is_none())?;
         self.each().find(|(_, replica)| replica.intact() != leader.names).map(|(at, _)| at)
+    }
+
+    /// Removes the secrets that are no longer in use from the earlier revisions that were read, and returns the numbers of those. That
+    /// needs no lock: nothing else writes to them.
+    ///
+    /// # Errors
+    /// A [`Failure`]: a node does not answer (5), or can't be written (1).
+    pub fn forget_secrets(&self, pair: &Pair, dry_run: bool) -> Result<BTreeSet<u64>, Failure> {
+        let mut changed = BTreeSet::new();
+        for (at, replica) in self.each() {
+            let Some((head, earlier)) = replica.revisions.split_last() else { continue };
+            for revision in earlier {
+                let Some(file) = revision.without_replaced_secrets(head) else { continue };
+                if !dry_run {
+                    write(pair.at(at), &revision.name, Some(IN_PLACE), &file)?;
+                }
+                changed.insert(revision.number());
+            }
+        }
+        Ok(changed)
     }
 
     /// Copies to a node what it lacks, and says so. The caller holds the nodes' lock.
