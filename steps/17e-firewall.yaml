@@ -4,14 +4,14 @@ section: Network configuration
 why: |
   Linux accepts packets for any of its addresses on any interface, so a guest or a PC in the office can reach DRBD,
   Corosync, OCFS2 and an incoming migration even if those have a cable of their own. The nftables table `hapair` drops
-  what comes to these ports of the cluster's addresses from anyone but the peer. It accepts nothing that your own rules
+  what comes to these ports from anyone but the peer. It accepts nothing that your own rules
   refuse, and leaves them as they are.
 tutorial: |
   The page has no packet filter.
 trouble:
   - "The table is gone: somebody has run `nft flush ruleset`. `systemctl reload hapair-firewall` or `hapair install` brings it back."
   - "A migration does not start: it has to come from the peer's `address` or `second_address`. The table's counter shows what it drops."
-verify: "`nft list table ip hapair` on both nodes"
+verify: "`nft list table inet hapair` on both nodes"
 when: { init: systemd, nftables: "true" }
 takes: a few seconds
 actions:
@@ -32,4 +32,4 @@ actions:
   - command:
       title: load the table hapair
       run: [systemctl, reload, hapair-firewall]
-      unless: [sh, -c, 'cmp -s /etc/hapair/firewall.nft /run/hapair-firewall.nft && nft list table ip hapair']
+      unless: [sh, -c, 'cmp -s /etc/hapair/firewall.nft /run/hapair-firewall.nft && nft list table inet hapair']

@@ -19,17 +19,25 @@ ip address add $own/24 dev near && ip link set near up && ip link set lo up
 stranger=${own%.*}.99
 for address in $peer $stranger; do ip -n far address add $address/24 dev far; done
 ip -n far link set far up
+ip address add 198.18.9.1/24 dev near && ip -n far address add 198.18.9.2/24 dev far
+ip address add fd00::1/64 dev near nodad && ip -n far address add fd00::2/64 dev far nodad
 nft add table ip yours
+nft add table ip hapair
 for _ in 1 2; do printf %s "$table" | nft -f -; done
 nft list table ip yours >/dev/null
+[ "$(nft list tables | grep -c hapair)" = 1 ]
 for it; do
-    from=$stranger
-    [ "${it%%:*}" != peer ] || from=$peer
-    ip netns exec far perl -MIO::Socket::INET -e 'my (undef, $protocol, $port) = split /:/, $ARGV[0];
+    case $it in
+    peer:*) from=$peer to=$own ;;
+    lan:*) from=198.18.9.2 to=198.18.9.1 ;;
+    ipv6:*) from=fd00::2 to=fd00::1 ;;
+    *) from=$stranger to=$own ;;
+    esac
+    ip netns exec far perl -MIO::Socket::IP -e 'my (undef, $protocol, $port) = split /:/, $ARGV[0];
         $SIG{ALRM} = sub { exit }; alarm 3;
-        my $socket = IO::Socket::INET->new(Proto => $protocol, LocalAddr => $ARGV[1], PeerAddr => $ARGV[2], PeerPort => $port);
+        my $socket = IO::Socket::IP->new(Proto => $protocol, LocalAddr => $ARGV[1], PeerAddr => $ARGV[2], PeerPort => $port, GetAddrInfoFlags => 0);
         if ($socket) { send $socket, "x", 0; recv $socket, my $reply, 1, 0 }
-        print "$ARGV[0]\n" if $!{ECONNREFUSED}' "$it" $from $own &
+        print "$ARGV[0]\n" if $!{ECONNREFUSED}' "$it" $from $to &
 done
 wait"#;
 
@@ -58,4 +66,10 @@ fn only_the_peer_reaches_the_ports_of_the_cluster_and_others_stay_open() {
     assert_eq!(reaching("installed.yaml", &[open, closed].concat()), open);
     let open = ["peer:tcp:7777", "peer:tcp:7788", "stranger:tcp:49152"];
     assert_eq!(reaching("tutorial.yaml", &[&open[..], &["stranger:tcp:7777", "stranger:tcp:7788"]].concat()), open);
+}
+
+#[test]
+fn a_migration_is_closed_at_every_address() {
+    let open = ["ipv6:tcp:22", "lan:tcp:22"];
+    assert_eq!(reaching("installed.yaml", &[open, ["ipv6:tcp:49215", "lan:tcp:49152"]].concat()), open);
 }

@@ -101,13 +101,13 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
                 return Ok(Reply::lines(machine.disks.lvm.has_disk(disk).then_some("0x218,,,LVM2_member")));
             }
             ("nft", ["list", "ruleset"]) => return Ok(Reply::line(machine.read("/sys/nftables"))),
-            ("nft", ["list", "table", "ip", "hapair"]) => {
+            ("nft", ["list", "table", "inet", "hapair"]) => {
                 return Ok(Reply::OK.with_code(machine.read("/sys/nftables").is_empty().into()));
             }
             // The root file system is memory, so the room is taken only by the switch `fill-root`.
             ("fallocate", ["-l", "64M", file]) => std::fs::File::create(machine.path(file))?.set_len(64 << 20)?,
-            ("nft", ["-f", _]) => machine.write("/sys/nftables", "table ip hapair {\n}")?,
-            ("nft", ["delete", "table", "ip", "hapair"]) => machine.remove("/sys/nftables"),
+            ("nft", ["-f", _]) => machine.write("/sys/nftables", "table inet hapair {\n}")?,
+            ("nft", ["delete", "table", "inet", "hapair"]) => machine.remove("/sys/nftables"),
             ("tc", ["filter", "add", "dev", card, .., "protocol", "17", "0xff", "action", _]) => {
                 world.on(boot.node).drops_udp[link(card)] = true;
             }

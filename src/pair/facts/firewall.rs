@@ -49,7 +49,7 @@ fn nftables(text: &str) -> Firewall {
     let mut is_own = false;
     for line in text.lines().map(str::trim) {
         if line.starts_with("table ") {
-            is_own = line.starts_with("table ip hapair ");
+            is_own = line.split(' ').nth(2) == Some("hapair");
         } else if is_own {
             // It admits the peer.
         } else if line.starts_with("chain ") {
