@@ -1,6 +1,6 @@
 //! A machine's journal, which lasts through its boots.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -34,6 +34,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
     }
     // `--grep` only spares hapair the lines that it would skip.
     let options = call.options("-b -n= -o= -q -t= -u= --grep= --list-boots --no-pager --output-fields=")?;
+    ensure!(!options.has("-t") || options.operands.contains(&"_UID=0"), "any user can log under a tag: match _UID too");
     let most = options.get("-n").map_or(Ok(usize::MAX), str::parse)?;
     boot.query(|world| {
         let (began, boots) = (world.on(boot.node).began, &world.machines[boot.node].disks.journal.0);

@@ -74,8 +74,10 @@ pub fn read_since(time: Timestamp) -> Cmd {
 
 fn read_lines(range: [&str; 2]) -> Cmd {
     let sources = ["pacemaker-controld", "hapair", "systemd-journald"].into_iter().flat_map(|name| ["-t", name]);
-    let lines = ["journalctl", "-q", "-o", "json", "--output-fields=MESSAGE", "--grep", WANTED];
-    Cmd::read(lines.into_iter().chain(range).chain(sources))
+    // Any user can log under any tag, but only journald sets `_UID`.
+    let script = r#"exec journalctl "$@" _UID=0 "_UID=$(id -u hacluster 2>/dev/null)""#;
+    let options = ["-q", "-o", "json", "--output-fields=MESSAGE", "--grep", WANTED];
+    Cmd::read_sh(script, options.into_iter().chain(range).chain(sources))
 }
 
 fn lines(output: &Output) -> Vec<(i64, String)> {
