@@ -26,7 +26,8 @@ pub(super) async fn check(State(app): State<Arc<App>>, mut request: Request, nex
     request.extensions_mut().insert(Nonce(nonce.clone()));
     let mut response = match admit(&app, &request) {
         Ok(()) => next.run(request).await,
-        Err(refusal) => refusal.into_response(),
+        // Or a stranger could hold all of the server's connections.
+        Err(refusal) => ([(header::CONNECTION, "close")], refusal).into_response(),
     };
     // noVNC decodes pictures and cursors through data: URLs.
     let policy = format!(

@@ -1,5 +1,8 @@
 //! Requests that the server must not carry out.
 
+use std::io::Write as _;
+use std::net::TcpStream;
+
 use super::server::Server;
 use super::simulated::Cluster;
 use crate::sshd::until;
@@ -47,6 +50,13 @@ fn every_request_needs_the_token_the_host_and_the_origin() {
     }
     assert_eq!(statuses(&server, token, &[own[0].clone(), own[2].clone()]), [200, 200, 403, 403, 403]);
     assert!(!server.raw("GET /", &own, "").text.contains(token));
+    let mut stranger = TcpStream::connect(&server.host).unwrap();
+    stranger.write_all("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(2).as_bytes()).unwrap();
+    assert_eq!(
+        std::io::read_to_string(stranger).unwrap().matches("HTTP/1.1 403").count(),
+        1,
+        "it keeps its connection"
+    );
     assert_eq!(server.get("runs/1").status, 404);
     // As through `ssh -L`, with another port.
     assert_eq!(statuses(&server, token, &with("localhost:9000", "http://localhost:9000")), [200, 200, 201, 101, 101]);
