@@ -48,3 +48,10 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         assert!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stdout));
     }
 }
+
+/// Without `-I` it imports from the current folder, where any user may have written.
+#[test]
+fn python_is_always_isolated() {
+    let found = duct::cmd!("grep", "-rnE", "python3 +-[^I]", "src", "steps", "templates").unchecked().read().unwrap();
+    assert_eq!(found, "");
+}

@@ -19,7 +19,7 @@ pub struct Bmc<'a>(pub &'a [(String, Secret)]);
 
 fn get(host: &str, port: &str, path: &str, verify: bool) -> Cmd {
     let arguments = [include_str!("redfish.py"), host, port, path, if verify { "verify" } else { "unchecked" }];
-    Cmd::read_sh(r#"command -v python3 >/dev/null || exit 0; exec python3 -c "$@""#, arguments)
+    Cmd::read_sh(r#"command -v python3 >/dev/null || exit 0; exec python3 -I -c "$@""#, arguments)
         .timeout(Duration::from_secs(60))
 }
 
