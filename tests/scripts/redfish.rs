@@ -106,3 +106,32 @@ fn what_passes_the_test_of_the_login_lets_the_agent_switch_the_power() {
     assert!(chassis.login(&[]).contains("several systems"));
     assert_eq!(chassis.login(&[("systems_uri", "/redfish/v1/Systems/00000000-0000-0000-0000-000000000000")]), "Works");
 }
+
+#[test]
+fn a_redirect_is_followed_only_within_the_bmc() {
+    // With -HTTP, each file is a whole response.
+    const SERVE: &str = r#"openssl req -x509 -newkey ed25519 -nodes -subj /CN=bmc -keyout key -out certificate 2>/dev/null
+        exec openssl s_server -quiet -HTTP -key key -cert certificate -accept "127.0.0.1:$0""#;
+    let folder = tempfile::tempdir().unwrap();
+    let place = folder.path().to_owned();
+    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let server = duct::cmd!("sh", "-ec", SERVE, port.to_string()).dir(&place).stdout_null().stderr_null();
+    let bmc = Emulator { process: server.unchecked().start().unwrap(), port, _folder: folder };
+    while TcpStream::connect(("127.0.0.1", port)).is_err() {
+        assert!(bmc.process.try_wait().unwrap().is_none(), "openssl has ended");
+        std::thread::sleep(Duration::from_millis(100));
+    }
+    std::fs::write(place.join("new"), "HTTP/1.0 200 OK\r\n\r\n{\"PowerState\": \"On\"}").unwrap();
+    for (status, target, words) in [
+        (308, "/new".to_owned(), "Works"),
+        (302, "new".to_owned(), "Works"),
+        (301, format!("https://127.0.0.1:{port}/new"), "Works"),
+        (307, format!("https://localhost:{port}/new"), "redirects"),
+        (301, format!("http://127.0.0.1:{port}/new"), "redirects"),
+        (301, "/old".to_owned(), "redirects"),
+    ] {
+        std::fs::write(place.join("old"), format!("HTTP/1.0 {status} Moved\r\nLocation: {target}\r\n\r\n")).unwrap();
+        let said = bmc.login(&[("systems_uri", "/old")]);
+        assert!(said.contains(words), "{target}: {said}");
+    }
+}

@@ -3,6 +3,7 @@ import base64
 import http.client
 import ssl
 import sys
+import urllib.parse
 
 
 def get(host: str, port: str, path: str, trust: str) -> str:
@@ -13,9 +14,19 @@ def get(host: str, port: str, path: str, trust: str) -> str:
     login = sys.stdin.buffer.read()
     headers = {"Authorization": "Basic " + base64.b64encode(login).decode()} if login else {}
     try:
-        connection = http.client.HTTPSConnection(host, int(port), timeout=15, context=context)
-        connection.request("GET", path, headers={"Accept": "application/json", **headers})
-        response = connection.getresponse()
+        # Some BMCs redirect to the path with a trailing slash. The password follows only within the same origin.
+        for _ in range(4):
+            connection = http.client.HTTPSConnection(host, int(port), timeout=15, context=context)
+            connection.request("GET", path, headers={"Accept": "application/json", **headers})
+            response = connection.getresponse()
+            target = urllib.parse.urlsplit(urllib.parse.urljoin(path, response.getheader("Location", "")))
+            origin = (target.scheme or "https", target.hostname, target.port or 443)
+            if response.status // 100 != 3 or target.netloc and origin != ("https", host.lower(), int(port)):
+                break
+            # A small server answers one connection at a time.
+            response.close()
+            connection.close()
+            path = target._replace(scheme="", netloc="").geturl()
         return f"{response.status}\n{response.read(1 << 16).decode('ascii', 'ignore')}"
     except ssl.SSLCertVerificationError:
         return "certificate"

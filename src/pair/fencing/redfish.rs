@@ -75,6 +75,10 @@ impl<'a> Bmc<'a> {
             (format!("the BMC of {node} ({})", self.address()), self.user(), reply(output));
         let systems: Vec<&str> =
             body["Members"].as_array().into_iter().flatten().filter_map(|it| it["@odata.id"].as_str()).collect();
+        let places = ["@Message.ExtendedInfo/0/Message", "@Message.ExtendedInfo/0/MessageId", "message"];
+        let said = places.iter().find_map(|place| body["error"].pointer(&format!("/{place}"))?.as_str());
+        // That a path does not exist is better said below.
+        let said = said.filter(|_| status != "404").unwrap_or_default().replace(char::is_control, " ");
         let (what, next) = match status.as_str() {
             "" if output.ok() => return Login::NotTried("python3"),
             "200" if systems.len() == 1 || body["PowerState"].is_string() => return Login::Works,
@@ -88,6 +92,14 @@ impl<'a> Bmc<'a> {
             "401" => (
                 format!("{bmc} does not accept the user {user} with this password"),
                 "put the right password where the answers refer to (env: or file:)",
+            ),
+            "301" | "302" | "303" | "307" | "308" => (
+                format!("{bmc} redirects to another host, or in a circle; the password was not sent there"),
+                "write the name under which it answers as `ip`",
+            ),
+            _ if !said.is_empty() => (
+                format!("{bmc} answers the user {user} with HTTP status {status}: {said:.300}"),
+                "correct that in the BMC, or wait if it is starting; the user needs the role Operator",
             ),
             "403" => (
                 format!("{bmc} does not let the user {user} use Redfish"),
@@ -130,6 +142,9 @@ mod tests {
                 "would switch off the last: /a, /b",
             ),
             ("200\n<html>", "shows no system"),
+            ("403\n{\"error\": {\"@Message.ExtendedInfo\": [{\"Message\": \"No licence.\"}]}}", "403: No licence."),
+            ("400\n{\"error\": {\"@Message.ExtendedInfo\": [{\"MessageId\": \"iLO.2.NotReady\"}]}}", "NotReady"),
+            ("503\n{\"error\": {\"message\": \"Starting\\u001b\"}}", "Starting "),
             ("403\n", "does not let the user fence"),
         ] {
             assert!(matches!(judge(text), Login::Fails(what, _) if what.contains(words)), "{text}");
