@@ -246,6 +246,8 @@ pub enum Lost {
     Auth(String),
     /// The login works, but does not get root access: sudo is missing or refuses.
     Sudo(String),
+    /// The login works, but its shell is not a POSIX shell.
+    Shell(String),
     /// The connection was lost while the command ran.
     Dropped(String),
     /// It was not sent: it would write to a node that may only be read, or could not run anywhere.
@@ -259,6 +261,7 @@ impl fmt::Display for Lost {
             Lost::HostKey(why) => write!(f, "has a host key that is not accepted: {why}"),
             Lost::Auth(why) => write!(f, "refuses the login: {why}"),
             Lost::Sudo(why) => write!(f, "does not grant root access: {why}"),
+            Lost::Shell(why) => write!(f, "has a login shell that hapair can't use: {why}"),
             Lost::Dropped(why) => write!(f, "lost the connection: {why}"),
             Lost::Refused(why) => write!(f, "was not sent a command that this run may not give: {why}"),
         }

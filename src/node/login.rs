@@ -93,7 +93,7 @@ pub fn copy_key_to_root(target: &Target) -> Result<()> {
     if let Some(key) = &target.key {
         command.arg("-i").arg(key);
     }
-    let line = quote::line(&["sh", "-c", AS_ROOT, "sh", ADD_KEY, &key].map(str::to_owned));
+    let line = quote::for_any_shell(&["sh", "-c", AS_ROOT, "sh", ADD_KEY, &key].map(str::to_owned));
     match with_target(&mut command, target).arg(line).status().context("running ssh (package openssh-client)")?.code() {
         Some(0) => Ok(()),
         Some(21) => bail!(

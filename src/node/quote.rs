@@ -1,5 +1,8 @@
 //! Quoting for a POSIX shell: the only place that does it, for hapair itself and for the scripts that it prints.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
 /// The same for a printed script: the shell function `quoted`.
 pub const FUNCTION: &str = include_str!("quoted.sh");
 
@@ -21,6 +24,11 @@ pub fn line(argv: &[String]) -> String {
     let own = program.contains('=') || RESERVED.contains(&program.as_str());
     let program = if own { quoted(program) } else { word(program) };
     std::iter::once(program).chain(args.iter().map(|text| word(text))).collect::<Vec<_>>().join(" ")
+}
+
+/// The same for a login shell that may be csh or fish. It needs `base64` on the other side.
+pub fn for_any_shell(argv: &[String]) -> String {
+    format!(r#"sh -c 'eval "exec $(echo {} | base64 -d)"'"#, STANDARD.encode(line(argv)))
 }
 
 fn is_plain(text: &str) -> bool {
@@ -76,6 +84,8 @@ mod tests {
             argv.extend(args);
             let out = Command::new("sh").arg("-c").arg(line(&argv)).output().unwrap();
             let want: Vec<u8> = argv[2..].iter().flat_map(|a| [a.as_bytes(), b"\0"].concat()).collect();
+            prop_assert_eq!(&out.stdout, &want);
+            let out = Command::new("tcsh").arg("-fc").arg(for_any_shell(&argv)).output().unwrap();
             prop_assert_eq!(&out.stdout, &want);
             // A printed script quotes again, for the shell on the node, what its own shell has read.
             for shell in ["dash", "bash"] {

@@ -19,6 +19,11 @@ const SCRIPT: &str = concat!(
     r#"printf "\n%s .\n" "$n"; printf "\n%s %d\n" "$n" "$c" >&2"#,
 );
 
+/// A line of its own before the command. csh would run the lines of a quoted script one by one, and fish would change its backslashes.
+/// Only in a POSIX shell do these two words differ.
+const SHELL_CHECK: &str = r#"test '\\' = "\\" && exec sh -c 'echo "not a POSIX shell: $SHELL" >&2'"#;
+const WRONG_SHELL: &str = "not a POSIX shell: ";
+
 /// A busy node may take longer than the 25 seconds after which `systemctl` gives up, although the request is still carried out.
 pub const PATIENCE: &str = "SYSTEMD_BUS_TIMEOUT=300";
 
@@ -69,7 +74,7 @@ impl Wrapped {
 
     /// The same as a line for a shell.
     pub fn line(&self) -> String {
-        quote::line(&self.argv)
+        format!("{SHELL_CHECK}\n{}", quote::line(&self.argv))
     }
 
     /// The end of the line before the output, and the beginning of the line after it.
@@ -116,6 +121,9 @@ fn missing(stderr: &[u8]) -> Lost {
     // A fresh Debian where root has a password has no sudo; the wording of the error depends on the user's login shell.
     if text.lines().any(|line| line.contains("sudo: not found") || line.contains("sudo: command not found")) {
         return Lost::Sudo(format!("{text}; install the package sudo on the node, or log in as root"));
+    }
+    if let Some(shell) = text.lines().find_map(|line| line.strip_prefix(WRONG_SHELL)) {
+        return Lost::Shell(shell.to_owned());
     }
     let last = text.lines().last().unwrap_or_default();
     let said = if last.is_empty() { String::new() } else { format!("; its last output was: {last}") };
@@ -200,7 +208,7 @@ mod tests {
         for sudo in [false, true] {
             let line = wrapped(&cmd, sudo).line();
             let (head, tail) = line.split_once(" sh NONCE ").unwrap();
-            assert_eq!(head.starts_with("sudo -n sh -c 'n=$1;"), sudo);
+            assert_eq!(head.contains("\nsudo -n sh -c 'n=$1;"), sudo);
             assert_eq!(tail, "timeout -k 10 2 env LC_ALL=C SYSTEMD_BUS_TIMEOUT=300 ls 'a b'");
         }
         let zero = wrapped(&cmd.timeout(Duration::ZERO), false);
@@ -240,5 +248,18 @@ mod tests {
             let Err(Lost::Sudo(why)) = open(b"", none.as_bytes(), 127) else { panic!() };
             assert!(why.contains("install the package sudo"));
         }
+    }
+
+    #[test]
+    #[allow(clippy::disallowed_methods)]
+    fn another_kind_of_shell_is_named_and_runs_nothing() {
+        let line = wrapped(&Cmd::read_sh("true\necho ran\n! false", [""; 0]), false).line();
+        let run =
+            |shell: &str| std::process::Command::new(shell).args(["-c", &line]).env("SHELL", shell).output().unwrap();
+        for output in ["dash", "bash"].map(run) {
+            assert_eq!(open(&output.stdout, &output.stderr, 0).unwrap().line(), "ran");
+        }
+        let output = run("tcsh");
+        assert!(output.stdout.is_empty() && matches!(missing(&output.stderr), Lost::Shell(name) if name == "tcsh"));
     }
 }

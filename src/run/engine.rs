@@ -338,6 +338,7 @@ impl<'a> Engine<'a> {
             }
             Lost::HostKey(_) => "compare the fingerprint on the node's own console before you accept it".to_owned(),
             Lost::Auth(_) => format!("install your key on {node} with ssh-copy-id"),
+            Lost::Shell(_) => format!("run `chsh -s /bin/bash` on {node} as that user"),
             Lost::Sudo(_) => format!("allow this user to use sudo without a password on {node}"),
             Lost::Refused(_) => "this is a bug in hapair: please report it".to_owned(),
         };

@@ -88,6 +88,7 @@ impl std::error::Error for Failure {}
 pub fn unreachable(node: &str, lost: &Lost) -> Failure {
     let next = match lost {
         Lost::HostKey(_) => "compare the fingerprint on the node's own console before you accept it",
+        Lost::Shell(_) => "run `chsh -s /bin/bash` there as that user",
         Lost::Sudo(_) => "allow this user to use sudo without a password there, or log in as root",
         Lost::Auth(_) => {
             "install your key with ssh-copy-id USER@HOST; for root on a fresh Debian, name an ordinary user as `login_user`, and run `hapair install`"

@@ -57,6 +57,7 @@ fn unreachable(name: &str, why: &Lost) -> Trouble {
     let trouble = Trouble::new(Kind::NodeUnreachable, Some(name), what);
     match why {
         Lost::Auth(_) => trouble.safe(name, "on its console, add your SSH key to /root/.ssh/authorized_keys"),
+        Lost::Shell(_) => trouble.safe(name, "chsh -s /bin/bash"),
         Lost::Sudo(_) => trouble.safe(name, "on its console, allow sudo without a password: visudo"),
         _ => member::switch_on(trouble, name),
     }
