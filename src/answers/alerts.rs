@@ -45,6 +45,9 @@ pub enum WebhookFormat {
     Discord,
     /// A topic of ntfy.
     Ntfy,
+    /// A space of Google Chat.
+    #[serde(rename = "google-chat")]
+    GoogleChat,
 }
 
 impl WebhookFormat {

@@ -18,7 +18,8 @@ fn detect(url: &str) -> WebhookFormat {
     let host =
         authority.rsplit('@').next().and_then(|host| host.split(':').next()).unwrap_or_default().to_ascii_lowercase();
     let is = |domains: &[&str]| domains.iter().any(|domain| host == *domain || host.ends_with(&format!(".{domain}")));
-    let services: [(&[&str], _); 4] = [
+    let services: [(&[&str], _); 5] = [
+        (&["chat.googleapis.com"], WebhookFormat::GoogleChat),
         (&["hooks.slack.com"], WebhookFormat::Slack),
         (&["logic.azure.com", "powerplatform.com", "webhook.office.com"], WebhookFormat::Teams),
         (&["discord.com", "discordapp.com"], WebhookFormat::Discord),
@@ -42,7 +43,13 @@ pub(super) fn request(format: WebhookFormat, url: &str, message: &Message) -> (V
     // In a block of code, commands keep their stars and underscores.
     let code = |limit: usize| format!("```\n{}\n```", shortened(&message.text.replace('`', "'"), limit - 8));
     let body = match if format == WebhookFormat::Auto { detect(url) } else { format } {
-        WebhookFormat::Auto | WebhookFormat::Json => json!(message),
+        WebhookFormat::Auto | WebhookFormat::Json => {
+            // Gotify and others want these names.
+            let mut body = json!(message);
+            (body["title"], body["message"]) = (json!(message.subject), json!(message.text));
+            body
+        }
+        WebhookFormat::GoogleChat => json!({"text": code(CARD_LIMIT).replace('<', "< ")}),
         WebhookFormat::Slack => {
             json!({"text": code(CARD_LIMIT).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")})
         }
@@ -95,6 +102,14 @@ mod tests {
         assert_eq!(
             field("https://Discord.com/api/webhooks/1/x", "``` @everyone", "/content"),
             "```\n''' @everyone\n```"
+        );
+        assert_eq!(
+            sent("https://chat.googleapis.com/v1/spaces/a", "<users/all>").1,
+            r#"{"text":"```\n< users/all>\n```"}"#
+        );
+        assert_eq!(
+            ["/title", "/message"].map(|name| field("https://gotify.example/message", "c", name)),
+            ["a\r\nb", "c"]
         );
         let teams = "https://prod-1.westeurope.logic.azure.com:443/workflows/x";
         assert_eq!(field(teams, "a\n\n*b*", "/attachments/0/content/body/1/inlines/0/text"), "*b*");

@@ -89,10 +89,24 @@ fn config(options: &[(&str, &str)]) -> String {
     })
 }
 
-/// A login is often a mail address, and curl takes only one `@` in a URL.
+/// All before the last `@` is the login, whatever characters it has. What is encoded already stays as it is.
 fn with_encoded_login(url: &str) -> String {
-    url.rsplit_once('@')
-        .map_or_else(|| url.to_owned(), |(login, server)| format!("{}@{server}", login.replace('@', "%40")))
+    let parts = url.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?)));
+    let Some((scheme, (login, server))) = parts else { return url.to_owned() };
+    // curl's way to choose a mechanism.
+    let options = login.to_ascii_uppercase().find(";AUTH=");
+    let end_of_options = options.map(|at| login[at..].find(':').map_or(login.len(), |length| at + length));
+    let encode = |(at, byte): (usize, u8)| {
+        let is_escape =
+            byte == b'%' && login.get(at + 1..at + 3).is_some_and(|it| it.bytes().all(|b| b.is_ascii_hexdigit()));
+        let is_syntax = Some(at) == login.find(':') || (options..end_of_options).contains(&Some(at));
+        if byte.is_ascii_alphanumeric() || is_escape || is_syntax {
+            char::from(byte).to_string()
+        } else {
+            format!("%{byte:02X}")
+        }
+    };
+    format!("{scheme}://{}@{server}", login.bytes().enumerate().map(encode).collect::<String>())
 }
 
 fn mail(sender: &str, to: &str, message: &Message) -> String {
@@ -120,5 +134,22 @@ fn run(cmd: Cmd) -> Result<String, String> {
         0 => Ok(output.line()),
         127 => Err(format!("{}; for mail, install dma or set alerts.smtp", output.errors().trim())),
         code => Err(output.errors().lines().last().map_or_else(|| format!("exit code {code}"), str::to_owned)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_password_may_have_any_character() {
+        for (login, expected) in [
+            ("me@h:a/b", "me%40h:a%2Fb"),
+            ("me:#?;:ä", "me:%23%3F%3B%3A%C3%A4"),
+            ("me%40h:100%", "me%40h:100%25"),
+            ("me;AUTH=CRAM-MD5:a-b", "me;AUTH=CRAM-MD5:a%2Db"),
+        ] {
+            assert_eq!(with_encoded_login(&format!("smtp://{login}@h:587")), format!("smtp://{expected}@h:587"));
+        }
     }
 }
