@@ -34,6 +34,9 @@ impl Reader<'_> {
         usual_password: Option<&Secret>,
     ) -> Option<Destination> {
         let repository = self.needed(section, "repository", repository::parse).map(|got| got.value);
+        if let Some(doubt) = repository.as_ref().and_then(Repository::doubt) {
+            self.warn(section.place("repository"), &section.path_of("repository"), &doubt);
+        }
         let mut secret = |key: &str| {
             let entry = self.required(section, key)?;
             self.secret(entry, &section.path_of(key))

@@ -35,14 +35,16 @@ pub(crate) fn is_whole(kind: &str, key: &[u8]) -> bool {
 pub(crate) fn parse(text: &str) -> Result<String, String> {
     let line = text.trim().replace('\t', " ");
     let words: Vec<&str> = line.split_whitespace().collect();
-    let begins_key = |pair: &&[&str]| fields_of_type(pair[0]).is_some() && pair[1].starts_with("AAAA");
+    // Where two files were joined, the type is the end of a longer word.
+    let begins_key =
+        |pair: &&[&str]| TYPES.iter().any(|(kind, _)| pair[0].contains(kind)) && pair[1].starts_with("AAAA");
     let later_keys = words.windows(2).skip(1).filter(begins_key).count();
     let is_key = matches!(words[..], [kind, key, ..] if STANDARD.decode(key).is_ok_and(|key| is_whole(kind, &key)));
     let why = if line.contains("PRIVATE KEY") || line.starts_with("PuTTY-User-Key-File") {
         "this is a private key, which must stay with you; give the public one, whose name ends with .pub"
     } else if line.contains("BEGIN SSH2 PUBLIC KEY") {
         "this key is in the form that PuTTY saves; `ssh-keygen -i -f FILE` prints the line that is needed"
-    } else if is_key && later_keys > 0 {
+    } else if words.windows(2).filter(begins_key).count() > 1 {
         "this line has two keys; put each on a line of its own"
     } else if is_key && !line.contains(char::is_control) {
         return Ok(line);
@@ -83,6 +85,9 @@ mod tests {
         let one = key("ssh-ed25519", &[32]);
         for (line, why) in [
             (format!("{one} me {one} you"), "two keys"),
+            (format!("{one} me@desk{one} you"), "two keys"),
+            (format!("{one}{one}"), "two keys"),
+            (format!("{one} me,{}", key("ssh-rsa", &[3, 255])), "two keys"),
             (format!("no-pty,command=\"a b\" {one}"), "options"),
             (key("ssh-rsa", &[3]), "incomplete"),
             ("---- BEGIN SSH2 PUBLIC KEY ----".to_owned(), "ssh-keygen -i"),

@@ -34,6 +34,15 @@ impl Repository {
         let (Self::Folder(text) | Self::Sftp { text, .. } | Self::S3(text) | Self::Rest(text)) = self;
         text
     }
+
+    /// A warning, if its folder begins with what was probably meant as a port.
+    pub(crate) fn doubt(&self) -> Option<String> {
+        let (_, folder) = self.text().strip_prefix("sftp:").filter(|it| !it.starts_with("//"))?.split_once(':')?;
+        let port = decimal(folder.split('/').next()?, 1, u16::MAX)?;
+        Some(format!(
+            "restic takes {port} for a folder; for a port write sftp://USER@HOST:{port}//folder, and for a folder ./{port}"
+        ))
+    }
 }
 
 impl Serialize for Repository {
@@ -149,5 +158,16 @@ mod tests {
     fn a_time_has_two_digits_for_its_minute() {
         assert_eq!(["02:00", "2:05", "23:59"].map(time_of_day), [Ok((2, 0)), Ok((2, 5)), Ok((23, 59))]);
         assert!(["24:00", "2:5", "0200", "02:60", "-1:00"].map(time_of_day).iter().all(Result::is_err));
+    }
+
+    #[test]
+    fn a_folder_that_looks_like_a_port_gets_a_warning() {
+        let warns = |text: &str| parse(text).expect("a repository").doubt().is_some();
+        assert!(["sftp:a@h:2222/srv", "sftp:a@h:23/./x", "sftp:a@h:22"].into_iter().all(warns));
+        assert!(
+            !["sftp://a@h:2222//srv", "sftp:a@h:./2026", "sftp:a@h:/2222", "rest:https://h:8000/"]
+                .into_iter()
+                .any(warns)
+        );
     }
 }
