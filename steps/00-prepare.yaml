@@ -4,7 +4,7 @@ section: Operating system
 why: |
   Each item of `fix` in the answers allows one repair. `sources`: an installation from DVD leaves that DVD as a package
   source, which apt can't read any more; its line becomes a comment, and Debian's own sources with their security updates
-  are added unless there is another one. `clock`: without an NTP client the clocks drift apart; systemd-timesyncd is
+  are added unless another one has Debian's packages. `clock`: without an NTP client the clocks drift apart; systemd-timesyncd is
   started unless another client runs. `sleep`: a desktop suspends an idle machine, and its peer would then switch it
   off. `watchdog`: not every watchdog's driver is loaded by itself; those that fit the hardware are tried, at each boot.
 tutorial: |
@@ -23,7 +23,7 @@ actions:
   - command:
       title: replace the installer's DVD by Debian's package sources
       run: [*sources, replace]
-      unless: [sh, -c, '[ -e /var/lib/hapair/sources-replaced ] && ! grep -qsE "^[[:space:]]*deb(-src)?[[:space:]].*cdrom:" /etc/apt/sources.list']
+      unless: [*sources, check]
       undo: [*sources, restore]
     when: { fix_sources: set }
   - packages:

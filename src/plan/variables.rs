@@ -21,7 +21,7 @@ use crate::node::At;
 use crate::pair::crashes;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
-use crate::pair::facts::setup::WATCHDOG_DRIVERS;
+use crate::pair::facts::setup::{SOURCES, WATCHDOG_DRIVERS};
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::taken::{self, Described, Place, adapt};
 use crate::pair::guest::{Language, masked};
@@ -126,6 +126,7 @@ impl Source<'_> {
             "networks": answers.networks.iter().map(|it| network(&it.on_nodes()[at])).collect::<Vec<_>>(),
             "interfaces": interfaces(answers, at),
             "watchdog_drivers": WATCHDOG_DRIVERS,
+            "apt_sources": SOURCES,
             "vms": self.vms(),
             "supervision": supervision::variables(answers, |vm| numbers.get(vm).copied().unwrap_or_default()),
             "alerts": alerts::variables(answers, at),

@@ -19,6 +19,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "platform": { "paths": { "fence_peer": "/usr/local/sbin/hapair-fence-peer" } },
         "node": { "name": "node1", "number": 0, "id": 1, "volume_group": "vg0", "device": "/dev/mapper/hapair_pv" },
         "watchdog_drivers": hapair::pair::facts::setup::WATCHDOG_DRIVERS,
+        "apt_sources": hapair::pair::facts::setup::SOURCES,
         "peer": { "name": "node2", "id": 2, "address": "10.0.0.2" },
         "drbd": { "volumes": 1000 },
         "crashes": { "per_node": 3, "period": 3600, "period_in_words": "an hour" },

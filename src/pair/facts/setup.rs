@@ -9,6 +9,9 @@ use crate::node::{Cmd, Output};
 /// The shell function `watchdog_drivers`.
 pub const WATCHDOG_DRIVERS: &str = include_str!("watchdog_drivers.sh");
 
+/// The shell functions `active_sources` and `sources_are_unfit`.
+pub const SOURCES: &str = include_str!("sources.sh");
+
 /// Settings of the system.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SystemSetup {
@@ -34,7 +37,7 @@ impl SystemSetup {
 }
 
 pub(super) fn reads() -> Vec<Cmd> {
-    vec![Cmd::read_sh(&[WATCHDOG_DRIVERS, include_str!("setup.sh")].concat(), [""; 0])]
+    vec![Cmd::read_sh(&[SOURCES, WATCHDOG_DRIVERS, include_str!("setup.sh")].concat(), [""; 0])]
 }
 
 pub(super) fn parse(outputs: &[Output]) -> SystemSetup {
@@ -42,7 +45,7 @@ pub(super) fn parse(outputs: &[Output]) -> SystemSetup {
     let mut found = SystemSetup::default();
     for line in text.lines() {
         match line.split_whitespace().collect::<Vec<_>>()[..] {
-            ["dvd"] => found.wanted.extend([Fix::Sources]),
+            ["sources"] => found.wanted.extend([Fix::Sources]),
             ["no-ntp"] => found.wanted.extend([Fix::Clock]),
             ["sleeps"] => found.wanted.extend([Fix::Sleep]),
             ["watchdog", driver] => {

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# How the installer has left a machine, one fact a line. watchdog_drivers.sh comes before this.
-! grep -qsE '^[[:space:]]*deb(-src)?[[:space:]].*cdrom:' /etc/apt/sources.list || echo dvd
+# How the installer has left a machine, one fact a line. sources.sh and watchdog_drivers.sh come before this.
+! sources_are_unfit || echo sources
 [ ! -e /etc/systemd/system/multi-user.target.wants/networking.service ] || echo ifupdown
 if [ -d /run/systemd/system ]; then
 	client=
