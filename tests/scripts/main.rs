@@ -25,6 +25,7 @@ mod redfish;
 mod room;
 mod saved_address;
 mod shared_record;
+mod smart;
 mod sources;
 mod stand_in;
 mod takeover;

@@ -1,9 +1,10 @@
 //! What lies below the pair: RAID arrays, the disks' own health, the system's file systems and the guests' bridges.
 
+mod smart;
+
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-
+use self::smart::Disk;
 use super::CheckContext;
 use super::trouble::{Kind, Trouble};
 use crate::answers::{HypervisorKind, Vm};
@@ -16,49 +17,14 @@ const NEARLY_ALL: u64 = 90;
 const PLENTY_KIB: u64 = 10 << 20;
 /// ext4 counts up to 16 MiB as free that not even root may use.
 const UNUSABLE_BYTES: u64 = 17 << 20;
-/// The attributes by which ATA disks tell the percentage of life that is left, as smartctl names them.
-const LIFE_LEFT: [&str; 4] =
-    ["Wear_Leveling_Count", "SSD_Life_Left", "Media_Wearout_Indicator", "Percent_Lifetime_Remain"];
-
-/// A disk that has told its SMART state. Nothing is known of the others.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Disk {
-    /// What follows `smartctl` to ask it.
-    arguments: String,
-    /// With model and serial number.
-    name: String,
-    has_failed: bool,
-    /// Percent of its rated writes.
-    wear: u64,
-}
-
-impl Disk {
-    fn parse(json: &str) -> Option<Self> {
-        let result: Value = serde_json::from_str(json).ok()?;
-        let text = |pointer: &str| result.pointer(pointer).and_then(Value::as_str);
-        let attributes = result["ata_smart_attributes"]["table"].as_array().into_iter().flatten();
-        let left = attributes
-            .filter(|it| LIFE_LEFT.iter().any(|name| it["name"] == *name))
-            .filter_map(|it| it["value"].as_u64());
-        let wear = (result["nvme_smart_health_information_log"]["percentage_used"].as_u64())
-            .or(result["scsi_percentage_used_endurance_indicator"].as_u64())
-            // Some have such an attribute and leave it at 0.
-            .or(left.max().filter(|left| *left > 0).map(|left| 100_u64.saturating_sub(left)));
-        let (device, labels) = (text("/device/name")?, ["/model_name", "/serial_number"].map(text));
-        Some(Self {
-            arguments: format!("-d {} {device}", text("/device/type")?),
-            name: [Some(device)].into_iter().chain(labels).flatten().collect::<Vec<_>>().join(", "),
-            has_failed: !result["smart_status"]["passed"].as_bool()?,
-            wear: wear.unwrap_or_default(),
-        })
-    }
-}
 
 /// What one node has.
 #[derive(Debug, Clone, Default)]
 pub struct Hardware {
     degraded_arrays: Vec<String>,
     disks: Vec<Disk>,
+    /// Those that used to answer, each with the file that remembers it.
+    silent_disks: Vec<(String, Disk)>,
     /// KiB that are used and free, by mount point.
     space: BTreeMap<String, [u64; 2]>,
     /// The hypervisor can't write the files that a guest needs to start.
@@ -78,6 +44,9 @@ impl Hardware {
             match (kind, &rest.split(' ').collect::<Vec<_>>()[..]) {
                 ("raid", [array, missing]) if *missing != "0" => found.degraded_arrays.push((*array).to_owned()),
                 ("smart", _) => found.disks.extend(Disk::parse(rest)),
+                ("silent", [file, json @ ..]) => {
+                    found.silent_disks.extend(Disk::parse(&json.join(" ")).map(|disk| ((*file).to_owned(), disk)));
+                }
                 ("links", names) => found.links = names.iter().map(|name| (*name).to_owned()).collect(),
                 ("blocks", ["0", for_root, size]) => {
                     let blocks = for_root.parse::<u64>().ok().zip(size.parse().ok());
@@ -114,6 +83,16 @@ impl Hardware {
                 continue;
             };
             found.push(trouble.about(&disk.name).look(node, format!("smartctl -a {}", disk.arguments)));
+        }
+        for (file, disk) in &self.silent_disks {
+            let what = format!("a disk of {node} ({}) is gone, or no longer answers", disk.name);
+            let trouble = Trouble::new(Kind::DiskMissing, Some(node), what).about(&disk.name);
+            let trouble = trouble.look(node, format!("smartctl -a {}", disk.arguments));
+            found.push(trouble.mend(
+                node,
+                format!("rm {file}"),
+                "only once it is replaced or no longer needed: hapair then forgets it",
+            ));
         }
         for (folder, [used, free]) in &self.space {
             let percent = (100 * used).checked_div(used + free).unwrap_or_default();
@@ -178,7 +157,7 @@ mod tests {
     #[test]
     fn only_a_disk_that_says_so_is_failing_or_worn() {
         let ata = |left: u8| {
-            format!(r#","ata_smart_attributes":{{"table":[{{"name":"Wear_Leveling_Count","value":{left}}}]}}"#)
+            format!(r#","ata_smart_attributes":{{"table":[{{"id":177,"name":"Wear_Leveling_Count","value":{left}}}]}}"#)
         };
         for (passed, more, expected) in [
             (false, String::new(), "disk-failing /dev/sda, S1"),

@@ -6,6 +6,9 @@ done
 for result in /run/hapair/smart/*; do
 	! read -r json 2>/dev/null <"$result" || printf 'smart %s\n' "$json"
 done
+for result in /var/lib/hapair/disks/*.silent; do
+	! read -r json 2>/dev/null <"$result" || printf 'silent %s %s\n' "$result" "$json"
+done
 printf 'links'
 for link in /sys/class/net/*; do printf ' %s' "${link##*/}"; done
 echo

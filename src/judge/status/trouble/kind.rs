@@ -72,6 +72,7 @@ kinds! {
     CopyUnconfirmed "copy-unconfirmed" [];
     Disconnected "disconnected" [PeerAway, VmChange, Rejoin];
     DiskFailing "disk-failing" [SurvivesReboot];
+    DiskMissing "disk-missing" [SurvivesReboot, AllowsUpdate];
     DiskWorn "disk-worn" [SurvivesReboot, AllowsUpdate];
     Diskless "diskless" [SurvivesReboot];
     DrbdDown "drbd-down" [NodeAway, VmChange, Rejoin];
