@@ -283,7 +283,7 @@ fn within(parts: &[Part], value: &str) -> String {
 }
 
 /// A value as YAML, without quotes where every YAML parser reads it the same way.
-fn scalar(value: &str) -> String {
+pub(super) fn scalar(value: &str) -> String {
     if value == EMPTY_LIST {
         return value.to_owned();
     }

@@ -1,5 +1,7 @@
 //! Writes an answers file for answers that did not come from one, such as those for a rehearsal's machines.
 
+use std::collections::HashMap;
+
 use anyhow::{Context, Result};
 use serde::Serialize;
 
@@ -62,7 +64,32 @@ pub fn text(answers: &Answers) -> Result<String> {
     if let Some(backup) = backup {
         backup.write(&mut file)?;
     }
-    file.0.iter().try_fold(String::new(), |text, (path, value)| edit::set(&text, path, value))
+    let entries: Vec<_> = file.0.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
+    Ok(lines(&entries).into_iter().map(|line| line + "\n").collect())
+}
+
+/// The YAML for paths and their values, in the order in which the keys first come.
+fn lines(entries: &[(&str, &str)]) -> Vec<String> {
+    let (mut groups, mut places) = (Vec::<(&str, Vec<(&str, &str)>)>::new(), HashMap::new());
+    for (path, value) in entries {
+        let end = path.match_indices(['.', '[']).map(|(at, _)| at).find(|at| *at > 0).unwrap_or(path.len());
+        let place = *places.entry(&path[..end]).or_insert(groups.len());
+        groups.extend((place == groups.len()).then(|| (&path[..end], Vec::new())));
+        groups[place].1.push((path[end..].trim_start_matches('.'), value));
+    }
+    let mut all = Vec::new();
+    for (key, inside) in groups {
+        let is_item = key.starts_with('[');
+        let head = if is_item { "-".to_owned() } else { format!("{key}:") };
+        if let Some(("", value)) = inside.last() {
+            all.push(format!("{head} {}", edit::scalar(value)));
+            continue;
+        }
+        let mut below = lines(&inside).into_iter();
+        all.push(if is_item { format!("{head} {}", below.next().unwrap_or_default()) } else { head });
+        all.extend(below.map(|line| format!("  {line}")));
+    }
+    all
 }
 
 /// The keys of a VM with their values, as `hapair vm add` would set them.
