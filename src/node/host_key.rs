@@ -120,6 +120,11 @@ pub fn known(file: &Path, name: &str) -> Vec<HostKey> {
     if !file.is_file() {
         return Vec::new();
     }
+    // hapair's own list has only plain names, for which no process is needed.
+    if let Some(text) = fs::read_to_string(file).ok().filter(|text| !text.contains(['|', '*', '?', '!', ',', '@'])) {
+        let is_meant = |line: &&str| line.split_whitespace().next().is_some_and(|it| it.eq_ignore_ascii_case(name));
+        return text.lines().filter(is_meant).filter_map(HostKey::parse).collect();
+    }
     let found = local(&["ssh-keygen".as_ref(), "-F".as_ref(), name.as_ref(), "-f".as_ref(), file.as_os_str()], b"");
     let text = found.map(|out| out.text()).unwrap_or_default();
     text.lines().filter(|line| !line.starts_with('#')).filter_map(HostKey::parse).collect()

@@ -162,7 +162,12 @@ impl Lab {
 }
 
 fn run(words: &[&str]) -> Result<std::process::Output> {
-    let command = duct::cmd("timeout", ["--foreground", LIMIT].iter().chain(words));
+    // The simulated pair has a limit of its own.
+    let command = if is_simulated() {
+        duct::cmd(words[0], &words[1..])
+    } else {
+        duct::cmd("timeout", ["--foreground", LIMIT].iter().chain(words))
+    };
     Ok(command.stdin_null().stdout_capture().stderr_capture().unchecked().run()?)
 }
 
