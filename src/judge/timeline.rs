@@ -82,6 +82,8 @@ struct Timeline<'a> {
     left: [Option<i64>; 2],
     /// When each node was lost and when it was fenced, until the next command.
     fenced: [Option<(i64, i64)>; 2],
+    /// Since when each node has not been in the cluster. A peer that boots fences it once more.
+    absent: [Option<i64>; 2],
     has_journal: [bool; 2],
     events: Vec<Event>,
 }
@@ -101,6 +103,7 @@ pub fn events(names: [&str; 2], outputs: [Option<&Outputs>; 2], is_vm: impl Fn(&
         guests: BTreeMap::new(),
         left: [None; 2],
         fenced: [None; 2],
+        absent: [None; 2],
         has_journal: outputs.map(|it| it.is_some()),
         events: Vec::new(),
     };
@@ -129,9 +132,11 @@ impl Timeline<'_> {
             }
             Sign::Left(node) if named(&node) == Some(at.peer()) => {
                 self.left[at.peer()] = Some(time);
+                self.absent[at.peer()] = Some(time);
                 self.add(time, "node-left", Some(at.peer()), None, format!("{name} no longer sees {node}"));
             }
-            Sign::Left(_) => {}
+            Sign::Joined(node) if named(&node) == Some(at.peer()) => self.absent[at.peer()] = None,
+            Sign::Left(_) | Sign::Joined(_) => {}
             Sign::Fenced { victim, failure: Some(why) } => {
                 let text = format!("{victim} could not be fenced, so nothing is taken over: {why}");
                 self.add(time, "fencing-failed", named(&victim), None, text);
@@ -140,6 +145,7 @@ impl Timeline<'_> {
                 if let Some(lost) = named(&victim) {
                     let since = self.left[lost].take().unwrap_or(time);
                     self.fenced[lost] = Some((since, time));
+                    self.absent[lost].get_or_insert(since);
                     self.lose(lost, since, Cause::NodeLost);
                 }
                 self.add(time, "node-fenced", named(&victim), None, format!("{victim} was fenced"));
@@ -180,8 +186,8 @@ impl Timeline<'_> {
             ("start", None) => {
                 // Only the victim's journal may have the start that was there.
                 let takeover = self.fenced[at.peer()].filter(|(_, fenced)| time - fenced < TAKEOVER);
-                let is_outdated =
-                    |since: i64| !self.has_journal[at.peer()] && takeover.is_some_and(|(lost, _)| since < lost);
+                let last_chance = takeover.map(|(lost, _)| self.absent[at.peer()].unwrap_or(lost));
+                let is_outdated = |since: i64| !self.has_journal[at.peer()] && Some(since) < last_chance;
                 let known = guest.off.filter(|(since, _)| !is_outdated(*since));
                 let outage = known
                     .or(takeover.map(|(lost, _)| (lost, Cause::NodeLost)))

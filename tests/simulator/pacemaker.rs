@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 
 use crate::clock::{SECOND, Time};
-use crate::corosync;
 use crate::machine::{Boot, NAMES};
 use crate::world::World;
+use crate::{corosync, journal};
 
 const FILE: &str = "/var/lib/pacemaker/cib/cib.xml";
 const SCHEMA: &str = "pacemaker-3.9";
@@ -197,6 +197,12 @@ fn join(world: &mut World) {
     for node in 0..2 {
         let it = of(world, node).unwrap();
         (it.peer, it.dc) = (Peer::Member, Some(dc));
+        journal::log(
+            world,
+            node,
+            "pacemaker-controld",
+            &format!("notice: Node {} state is now member", NAMES[1 - node]),
+        );
     }
     let (epoch, configuration) = of(world, newer).map(|it| (it.epoch, it.configuration.clone())).unwrap();
     configure(world, dc, epoch, &configuration);

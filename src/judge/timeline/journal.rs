@@ -9,7 +9,7 @@ use crate::node::{Cmd, Output};
 /// The most lines that are read from a node: the latest.
 const MOST_LINES: &str = "20000";
 const WANTED: &str = "Result of (start|stop|migrate_to|migrate_from) operation|Result of monitor operation .*: (?!ok|OK|Cancelled)|\
-    Node .* state is now lost|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'";
+    Node .* state is now (lost|member)|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'";
 /// A boot whose journal ends this many microseconds after `Journal stopped`, or sooner, was shut down.
 const LAST_WORDS: i64 = 10_000_000;
 
@@ -29,6 +29,7 @@ pub(super) enum Sign {
     },
     /// The named node has left the cluster.
     Left(String),
+    Joined(String),
     Fenced {
         victim: String,
         failure: Option<String>,
@@ -126,6 +127,7 @@ fn sign(message: &str) -> Option<Sign> {
             Sign::Result { operation: operation.to_owned(), resource: resource.to_owned(), failure }
         }
         ["Node", node, "state", "is", "now", "lost"] => Sign::Left(node.to_owned()),
+        ["Node", node, "state", "is", "now", "member"] => Sign::Joined(node.to_owned()),
         ["Peer", victim, "was", "terminated", ..] => Sign::Fenced { victim: victim.to_owned(), failure: None },
         ["Peer", victim, "was", "not", ..] => Sign::Fenced { victim: victim.to_owned(), failure },
         [vm, "has", "not", "answered", ..] => Sign::Hung(vm.to_owned()),

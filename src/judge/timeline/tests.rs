@@ -131,3 +131,18 @@ fn only_a_monitor_that_finds_nothing_running_is_a_crash() {
     let crashes: Vec<(i64, &str)> = crashes.iter().map(|(time, vm)| (time.as_second(), vm.as_str())).collect();
     assert_eq!(crashes, [(2, "web"), (5, "web")]);
 }
+
+#[test]
+fn a_node_that_was_away_all_the_time_is_not_the_cause() {
+    let lines = [
+        (10, "Node b state is now lost"),
+        (20, FENCED),
+        (30, "start ok"),
+        (100, "stop ok"),
+        (200, FENCED),
+        (210, "start ok"),
+    ];
+    assert!(told(&journal(1000, &[], &lines), None).ends_with("vm-started(Stopped 110)"));
+    let back = [&lines[..], &[(50, "Node b state is now member")]].concat();
+    assert!(told(&journal(1000, &[], &back), None).ends_with("vm-started(NodeLost 10)"));
+}
