@@ -287,6 +287,10 @@ impl Faults {
         self.open.iter().all(|fault| allowed.contains(fault))
     }
 
+    pub(crate) fn close(&mut self, fault: Fault) {
+        self.open.remove(&fault);
+    }
+
     pub(crate) fn apply(&mut self, event: Event) {
         self.interrupted = matches!(event, Event::During(..));
         let event = if let Event::During(_, strike) = event { strike.event() } else { event };

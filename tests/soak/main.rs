@@ -25,9 +25,10 @@ mod witness;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
+use hapair::node::At;
 
 use alerts::Inbox;
-use event::{Event, Faults, Work};
+use event::{Event, Fault, Faults, Work};
 use guest::Guest;
 use lab::{Lab, NODES};
 use observe::{PairState, until_guests};
@@ -124,6 +125,10 @@ impl Soak {
 
     fn step(&mut self, event: Event) -> Result<()> {
         let mut faults = self.now[0].faults.clone();
+        // A node whose cluster was stopped has it again once it has been fenced.
+        for at in At::BOTH.into_iter().filter(|at| self.now[0].pair.0[*at].as_ref().is_some_and(|it| it.pacemaker)) {
+            faults.close(Fault::Stopped(at));
+        }
         let was_loaded = faults.loaded;
         faults.apply(event);
         self.alerts.clear();

@@ -140,7 +140,10 @@ impl Checker {
         for at in At::BOTH.into_iter().filter(|at| rebooted != Some(*at)) {
             if let (Some(old), Some(new)) = (&before.pair.0[at], &after.pair.0[at]) {
                 let was = old.boot_id != new.boot_id;
-                let expected = restarts == Restarts::AnyNode || was == (restarts == Restarts::BothNodes);
+                // A cluster that gets its quorum fences a node that it has not seen leave.
+                let peers = before.pair.0[at.peer()].as_ref();
+                let is_unseen = !old.pacemaker && (rebooted.is_some() || peers.is_none_or(|peer| !peer.quorum));
+                let expected = is_unseen || restarts == Restarts::AnyNode || was == (restarts == Restarts::BothNodes);
                 ensure!(expected, "rule 2: {} was reset: {was}", NODES[at]);
             }
         }
