@@ -462,6 +462,8 @@ ssh)
     grep -qF "$(cut -d ' ' -f 2 /root/.ssh/id_rsa.pub)" "/pair/$peer/root/.ssh/authorized_keys" 2>/dev/null ||
         die 255 'Permission denied (publickey,password).'
     ;;
+# The real one would find the processes of other tests.
+pidof) exit 1 ;;
 xm)
     [ "$1" = list ] && [ -n "${2-}" ] || exit 0
     # crm_mon has it on node2.

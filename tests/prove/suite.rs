@@ -8,32 +8,22 @@ use serde_json::Value;
 use crate::job;
 use crate::summary::{Counts, Phase, Summary};
 
-/// These run after the others, which run a node's scripts on this machine, and would find a simulated `corosync` among its processes.
-const WITH_SIMULATED_PAIRS: [&str; 2] = ["test program", "test soak"];
-
 /// `commands` are shell commands that run beside the programs. Only the output of what fails is shown.
 pub(crate) fn run(root: &Path, commands: &[String], summary: &mut Summary) -> Result<()> {
-    let jobs = programs()?;
+    let mut jobs = programs()?;
     println!("running {} test programs; their output goes to target/logs", jobs.len());
+    jobs.extend(commands.iter().map(|command| (command.clone(), duct::cmd!("sh", "-ec", command))));
     let run = |(name, command): (String, duct::Expression)| -> Result<Phase> {
         let ended = job::run(root, &name, &command, false)?;
         let phase = Phase { name, seconds: ended.seconds, counts: Some(Counts::of(&ended)) };
         println!("{}{phase}", if ended.success { "" } else { &ended.output });
         Ok(phase)
     };
-    let side_by_side = |jobs: Vec<_>| {
-        std::thread::scope(|scope| {
-            let threads: Vec<_> = jobs.into_iter().map(|job| scope.spawn(move || run(job))).collect();
-            threads.into_iter().map(|thread| thread.join().expect("a job does not panic")).collect::<Result<Vec<_>>>()
-        })
-    };
-    let (last, first) = jobs.into_iter().partition(|(name, _)| WITH_SIMULATED_PAIRS.contains(&name.as_str()));
     std::thread::scope(|scope| {
-        let commands = commands.iter().map(|command| (command.clone(), duct::cmd!("sh", "-ec", command)));
-        let beside = scope.spawn(|| side_by_side(commands.collect()));
-        summary.phases.extend(side_by_side(first)?);
-        summary.phases.extend(side_by_side(last)?);
-        summary.phases.extend(beside.join().expect("a job does not panic")?);
+        let threads: Vec<_> = jobs.into_iter().map(|job| scope.spawn(move || run(job))).collect();
+        for thread in threads {
+            summary.phases.push(thread.join().expect("a job does not panic")?);
+        }
         Ok(())
     })
 }

@@ -18,8 +18,8 @@ use hapair::node::{Cmd, Effect, Lost, Output, Transport, batch};
 pub(crate) const ORDINARY: &[&str] = &[
     "awk", "basename", "cat", "chmod", "chown", "cmp", "cp", "cut", "date", "dd", "df", "dirname", "env", "expr",
     "false", "find", "flock", "fuser", "grep", "head", "id", "install", "ln", "ls", "mkdir", "mktemp", "mv", "od",
-    "pidof", "printf", "readlink", "rm", "rmdir", "sed", "setsid", "sh", "sha1sum", "sleep", "sort", "stat", "sync",
-    "tail", "test", "touch", "tr", "true", "umount", "uniq", "wc", "xargs",
+    "printf", "readlink", "rm", "rmdir", "sed", "setsid", "sh", "sha1sum", "sleep", "sort", "stat", "sync", "tail",
+    "test", "touch", "tr", "true", "umount", "uniq", "wc", "xargs",
 ];
 
 /// Programs that `tools.sh` plays.
@@ -30,6 +30,7 @@ pub(crate) const PLAYED: &[&str] = &[
     "cibadmin",
     "cl_status",
     "crm_mon",
+    "pidof",
     "debugfs.ocfs2",
     "depmod",
     "dpkg",
