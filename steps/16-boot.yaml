@@ -192,6 +192,9 @@ actions:
     on_rejoin: messaging
 
   # layout: drbd-per-vm. All mirrors come up at boot; the VMs' own agent decides which node may write.
+  - file: { path: /usr/local/sbin/hapair-mirrors, template: boot/mirrors.tera, mode: "0755" }
+    when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
   - file:
       path: /etc/systemd/system/hapair-drbd.service
       template: boot/drbd.service.tera
@@ -207,6 +210,14 @@ actions:
       name: hapair-drbd
       enabled: "true"
       active: "true"
+    when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
+  # udev would activate it already in the initramfs, and kill the check of a large pool after three minutes.
+  - command:
+      title: leave the pool's activation to hapair-drbd.service
+      run: [vgchange, -q, --setautoactivation, "n", hapair]
+      unless: [sh, -c, 'state=$(vgs --noheadings -o vg_autoactivation hapair) && [ "${state#*enabled}" = "$state" ]']
+      undo: [vgchange, -q, --setautoactivation, "y", hapair]
     when: { layout: drbd-per-vm, messaging: corosync }
     on_rejoin: messaging
   - file:

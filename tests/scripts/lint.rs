@@ -33,6 +33,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "prepare/sources.tera",
         "prepare/watchdog-driver.tera",
         "boot/volume.tera",
+        "boot/mirrors.tera",
         "vm/media.tera",
         "vm/apparmor.tera",
         "kvm/hook.tera",

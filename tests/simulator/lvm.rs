@@ -25,6 +25,8 @@ pub(crate) struct Group {
     pub(crate) has_failed: bool,
     /// Its tag, once it exists.
     tag: Option<String>,
+    /// It is not activated at boot.
+    pub(crate) is_manual: bool,
     /// The physical volumes; for those in the group, how many of their extents the pool has.
     disks: BTreeMap<String, Option<u64>>,
     pub(crate) volumes: BTreeMap<String, Volume>,
@@ -111,7 +113,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
             "-V= -k= -l= -n|--name= -q -s|--snapshot -y --addtag= --chunksize= --discards= --ignoreactivationskip --ignoremonitoring \
              --permission= --thinpool= --type= --zero="
         }
-        _ => "-K -L= -S|--select= -a= -f= -l= -q|--quiet -y --addtag= --deltag=",
+        _ => "-K -L= -S|--select= -a= -f= -l= -q|--quiet -y --addtag= --config= --deltag= --setautoactivation=",
     };
     let (boot, options) = (call.boot(), call.options(known)?);
     boot.query(|world| {
@@ -179,6 +181,9 @@ fn change(machine: &mut Machine, program: &str, options: &Options<'_>, names: &[
                 group.volumes.get_mut(*name).unwrap().tags.retain(|tag| options.all("--deltag").all(|it| it != tag));
             }
         }
+        ("vgchange", ..) if options.has("--setautoactivation") => {
+            group.is_manual = options.get("--setautoactivation") == Some("n");
+        }
         ("lvchange" | "vgchange", ..) if options.get("-a") == Some("y") => {}
         _ => return unknown(),
     }
@@ -231,6 +236,7 @@ fn report(machine: &Machine, program: &str, options: &Options<'_>, names: &[&str
             ("vg_name" | "vg_tags", _) if group.disks.get(row) == Some(&None) => String::new(),
             ("vg_name", _) => "hapair".to_owned(),
             ("vg_tags", _) => group.tag.clone().unwrap_or_default(),
+            ("vg_autoactivation", _) => if group.is_manual { "" } else { "enabled" }.to_owned(),
             ("vg_free", _) => (DISK_BYTES / 100).to_string(),
             ("pv_pe_alloc_count", _) => group.disks[row].unwrap_or(0).to_string(),
             ("lv_size", volume) => (volume.map_or(group.pool_bytes(), |it| it.bytes) >> shift).to_string(),

@@ -307,7 +307,9 @@ pub(crate) fn boot(world: &mut World, node: usize) -> Result<()> {
     machine.write(crate::client::IDENTITY, &serde_json::to_string(&boot)?)?;
     machine.write("/sys/proc/sys/kernel/random/boot_id", &format!("{id}\n"))?;
     hardware::describe(machine, node)?;
-    lvm::activate(machine)?;
+    if !machine.disks.lvm.is_manual {
+        lvm::activate(machine)?;
+    }
     machine.disks.journal.begin_boot();
     journal::log(world, node, "kernel", "booting");
     world::spawn(move || systemd::boot(boot));
