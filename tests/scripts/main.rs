@@ -13,6 +13,7 @@ mod fencing_agent;
 mod firewall;
 mod heuristics;
 mod libvirt_hook;
+mod link_speed;
 mod lint;
 mod mountdrbd;
 mod namespace;

@@ -35,7 +35,7 @@ pub struct Link {
     pub state: String,
     /// There is a link to the other end of the cable; `None` if the interface is down, so that it can't be determined.
     pub carrier: Option<bool>,
-    /// Speed in Mbit/s, if the driver reports it.
+    /// Speed in Mbit/s, if the driver reports it; for a bridge, bond or VLAN, that of the slowest card below.
     pub megabits: Option<u64>,
     /// MTU in bytes; 0 if unknown.
     pub mtu: u32,

@@ -5,6 +5,16 @@ attr() {
 	[ -n "$value" ] || value=-
 	return 0
 }
+# Sets `speed` to that of the slowest working card below the interface $1, which is what one stream can count on. A bridge reports its
+# fastest port, which may be a guest's, and a bond the sum.
+slowest() {
+	if [ -e "$1/device" ]; then
+		attr "$1/speed"
+		case $value in *[!0-9]* | 0) ;; *) [ "$speed" != - ] && [ "$speed" -le "$value" ] || speed=$value ;; esac
+	else
+		for lower in "$1"/lower_*; do [ ! -e "$lower" ] || slowest "$lower"; done
+	fi
+}
 for dir in /sys/class/net/*; do
 	[ -e "$dir/address" ] || continue
 	name=${dir##*/} kind=virtual
@@ -17,7 +27,7 @@ for dir in /sys/class/net/*; do
 	attr "$dir/address"; mac=$value
 	attr "$dir/operstate"; state=$value
 	attr "$dir/carrier"; carrier=$value
-	attr "$dir/speed"; speed=$value
+	speed=-; slowest "$dir"
 	attr "$dir/mtu"; mtu=$value
 	role=-
 	for upper in "$dir"/upper_*; do [ ! -e "$upper" ] || role=lower; done
