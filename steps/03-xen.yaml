@@ -46,6 +46,9 @@ actions:
       unless: [test, -e, /var/lib/hapair/reserve]
       undo: [rm, -f, /var/lib/hapair/reserve]
     when: { hypervisor: kvm }
+  # Read back by every later run, so that the guests keep their processor while one node has a newer kernel.
+  - file: { path: /var/lib/hapair/processor, content: "{{ hypervisor.processor }}\n" }
+    when: { hypervisor: kvm, accelerator: kvm }
   # If virtualisation is disabled in the firmware, this action fails, and not the first VM.
   - command:
       title: load KVM

@@ -63,6 +63,7 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/product_name",
     ALERTS_TIMER,
+    cpu::RECORD,
     guest_check::TABLE,
     super::backup::PROGRAM,
     WITNESS_UNIT,
@@ -292,7 +293,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         bail!("it does not report its kernel; uname printed: {:?} {:?}", uname.line(), uname.errors().trim());
     };
     let cpuinfo = file("/proc/cpuinfo");
-    let cpu = cpu::parse(&cpuinfo, &file("/sys/devices/system/cpu/online"));
+    let cpu = cpu::Cpu { recorded: line(cpu::RECORD), ..cpu::parse(&cpuinfo, &file("/sys/devices/system/cpu/online")) };
     let hypervisor = line("/sys/hypervisor/type");
     let presence = presence::parse(presence);
     let blocks = disk::parse(disks);

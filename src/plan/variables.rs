@@ -42,6 +42,8 @@ pub struct Found {
     pub link_bytes_per_second: u64,
     /// CPU features that both nodes can offer a guest, by libvirt's names; `None` when the processors are alike, or no node was queried.
     pub common_cpu: Option<Vec<&'static str>>,
+    /// The signature of both processors, if they are alike.
+    pub processor: String,
     /// The port of each node's sshd in the cluster's network, if it is not 22.
     pub ssh_ports: [Option<u16>; 2],
     /// Minor numbers of the DRBD resources configured on either node, by resource name.
@@ -110,6 +112,7 @@ impl Source<'_> {
                 "live": live(answers),
                 // Only KVM guests use these to choose their CPU model.
                 "alike": self.found.common_cpu.is_none(),
+                "processor": self.found.processor,
                 "common_cpu": self.found.common_cpu.clone().unwrap_or_default(),
             },
             "fencing_packages": self.platform.fencing_packages(&answers.fencing.method),

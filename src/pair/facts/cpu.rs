@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+/// Has the [`Cpu::signature`] once both processors were found alike.
+pub(super) const RECORD: &str = "/var/lib/hapair/processor";
+
 /// The processor.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Cpu {
@@ -15,6 +18,10 @@ pub struct Cpu {
     pub flags: BTreeSet<String>,
     /// Its bugs that the kernel knows.
     pub bugs: BTreeSet<String>,
+    /// Name, family, model and stepping: what no update changes.
+    pub signature: String,
+    /// That of the time at which both processors were found alike, if they were.
+    pub recorded: String,
 }
 
 /// Features that a guest gets on two different processors if both have them: the kernel's name, and libvirt's. The first rows
@@ -63,9 +70,14 @@ impl Cpu {
         self.flags.contains("vmx") || self.flags.contains("svm")
     }
 
-    /// Whether a guest that uses all features of this processor finds the same on the other one.
+    /// Whether a guest that uses all features of this processor finds the same on the other one. A new kernel or microcode adds
+    /// flags and bugs, on one node before the other; so two that were alike stay so.
     pub fn like(&self, other: &Cpu) -> bool {
-        (&self.vendor, &self.model, &self.flags, &self.bugs) == (&other.vendor, &other.model, &other.flags, &other.bugs)
+        let were_alike = !self.signature.is_empty()
+            && [&self.recorded, &other.signature, &other.recorded].iter().all(|it| **it == self.signature);
+        were_alike
+            || (&self.vendor, &self.model, &self.flags, &self.bugs)
+                == (&other.vendor, &other.model, &other.flags, &other.bugs)
     }
 
     /// The features that a guest may use if it is to migrate between two different processors, by libvirt's names.
@@ -93,6 +105,8 @@ pub(super) fn parse(cpuinfo: &str, online: &str) -> Cpu {
     Cpu {
         vendor: value("vendor_id"),
         model: value("model name"),
+        signature: ["model name", "cpu family", "model", "stepping"].map(value).join(" ").trim().to_owned(),
+        recorded: String::new(),
         count: online.trim().split(',').filter_map(range).sum(),
         flags: value("flags").split_whitespace().map(str::to_owned).collect(),
         bugs: value("bugs").split_whitespace().map(str::to_owned).collect(),
@@ -132,5 +146,15 @@ mod tests {
         // The same flags, but a bug that the newer stepping no longer has: libvirt passes that on to guests too.
         let other = Cpu { bugs: ["mds".to_owned()].into(), ..new.clone() };
         assert!(!new.like(&other) && new.common_for_guests(&other).contains(&"avx2"));
+    }
+
+    #[test]
+    fn an_update_of_one_node_changes_nothing_but_another_processor_does() {
+        let known = |info: &str| Cpu { recorded: parse(INFO, "").signature, ..parse(info, "") };
+        for updated in [INFO.replace("sysret", "tsa sysret"), INFO.replace("fpu", "fpu verw_clear")] {
+            assert!(known(INFO).like(&known(&updated)));
+            assert!(!known(INFO).like(&parse(&updated, "")), "a new machine");
+            assert!(!known(INFO).like(&known(&format!("{updated}stepping : 2\n"))));
+        }
     }
 }
