@@ -37,6 +37,21 @@ actions:
       enabled: "true"
       active: "true"
     when: { hypervisor: kvm }
+  # libvirt takes the mainboard's, and moves no guest between two hosts with the same. Its restart leaves the guests running.
+  - command:
+      title: give libvirt a UUID of its own on each node
+      run:
+        - sh
+        - -ec
+        - |
+          sed -i -e "\$a host_uuid = \"$(cat /proc/sys/kernel/random/uuid)\" $1" -e '/^host_uuid *=/d' "$2"
+          sync "$2"
+          systemctl try-restart libvirtd.service
+        - sh
+        - &own "# set by hapair for {{ node.name }}."
+        - &libvirtd /etc/libvirt/libvirtd.conf
+      unless: [grep, -qF, *own, *libvirtd]
+    when: { hypervisor: kvm, same_uuid: "true" }
   - file: { path: &hook /etc/libvirt/hooks/qemu.d/hapair, template: kvm/hook.tera, mode: "0755" }
     when: { hypervisor: kvm }
   # libvirtd looks for hooks only when it starts or reloads.

@@ -142,6 +142,13 @@ impl Facts {
         format!("{}, Linux {} {under}, {} MiB", self.release, self.kernel.release, self.memory_mib)
     }
 
+    /// Whether libvirt would take both machines for the same one, and refuse every migration.
+    pub fn has_host_uuid_of(&self, other: &Self) -> bool {
+        let [own, others] =
+            [self, other].map(|it| it.vm_identities.host_uuid.as_ref().unwrap_or(&it.identity.dmi_uuid));
+        !own.is_empty() && own.eq_ignore_ascii_case(others)
+    }
+
     /// The interface that has an address.
     pub fn link(&self, address: Ipv4Addr) -> Option<&link::Link> {
         self.links.iter().find(|link| link.has(address))

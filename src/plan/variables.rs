@@ -44,6 +44,8 @@ pub struct Found {
     pub common_cpu: Option<Vec<&'static str>>,
     /// The signature of both processors, if they are alike.
     pub processor: String,
+    /// libvirt has the same UUID for both nodes.
+    pub has_same_uuid: bool,
     /// The port of each node's sshd in the cluster's network, if it is not 22.
     pub ssh_ports: [Option<u16>; 2],
     /// Minor numbers of the DRBD resources configured on either node, by resource name.
@@ -282,6 +284,7 @@ impl Source<'_> {
                 ("fix", presence(!answers.fix.is_empty(), false)),
                 ("interfaces", presence(answers.nodes.iter().any(|node| !node.interfaces.is_empty()), false)),
                 ("volume_group", presence(answers.nodes.iter().any(|node| node.volume_group.is_some()), false)),
+                ("same_uuid", self.found.has_same_uuid.to_string()),
                 ("nftables", (!self.found.lacks_nftables && !is_uml).to_string()),
                 ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
                 ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),

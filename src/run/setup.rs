@@ -354,6 +354,7 @@ impl Setup {
             has_watchdog: facts.iter().any(|facts| facts.has_watchdog),
             lacks_nftables: facts.iter().any(|facts| facts.virtualization == "uml"),
             processor: if facts[0].cpu.like(&facts[1].cpu) { facts[0].cpu.signature.clone() } else { String::new() },
+            has_same_uuid: facts[0].has_host_uuid_of(&facts[1]),
             ssh_ports: At::BOTH.map(port),
             // Both nodes have the same files, but in the middle of an install only one may have them.
             drbd_minors: facts.iter().rev().flat_map(|facts| facts.presence.drbd_minors.iter().cloned()).collect(),

@@ -22,6 +22,8 @@ pub struct VmIdentities {
     running: BTreeMap<String, VmIdentity>,
     /// The resources of its cluster, VMs among them.
     pub defined: BTreeSet<String>,
+    /// The node's own UUID, if libvirt is told not to use the mainboard's.
+    pub host_uuid: Option<String>,
 }
 
 /// The identities of a pair's VMs. A guest without a record keeps the identity that it runs with.
@@ -40,6 +42,8 @@ pub(super) fn parse(outputs: &[Output]) -> VmIdentities {
     for (file, line) in text.lines().filter_map(|line| line.split_once(':')) {
         if file == "cib" {
             found.defined.insert(line.to_owned());
+        } else if line.starts_with("host_uuid") {
+            found.host_uuid = line.split(['"', '\'']).nth(1).map(str::to_owned);
         }
         let between = |start: &str, end: &str| file.strip_prefix(start)?.strip_suffix(end).map(str::to_owned);
         let identity = if let Some(name) = between("/var/lib/hapair/identity-", ".conf") {

@@ -62,6 +62,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("fix_watchdog", &["none", "set"]),
     ("interfaces", &["none", "set"]),
     ("volume_group", &["none", "set"]),
+    ("same_uuid", &["true", "false"]),
     ("nftables", &["true", "false"]),
     ("networks", &["none", "set"]),
     ("alerts", &["none", "set", "removed"]),
