@@ -4,7 +4,7 @@ use super::{Evidence, Finding};
 use crate::answers::{HypervisorKind, Vm, VmSource};
 use crate::node::At;
 
-/// What a KVM host needs for itself, in MiB. The size of Xen's dom0 is in the answers file instead.
+/// What a small KVM host without guests needs for itself, in MiB. The size of Xen's dom0 is in the answers file instead.
 const HOST_MIB: u64 = 1024;
 
 /// Checks both nodes, unless they are a rehearsal's that run no VMs.
@@ -64,6 +64,13 @@ fn shortened(flags: &[&str]) -> String {
     }
 }
 
+/// What a KVM host needs beyond [`HOST_MIB`], in MiB. For each guest: QEMU with its screen, 8 for each processor, and two sets of page
+/// tables. For the kernel's own reserves and caches: 1/128 of the machine.
+fn overhead(vms: &[Vm], guests_mib: u64, machine_mib: u64) -> u64 {
+    let of_vm = |vm: &Vm| 64 + if let VmSource::Made { vcpus, .. } = vm.source { 8 * u64::from(vcpus) } else { 8 };
+    vms.iter().map(of_vm).sum::<u64>() + guests_mib / 256 + machine_mib / 128
+}
+
 /// Whether all VMs fit into the memory of one node.
 fn memory(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let vms: u64 = e.answers.vms.iter().filter_map(Vm::memory_mib).sum();
@@ -77,8 +84,13 @@ fn memory(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let own = if e.uses_xen() { e.answers.hypervisor.dom0_memory_mib } else { HOST_MIB };
     for at in At::BOTH {
         let has = e.facts[at].machine_memory_mib;
-        if has > 0 && vms + own > has {
-            let what = format!("it has {has} MiB; all VMs together need {vms} MiB, and the node itself {own} MiB");
+        let more = if e.uses_xen() || e.answers.throw_away() { 0 } else { overhead(&e.answers.vms, vms, has) };
+        if has > 0 && vms + own + more > has {
+            let what =
+                format!("it has {has} MiB; all VMs together need {vms} MiB, and the node itself {} MiB", own + more);
+            // A pair that an earlier release has filled must still be able to install its repairs.
+            let is_new = |vm: &Vm| e.facts.iter().all(|facts| !facts.vm_identities.defined.contains(&vm.name));
+            let own = if e.answers.vms.iter().any(is_new) { own + more } else { own };
             let next = "add memory to the machine, give the VMs less, or run fewer VMs";
             let finding = Finding::error("memory", Some(e.name(at)), what, next);
             found.push(Finding { error: refuses + own > has, ..finding });
@@ -198,5 +210,24 @@ mod tests {
         let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
         assert_eq!(shortened(&flags), "f0 f1 f2 f3 f4 f5 f6 f7 f8 f9 f10 f11 and 3 more");
         assert_eq!(shortened(&flags[..2]), "f0 f1");
+    }
+
+    #[test]
+    fn a_kvm_host_needs_more_with_more_guests_and_a_full_pair_is_only_warned() {
+        let mut sample = Sample::default();
+        sample.answers.hypervisor.kind = HypervisorKind::Kvm;
+        let mut vm = sample.answers.vms.remove(0);
+        if let VmSource::Made { memory_mib, vcpus, .. } = &mut vm.source {
+            (*memory_mib, *vcpus) = (12_800, 4);
+        }
+        sample.answers.vms = (0..20).map(|number| Vm { name: format!("vm{number}"), ..vm.clone() }).collect();
+        let errors = |sample: &mut Sample, gib: u64| {
+            sample.facts.iter_mut().for_each(|facts| facts.machine_memory_mib = gib << 10);
+            sample.find().iter().filter(|it| it.name == "memory").map(|it| it.error).collect::<Vec<_>>()
+        };
+        assert!(errors(&mut sample, 256).is_empty());
+        assert_eq!(errors(&mut sample, 252), [true, true]);
+        sample.facts[0].vm_identities.defined = sample.answers.vms.iter().map(|vm| vm.name.clone()).collect();
+        assert_eq!(errors(&mut sample, 252), [false, false]);
     }
 }

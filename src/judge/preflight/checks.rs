@@ -161,7 +161,7 @@ pub static CHECKS: &[Check] = &[
     check(
         "memory",
         Error,
-        "The memory of each machine, of all VMs in the answers file, and of dom0.",
+        "The memory of each machine, of all VMs in the answers file, and of dom0. A KVM host needs 1 GiB and 1/128 of its memory; each guest adds 64 MiB, 8 MiB for each processor and 1/256 of its own.",
         "When one node is lost, all VMs must fit on the other.",
     ),
     check(
