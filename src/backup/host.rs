@@ -74,7 +74,9 @@ impl Host {
     /// Starts this program in a unit of its own, where it gives way to the guests: in processor, disk and memory.
     pub(super) fn start_unit(&self, unit: &str, properties: &[String], words: &[&str]) -> Result<()> {
         let memory = format!("MemoryMax={}M", self.pair.memory_mib);
-        let usual = ["IOSchedulingPriority=7", "OOMScoreAdjust=1000", "KillSignal=SIGINT", &memory];
+        // The job goes on if one of its programs is killed for memory: it can do without `thin_delta`, and says why restic has ended.
+        let usual =
+            ["IOSchedulingPriority=7", "OOMPolicy=continue", "OOMScoreAdjust=1000", "KillSignal=SIGINT", &memory];
         let properties = usual
             .into_iter()
             .chain(properties.iter().map(String::as_str))
