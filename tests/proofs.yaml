@@ -156,6 +156,12 @@ proofs:
     command: tests/lab/run own-configuration
     inputs: [ENGINE, OPERATIONS, src/command/config, src/command/update]
     minutes: 40
+  - name: real-servers
+    claim: a pool comes up after its check was killed; `install` repairs equal UUIDs under a running guest; no ordinary user can forge an event
+    pair: saved
+    command: tests/lab/run real-servers
+    inputs: [PER_VM, steps/03-xen.yaml, templates/boot, src/pair/facts, src/judge/timeline]
+    minutes: 10
   - name: office
     claim: a failed move restarts no guest; the node with the VMs wins a split; order, checks, crashes, restarts and quiet alerts
     pair: saved
