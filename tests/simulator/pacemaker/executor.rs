@@ -230,7 +230,9 @@ fn record(world: &mut World, node: usize, action: &Action, outcome: &Outcome) ->
         );
     }
     let has_failed = *outcome != PENDING && u64::from(*code) != wanted;
-    let usual = if interval == 0 { "last_0".to_owned() } else { format!("monitor_{interval}") };
+    // The halves of a migration are kept beside the last operation.
+    let has_own = interval > 0 || operation.starts_with("migrate_");
+    let usual = if has_own { format!("{operation}_{interval}") } else { "last_0".to_owned() };
     let agent = action
         .resource
         .iter()
