@@ -59,6 +59,17 @@ actions:
     when: { messaging: corosync, hypervisor: xen }
     on_rejoin: messaging
 
+  - file: { path: &wrapper /usr/local/sbin/hapair-virtual-domain, template: kvm/virtual-domain.tera, mode: "0755" }
+    when: &stock_agent { messaging: corosync, hypervisor: kvm, layout: ocfs2 }
+    on_rejoin: messaging
+  - command:
+      title: leave the cluster's agent time to cut the power of a guest that does not shut down
+      run: [*wrapper, divert]
+      unless: [test, /usr/lib/ocf/resource.d/heartbeat/VirtualDomain, -ef, *wrapper]
+      undo: [*wrapper, restore]
+    when: *stock_agent
+    on_rejoin: messaging
+
   # Read back by every later run, so that a guest stays the same computer.
   - file:
       path: "/var/lib/hapair/identity-{{ vm.name }}.conf"

@@ -238,6 +238,12 @@ proofs:
     command: LAYOUT=ocfs2 tests/lab/run everyday new-blocks crashes
     inputs: [OCFS2, VMS, OPERATIONS, BACKUP, src/command/crash_check, src/pair/crashes, templates/health]
     minutes: 55
+  - name: slow-stop-ocfs2
+    claim: "with OCFS2: a guest that ignores its power button, and is slow to end, gets no node fenced"
+    pair: saved
+    command: LAYOUT=ocfs2 tests/lab/run slow-stop
+    inputs: [OCFS2, templates/kvm, steps/17-vms.yaml]
+    minutes: 10
   - name: own-configuration-ocfs2
     claim: "`own-configuration` with OCFS2"
     pair: saved
@@ -729,7 +735,6 @@ by_hand:
 not_proved:
   - "Hardware: a real server, BMC, watchdog or other fence device; fencing a pair over Redfish; SMART of a real disk; an alert to a chat
     service."
-  - With OCFS2 on a heavily loaded host, `own-configuration` has restarted its guest, for a reason that is not known.
   - "OCFS2: `node replace`, a restore, `vm show`, `vm restart`, `vm stop --force` and `events`; the manual's steps for a larger disk."
   - "Xen: those, and updates, `shutdown`, backups, alerts, `own-configuration`, a guest that keeps crashing, and live migration through
     hapair's nftables table."

@@ -237,6 +237,9 @@ fn of_vm(names: &Names<'_>, vm: &Vm) -> Vec<String> {
     ids.add(
         ["migrate_to", "migrate_to-params", "migrate_to-options", "migrate_from"].map(|part| format!("{name}-{part}")),
     );
+    if names.storage.layout == Layout::Ocfs2 {
+        ids.add([format!("{name}-stop-meta"), format!("{name}-stop-reserve")]);
+    }
     if names.storage.layout == Layout::DrbdPerVm {
         // What DRBD adds while the other copy is outdated (templates/drbd/vm-fence-peer.tera).
         ids.add([format!("{name}-params-minor"), format!("{name}-params-checksum")]);

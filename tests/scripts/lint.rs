@@ -37,6 +37,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "vm/media.tera",
         "vm/apparmor.tera",
         "kvm/hook.tera",
+        "kvm/virtual-domain.tera",
         "xen/pygrub.tera",
         "backup/program.tera",
         "corosync/heuristics.tera",
