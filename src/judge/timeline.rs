@@ -182,16 +182,18 @@ impl Timeline<'_> {
     fn result(&mut self, time: i64, at: At, operation: &str, vm: String, failure: Option<String>) {
         let (name, peer) = (self.names[at], self.names[at.peer()]);
         let guest = self.guests.entry(vm.clone()).or_default();
+        // Only the victim's journal may have the start that was there. A start that fails does not change why the guest is off.
+        if operation == "start"
+            && let Some((lost, _)) = self.fenced[at.peer()].filter(|(_, fenced)| time - fenced < TAKEOVER)
+        {
+            let last_chance = self.absent[at.peer()].unwrap_or(lost);
+            let known = guest.off.filter(|(since, _)| self.has_journal[at.peer()] || *since >= last_chance);
+            guest.off = known.or(Some((lost, Cause::NodeLost)));
+        }
         let (kind, text) = match (operation, failure) {
             ("start", None) => {
-                // Only the victim's journal may have the start that was there.
-                let takeover = self.fenced[at.peer()].filter(|(_, fenced)| time - fenced < TAKEOVER);
-                let last_chance = takeover.map(|(lost, _)| self.absent[at.peer()].unwrap_or(lost));
-                let is_outdated = |since: i64| !self.has_journal[at.peer()] && Some(since) < last_chance;
-                let known = guest.off.filter(|(since, _)| !is_outdated(*since));
-                let outage = known
-                    .or(takeover.map(|(lost, _)| (lost, Cause::NodeLost)))
-                    .map(|(since, cause)| Outage { cause, seconds: ((time - since) / SECOND).unsigned_abs() });
+                let outage =
+                    guest.off.map(|(since, cause)| Outage { cause, seconds: ((time - since) / SECOND).unsigned_abs() });
                 self.left[at] = None;
                 *guest = Guest { host: Some(at), ..Guest::default() };
                 self.add(time, "vm-started", Some(at), Some(vm.clone()), format!("{vm} was started on {name}"));

@@ -146,3 +146,9 @@ fn a_node_that_was_away_all_the_time_is_not_the_cause() {
     let back = [&lines[..], &[(50, "Node b state is now member")]].concat();
     assert!(told(&journal(1000, &[], &back), None).ends_with("vm-started(NodeLost 10)"));
 }
+
+#[test]
+fn a_takeover_stays_one_although_its_first_start_fails() {
+    let lines = [(20, FENCED), (80, "start error"), (81, "stop ok"), (900, "start ok")];
+    assert!(told(&journal(1000, &[], &lines), None).ends_with("vm-failed vm-started(NodeLost 880)"));
+}
