@@ -103,6 +103,8 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
         Event::Attach(device) => daily::attach(lab, device),
         Event::Detach(device) => daily::detach(lab, device),
         Event::GuestReboot => {
+            // `events` takes a reset within 15 seconds of the last one for the firmware's own.
+            std::thread::sleep(std::time::Duration::from_secs(15));
             let old = until("the guest", || guest::ask(vm, "reboot"))?.boot_id;
             until("the guest's reboot", || {
                 (guest::ask(vm, "size")?.boot_id != old).then_some(()).context("it is still up")

@@ -56,7 +56,8 @@ pub(crate) fn stale_copy(lab: &Lab, stale: At, before: &Snapshot) -> Result<()> 
     ensure!(hosts.iter().all(|host| *host == Some(writer)), "a guest does not run on {}", NODES[writer]);
     until("the guest to write alone", || {
         guest::ask(before.vm, "size")?;
-        let state = lab.ssh(writer, "cat /proc/drbd")?;
+        // The first disk of each guest: one that was added is not written to.
+        let state = lab.ssh(writer, "grep -A 1 '^ [0-9]:' /proc/drbd")?;
         ensure!(state.contains("Primary/Unknown") && !state.contains("oos:0\n"), "{state}");
         Ok(())
     })?;
