@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use hapair::node::At;
 use serde_json::Value;
 
-use crate::event::{Event, Fault, Faults, Run, Work};
+use crate::event::{Event, Fault, Faults, Link, Run, Work};
 use crate::lab::{Lab, NODES};
 use crate::observe::until;
 use crate::rules::Snapshot;
@@ -100,6 +100,17 @@ impl Inbox {
         Ok(())
     }
 
+    fn check_split(&mut self) -> Result<Vec<String>> {
+        until("the alert", || {
+            self.receive()?;
+            let is_told = self.told.open.iter().any(|it| it.starts_with("node-unreachable"));
+            ensure!(is_told, "rule 5: no alert says that the nodes are apart: {:?}", self.told.open);
+            Ok(())
+        })?;
+        self.told.repeated.clear();
+        Ok(std::mem::take(&mut self.told.new))
+    }
+
     /// Returns the problems that the event's alerts have named.
     pub(crate) fn check(
         &mut self,
@@ -111,6 +122,11 @@ impl Inbox {
         let was_healthy = before[0].faults.is_empty() && before[0].status["healthy"] == true;
         let (faults, mut status, mut looked) = (&after[0].faults, after[0].status.clone(), Instant::now());
         let Some(sender) = At::BOTH.into_iter().find(|at| !faults.has(Fault::Off(*at))) else { return Ok(Vec::new()) };
+        // Without a link, each node reports by itself, and knows less of the other than `status` does from here.
+        let is_split = [Link::Cluster, Link::Second].into_iter().all(|link| faults.has(Fault::Cut(link)));
+        if is_split && !faults.has(Fault::Off(sender.peer())) {
+            return self.check_split();
+        }
         // An update has drained a node, and what happens to that one is taken for maintenance.
         let is_drained = matches!(event, Event::During(Work::Update, _));
         let needs_alert =
