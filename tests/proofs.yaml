@@ -725,6 +725,7 @@ proofs:
     minutes: 120
 
 by_hand:
+  - On Debian 12, libguestfs reads a file from a backup while its QEMU runs as an unprivileged user.
   - With SSH blocked on the first link, the nodes reach each other over the second, whose cut makes one alert (OCFS2, Debian 13).
   - "A pair of 8546e3b gets `timing: fast` and a witness while its guest runs, and survives a power cut."
   - "Under Xen on Debian 12, with one mirror per VM: a pair from the printed script, live migration and a takeover. pygrub boots a guest as
@@ -733,6 +734,7 @@ by_hand:
     UEFI."
 
 not_proved:
+  - The boot of a pool of some TiB; Hyper-V's timers in a Windows guest; a backup one of whose programs is killed for memory.
   - "Hardware: a real server, BMC, watchdog or other fence device; fencing a pair over Redfish; SMART of a real disk; an alert to a chat
     service."
   - "OCFS2: `node replace`, a restore, `vm show`, `vm restart`, `vm stop --force` and `events`; the manual's steps for a larger disk."
