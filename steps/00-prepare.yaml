@@ -23,7 +23,8 @@ actions:
   - command:
       title: replace the installer's DVD by Debian's package sources
       run: [*sources, replace]
-      unless: [*sources, check]
+      # Not a part of the script: `undo` asks this too, and may find the script of an earlier release.
+      unless: [sh, -c, '[ -e /var/lib/hapair/sources-replaced ] && ! grep -qs "^[^#]*cdrom:" /etc/apt/sources.list /etc/apt/sources.list.d/*.list /etc/apt/sources.list.d/*.sources']
       undo: [*sources, restore]
     when: { fix_sources: set }
   - packages:

@@ -38,7 +38,7 @@ fn repair(file: &str, text: &str) -> [bool; 2] {
     let is_unfit = run(&format!("{SOURCES}sources_are_unfit"), "");
     let script =
         Templates::load(None).unwrap().render("prepare/sources.tera", &json!({"apt_sources": SOURCES})).unwrap();
-    assert_eq!(["check", "replace", "check"].map(|verb| run(&script, verb)), [false, true, true], "{text}");
+    assert!(run(&script, "replace") && !run(&format!("{SOURCES}sources_are_unfit"), ""), "{text}");
     let own = folder.path().join("etc/apt/sources.list.d/hapair-debian.list");
     let has_added = own.exists();
     assert!(run(&script, "restore") && !own.exists());
