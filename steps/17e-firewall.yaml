@@ -32,4 +32,5 @@ actions:
   - command:
       title: load the table hapair
       run: [systemctl, reload, hapair-firewall]
-      unless: [sh, -c, 'cmp -s /etc/hapair/firewall.nft /run/hapair-firewall.nft && nft list table inet hapair']
+      # Your own copy of the template may still make a table for IPv4 alone.
+      unless: [sh, -c, 'cmp -s /etc/hapair/firewall.nft /run/hapair-firewall.nft && { nft list table inet hapair || nft list table ip hapair; }']

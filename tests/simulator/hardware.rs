@@ -101,7 +101,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
                 return Ok(Reply::lines(machine.disks.lvm.has_disk(disk).then_some("0x218,,,LVM2_member")));
             }
             ("nft", ["list", "ruleset"]) => return Ok(Reply::line(machine.read("/sys/nftables"))),
-            ("nft", ["list", "table", "inet", "hapair"]) => {
+            ("nft", ["list", "table", "inet" | "ip", "hapair"]) => {
                 return Ok(Reply::OK.with_code(machine.read("/sys/nftables").is_empty().into()));
             }
             // The root file system is memory, so the room is taken only by the switch `fill-root`.
