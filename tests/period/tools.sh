@@ -316,7 +316,8 @@ reboot_now() {
         ;;
     esac
     : >"$here/run.xend"
-    echo "boot-$node-$(date +%s)" >/Proc/sys/kernel/random/boot_id
+    echo "boot-$node-$(date +%s)" >/Proc/boot_id.new
+    mv /Proc/boot_id.new /Proc/sys/kernel/random/boot_id
 }
 service() { # service NAME VERB: an init script
     case $1/$2 in

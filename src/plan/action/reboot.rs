@@ -46,14 +46,15 @@ impl Act for Reboot {
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
         vec![
-            Cmd::read(["cat", "/sys/hypervisor/type", "/proc/xen/capabilities"]),
+            // First, so that what is read after a new id is of the new boot too.
             Cmd::read(["cat", "/proc/sys/kernel/random/boot_id"]),
+            Cmd::read(["cat", "/sys/hypervisor/type", "/proc/xen/capabilities"]),
             menu_read(&self.loader),
         ]
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
-        let [hypervisor, boot_id, menu] = seen.of(at);
+        let [boot_id, hypervisor, menu] = seen.of(at);
         let hypervisor = hypervisor.text();
         let under_xen = hypervisor.lines().any(|line| line == "xen");
         if hypervisor.contains("control_d") {
@@ -68,7 +69,8 @@ impl Act for Reboot {
         let boot_id = boot_id.line();
         let entry = next_entry(&self.loader, &menu.text());
         let memory = seen.memory;
-        if memory.boot_before[at].as_ref() == Some(&boot_id) {
+        // A node that is shutting down may kill the read.
+        if memory.boot_before[at].as_ref().is_some_and(|before| *before == boot_id || boot_id.is_empty()) {
             return State::drift("wait for the node to go down");
         }
         let earlier = memory.rebooted[at].as_ref().filter(|before| **before != boot_id);
@@ -121,7 +123,7 @@ mod tests {
 
     fn judge(hypervisor: &str, menu: &str, before: Option<&str>) -> State {
         let outputs =
-            [hypervisor, "new\n", menu].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
+            ["new\n", hypervisor, menu].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
         let memory = Memory { boot_before: [before.map(str::to_owned), None], ..Memory::default() };
         let reboot = Reboot { into: Into::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
         reboot.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory })
@@ -146,7 +148,7 @@ mod tests {
 
     #[test]
     fn a_reboot_that_an_earlier_run_ordered_is_not_silently_repeated() {
-        let outputs = ["", "new\n", GRUB].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
+        let outputs = ["new\n", "", GRUB].map(|text| Output { stdout: text.as_bytes().to_vec(), ..Output::default() });
         let reboot = Reboot { into: Into::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
         let judge = |before: &str| {
             let memory = Memory { rebooted: [Some(before.to_owned()), None], ..Memory::default() };
@@ -163,5 +165,14 @@ mod tests {
         assert_eq!(refusal.kind, RefusalKind::Failed);
         assert!(refusal.what.contains("came back without Xen") && refusal.what.contains("with Xen hypervisor"));
         assert_eq!(judge("xen\ncontrol_d\n", GRUB, Some("old")), State::Satisfied);
+    }
+
+    #[test]
+    fn a_boot_id_that_could_not_be_read_is_no_new_boot() {
+        let outputs = [(); 3].map(|()| Output { code: 143, ..Output::default() });
+        let memory = Memory { boot_before: [Some("old".to_owned()), None], ..Memory::default() };
+        let reboot = Reboot { into: Into::Xen, init: "systemd".to_owned(), loader: "grub".to_owned() };
+        let state = reboot.judge(At::First, &ProbeOutputs { outputs: [&outputs, &[]], memory: &memory });
+        assert_eq!(state, State::drift("wait for the node to go down"));
     }
 }

@@ -68,7 +68,7 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
         },
         (Action::BootEntry(_), 0) | (Action::Reboot(_), 2) => says(machine.menu.clone()),
         (Action::BootEntry(_), _) => fails(1, ""),
-        (Action::Reboot(_), 0) => says(if machine.xen { "xen\ncontrol_d\n" } else { "" }),
+        (Action::Reboot(_), 1) => says(if machine.xen { "xen\ncontrol_d\n" } else { "" }),
         (Action::Reboot(_), _) => says(boot_id(world, at)),
         (Action::KernelModule(_), _) => {
             let mut text = "release=6.1.0-56-amd64\nversion=8.4.11\n".to_owned();
