@@ -5,10 +5,11 @@ use std::path::Path;
 use std::sync::Mutex;
 use std::{fs, io};
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use sha2::{Digest as _, Sha256};
 
 use crate::node::process::Process;
+pub(super) use crate::node::process::{one_line, run, succeeded};
 use crate::node::{Output, quote};
 use crate::pair::backup::PROGRAM;
 use crate::pair::backup::config::{NodeConfig, PairConfig};
@@ -88,25 +89,6 @@ impl Host {
 
 pub(super) fn is_active(unit: &str) -> bool {
     Path::new(&format!("/run/systemd/units/invocation:{unit}")).is_symlink()
-}
-
-/// Runs a program, and returns its output; or what it has said, as an error.
-pub(super) fn run(words: &[&str]) -> Result<String> {
-    succeeded(words.first().unwrap_or(&""), &Process::new(words).output())
-}
-
-pub(super) fn succeeded(program: &str, output: &Output) -> Result<String> {
-    let said = one_line(&output.errors());
-    ensure!(
-        output.ok(),
-        "{}",
-        if said.is_empty() { format!("{program} has ended with code {}", output.code) } else { said }
-    );
-    Ok(output.line())
-}
-
-pub(super) fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// For the journal.

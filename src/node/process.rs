@@ -1,4 +1,4 @@
-//! A program that the backups start on their own node. Unlike a [`super::Cmd`] it may run for days, and its output is a stream.
+//! A program that a job starts on its own node. Unlike a [`super::Cmd`] it may run for days, and its output is a stream.
 
 // It runs on this machine, and not through a transport.
 #![allow(clippy::disallowed_methods)]
@@ -9,6 +9,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
+use anyhow::{Result, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::Output;
@@ -128,6 +129,27 @@ impl Drop for Running {
         self.interrupt();
         let _ = self.finish();
     }
+}
+
+/// Runs a program, and returns its output; or what it has said, as an error.
+pub fn run(words: &[&str]) -> Result<String> {
+    succeeded(words.first().unwrap_or(&""), &Process::new(words).output())
+}
+
+/// The same for a program that has ended.
+pub fn succeeded(program: &str, output: &Output) -> Result<String> {
+    let said = one_line(&output.errors());
+    ensure!(
+        output.ok(),
+        "{}",
+        if said.is_empty() { format!("{program} has ended with code {}", output.code) } else { said }
+    );
+    Ok(output.line())
+}
+
+/// The words of a text, on one line.
+pub fn one_line(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 fn content(file: &mut File) -> io::Result<Vec<u8>> {
