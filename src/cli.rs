@@ -435,6 +435,9 @@ pub enum Command {
     /// On a node: note the guests that have crashed, and move one that keeps crashing; a timer runs this
     #[command(hide = true)]
     CrashCheck,
+    /// On a node: compare and repair the copies of the mirrors; hapair-copies runs this
+    #[command(hide = true)]
+    Copies(crate::copies::Options),
     /// On a node: note what it and its guests use
     #[command(hide = true)]
     Sample,

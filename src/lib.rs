@@ -7,6 +7,7 @@ pub mod backup;
 pub mod change;
 pub mod cli;
 pub mod command;
+pub mod copies;
 pub mod drill;
 pub mod encoding;
 pub mod exit;

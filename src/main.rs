@@ -209,6 +209,10 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                 Case::Retry { resource } => {
                     return operate(&source, &args, None, |how| command::recover::retry::run(&setup, &resource, how));
                 }
+                Case::Copies { vm, keep, confirm } => {
+                    let run = |how: &Options<'_>| command::recover::copies::run(&setup, vm.as_deref(), &keep, how);
+                    return operate(&source, &args, confirm, run);
+                }
                 Case::Repair(case) => case.request(),
             };
             operate(&source, &args, confirm, |how| command::recover::run(&setup, &request, how))
@@ -233,6 +237,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::CrashCheck => {
             command::crash_check::run(|| load_live(&Source::ThisNode, places, Vec::new(), &[])).map(|()| exit::DONE)
         }
+        Command::Copies(options) => hapair::copies::run(&options).map(|()| exit::DONE),
         Command::Sample => command::sample::run().map(|()| exit::DONE),
         Command::GuestCheck { wait } => command::guest_check::run(wait.as_deref()).map(|()| exit::DONE),
         Command::Completions { shell } => print(&cli::completions::text(shell)),

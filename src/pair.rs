@@ -2,6 +2,7 @@
 
 pub mod backup;
 pub mod cluster;
+pub mod copies;
 pub mod crashes;
 pub mod device;
 pub mod drbd;

@@ -27,22 +27,11 @@ actions:
       run: [rm, -f, /etc/hapair/alerts.yaml, /usr/local/lib/hapair/hapair]
       unless: [sh, -c, "[ ! -e /etc/hapair/alerts.yaml ] || ! PATH=/usr/local/bin:$PATH hapair build"]
     when: *set
-  - file:
-      path: /usr/local/sbin/hapair-verify
-      template: alerts/verify.tera
-      mode: "0755"
-    when: *set
   - file: { path: /etc/systemd/system/hapair-alerts.service, template: alerts/alerts.service.tera }
     when: *set
   - file: { path: /etc/systemd/system/hapair-alerts.timer, template: alerts/alerts.timer.tera }
     when: *set
-  - file: { path: /etc/systemd/system/hapair-verify.service, template: alerts/verify.service.tera }
-    when: *set
-  - file: { path: /etc/systemd/system/hapair-verify.timer, template: alerts/verify.timer.tera }
-    when: *set
   - service: { name: hapair-alerts.timer, enabled: "true", active: "true" }
-    when: *set
-  - service: { name: hapair-verify.timer, enabled: "{{ alerts.verify }}", active: "{{ alerts.verify }}" }
     when: *set
   - command:
       title: stop the alerts
@@ -50,8 +39,8 @@ actions:
         - sh
         - -c
         - |
-          systemctl disable --now hapair-alerts.timer hapair-verify.timer
-          rm -f /etc/systemd/system/hapair-verify.* /usr/local/sbin/hapair-alerts /usr/local/sbin/hapair-verify /run/hapair/alerts-record \
+          systemctl disable --now hapair-alerts.timer
+          rm -f /usr/local/sbin/hapair-alerts /run/hapair/alerts-record \
             /usr/local/lib/hapair/hapair /var/lib/hapair/alerts /etc/hapair/alerts.yaml /etc/systemd/system/hapair-alerts.*
       unless: [test, "!", -e, /etc/systemd/system/hapair-alerts.timer]
     when: { alerts: removed }

@@ -18,7 +18,7 @@ groups:
   ENGINE: [src/node, src/run, src/change.rs, src/folder.rs, src/random.rs]
   INSTALL: [steps/0*, steps/1*, steps/platform, src/plan, src/command/install, src/pair/device, src/pair/facts, src/pair/lvm]
   FENCING: [src/pair/fencing, src/plan/action/fencing*, src/command/prove, templates/cib/fencing*, templates/corosync, steps/15*, steps/16*]
-  PER_VM: [templates/vm, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
+  PER_VM: [src/copies, src/pair/copies, templates/vm, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
   OCFS2: [templates/ocfs2, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
   STATUS: [src/judge/status, src/command/status, src/pair/cluster, src/pair/drbd, src/pair/health, src/pair/unfit,
     src/pair/crashes]

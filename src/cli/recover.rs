@@ -12,6 +12,20 @@ pub enum Case {
         /// Its name, as `status` has it
         resource: String,
     },
+    /// Repair the blocks in which the two copies of a mirror differ
+    ///
+    /// Writes one node's version of what the comparison has found to both copies, also after a resync has overwritten it. What the
+    /// guest has written since stays. With a mirror for each VM, the VM may be running.
+    Copies {
+        /// The VM; leave it out with OCFS2, where all share one mirror
+        vm: Option<String>,
+        /// The node whose version is right
+        #[arg(long, value_name = "NODE")]
+        keep: String,
+        /// Confirm without a prompt: the name of the VM, or with OCFS2 that of the cluster
+        #[arg(long, value_name = "NAME")]
+        confirm: Option<String>,
+    },
     /// Those that need a decision
     #[command(flatten)]
     Repair(Repair),

@@ -1,6 +1,7 @@
 //! `hapair recover`: the repairs that need a person's decision.
 
 mod alone;
+pub mod copies;
 pub mod retry;
 mod split_brain;
 

@@ -2,6 +2,7 @@
 
 pub mod backup;
 mod checks;
+mod copies;
 pub mod corosync;
 mod follows;
 pub mod guest;
@@ -30,6 +31,7 @@ use serde::Serialize;
 use crate::answers::{ANOTHER_WAY, Answers, GOES_WITH_THE_POWER, HypervisorKind};
 use crate::node::{At, Cmd, Lost, Output, Pair};
 use crate::pair::cluster::{ClusterView, FencingView, OperationView, ResourceView};
+use crate::pair::copies::Comparison;
 use crate::pair::drbd::DiskState;
 use crate::pair::drbd::mirror::Mirror;
 
@@ -247,6 +249,11 @@ impl ClusterStatus {
     /// The troubles that are not caused by another one.
     pub fn causes(&self) -> impl Iterator<Item = &Trouble> {
         self.troubles.iter().filter(|trouble| trouble.because.is_none())
+    }
+
+    /// What is recorded about the copies of a mirror.
+    pub fn comparison(&self, resource: &str) -> Option<Comparison> {
+        copies::comparison(&self.nodes, resource)
     }
 
     /// Neither node can be reached.

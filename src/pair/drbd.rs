@@ -298,6 +298,13 @@ pub fn view(output: &Output, resource: &str, minor: u32) -> View {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Generation([u64; 4]);
 
+/// Without the bit for the role.
+impl std::fmt::Display for Generation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.0.map(|id| format!("{:016X}", id & !1)).join(":"))
+    }
+}
+
 impl Generation {
     /// `drbdadm get-gi`: `0000000000000004:0000000000000000:0000000000000000:0000000000000000:0:0:...`.
     pub fn parse(text: &str) -> Option<Generation> {

@@ -187,6 +187,7 @@ mod tests {
                 "order",
                 "health",
                 "firewall",
+                "copies",
                 "verify"
             ]
         );

@@ -15,7 +15,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::answers::{
-    Answers, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, SyncRate, Vm, VmSource,
+    Answers, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, SyncRate, Verify, Vm, VmSource,
 };
 use crate::node::At;
 use crate::pair::crashes;
@@ -103,6 +103,7 @@ impl Source<'_> {
                 // With room for the VMs that are added before the next install.
                 "last_port": (u32::from(answers.storage.port) + 100 + numbers.values().max().unwrap_or(&0) / 50 * 50).min(65535),
                 "dialect": self.dialect(),
+                "compares": at == At::First && answers.alerts.as_ref().is_none_or(|it| it.verify == Verify::Monthly),
                 "link_bytes_per_second": self.found.link_bytes_per_second,
             },
             "hypervisor": {

@@ -54,6 +54,7 @@ pub(super) const BUTTONS: &[Button] = &[
     of_one("node-replace-disk", "Replace disk", "node replace-disk"),
     of_one("recover-retry", "Try again", "recover retry"),
     of_one("recover-alone", "Run alone", "recover alone"),
+    of_pair("recover-copies", "Repair the copies", "recover copies"),
     of_pair("recover-split-brain", "End the split brain", "recover split-brain"),
     Button { left_out: "continue-after-reboot skip-fencing-proof", ..of_pair("install", "Install", "install") },
     of_pair("update", "Update", "update"),

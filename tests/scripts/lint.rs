@@ -43,6 +43,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "corosync/heuristics.tera",
         "health/smart.tera",
         "alerts/run.tera",
+        "drbd/copies.tera",
         "alerts/verify.tera",
     ] {
         let script = templates.render(name, &values).unwrap();

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::Shown;
+use crate::judge::status::ClusterStatus;
 use crate::judge::status::node::NodeStatus;
 use crate::node::{At, Lost};
 use crate::pair::cluster::ClusterView;
@@ -21,7 +22,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
         "nodes": nodes,
         "pacemaker": status.view.as_ref().map(of_view),
         "vms": status.vms,
-        "mirrors": status.mirrors.iter().map(|mirror| of_mirror(mirror, answers.names())).collect::<Vec<_>>(),
+        "mirrors": status.mirrors.iter().map(|mirror| of_mirror(mirror, status, answers.names())).collect::<Vec<_>>(),
         "fencing": status.fencing,
         "witness": status.witness,
         "losses": status.losses,
@@ -69,7 +70,7 @@ fn of_device(device: &Device) -> Value {
 }
 
 /// Each node has the fields of its worst volume, and the list of all of them.
-fn of_mirror(mirror: &Mirror, names: [&str; 2]) -> Value {
+fn of_mirror(mirror: &Mirror, status: &ClusterStatus, names: [&str; 2]) -> Value {
     let fields = |device: Option<&Device>| device.map_or_else(|| json!({}), of_device);
     let nodes = At::BOTH.map(|at| {
         let Some(replica) = mirror.on(at) else { return json!({"name": names[at], "reachable": false}) };
@@ -90,6 +91,7 @@ fn of_mirror(mirror: &Mirror, names: [&str; 2]) -> Value {
         "vms": mirror.vms,
         "healthy": mirror.healthy(),
         "split-brain": mirror.split_brain(),
+        "compared": status.comparison(&mirror.resource).and_then(|state| state.compared),
         "nodes": nodes,
     })
 }

@@ -43,6 +43,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
         }
     }
     text.push_str(&fencing(shown));
+    text.push_str(&compared(status));
     text.push('\n');
     let [first, second] = &status.losses;
     for (loss, other) in [(first, second), (second, first)] {
@@ -183,6 +184,17 @@ fn of_vm(vm: &VmStatus) -> String {
     };
     let fault = vm.guest.and_then(GuestState::fault).map(|fault| format!(", but {fault}")).unwrap_or_default();
     format!("{} on {node}{since}{fault}; {moves}", vm.role.to_lowercase())
+}
+
+/// With the date of the mirror whose comparison is the oldest.
+fn compared(status: &ClusterStatus) -> String {
+    let dates: Vec<_> = status.mirrors.iter().filter_map(|it| status.comparison(&it.resource)?.compared).collect();
+    match (dates.iter().min().map(|date| date.strftime("%F")), status.mirrors.len() - dates.len()) {
+        _ if status.mirrors.is_empty() || status.unreachable() => String::new(),
+        (None, _) => "copies: not compared yet\n".to_owned(),
+        (Some(date), 0) => format!("copies: compared on {date}\n"),
+        (Some(date), new) => format!("copies: compared on {date}; {new} of {} not yet\n", status.mirrors.len()),
+    }
 }
 
 fn fencing(shown: &Shown<'_>) -> String {

@@ -1,11 +1,11 @@
 //! What is wrong with DRBD's mirrors, and how to fix it.
 
 use super::trouble::{Kind, Trouble};
-use super::{CheckContext, member, split_brain};
-use crate::answers::{Start, Verify};
+use super::{CheckContext, copies, member, split_brain};
+use crate::answers::Start;
 use crate::node::At;
 use crate::pair::drbd::mirror::{Mirror, Replica, Volume};
-use crate::pair::drbd::{Connection, Device, DiskState, Role};
+use crate::pair::drbd::{Connection, Device, DiskState};
 use crate::pair::lvm::GROUP;
 
 const NEW_DISK: &str = "none: it sets up a new, empty disk and copies the peer's data to it";
@@ -27,31 +27,8 @@ pub(super) fn all(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
             found.extend(troubles.into_iter().flatten().map(|trouble| trouble.about(&mirror.promoter())));
         }
         found.extend(resync(seen, mirror).filter(|_| !is_split));
-        found.extend(differences(seen, mirror));
+        found.extend(copies::trouble(seen, mirror));
     }
-}
-
-/// What the monthly comparison has found. DRBD goes on calling both copies UpToDate.
-fn differences(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
-    seen.answers.alerts.as_ref().filter(|alerts| alerts.verify == Verify::Monthly && mirror.healthy())?;
-    let devices = mirror.on(At::First)?.devices().filter(|device| device.connection == Connection::Connected);
-    let kib = Some(devices.filter_map(|device| device.out_of_sync_kib).sum::<u64>()).filter(|kib| *kib > 0)?;
-    let resource = &mirror.resource;
-    let what = format!(
-        "the two copies of {resource} differ in {kib} KiB. A guest's swap can cause a little of that; much of it, or \
-         disk errors beside it, point to bad hardware"
-    );
-    let trouble = Trouble::new(Kind::CopiesDiffer, None, what).about(&mirror.promoter());
-    let trouble = trouble.look("both nodes", "journalctl -k | grep -iE 'out of sync|i/o error'");
-    let risk = "those blocks are overwritten there with the other node's: DRBD can't tell which are right";
-    Some(if mirror.shared {
-        trouble.hapair(&format!("node reboot {}", seen.names[At::Second]), risk)
-    } else {
-        let is_secondary =
-            |at: &At| mirror.on(*at).is_some_and(|copy| copy.all(|device| device.role == Role::Secondary));
-        let at = At::BOTH.into_iter().rfind(is_secondary).unwrap_or(At::Second);
-        trouble.mend(seen.names[at], format!("drbdadm disconnect {resource} && drbdadm connect {resource}"), risk)
-    })
 }
 
 /// One trouble, however many volumes and nodes report the resync.
@@ -67,7 +44,9 @@ fn resync(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
         seen.peer(target)
     );
     let mut trouble = Trouble::new(Kind::Resync, Some(target), what).about(&mirror.promoter());
-    if device.connection.is_paused() {
+    // Otherwise it only waits for its turn.
+    let mut all = seen.mirrors.iter().filter_map(|mirror| mirror.on(at)).flat_map(Replica::devices);
+    if device.connection.is_paused() && !all.any(|other| other.syncing() && !other.connection.is_paused()) {
         // Only the node that paused it can resume it.
         for (name, _) in seen.reached() {
             trouble = trouble.safe(name, format!("drbdadm resume-sync {}", mirror.resource));

@@ -130,7 +130,8 @@ impl Act for DrbdSync {
         let progress = sync.map(Sync::progress).or_else(|| {
             let d = [a, b].into_iter().find(|d| d.syncing())?;
             let paused = d.connection.is_paused();
-            let detail = if paused { "paused: run `drbdadm resume-sync` to continue" } else { "starting" };
+            let detail =
+                if paused { "paused: it waits for another mirror, or for `drbdadm resume-sync`" } else { "starting" };
             Some(Progress { percent: None, eta_seconds: None, detail: detail.into() })
         });
         if let Some(progress) = progress {

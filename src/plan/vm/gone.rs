@@ -19,6 +19,8 @@ const NOTES: &[&str] = &[
     "/run/hapair/sent-",
     "/run/hapair/verdict-",
     "/run/hapair/forced-stop-",
+    "/var/lib/hapair/copies-vm-",
+    "/var/lib/hapair/repaired-vm-",
     "/var/lib/hapair/crashed-",
     "/var/lib/hapair/fenced-",
     "/var/lib/hapair/restore-",

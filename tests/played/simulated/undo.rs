@@ -150,7 +150,7 @@ fn until_a_step_leaves_the_earlier_ones() {
     let (model, state) = installed();
     let undo = undo(&model, &state, Some("vms"));
     let steps: Vec<&str> = undo.plan.steps.iter().map(|step| step.step.id.as_str()).collect();
-    assert_eq!(steps, ["firewall", "health", "vms"]);
+    assert_eq!(steps, ["copies", "firewall", "health", "vms"]);
     assert!(!model.world().machines[0].left);
     run(&model, &undo.plan, state.path(), None);
     let world = model.world();

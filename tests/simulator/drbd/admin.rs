@@ -44,6 +44,9 @@ pub(crate) fn drbdadm(call: &Call) -> Result<Reply> {
                  --resync-rate=";
     let (boot, options, mut all) = (call.boot(), call.options(known)?, Reply::OK);
     let (verb, names) = match &options.operands[..] {
+        ["sh-resources"] => {
+            return boot.query(|world| Reply::line(Config::names(&world.machines[boot.node]).join(" ")));
+        }
         [verb, "all"] => (verb, boot.query(|world| Config::names(&world.machines[boot.node]))?),
         [verb, names @ ..] if !names.is_empty() => (verb, names.iter().map(|name| (*name).to_owned()).collect()),
         _ => return unknown(),

@@ -1,0 +1,110 @@
+//! `hapair-copies`, on a node: compares the two copies of the mirrors, repairs them, and lets their resyncs take turns.
+//!
+//! It reads the backing devices itself. `drbdadm verify` would mark what differs, and the next reconnect would then overwrite one copy
+//! with the other, whichever is right.
+
+mod compare;
+mod disk;
+mod mirror;
+mod record;
+mod repair;
+mod resync;
+mod side;
+
+use std::io::Write as _;
+
+use anyhow::{Result, ensure};
+use clap::{Args, Subcommand};
+
+use crate::node::At;
+use crate::node::process::Process;
+use compare::Extent;
+use mirror::Mirror;
+use side::Sides;
+
+/// The command line; the script on the node gives the options.
+#[derive(Debug, Args)]
+pub struct Options {
+    /// The name of the other node
+    #[arg(long)]
+    peer: String,
+    /// This is the second node
+    #[arg(long)]
+    second: bool,
+    /// The DRBD resource of the shared file system
+    #[arg(long, value_name = "RESOURCE")]
+    shared: Option<String>,
+    #[command(subcommand)]
+    job: Job,
+}
+
+#[derive(Debug, Subcommand)]
+enum Job {
+    /// Compare both copies of each healthy mirror
+    Compare {
+        /// What is compared
+        #[arg(value_enum, default_value = "all")]
+        extent: Extent,
+    },
+    /// Succeed if all that `drbdadm verify` has marked has been compared again
+    IsExamined,
+    /// Write one node's version of what differs to both copies; `hapair recover copies` runs this on the Primary
+    Repair(repair::Options),
+    /// Succeed if a mirror has been repaired since this revision of its record
+    IsRepaired {
+        /// The DRBD resource
+        resource: String,
+        /// The revision
+        revision: u64,
+    },
+    /// Let one mirror resynchronise from this node at a time, until all are done
+    Resync,
+    /// Answer the other node's requests
+    Serve,
+}
+
+/// Does one job.
+///
+/// # Errors
+/// When a node or a disk does not answer.
+pub fn run(options: &Options) -> Result<()> {
+    let connect = || Sides::connect(if options.second { At::Second } else { At::First }, &options.peer);
+    match &options.job {
+        Job::Compare { extent } => {
+            let mut failed = Vec::new();
+            for mirror in mirrors(options)? {
+                if let Err(why) = compare::run(&mirror, *extent, &connect) {
+                    log(&format!("{} was not compared: {why:#}", mirror.resource));
+                    failed.push(mirror.resource);
+                }
+            }
+            ensure!(failed.is_empty(), "not compared: {}; `hapair status` says what to do", failed.join(", "));
+        }
+        Job::IsExamined => {
+            let is_examined = |mirror: &Mirror| mirror.marked_kib() <= record::own_state(&mirror.resource).marked_kib;
+            ensure!(mirrors(options)?.iter().all(is_examined), "DRBD has marked blocks as different");
+        }
+        Job::Repair(options) => repair::run(&mut connect()?, options)?,
+        Job::IsRepaired { resource, revision } => {
+            let state = record::own_state(resource);
+            ensure!(state.revision > *revision && state.blocks == 0, "{resource} has not been repaired");
+        }
+        Job::Resync => resync::take_turns()?,
+        Job::Serve => side::serve()?,
+    }
+    Ok(())
+}
+
+/// Those of the pair; a node may have other DRBD resources.
+fn mirrors(options: &Options) -> Result<Vec<Mirror>> {
+    let is_ours = |name: &&str| options.shared.as_deref().map_or(name.starts_with("vm-"), |own| own == *name);
+    // Without any resource, drbdadm fails.
+    let names = Process::new(["drbdadm", "sh-resources"]).output();
+    ensure!(names.ok() || !mirror::proc()?.contains(" ds:"), "drbdadm: {}", names.errors().trim());
+    names.text().split_whitespace().filter(is_ours).map(Mirror::find).collect()
+}
+
+/// For the journal. The work goes on if nobody reads it.
+fn log(text: &str) {
+    let _ = writeln!(std::io::stdout(), "{text}");
+}

@@ -1,0 +1,33 @@
+id: copies
+title: Let the nodes compare the copies of the mirrors
+section: Monitoring tool
+why: |
+  A disk can change a block without an error, and DRBD goes on calling both copies UpToDate. So once a month the nodes
+  compare them, and keep both versions of what differs until you choose one. With a mirror for each VM they also let
+  one mirror resynchronise at a time, so that twelve take no more from the guests than one.
+trouble:
+  - "`hapair status` shows an old date: `journalctl -u hapair-verify-due` on the first node says why."
+verify: "`hapair-verify` on either node compares the copies now"
+needs: [vms]
+when: { init: systemd }
+takes: a few seconds
+actions:
+  - file: { path: &program /usr/local/sbin/hapair-copies, template: drbd/copies.tera, mode: "0755" }
+  - file: { path: /usr/local/sbin/hapair-verify, template: alerts/verify.tera, mode: "0755" }
+  - file: { path: /etc/systemd/system/hapair-verify.service, template: alerts/verify.service.tera }
+  - file: { path: /etc/systemd/system/hapair-verify-due.service, template: alerts/verify-due.service.tera }
+  - file: { path: /etc/systemd/system/hapair-verify.timer, template: alerts/verify.timer.tera }
+  - file: { path: /etc/systemd/system/hapair-resync.service, template: drbd/resync.service.tera }
+    when: { layout: drbd-per-vm }
+  - command:
+      title: make systemd reload hapair-verify.timer
+      run: [systemctl, daemon-reload]
+      unless: [sh, -c, '[ "$(systemctl show --value -p NeedDaemonReload hapair-verify.timer)" != yes ]']
+  - service: { name: hapair-verify.timer, enabled: "{{ drbd.compares }}", active: "{{ drbd.compares }}" }
+  # An earlier release compared with that command, and kept nothing.
+  - command:
+      title: record both versions of the blocks that `drbdadm verify` has marked
+      run: [*program, compare, marked]
+      unless: [sh, -c, '! grep -qs " oos:[1-9]" /proc/drbd || [ -e /var/lib/hapair/program-unfit ] || "$1" is-examined', sh, *program]
+      timeout: "86400"
+      scope: pair
