@@ -13,6 +13,7 @@ pub mod loss;
 mod member;
 pub mod memory;
 mod mirror;
+pub mod move_proof;
 pub mod node;
 pub mod pending;
 mod placement;
@@ -36,6 +37,7 @@ use crate::pair::drbd::DiskState;
 use crate::pair::drbd::mirror::Mirror;
 
 use loss::Loss;
+use move_proof::MoveProof;
 use node::NodeStatus;
 use proof::Proved;
 use trouble::Trouble;
@@ -54,6 +56,8 @@ pub struct ClusterStatus {
     pub mirrors: Vec<Mirror>,
     /// What can switch a node off.
     pub fencing: Fencing,
+    /// Whether a live move has been tried; `None` if the pair makes no such proof.
+    pub move_proof: Option<MoveProof>,
     /// `None` if the answers have no witness.
     pub witness: Option<witness::WitnessStatus>,
     /// What would happen if a node were lost now.
@@ -238,12 +242,14 @@ impl ClusterStatus {
             }
         }
         troubles.extend(unproved);
+        let move_proof = MoveProof::of(seen);
+        troubles.extend(move_proof.as_ref().and_then(MoveProof::trouble));
         let backups = backup::all(seen);
         let backup_copy = backup::copy(seen, &backups);
         troubles.extend(backup::troubles(seen, &backups));
         follows::mark(seen, &mut troubles);
         name_the_working_node(seen, &mut troubles);
-        Self { nodes, view, vms, mirrors, fencing, witness, losses, backups, backup_copy, troubles }
+        Self { nodes, view, vms, mirrors, fencing, move_proof, witness, losses, backups, backup_copy, troubles }
     }
 
     /// The troubles that are not caused by another one.

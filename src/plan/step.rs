@@ -188,6 +188,7 @@ mod tests {
                 "health",
                 "firewall",
                 "copies",
+                "move-proof",
                 "verify"
             ]
         );

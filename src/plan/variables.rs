@@ -116,6 +116,7 @@ impl Source<'_> {
                 // Only KVM guests use these to choose their CPU model.
                 "alike": self.found.common_cpu.is_none(),
                 "processor": self.found.processor,
+                "machine_version": self.platform.machine_version(),
                 "common_cpu": self.found.common_cpu.clone().unwrap_or_default(),
             },
             "fencing_packages": self.platform.fencing_packages(&answers.fencing.method),

@@ -39,8 +39,9 @@ fn render(answers: &Path, places: GlobalOptions) -> anyhow::Result<BTreeMap<Path
     let (platform, found) = setup.offline()?;
     let mut plan = setup.plan(&platform, &found, &keys)?;
     // Later steps that every pair has.
-    plan.steps
-        .retain(|step| !["shutdown-limits", "order", "health", "firewall", "copies"].contains(&step.step.id.as_str()));
+    plan.steps.retain(|step| {
+        !["shutdown-limits", "order", "health", "firewall", "copies", "move-proof"].contains(&step.step.id.as_str())
+    });
     let of_node = |at: At| {
         let node = &setup.answers.nodes[at].name;
         plan.files(at).into_iter().map(move |file| (format!("{node}{}", file.path).into(), file.content))

@@ -36,6 +36,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "boot/mirrors.tera",
         "vm/media.tera",
         "vm/apparmor.tera",
+        "kvm/prove-move.tera",
         "kvm/hook.tera",
         "kvm/virtual-domain.tera",
         "xen/pygrub.tera",

@@ -24,6 +24,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
         "vms": status.vms,
         "mirrors": status.mirrors.iter().map(|mirror| of_mirror(mirror, status, answers.names())).collect::<Vec<_>>(),
         "fencing": status.fencing,
+        "move_proof": status.move_proof,
         "witness": status.witness,
         "losses": status.losses,
         "backups": status.backups,

@@ -43,6 +43,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
         }
     }
     text.push_str(&fencing(shown));
+    text.extend(status.move_proof.iter().map(|proof| format!("live move: {}\n", proof.words())));
     text.push_str(&compared(status));
     text.push('\n');
     let [first, second] = &status.losses;

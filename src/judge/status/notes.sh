@@ -14,6 +14,7 @@ for file in /etc/hapair/config/[0-9]*.json; do :; done
 for file in /run/systemd/units/invocation:hapair-backup-job-*.service; do
 	[ ! -L "$file" ] || { file=${file%.service} && echo "job-${file##*:hapair-backup-job-} runs"; }
 done
+[ ! -x /usr/local/sbin/hapair-prove-move ] || { printf 'move-proof ' && /usr/local/sbin/hapair-prove-move state; }
 date '+now %s'
 # Since when each VM is to be backed up, and since when these repositories are used.
 [ -d /etc/hapair/backup/vms ] || exit 0

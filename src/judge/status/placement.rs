@@ -3,6 +3,7 @@
 use super::CheckContext;
 use super::guest::GuestState;
 use super::hardware::missing_bridges;
+use super::move_proof::MoveProof;
 use super::trouble::{Kind, Trouble};
 use super::vm::{VmStatus, ban};
 use crate::answers::HypervisorKind;
@@ -88,6 +89,9 @@ pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Optio
     }
     if let Some(bridge) = missing_bridges(seen, &vm.name, target).next() {
         return Some(format!("{name} lacks the bridge {bridge}"));
+    }
+    if let Some(MoveProof::Failed { .. }) = MoveProof::of(seen) {
+        return Some("the last proof of a live move has failed".to_owned());
     }
     let mirror = seen.mirror_of(&vm.name)?;
     if !mirror.replicas.iter().flatten().all(|replica| replica.all(Device::allows_migration)) {

@@ -91,6 +91,7 @@ kinds! {
     Maintenance "maintenance" [Install, PairRestart, BlocksShutdown];
     MemoryShort "memory-short" [AllowsUpdate];
     MountReadOnly "mount-read-only" [];
+    MoveNotProved "move-not-proved" [Install];
     NoQuorum "no-quorum" [PairRestart, Transient];
     NodeMaintenance "node-maintenance" [BlocksShutdown];
     NodeOffline "node-offline" [NodeAway, Rejoin];

@@ -1,0 +1,59 @@
+//! Whether a live move between the nodes has been tried: the records of `templates/kvm/prove-move.tera`.
+
+use serde::Serialize;
+
+use super::CheckContext;
+use super::trouble::{Kind, Trouble};
+
+/// The state of the proof, the best first.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(tag = "state", rename_all = "kebab-case")]
+pub enum MoveProof {
+    /// A guest has moved there and back.
+    Proved {
+        /// When: RFC 3339, UTC.
+        date: String,
+        /// From its start until it was back.
+        seconds: u64,
+    },
+    /// It was not tried with one of the nodes.
+    Never,
+    /// A node has another mainboard or UUID since.
+    Void,
+    /// The last attempt has failed.
+    Failed {
+        /// When.
+        date: String,
+        /// What libvirt has said.
+        why: String,
+    },
+}
+
+impl MoveProof {
+    /// The worse of the nodes' states; `None` if neither has the proof's script, as under Xen.
+    pub(super) fn of(seen: CheckContext<'_>) -> Option<Self> {
+        let parse = |line: &String| match line.splitn(3, ' ').collect::<Vec<_>>()[..] {
+            ["proved", date, seconds] => Self::Proved { date: date.to_owned(), seconds: seconds.parse().unwrap_or(0) },
+            ["failed", date, ref why @ ..] => Self::Failed { date: date.to_owned(), why: why.concat() },
+            ["void"] => Self::Void,
+            _ => Self::Never,
+        };
+        seen.reached().filter_map(|(_, node)| node.notes.get("move-proof")).map(parse).max()
+    }
+
+    /// As text, after "live move:".
+    pub fn words(&self) -> String {
+        match self {
+            Self::Proved { date, seconds } => format!("proved on {date}, there and back in {seconds} s"),
+            Self::Never => "NOT PROVED: it was never tried".to_owned(),
+            Self::Void => "NOT PROVED: a node's mainboard or its UUID for libvirt has changed since".to_owned(),
+            Self::Failed { date, why } => format!("FAILED on {date}: {why}"),
+        }
+    }
+
+    pub(super) fn trouble(&self) -> Option<Trouble> {
+        let trouble = Trouble::new(Kind::MoveNotProved, None, format!("live move: {}", self.words()));
+        let risk = "none: it gives equal nodes different UUIDs, and moves a small guest of its own";
+        (!matches!(self, Self::Proved { .. })).then(|| trouble.hapair("install", risk))
+    }
+}
