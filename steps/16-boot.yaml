@@ -242,6 +242,13 @@ actions:
     for: vms
     on_rejoin: messaging
 
+  - fencing-limit: &limit
+      devices: "{{ fencing.first.devices }}"
+      usual: "{{ fencing.first.usual }}"
+      followed: "{{ fencing.first.followed }}"
+      shared: "{{ storage.layout == 'ocfs2' }}"
+      skip: "{{ fencing.skip_proof }}"
+    when: { fencing: levels, messaging: corosync }
   # Here and not in the step stonith: from now on a node comes back by itself, so that is proved too, and so is DRBD's own part
   # in fencing. And there is still no VM.
   - fencing-shot:
@@ -263,7 +270,7 @@ actions:
       device: "{{ fencing.delayed }}"
       fast: "{{ timing.fast }}"
       witness: "{{ witness != '' }}"
-    when: { timing: fast }
+    when: &timed { fencing: [ipmi, agent, levels], messaging: corosync }
   # When both nodes try to switch each other off and no VM runs, the second goes down.
   # What the cluster has then done by itself needs no command.
   - fencing-cut:
@@ -289,7 +296,9 @@ actions:
       skip: "{{ fencing.skip_proof }}"
     when: { messaging: corosync }
   - fencing-delay: *delay
-    when: { timing: fast }
+    when: *timed
+  - fencing-limit: *limit
+    when: *timed
 
   # Init scripts: o2cb (60), drbd (70), the mount (72), Heartbeat (75); in reverse order at shutdown.
   - file:

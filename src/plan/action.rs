@@ -28,6 +28,7 @@ pub mod fencing_case;
 pub mod fencing_cut;
 pub mod fencing_delay;
 pub mod fencing_device;
+pub mod fencing_limit;
 pub mod fencing_login;
 pub mod fencing_proof;
 pub mod fencing_shot;
@@ -179,6 +180,8 @@ kinds! {
     "fencing-device" => fencing_device::FencingDevice on Pair;
     /// The head start of one node when both fence.
     "fencing-delay" => fencing_delay::FencingDelay on Pair;
+    /// A time limit that fits the fencing devices.
+    "fencing-limit" => fencing_limit::FencingLimit on Pair;
     /// A watchdog that has reset its node.
     "watchdog-reset" => watchdog_reset::WatchdogReset on Node;
     /// The service on the witness.

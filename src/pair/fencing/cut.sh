@@ -36,4 +36,5 @@ done
 sh -c "$unlink" sh "$own" >/dev/null
 note "seconds=$took"
 note "device-seconds=$(device_time "$victim" "$began")"
+require_power "$victim" "$began" || exit 1
 exit 0

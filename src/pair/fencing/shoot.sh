@@ -16,4 +16,4 @@ stonith_admin --reboot "$1" --delay=-1 --timeout 240 || {
 read -r ended _ </proc/uptime
 note "seconds=$((${ended%.*} - ${began%.*}))" "$2"
 note "device-seconds=$(device_time "$1" "$began")" "$2"
-exit 0
+require_power "$1" "$began"

@@ -38,7 +38,7 @@ pub struct FencingDelay {
     /// Seconds of head start, unless they are measured.
     #[serde(default = "usual")]
     pub usual: String,
-    /// The head start follows from the time that the devices have taken in their proofs.
+    /// The head start may be less than the usual one, if the devices have been that quick in their proofs.
     #[serde(deserialize_with = "flag")]
     pub fast: bool,
     /// With a witness only one node has quorum, and only that one fences.
@@ -58,7 +58,7 @@ fn by_id<'a, 'input>(cib: &'a Document<'input>, id: &str) -> Option<Node<'a, 'in
     cib.descendants().find(|node| node.attribute("id") == Some(id))
 }
 
-fn value(cib: &Document<'_>, id: &str) -> Option<u64> {
+pub(super) fn value(cib: &Document<'_>, id: &str) -> Option<u64> {
     by_id(cib, id)?.attribute("value")?.trim_end_matches('s').parse().ok()
 }
 
@@ -73,13 +73,18 @@ impl FencingDelay {
         let [_cib, record] = seen.of_both();
         let usual: u64 = self.usual.parse().unwrap_or_default();
         let proofs = At::BOTH.into_iter().flat_map(|at| parse(record[at]).proofs.into_values());
+        let times: Vec<Option<u64>> = proofs.map(|proof| proof.device_seconds).collect();
         // A device whose proof has no time may be the slower one.
-        let times: Option<Vec<u64>> = proofs.map(|proof| proof.device_seconds).collect();
+        let least = if self.fast && !times.contains(&None) { 0 } else { usual };
         let exactly = |seconds: u64| (seconds, seconds..=seconds);
-        match times.and_then(|times| times.into_iter().max()).filter(|_| self.fast) {
+        match times.into_iter().flatten().max() {
             _ if self.witness => exactly(0),
             _ if self.device.is_empty() => exactly(2 * usual),
-            Some(slowest) => (slowest + MARGIN, slowest + MARGIN / 2..=slowest + MARGIN + SLACK),
+            Some(slowest) => {
+                let (best, low) = (least.max(slowest + MARGIN), least.max(slowest + MARGIN / 2));
+                // The more a device takes, the more it varies; and much of that is the power-on, which needs no head start.
+                (best, least.max(low - slowest / 8)..=best + SLACK + slowest / 8)
+            }
             None => exactly(usual),
         }
     }
@@ -189,6 +194,9 @@ mod tests {
         // The witness is gone, or the pair is patient again.
         assert_eq!(judge(&fast, &fast.objects(0), &["2"]), "6 s");
         assert_eq!(judge(&delay(false, false), &six, &["2"]), "10 s");
+        // With a slow BMC, both would be switched off.
+        assert_eq!(judge(&delay(false, false), &fast.objects(10), &["50", ""]), "54 s");
+        assert_eq!(judge(&delay(false, false), &fast.objects(54), &["50", "56"]), "Satisfied");
     }
 
     #[test]

@@ -19,6 +19,7 @@ pub(super) fn variables(answers: &Answers) -> Value {
     variables["self_reset"] = json!(fencing.method.watchdog().unwrap_or_default());
     variables["delayed"] = json!(object::delayed(&fencing.method, nodes[0]).unwrap_or_default());
     variables["second_device"] = json!(object::delayed(&fencing.method, nodes[1]).unwrap_or_default());
+    variables["first"] = first_level(answers);
     let all = At::BOTH.map(|at| bmcs(&fencing.method, at));
     let addresses = all.iter().filter_map(Value::as_array).flatten().filter_map(|bmc| bmc["address"].as_str());
     variables["bmc_addresses"] = json!(addresses.collect::<Vec<_>>().join(" "));
@@ -26,6 +27,24 @@ pub(super) fn variables(answers: &Answers) -> Value {
     // As text, since templates do not render a list as JSON.
     variables["bmcs"] = At::BOTH.iter().map(|at| bmcs(&fencing.method, *at).to_string()).collect();
     variables
+}
+
+/// The devices that a proof times, with the seconds that `templates/cib` gives them.
+fn first_level(answers: &Answers) -> Value {
+    let (method, levels) = (&answers.fencing.method, answers.fencing.method.single());
+    let is_followed = levels.get(1).is_some_and(|next| !matches!(next, FencingMethod::Manual));
+    let usual = match levels.first() {
+        Some(first) if method.watchdog().is_some() => first.seconds_before_watchdog(),
+        _ if is_followed => 40,
+        _ => 120,
+    };
+    let is_timed = |at: &At| match levels.first() {
+        Some(FencingMethod::Agent { nodes, .. }) => nodes[*at].iter().all(|(name, _)| name != "pcmk_reboot_timeout"),
+        first => matches!(first, Some(FencingMethod::Ipmi { .. })),
+    };
+    let level = if matches!(method, FencingMethod::Levels { .. }) { "1-" } else { "" };
+    let devices = At::BOTH.into_iter().filter(is_timed).map(|at| format!("fence-{level}{} ", answers.names()[at]));
+    json!({"devices": devices.collect::<String>(), "usual": usual * answers.pace(), "followed": is_followed})
 }
 
 /// The BMCs that switch a node off, each with what follows `fence-` in the id of its device (`templates/cib/fencing-*`).

@@ -177,7 +177,7 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
         }
         (Action::FencingLogin(_), _) => says(if machine.has("ipmitool") { "ok\n" } else { "missing\n" }),
         (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_), 0)
-        | (Action::FencingDelay(_), 1) => {
+        | (Action::FencingDelay(_) | Action::FencingLimit(_), 1) => {
             let mut text = format!("boot {}uptime 1000\nnow 2026-11-23T00:00:00Z\n", boot_id(world, at));
             for (name, kept) in &machine.records {
                 if name.starts_with("fencing") {

@@ -1,0 +1,150 @@
+//! How long the first fencing device may take (`pcmk_reboot_timeout`), from the time that it has taken in its proofs.
+//!
+//! An agent switches off and on again, and a limit that strikes in between leaves the node off. The value is in a set of its own, like
+//! the head start, and a proof holds with it and without.
+
+use anyhow::{Context as _, Result};
+use roxmltree::Document;
+use serde::{Deserialize, Serialize};
+
+use super::fencing_delay::value;
+use super::given::{flag, number, words};
+use super::probe::first_ok;
+use super::{Act, ByHand, Order, ProbeOutputs, State};
+use crate::node::{At, Cmd};
+use crate::pair::fencing::{hash, is_of, keep, look, parse};
+
+/// The id of the set is that of its device and this.
+pub const SET: &str = "-measured-limit";
+/// Seconds for a level that has yet to be timed, and the most that leaves the next one a chance before OCFS2 resets the survivor.
+const GENEROUS: u64 = 100;
+/// The note with the seconds that were added. A node that its watchdog has reset waits so much longer for its fencing to be reported.
+const ADDED: &str = "fencing-added";
+
+/// A limit that fits the devices.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FencingLimit {
+    /// Their ids; none if the answers set the limit.
+    #[serde(deserialize_with = "words")]
+    pub devices: Vec<String>,
+    /// Seconds that they get without this.
+    #[serde(deserialize_with = "number")]
+    pub usual: u64,
+    /// Another level waits for them.
+    #[serde(deserialize_with = "flag")]
+    pub followed: bool,
+    /// The pair has OCFS2.
+    #[serde(deserialize_with = "flag")]
+    pub shared: bool,
+    /// No proof is going to be made.
+    #[serde(deserialize_with = "flag")]
+    pub skip: bool,
+}
+
+impl FencingLimit {
+    /// The limit for a device that has taken so long.
+    fn for_time(&self, seconds: u64) -> u64 {
+        let limit = match (self.followed, self.shared) {
+            (true, true) => (2 * seconds).min(GENEROUS),
+            (true, false) => 2 * seconds,
+            // An agent asks twenty times for a machine that does not come on again.
+            (false, _) => 4 * seconds,
+        };
+        limit.max(self.usual)
+    }
+
+    /// The limit, and how much the measurement has added to the usual one.
+    fn wanted(&self, cib: &str, seen: &ProbeOutputs<'_>) -> (u64, u64) {
+        let [_cib, record, _added] = seen.of_both();
+        let kept = record.map(parse);
+        let proofs = || kept.iter().flat_map(|kept| kept.proofs.values());
+        let timed = self.for_time(proofs().filter_map(|proof| proof.device_seconds).max().unwrap_or(0));
+        let is_settled = kept.iter().any(|kept| {
+            let holds = |recorded: &str| hash(cib, &kept.install).is_ok_and(|now| is_of(recorded, &now));
+            kept.proofs.values().filter(|proof| holds(&proof.configuration)).count() == 2
+                || kept.skipped.as_ref().is_some_and(|skipped| holds(&skipped.configuration))
+        });
+        (if is_settled || self.skip { timed } else { timed.max(GENEROUS) }, timed - self.usual)
+    }
+}
+
+impl Act for FencingLimit {
+    fn title(&self) -> String {
+        "give the fencing devices the time that they need".to_owned()
+    }
+
+    fn reads(&self, _at: At) -> Vec<Cmd> {
+        let added = Cmd::read(["cat", &format!("/var/lib/hapair/{ADDED}")]);
+        vec![Cmd::read(["cibadmin", "-Q", "-o", "configuration"]), look(), added]
+    }
+
+    fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
+        let [cib, _record, notes] = seen.of_both();
+        let text = first_ok(cib).map(|(_, cib)| cib.text()).unwrap_or_default();
+        let Ok(cib) = Document::parse(&text) else {
+            return State::Unknown("the cluster is not running yet".to_owned());
+        };
+        let (limit, added) = self.wanted(&text, seen);
+        // Each update measures again, and never gets quite the same.
+        let is_near = |now: u64, wanted: u64| now.abs_diff(wanted) <= limit / 4;
+        let fits = |id: &String| {
+            is_near(value(&cib, &format!("{id}{SET}-own")).unwrap_or(self.usual), limit)
+                && notes.iter().all(|note| is_near(note.line().parse().unwrap_or(0), added))
+        };
+        if self.devices.iter().all(fits) {
+            State::Satisfied
+        } else {
+            State::drift(format!("{}: {limit} s", self.title()))
+        }
+    }
+
+    /// By hand nothing is measured.
+    fn by_hand(&self, _at: At) -> Result<ByHand> {
+        Ok(ByHand::default())
+    }
+
+    fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
+        let [cib, _record, _added] = seen.of_both();
+        let (at, cib) = first_ok(cib).context("the cluster does not answer")?;
+        let (limit, added) = self.wanted(&cib.text(), seen);
+        let device = |id: &String| {
+            format!(
+                r#"<primitive id="{id}"><instance_attributes id="{id}{SET}" score="1"><nvpair id="{id}{SET}-own" name="pcmk_reboot_timeout" value="{limit}s"/></instance_attributes></primitive>"#
+            )
+        };
+        let objects = format!("<resources>{}</resources>", self.devices.iter().map(device).collect::<String>());
+        let load = Cmd::write(["cibadmin", "-M", "-c", "-o", "resources", "--xml-pipe"]).stdin(objects);
+        Ok(Order::both(&keep(ADDED, &format!("{added}\n"), "")).into_iter().chain([Order::new(at, load)]).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::says;
+    use super::*;
+
+    fn judge(usual: u64, shared: bool, times: &[u64]) -> String {
+        let limit = FencingLimit { devices: vec!["a".to_owned()], usual, followed: usual < 120, shared, skip: false };
+        let configuration = hash("<c/>", "").unwrap();
+        let record = |(number, seconds): (usize, &u64)| {
+            let fields = format!(
+                "victim= by= method= date= old-boot= new-boot= configuration={configuration} device-seconds={seconds}"
+            );
+            fields.split(' ').map(|field| format!("fencing-node{number}.proved {field}\n")).collect::<String>()
+        };
+        let outputs = [says("<c/>"), says(times.iter().enumerate().map(record).collect::<String>()), says("")];
+        match limit.judge(At::First, &ProbeOutputs { outputs: [&outputs, &outputs], ..ProbeOutputs::NOTHING }) {
+            State::Drift(change) => change.summary.rsplit(": ").next().unwrap_or_default().to_owned(),
+            state => format!("{state:?}"),
+        }
+    }
+
+    #[test]
+    fn a_level_has_time_for_its_proof_and_then_what_that_has_shown() {
+        assert_eq!([judge(40, false, &[]), judge(20, false, &[3])], ["100 s"; 2]);
+        assert_eq!([judge(40, false, &[3, 24]), judge(120, false, &[]), judge(120, true, &[9, 30])], ["Satisfied"; 3]);
+        assert_eq!([judge(40, false, &[50, 65]), judge(40, true, &[50, 65])], ["130 s", "100 s"]);
+        assert_eq!(judge(120, false, &[50, 48]), "200 s");
+    }
+}
