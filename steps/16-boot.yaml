@@ -212,6 +212,14 @@ actions:
       active: "true"
     when: { layout: drbd-per-vm, messaging: corosync }
     on_rejoin: messaging
+  # The VMs' agent needs it when the disk is gone.
+  - command:
+      title: note the sector size of the disk
+      run: [sh, -c, 'blockdev --getss "$1" >"$2" && sync "$2"', sh, "{{ node.device }}", &sectors /var/lib/hapair/sector-size]
+      unless: [test, -s, *sectors]
+      undo: [rm, *sectors]
+    when: { layout: drbd-per-vm, messaging: corosync }
+    on_rejoin: messaging
   # udev would activate it already in the initramfs, and kill the check of a large pool after three minutes.
   - command:
       title: leave the pool's activation to hapair-drbd.service

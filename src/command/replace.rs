@@ -133,6 +133,7 @@ fn stages(
         next = next.edited(&set(next.text()?, at, "device", Some(&ask_for_device(&next, &facts[at], at)?))?, None)?;
     }
     check_size(&next, &facts, at)?;
+    check_sectors(&next, &facts, at)?;
     next.measure()?;
     let is_proving = prove::is_begun(setup, &status);
     let in_standby =
@@ -263,6 +264,21 @@ fn check_size(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failure> 
         _ => return Ok(()),
     };
     Err(refused(Some(&node.name), what, "create a partition that is large enough, and name it with --device"))
+}
+
+/// The preflight only warns a running pair of that.
+fn check_sectors(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failure> {
+    match [at, at.peer()].map(|at| facts[at].sector_size(&setup.answers.nodes[at].device)) {
+        [Some(new), Some(old)] if new != old => {
+            let what = format!(
+                "the new disk has sectors of {new} bytes, and its peer of {old}: DRBD would keep detaching one"
+            );
+            let next =
+                format!("use a disk with sectors of {old} bytes; many can be reformatted (`nvme format`, `sg_format`)");
+            Err(refused(Some(setup.answers.names()[at]), what, &next))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Moves the smallest VM that can move to the node, and back.
