@@ -50,6 +50,8 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
         | (Kind::VmUnstable, Kind::ActionFailed | Kind::ResourceDown | Kind::VmNoFailover | Kind::VmCrashed) => {
             same_resource
         }
+        // All mirrors of a node are on one disk, and one command brings them back.
+        (Kind::Diskless, Kind::Diskless) => same_node && cause.resource < effect.resource,
         // Both ends of one broken link.
         (Kind::Disconnected, Kind::Disconnected) | (Kind::LinkDown, Kind::LinkDown) => {
             same_resource && cause.node.as_deref() == Some(seen.names[0])

@@ -125,7 +125,10 @@ impl Side<'_> {
         let device = &self.seen.answers.nodes[self.at].device;
         let smart =
             format!("for disk in $(lsblk -nrso PATH,TYPE {device} | sed -n 's/ disk$//p'); do smartctl -a $disk; done");
-        let what = format!("{resource} on {name} has lost its disk ({disk}) and {effect}");
+        let replicas = self.seen.mirrors.iter().filter_map(|mirror| mirror.on(self.at));
+        let all = replicas.filter(|replica| replica.volumes.iter().any(Volume::diskless)).count();
+        let others = if all > 1 { format!("; {all} mirrors there have none") } else { String::new() };
+        let what = format!("{resource} on {name} has lost its disk ({disk}) and {effect}{others}");
         let trouble = Trouble::new(Kind::Diskless, Some(name), what).look(name, format!("dmesg | tail -n 40; {smart}"));
         // Attaching a volume that has its disk is an error.
         let mut attach = if lost.len() == self.replica.volumes.len() {
@@ -139,6 +142,8 @@ impl Side<'_> {
             // A thin pool that has seen I/O errors stays failed until it is activated anew.
             // The nodes of an earlier release lack that script.
             attach = format!("vgchange -a n {GROUP}; hapair-mirrors || {{ vgchange -a y {GROUP} && {attach}; }}");
+        } else if all > 1 {
+            attach = format!("hapair-mirrors || {{ {attach}; }}");
         }
         let risk = "none if the same disk works again: what it has missed is copied to it";
         Some(if lost.iter().all(|volume| has_data(volume)) {
