@@ -73,7 +73,7 @@ actions:
   # Read back by every later run, so that a guest stays the same computer.
   - file:
       path: "/var/lib/hapair/identity-{{ vm.name }}.conf"
-      content: "uuid={{ vm.uuid }}\nmachine-version={{ vm.machine_version }}\n{% if vm.screen %}screen=true\n{% endif %}"
+      content: "uuid={{ vm.uuid }}\nmachine-version={{ vm.machine_version }}\n{% if vm.screen %}screen=true\n{% endif %}{% if vm.generation %}generation={{ vm.generation }}\n{% endif %}"
     when: { messaging: corosync, hypervisor: [xen, kvm], image: [demo, file, from, blank] }
     for: vms
     on_rejoin: messaging

@@ -5,6 +5,7 @@
 //! pure: it only parses text.
 
 mod domain;
+pub mod generation;
 pub mod isolated;
 pub mod live;
 mod password;

@@ -15,7 +15,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::answers::{
-    Answers, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, SyncRate, Verify, Vm, VmSource,
+    Answers, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, Os, SyncRate, Verify, Vm,
+    VmSource,
 };
 use crate::node::At;
 use crate::pair::crashes;
@@ -24,7 +25,7 @@ use crate::pair::facts::presence::USUAL_SSH_PORT;
 use crate::pair::facts::setup::{SOURCES, WATCHDOG_DRIVERS};
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::taken::{self, Described, Place, adapt};
-use crate::pair::guest::{Language, masked};
+use crate::pair::guest::{Language, generation, masked};
 use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
 use crate::plan::step::when::Choices;
@@ -54,6 +55,8 @@ pub struct Found {
     pub new_node: Option<At>,
     /// UUID and machine type of the VMs that already have them, by name.
     pub vm_identities: BTreeMap<String, VmIdentity>,
+    /// Differs between any two surveys, so that no VM gets a generation id that an earlier one of its name has had.
+    pub moment: String,
     /// The resources that the cluster already has.
     pub defined: BTreeSet<String>,
     /// An earlier install has set up the alerts.
@@ -182,7 +185,13 @@ impl Source<'_> {
         variables["machine_version"] =
             json!(known.machine_version.as_deref().unwrap_or(self.platform.machine_version()));
         media::add(&mut variables, self.answers, vm);
-        let text = self.own_text(vm, &variables);
+        let mut text = self.own_text(vm, &variables);
+        variables["generation"] = json!("");
+        if kvm && (own.os == Some(Os::Windows) || generation::is_wanted(&text)) {
+            let id = known.generation.unwrap_or_else(|| vm::uuid(&self.found.moment, &vm.name));
+            text = generation::set(&text, &id);
+            variables["generation"] = json!(id);
+        }
         // The screen of an existing guest may have a password.
         variables["secret"] = json!(masked(&text).is_some());
         variables["text"] = json!(text);

@@ -347,6 +347,7 @@ impl Setup {
             new_node: At::BOTH.into_iter().find(|at| resources[*at].is_none() && resources[at.peer()] > Some(0)),
             vm_identities: facts::vm_identity::of_pair(facts.each_ref().map(|facts| &facts.vm_identities)),
             defined: facts.iter().flat_map(|facts| facts.vm_identities.defined.iter().cloned()).collect(),
+            moment: crate::plan::operation::run_id(),
             has_alerts: facts.iter().any(|facts| facts.has_alerts),
             has_checks: facts.iter().any(|facts| facts.has_checks),
             has_backup: facts.iter().any(|facts| facts.has_backup),

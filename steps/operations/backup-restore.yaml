@@ -7,12 +7,13 @@ why: |
 refused:
   - a node is down, or the pool has no room
   - the VM exists and is running, lacks one of the disks, or has a smaller one
-example: { id: 0123abcd, source: vm01, token: "1", volumes: "", peer_volumes: "", from_copy: false, is_new: false, overwrites: true }
+example: { id: 0123abcd, source: vm01, token: "1", generation: ID, volumes: "", peer_volumes: "", from_copy: false, is_new: false, overwrites: true }
 actions:
   - script:
       title: keep the VM from starting until its disks are complete
       files: [restore_note.sh]
       args: ["{{ vm }}", "{{ id }} {{ source }} {{ token }} begun{% if from_copy %} --copy{% endif %}"]
+  - script: { title: "renew the generation id, if it has one", files: [new_generation.sh], args: ["{{ vm }}", "{{ generation }}"] }
   - on: "{{ node }}"
     action:
       backup-job:

@@ -8,12 +8,13 @@ refused:
   - the VM has no mirror of its own, a node is down, or the two copies are not equal
   - the VM has not been stopped
   - a disk was added or has grown since the snapshot
-example: { label: backup, run: "1", copy_program: "", volumes: [] }
+example: { label: backup, run: "1", generation: ID, copy_program: "", volumes: [] }
 actions:
   - script:
       title: keep the VM from starting until its disk is complete again
       files: [rollback_note.sh]
       args: ["{{ vm }}", "{{ label }} {{ run }} begun", "{{ label }} {{ run }} done"]
+  - script: { title: "renew the generation id, if it has one", files: [new_generation.sh], args: ["{{ vm }}", "{{ generation }}"] }
   - on: "{{ node }}"
     script:
       title: "write the snapshot {{ label }} to the disk of {{ vm }}, through DRBD"

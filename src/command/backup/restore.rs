@@ -181,6 +181,7 @@ impl Restore<'_> {
             "vm": name,
             "id": self.saved.id,
             "source": self.saved.vm,
+            "generation": crate::plan::variables::uuid(&token, name),
             "token": token,
             "node": answers.names()[at],
             "peer": answers.names()[at.peer()],
@@ -271,6 +272,7 @@ impl Restore<'_> {
         let number = |version: &str| version.split('.').map(|part| part.parse().unwrap_or(0)).collect::<Vec<u32>>();
         let is_known = number(&description.machine_version) <= number(session.survey.platform.machine_version());
         let identity = VmIdentity {
+            generation: None,
             uuid: self.naming(next).is_same_computer.then(|| description.uuid.clone()),
             machine_version: is_known.then(|| description.machine_version.clone()),
             screen: description.screen,

@@ -13,6 +13,8 @@ pub struct VmIdentity {
     pub machine_version: Option<String>,
     /// It was created with a screen, a channel for the guest agent and a random source.
     pub screen: bool,
+    /// What tells the guest that its disks have gone back in time, whenever it changes.
+    pub generation: Option<String>,
 }
 
 /// What one node knows, by the names of the VMs.
@@ -60,6 +62,8 @@ pub(super) fn parse(outputs: &[Output]) -> VmIdentities {
         identity.screen |= line == "screen=true";
         if let Some(uuid) = after(&["uuid=", "<uuid>"]).filter(|uuid| uuid.len() == 36) {
             identity.uuid.get_or_insert_with(|| uuid.to_owned());
+        } else if let Some(id) = after(&["generation="]).filter(|id| id.len() == 36) {
+            identity.generation = Some(id.to_owned());
         } else if let Some(version) = after(&["machine-version=", "machine='pc-q35-", "machine='pc-i440fx-"]) {
             identity.machine_version.get_or_insert_with(|| version.to_owned());
         }
@@ -82,7 +86,7 @@ mod tests {
         let identity = |version: Option<&str>| VmIdentity {
             uuid: Some(UUID.to_owned()),
             machine_version: version.map(str::to_owned),
-            screen: false,
+            ..VmIdentity::default()
         };
         let found = of_pair([&VmIdentities::default(), &running]);
         assert_eq!((&found["web"], &found["db"]), (&identity(Some("7.2")), &identity(None)));

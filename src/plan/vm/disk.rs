@@ -147,7 +147,8 @@ impl VmState<'_> {
         }
         let variables =
             json!({"label": label, "node": self.nodes[at], "run": run_id(), "copy_program": COPY, "volumes": pairs});
-        Ok(Invocation::new("vm-rollback", variables))
+        Ok(Invocation::new("vm-rollback", variables)
+            .with(json!({"generation": crate::plan::variables::uuid(&run_id(), label)})))
     }
 
     /// Whether the new part of a disk has to be copied. Xen shows it to a running guest at once, so hapair can't write there.
