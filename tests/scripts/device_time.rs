@@ -6,9 +6,13 @@ use std::process::Command;
 const SCRIPT: &str = include_str!("../../src/pair/fencing/device_time.sh");
 
 fn device_time(lines: &[(f64, &str)]) -> String {
+    run("device_time a 100", lines)
+}
+
+fn run(command: &str, lines: &[(f64, &str)]) -> String {
     let line = |(time, text): &(f64, &str)| format!("[{time:12.6}] b pacemaker-fenced[657]:  notice: {text}");
     let journal: Vec<String> = lines.iter().map(line).collect();
-    let script = format!("journalctl() {{ echo \"$JOURNAL\"; }}\n{SCRIPT}\ndevice_time a 100");
+    let script = format!("journalctl() {{ echo \"$JOURNAL\"; }}\n{SCRIPT}\n{command}");
     let output = Command::new("sh").args(["-c", &script]).env("JOURNAL", journal.join("\n")).output().unwrap();
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 }
@@ -19,7 +23,14 @@ fn it_is_the_time_of_the_agent_without_the_wait_for_corosync_or_a_delay() {
     let ended = "Operation 'reboot' [2302] targeting a using fence-a returned 0";
     let reported = "Operation 'reboot' targeting a by b for stonith_admin.2964@b: OK (complete)";
     assert_eq!(device_time(&[(50.0, began), (59.0, ended), (100.5, began), (103.3, ended), (123.0, reported)]), "3");
+    assert_eq!(device_time(&[(100.5, began), (140.5, began), (143.0, ended)]), "");
     let delayed = "Delaying 'reboot' action targeting a using fence-a for 7s";
     assert_eq!(device_time(&[(100.5, began), (100.6, delayed), (110.0, ended)]), "");
     assert_eq!(device_time(&[(100.5, began), (103.3, &ended.replace("a using", "ab using"))]), "");
+}
+
+#[test]
+fn a_node_that_stays_off_ends_the_proof() {
+    let complaint = "fence_redfish[2302] stderr: [ ERROR: Timed out waiting to power ON ]";
+    assert_eq!([50.0, 190.0].map(|time| run("require_power a 100; echo $?", &[(time, complaint)])), ["0", "1"]);
 }

@@ -67,8 +67,11 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     let runner = Runner::begin(&next, &command, options)?;
     let (session, _) = definition::plan(&runner, new, Subject::New)?;
     session.refuse_restoring(name)?;
-    let identity =
-        VmIdentity { uuid: None, ..session.survey.found.vm_identities.get(name).cloned().unwrap_or_default() };
+    let identity = VmIdentity {
+        uuid: None,
+        generation: None,
+        ..session.survey.found.vm_identities.get(name).cloned().unwrap_or_default()
+    };
     let (_, copying) = query(&session, name)?.copy_disks(new, snapshot).map_err(refusal)?;
     let code = runner.execute(&session, Operation::load(&next, &copying)?)?;
     if code != exit::DONE {
