@@ -28,6 +28,8 @@ pub struct Backup {
     pub verify: TestSchedule,
     /// The most memory that one job may take, in MiB.
     pub memory_mib: u64,
+    /// The answers set no limit, so it grows with the storage.
+    pub memory_grows: bool,
     /// Whether the nodes get libguestfs.
     pub files: bool,
 }
@@ -115,6 +117,7 @@ impl Reader<'_> {
             freeze: freeze?,
             verify: verify?,
             memory_mib: memory_mib?,
+            memory_grows: !section.has("memory"),
             files: files?,
         })
     }
@@ -140,10 +143,7 @@ impl Backup {
         if self.verify != TestSchedule::Monthly {
             file.keyword("backup.verify", self.verify)?;
         }
-        file.optional(
-            "backup.memory",
-            (self.memory_mib != 1024).then(|| written::size(self.memory_mib << 20)).as_deref(),
-        )?;
+        file.optional("backup.memory", (!self.memory_grows).then(|| written::size(self.memory_mib << 20)).as_deref())?;
         file.optional("backup.files", self.files.then_some("true"))?;
         file.keyword("backup.schedule", self.schedule)?;
         file.set("backup.at", &self.time_of_day())?;

@@ -13,6 +13,7 @@ pub(super) use crate::node::process::{one_line, run, succeeded};
 use crate::node::{Output, quote};
 use crate::pair::backup::PROGRAM;
 use crate::pair::backup::config::{NodeConfig, PairConfig};
+use crate::pair::lvm::usage;
 
 pub(super) const ETC: &str = "/etc/hapair/backup";
 pub(super) const NOTES: &str = "/var/lib/hapair";
@@ -72,9 +73,19 @@ impl Host {
             .is_none_or(|mount| Process::new(["findmnt", "--types", "ocfs2", "--mountpoint", mount]).output().ok())
     }
 
+    /// The most that a job may take.
+    pub(super) fn memory_mib(&self) -> u64 {
+        let storage = match &self.pair.mount {
+            _ if !self.pair.memory_grows => None,
+            Some(mount) => rustix::fs::statvfs(mount.as_str()).ok().map(|it| it.f_blocks * it.f_frsize),
+            None => usage::bytes(&Process::new(usage::read().argv).output()).map(|[_used, all]| all),
+        };
+        self.pair.memory_mib.max(memory_for(storage.unwrap_or(0)))
+    }
+
     /// Starts this program in a unit of its own, where it gives way to the guests: in processor, disk and memory.
     pub(super) fn start_unit(&self, unit: &str, properties: &[String], words: &[&str]) -> Result<()> {
-        let memory = format!("MemoryMax={}M", self.pair.memory_mib);
+        let memory = format!("MemoryMax={}M", self.memory_mib());
         // The job goes on if one of its programs is killed for memory: it can do without `thin_delta`, and says why restic has ended.
         let usual =
             ["IOSchedulingPriority=7", "OOMPolicy=continue", "OOMScoreAdjust=1000", "KillSignal=SIGINT", &memory];
@@ -85,6 +96,11 @@ impl Host {
         let begin = ["systemd-run", "--quiet", "--collect", "--nice=10", "--unit", unit].into_iter().chain(properties);
         run(&begin.chain([PROGRAM]).chain(words.iter().copied()).collect::<Vec<_>>()).map(drop)
     }
+}
+
+/// MiB for so many bytes of storage. For each TiB, `thin_delta` needs up to 1.1 GiB, and a prune 0.45 GiB for each that the repository has.
+fn memory_for(storage: u64) -> u64 {
+    (storage >> 30) * 3 / 2
 }
 
 pub(super) fn is_active(unit: &str) -> bool {
@@ -138,4 +154,16 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
 /// Since when the node uses these repositories.
 pub(super) fn connected_since() -> Option<i64> {
     modified(&Path::new(ETC).join("settings"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pool_of_four_tib_leaves_room_for_its_mappings_and_three_times_its_size_in_backups() {
+        let status = format!("0 {} thin-pool 1 10/4096 1/67108864 - rw", 4_u64 << 31);
+        let [_, pool] = usage::bytes(&Output { stdout: status.into(), ..Output::default() }).unwrap();
+        assert_eq!(memory_for(pool), 6144);
+    }
 }

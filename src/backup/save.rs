@@ -231,7 +231,7 @@ fn store(job: &Job<'_>, restic: &Restic, folder: &Path, arguments: &[&str], view
     // A line every few seconds, at which a read that has failed is noticed.
     let progress = ("RESTIC_PROGRESS_FPS", "0.3");
     // Collecting garbage early is worth its time only near the job's limit.
-    let limit = format!("{}MiB", job.host.pair.memory_mib * 3 / 5);
+    let limit = format!("{}MiB", job.host.memory_mib() * 3 / 5);
     let variables = [progress, ("GOGC", "100"), ("GOMEMLIMIT", &limit)];
     let mut process = restic.process(None, &arguments).env(variables).folder(folder).start()?;
     let check_reads = || match view.and_then(View::failure) {

@@ -61,7 +61,12 @@ pub(super) static FIELDS: &[Field] = &[
         Default("monthly"),
         "How often the repository is checked and each VM's backup is booted.",
     ),
-    text("backup.memory", &form::JOB_MEMORY, Default("1G"), "The most that one job may take."),
+    text(
+        "backup.memory",
+        &form::JOB_MEMORY,
+        Default("1G"),
+        "The most that one job may take. Without it, 1.5G for each TiB of storage, if that is more.",
+    ),
     text("backup.files", &form::FLAG, Default("false"), "Installs libguestfs on the nodes, for `hapair backup files`."),
     text(
         "backup.schedule",

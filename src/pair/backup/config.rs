@@ -39,6 +39,9 @@ pub struct PairConfig {
     pub verify: TestSchedule,
     /// The most that a job may take.
     pub memory_mib: u64,
+    /// It may take more on a node with much storage.
+    #[serde(default)]
+    pub memory_grows: bool,
     /// The nodes remove nothing from the repository.
     pub append_only: bool,
     /// Nor from its copy.

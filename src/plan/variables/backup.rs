@@ -24,6 +24,7 @@ pub(super) fn variables(answers: &Answers) -> Value {
         keep: backup.keep,
         verify: backup.verify,
         memory_mib: backup.memory_mib,
+        memory_grows: backup.memory_grows,
         append_only: backup.destination.append_only,
         copy_append_only: backup.copy.as_ref().is_some_and(|copy| copy.append_only),
     };
