@@ -202,7 +202,7 @@ pub fn without_asking<'a>(
 
 /// All findings, in the order of the groups of checks.
 pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
-    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 23] = [
+    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 24] = [
         layout::layout,
         machine::identity,
         machine::release,
@@ -225,6 +225,7 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
         belongings::devices,
         storage::sector_sizes,
         storage::lvm_filter,
+        storage::raid_controller,
         belongings::fencing,
     ];
     let mut found = Vec::new();

@@ -362,6 +362,12 @@ pub static CHECKS: &[Check] = &[
         "A guest's volume group that is activated on the host keeps the disk open, and the next stop of that VM gets the node fenced.",
     ),
     check(
+        "raid-controller",
+        Warning,
+        "Whether a node has a hardware RAID controller.",
+        "It hides a failed member of its arrays from `status` and the alerts.",
+    ),
+    check(
         "device-removable",
         Warning,
         "Whether a backing device can be unplugged.",

@@ -31,6 +31,14 @@ pub(super) fn lvm_filter(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
+pub(super) fn raid_controller(e: &Evidence<'_>, found: &mut Vec<Finding>) {
+    for at in At::BOTH.into_iter().filter(|at| e.facts[*at].software.has_raid_controller) {
+        let what = "it has a RAID controller, and hapair can't tell when one of its arrays has lost a disk".to_owned();
+        let next = "have the BMC or the vendor's tool report that; or pass the disks through, and use md RAID";
+        found.push(Finding::warning("raid-controller", Some(e.name(at)), what, next));
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use crate::answers::Layout;
@@ -59,5 +67,12 @@ mod tests {
         assert!(sample.names().is_empty());
         sample.answers.storage.layout = Layout::DrbdPerVm;
         assert_eq!(sample.names(), ["lvm-filter"]);
+    }
+
+    #[test]
+    fn a_raid_controller_gets_a_warning() {
+        let mut sample = Sample::default();
+        sample.facts[1].software.has_raid_controller = true;
+        assert_eq!(sample.names(), ["raid-controller"]);
     }
 }

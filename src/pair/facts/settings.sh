@@ -13,4 +13,8 @@ if filter=$(lvmconfig devices/global_filter 2>/dev/null); then
 	# Many filters accept a few devices and end by rejecting all others.
 	case $filter in *drbd* | *'"r'?'.*'?'"'*) ;; *) echo scans-drbd ;; esac
 fi
+for host in /sys/class/scsi_host/*/proc_name; do
+	read -r driver 2>/dev/null <"$host" || continue
+	case $driver in aacraid | arcmsr | hpsa | megaraid_sas | mpi3mr | smartpqi) echo raid-controller ;; esac
+done
 exit 0

@@ -37,6 +37,8 @@ pub struct Software {
     pub restarts_cluster: bool,
     /// LVM has a `global_filter` that does not reject DRBD's devices.
     pub scans_drbd: bool,
+    /// The driver of a RAID controller is at work.
+    pub has_raid_controller: bool,
 }
 
 impl Software {
@@ -73,6 +75,7 @@ pub(super) fn parse(outputs: &[Output]) -> Software {
         reboots: has("reboots"),
         restarts_cluster: has("restarts-cluster"),
         scans_drbd: has("scans-drbd"),
+        has_raid_controller: has("raid-controller"),
     }
 }
 
