@@ -11,7 +11,7 @@
 # Of the proofs without a record, the first here runs first.
 
 # These change what a command does. A run with one of them set is not recorded.
-variables: [ARGS, CASES, CUTS, EVENTS, FRESH, FROM, GENERATED, GUESTS, KEEP, LAYOUT, MACHINES, MANAGERS, PLATFORM, PROGRAM, RELEASED,
+variables: [ARGS, CASES, CUTS, EVENTS, FRESH, FROM, GENERATED, GUESTS, HARDWARE, KEEP, LAYOUT, MACHINES, MANAGERS, PLATFORM, PROGRAM, RELEASED,
   REPLAY, ROUNDS, SEED, SEEDS, STAGES, UPDATE_DOCS, UPDATE_GOLDEN, WITH, WITNESS]
 
 groups:

@@ -74,7 +74,7 @@ fn no_event_breaks_a_rule() -> Result<()> {
     for (index, event) in events.iter().enumerate() {
         let began = Instant::now();
         soak.step(*event).with_context(|| {
-            let pair = ["LAYOUT", "PLATFORM", "FROM", "WITNESS", "GUESTS"]
+            let pair = ["LAYOUT", "PLATFORM", "FROM", "WITNESS", "GUESTS", "HARDWARE"]
                 .map(|name| format!("{name}={}", variable(name).unwrap_or_default()))
                 .join(" ");
             let target = if lab::is_simulated() { "history" } else { "scenario" };

@@ -30,11 +30,19 @@ pub(crate) fn resume(lab: &Lab, command: &str) -> Result<()> {
     .map(drop)
 }
 
+/// Whether the machines are those of `tests/lab/server`.
+fn are_servers() -> bool {
+    !lab::is_simulated() && std::env::var("HARDWARE").is_ok_and(|kind| kind == "server")
+}
+
 /// The node is off.
 pub(crate) fn replace(lab: &Lab, at: At, whole_machine: bool, run: Run) -> Result<()> {
     lab.machine(if whole_machine { "replace-machine" } else { "replace-disk" }, at)?;
     lab.machine("power-on", at)?;
     until("the machine", || lab.ssh(at, "systemctl is-system-running --wait; :"))?;
+    if whole_machine && are_servers() {
+        duct::cmd!("tests/lab/server", "fit", (at.index() + 1).to_string()).run()?;
+    }
     let words = if whole_machine {
         let key = lab.ssh(at, "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub | cut -d ' ' -f 2")?;
         format!("node replace {} --host-key {key}", NODES[at])
@@ -76,6 +84,10 @@ pub(crate) fn shutdown(lab: &Lab, run: Run) -> Result<()> {
     for at in At::BOTH {
         until("the shutdown", || (lab.machine("is-on", at)? == "off").then_some(()).context("the node is still on"))?;
     }
+    // `startup` switches on only over IPMI.
+    for at in At::BOTH.into_iter().filter(|_| are_servers()) {
+        lab.machine("power-on", at)?;
+    }
     command(lab, "startup", run, "to join the cluster")
 }
 
@@ -86,8 +98,9 @@ pub(crate) fn grow_pool(lab: &Lab, run: Run) -> Result<()> {
         echo ,128MiB | sfdisk -q --no-reread --no-tell-kernel -N 1 /dev/ubdb && resizepart /dev/ubdb 1 262144 && echo new; fi";
     let sectors =
         |at: At| -> Result<u64> { Ok(lab.ssh(at, "blockdev --getsz /dev/mapper/hapair-pool_tdata")?.trim().parse()?) };
-    let simulated = ("/dev/sdc", "pvs -o pv_name /dev/sdc >/dev/null || echo new");
-    let (device, prepare) = if lab::is_simulated() { simulated } else { ("/dev/ubdb1", JOIN) };
+    let spare = if lab::is_simulated() { Some("/dev/sdc") } else { are_servers().then_some("/dev/md1") };
+    let prepare = &spare.map_or(JOIN.to_owned(), |spare| format!("pvs -o pv_name {spare} >/dev/null || echo new"));
+    let device = spare.unwrap_or("/dev/ubdb1");
     let mut new = Vec::new();
     for at in At::BOTH {
         if !lab.ssh(at, prepare)?.is_empty() {
