@@ -19,6 +19,8 @@
 # make bench-list    one of those: `vm list` beside `crm_mon` over SSH, on a saved pair (minutes)
 # make bench-sample  one of those: a sample of twelve guests beside `virsh domstats`, on a saved pair (minutes)
 # make bench-add     one of those: `vm add` of a blank disk beside the bare commands, on a saved pair (minutes for each round)
+# make bench-resync  one of those: a guest's synced write during one resync and during twelve, on a saved pair (minutes)
+# make bench-scattered  one of those: writes all over 8 GiB, by QEMU's kind of I/O and the size of DRBD's activity log (minutes)
 # make bench-install one of those: a first install beside the script that `plan --format sh` prints (two installs for each round)
 # make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
 # make bench-dozen   one of those: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
@@ -165,6 +167,8 @@ bench: test-programs
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/list
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/sample
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/add
+	LAYOUT=drbd-per-vm $(BENCH) tests/bench/resync
+	LAYOUT=drbd-per-vm $(BENCH) tests/bench/scattered
 	$(BENCH_INSTALL)
 	$(BENCH_BACKUP)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
@@ -187,7 +191,7 @@ bench-install:
 	$(CARGO) build --release
 	$(BENCH_INSTALL)
 
-bench-list bench-sample bench-add: bench-%:
+bench-list bench-sample bench-add bench-resync bench-scattered: bench-%:
 	tests/tools soak
 	$(CARGO) build --release
 	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/$*

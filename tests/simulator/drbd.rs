@@ -333,6 +333,7 @@ pub(crate) fn publish(world: &mut World, node: usize) -> Result<()> {
     machine.publish("/sys/proc/net/tcp", &ports.collect::<String>())?;
     for (minor, sectors) in sizes {
         machine.publish(&format!("/sys/block/drbd{minor}/size"), &format!("{sectors}\n"))?;
+        machine.publish(&format!("/sys/block/drbd{minor}/queue/logical_block_size"), "512\n")?;
     }
     let text = format!("version: 8.4.11 (api:1/proto:86-101)\n{}", lines.into_values().collect::<String>());
     if let Some(old) = machine.publish("/sys/proc/drbd", &text)? {

@@ -75,6 +75,8 @@ pub(crate) struct Guest {
     pub(crate) is_migrating: bool,
     /// A limit on the speed of its migration.
     pub(crate) is_throttled: bool,
+    /// How often a migration has gone over its memory.
+    pub(crate) passes: u32,
 }
 
 impl Guest {

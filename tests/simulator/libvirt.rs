@@ -110,6 +110,12 @@ fn of_guest(
                 memory.disks.iter().filter(|it| path(it) == *device).map(|it| format!("Capacity: {}", it.bytes)),
             ));
         }
+        // Such a guest makes pass after pass.
+        ("domjobinfo", []) if guest.is_migrating && guest.is_throttled && memory.is_busy => {
+            guest.passes += 4;
+            return Ok(Reply::line(format!("memory_iteration: {}", guest.passes)));
+        }
+        ("migrate-setmaxdowntime", [ms]) => drop(ms.parse::<u32>()?),
         ("domjobinfo", []) => {
             return Ok(Reply::line(if guest.is_migrating { "Memory processed: 1 MiB" } else { "Job type: None" }));
         }
@@ -178,7 +184,10 @@ fn start(boot: Boot, mut memory: Memory) -> Result<Reply> {
         world.machines[node].write(&format!("/run/libvirt/qemu/{name}.pid"), &qemu.pid)?;
         world.trace(node, &format!("{name} {}", if memory.pause.is_some() { "is arriving" } else { "boots" }));
         memory.disks = disks;
-        world.on(node).guests.insert(name.to_owned(), Guest { qemu, memory, is_migrating: false, is_throttled: false });
+        world
+            .on(node)
+            .guests
+            .insert(name.to_owned(), Guest { qemu, memory, is_migrating: false, is_throttled: false, passes: 0 });
         Ok(Reply::OK)
     })
 }
