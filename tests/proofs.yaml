@@ -162,6 +162,25 @@ proofs:
     command: tests/lab/run real-servers
     inputs: [PER_VM, steps/03-xen.yaml, templates/boot, src/pair/facts, src/judge/timeline]
     minutes: 10
+  - name: bad-block
+    claim: a bad block on either side is repaired under the guest, also after DRBD has spread it; a busy guest moves with a pause of seconds
+    pair: saved
+    command: tests/lab/run bad-block busy-move
+    inputs: [PER_VM, STATUS, steps/17f*, steps/operations, src/command/recover]
+    minutes: 15
+  - name: bad-shared-block
+    claim: with OCFS2, a bad block is found under the guest, and repaired
+    pair: saved
+    command: LAYOUT=ocfs2 tests/lab/run bad-shared-block
+    inputs: [OCFS2, src/copies, src/command/recover]
+    minutes: 10
+  - name: soak-servers
+    claim: with 4096-byte sectors, md RAID 1, equal UUIDs and a slow stand-in for a Redfish BMC, 25 events break no rule, failed disks and
+      bad blocks on either side among them
+    pair: saved
+    command: HARDWARE=server SEED=1 EVENTS=25 WITH='bad-block disk-fail:1 large-sectors disk-fail:2' tests/lab/run
+    inputs: [PER_VM, FENCING, STATUS, SOAK]
+    minutes: 60
   - name: office
     claim: a failed move restarts no guest; the node with the VMs wins a split; order, checks, crashes, restarts and quiet alerts
     pair: saved
@@ -229,6 +248,13 @@ proofs:
     claim: the same with backups and alerts, from an empty state folder; its old backup is restored
     pair: saved
     command: FROM=9818e2a tests/lab/run take-over
+    inputs: [ENGINE, INSTALL, PER_VM, BACKUP, ALERTS]
+    minutes: 40
+  - name: upgrade-75a30890
+    part_of: [upgrade]
+    claim: the same with a pair of 75a30890
+    pair: saved
+    command: FROM=75a30890 tests/lab/run take-over
     inputs: [ENGINE, INSTALL, PER_VM, BACKUP, ALERTS]
     minutes: 40
   - name: everyday-ocfs2
