@@ -749,6 +749,14 @@ proofs:
       tests/rehearsal/run --engine qemu --layout ocfs2 --preinstalled --by-hand
     inputs: [XEN, INSTALL, src/command/manual, src/command/script]
     minutes: 120
+  - name: large-pool
+    claim: on one machine with Debian's initramfs, a pool on md RAID 1 that maps 4 TiB comes up after a power cut
+    pair: qemu
+    command: |
+      tests/tools rehearse-xen
+      tests/large-pool/run
+    inputs: [templates/boot, tests/large-pool]
+    minutes: 25
 
 by_hand:
   - On Debian 12, libguestfs reads a file from a backup while its QEMU runs as an unprivileged user.
