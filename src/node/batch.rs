@@ -143,9 +143,10 @@ fn script(reads: &[Cmd]) -> String {
 /// The content of the subshell in which a read runs.
 fn subshell(cmd: &Cmd) -> String {
     match cmd.argv.as_slice() {
-        // In a subshell `$$` is still the process id of the outer shell.
-        [sh, c, script, args @ ..] if sh == "sh" && c == "-c" && !script.contains("$$") => {
-            // The first argument is `$0`.
+        // In a subshell `$$` is still the process id of the outer shell, and `$0`, the first argument, its name.
+        [sh, c, script, args @ ..]
+            if sh == "sh" && c == "-c" && !script.contains("$$") && args.first().is_none_or(|name| name == "sh") =>
+        {
             format!("set -- {}; eval {}", quote::line(args.get(1..).unwrap_or_default()), quote::word(script))
         }
         argv if argv.first().is_some_and(|program| ASKED_ONCE.contains(&program.as_str())) => quote::line(argv),
@@ -407,5 +408,12 @@ mod tests {
         ] {
             assert_eq!(parse(bad), None);
         }
+    }
+
+    #[test]
+    fn a_script_keeps_its_name() {
+        let reads = ["one", "two"].map(|name| Cmd::read(["sh", "-c", r#"echo "$0 $1""#, name, "more"]));
+        let outputs = exec(&crate::node::local::Local::new(), &reads).unwrap();
+        assert_eq!([outputs[0].line(), outputs[1].line()], ["one more", "two more"]);
     }
 }
