@@ -6,6 +6,7 @@ mod commit;
 mod connect;
 mod fetch;
 mod open;
+mod uploads;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -437,7 +438,7 @@ impl Setup {
             )
             .into());
         }
-        Plan::build(&self.catalog, &self.templates, &source)
+        Plan::build(&self.catalog, &self.templates, &source).map(|plan| self.withhold_uploads(plan))
     }
 }
 

@@ -37,6 +37,9 @@ pub struct Cd {
     /// It is on the machine where hapair runs.
     #[serde(deserialize_with = "flag")]
     pub here: bool,
+    /// It must not be uploaded, since only the pair names it.
+    #[serde(skip)]
+    pub is_withheld: bool,
     /// Its copy on each node.
     pub path: String,
     /// Names of the nodes, in order.
@@ -84,7 +87,7 @@ impl Cd {
 
     fn upload(&self, found: &[Outputs; 2]) -> Option<Upload<'_>> {
         let needed = self.here && !found.iter().any(|node| node["copy"].ok());
-        Upload::unfinished(&self.source, &found[At::First]["upload"]).filter(|_| needed)
+        Upload::unfinished(&self.source, self.is_withheld, &found[At::First]["upload"]).filter(|_| needed)
     }
 
     fn copy(&self, to: At, how: &str, from: &str) -> Order {

@@ -41,6 +41,9 @@ pub struct ImageImport {
     /// The file on this machine that it is a copy of; empty if the user put it there.
     #[serde(default)]
     pub local: String,
+    /// It must not be uploaded, since only the pair names it.
+    #[serde(skip)]
+    pub is_withheld: bool,
     /// Where that is downloaded from before a run; empty if it is not.
     #[serde(default)]
     pub url: String,
@@ -124,7 +127,7 @@ impl ImageImport {
     /// How much of a file on this machine is on the node, while something is missing.
     fn upload(&self, seen: &ProbeOutputs<'_>) -> Option<Upload<'_>> {
         let [_source, _job, _storage, _target, upload] = seen.of(self.at());
-        Upload::unfinished(&self.local, upload)
+        Upload::unfinished(&self.local, self.is_withheld, upload)
     }
 
     fn lacks_download(&self) -> bool {
@@ -297,6 +300,7 @@ mod tests {
 
     pub(super) fn import(backing: &str) -> ImageImport {
         ImageImport {
+            is_withheld: false,
             disk: "web".into(),
             source: "/srv/web.qcow2".into(),
             on_second: true,

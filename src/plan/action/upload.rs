@@ -3,7 +3,7 @@
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::time::Duration;
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 
 use super::State;
 use crate::change::{Change, Progress};
@@ -29,6 +29,7 @@ const PIECE: u64 = 32 << 20;
 /// An upload that is not complete.
 pub(super) struct Upload<'a> {
     local: &'a str,
+    is_withheld: bool,
     there: u64,
     all: u64,
     seconds: u64,
@@ -64,20 +65,24 @@ pub(super) fn progress(copied: u64, all: u64, seconds: u64) -> Progress {
 
 impl<'a> Upload<'a> {
     /// `None` if all of it is on the node, or there is no such file.
-    pub(super) fn unfinished(local: &'a str, output: &Output) -> Option<Self> {
+    pub(super) fn unfinished(local: &'a str, is_withheld: bool, output: &Output) -> Option<Self> {
         let all = std::fs::metadata(local).ok()?.len();
         let (there, seconds) = match numbers(output, "there ")[..] {
             [there, begun, written] if begun > 0 => (there, written.saturating_sub(begun)),
             [there, ..] => (there, 0),
             [] => (0, 0),
         };
-        (there < all).then_some(Self { local, there, all, seconds, free: free(output) })
+        (there < all).then_some(Self { local, is_withheld, there, all, seconds, free: free(output) })
     }
 
     /// The change with its progress, unless the node has no room.
     pub(super) fn state(&self, change: Change) -> State {
         let (local, left) = (self.local, self.all - self.there);
         match self.free {
+            _ if self.is_withheld => State::preflight(
+                format!("the pair asks for {local} from this machine, where nobody has named that file"),
+                "if it is to go to the nodes, get the answers with `hapair config export FILE`, and run this with --answers FILE",
+            ),
             Some(free) if free < left => State::preflight(
                 format!(
                     "{local} is first copied to /var/lib/hapair on the first node, and needs {} there; {} are free",
@@ -93,6 +98,7 @@ impl<'a> Upload<'a> {
 
     /// The order that sends the next piece.
     pub(super) fn next(&self, remote: &str) -> Result<Cmd> {
+        ensure!(!self.is_withheld, "{} was not named on this machine", self.local);
         let reading = || format!("reading {}", self.local);
         let mut piece = Vec::new();
         let mut file = std::fs::File::open(self.local).with_context(reading)?;

@@ -209,6 +209,7 @@ impl Setup {
         config.beside.extend(beside.cloned());
         let mut next = config.load(text, self.places.clone())?;
         next.ignore.clone_from(&self.ignore);
+        self.note_uploads(&next.answers)?;
         Ok(next)
     }
 
