@@ -71,10 +71,11 @@ impl Cpu {
     }
 
     /// Whether a guest that uses all features of this processor finds the same on the other one. A new kernel or microcode adds
-    /// flags and bugs, on one node before the other; so two that were alike stay so.
+    /// flags and bugs, on one node before the other; so two that were alike stay so, also if one machine is replaced by its twin.
     pub fn like(&self, other: &Cpu) -> bool {
         let were_alike = !self.signature.is_empty()
-            && [&self.recorded, &other.signature, &other.recorded].iter().all(|it| **it == self.signature);
+            && self.signature == other.signature
+            && [&self.recorded, &other.recorded].contains(&&self.signature);
         were_alike
             || (&self.vendor, &self.model, &self.flags, &self.bugs)
                 == (&other.vendor, &other.model, &other.flags, &other.bugs)
@@ -153,7 +154,8 @@ mod tests {
         let known = |info: &str| Cpu { recorded: parse(INFO, "").signature, ..parse(info, "") };
         for updated in [INFO.replace("sysret", "tsa sysret"), INFO.replace("fpu", "fpu verw_clear")] {
             assert!(known(INFO).like(&known(&updated)));
-            assert!(!known(INFO).like(&parse(&updated, "")), "a new machine");
+            assert!(known(INFO).like(&parse(&updated, "")), "a new machine");
+            assert!(!parse(INFO, "").like(&parse(&updated, "")), "a new pair");
             assert!(!known(INFO).like(&known(&format!("{updated}stepping : 2\n"))));
         }
     }
