@@ -13,11 +13,17 @@ when: { init: systemd }
 takes: a few seconds
 actions:
   - file: { path: &program /usr/local/sbin/hapair-copies, template: drbd/copies.tera, mode: "0755" }
+    on_rejoin: messaging
   - file: { path: /usr/local/sbin/hapair-verify, template: alerts/verify.tera, mode: "0755" }
+    on_rejoin: messaging
   - file: { path: /etc/systemd/system/hapair-verify.service, template: alerts/verify.service.tera }
+    on_rejoin: messaging
   - file: { path: /etc/systemd/system/hapair-verify-due.service, template: alerts/verify-due.service.tera }
+    on_rejoin: messaging
   - file: { path: /etc/systemd/system/hapair-verify.timer, template: alerts/verify.timer.tera }
+    on_rejoin: messaging
   - file: { path: /etc/systemd/system/hapair-resync.service, template: drbd/resync.service.tera }
+    on_rejoin: messaging
     when: { layout: drbd-per-vm }
   - command:
       title: make systemd reload hapair-verify.timer

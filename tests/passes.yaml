@@ -1,11 +1,16 @@
 # Written by `make prove` when a proof passes. Do not edit.
 install-everyday:
-  commit: 593204ff
-  date: 2026-12-31T19:36:33Z
-  seconds: 2664
-  inputs: 1cffaba4c0d34f74
+  commit: 3e057843
+  date: 2027-01-01T02:05:25Z
+  seconds: 3402
+  inputs: 666de29f8c698ede
 install-ocfs2:
-  commit: 593204ff
-  date: 2026-12-31T19:55:05Z
-  seconds: 1112
-  inputs: b28822d4327465dc
+  commit: 3e057843
+  date: 2027-01-01T02:18:38Z
+  seconds: 792
+  inputs: 167333fb1454858f
+test:
+  commit: 3e057843
+  date: 2027-01-01T02:03:50Z
+  seconds: 3307
+  inputs: 0f7cf0a6cba73843

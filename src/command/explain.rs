@@ -188,8 +188,8 @@ mod tests {
         for step in &setup().catalog.steps {
             let page = page(setup(), &step.id).expect("a page");
             assert!(!page.contains("{{") && !page.contains("{%"), "{page}");
-            // The tutorial's pair has no bridge, witness, alerts or backups.
-            let what = if ["prepare", "addresses", "network", "watchdog", "witness", "alerts", "backups"]
+            // The tutorial's pair has no bridge, witness, alerts, backups or KVM.
+            let what = if ["prepare", "addresses", "network", "watchdog", "witness", "alerts", "backups", "move-proof"]
                 .contains(&step.id.as_str())
             {
                 "Skipped for this pair"

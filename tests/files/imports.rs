@@ -10,8 +10,10 @@ use std::path::Path;
 type Module = Vec<String>;
 
 /// The layers from the keyboard to the node's disk. What is in none of them is a small leaf that everybody may use.
-const LAYERS: [&str; 13] =
-    ["cli", "web", "lab", "command", "backup", "drill", "ui", "judge", "run", "plan", "pair", "node", "answers"];
+const LAYERS: [&str; 14] = [
+    "cli", "web", "lab", "command", "backup", "copies", "drill", "ui", "judge", "run", "plan", "pair", "node",
+    "answers",
+];
 
 /// For each file the others that it names.
 fn imports() -> BTreeMap<String, BTreeSet<String>> {

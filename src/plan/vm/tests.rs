@@ -106,7 +106,10 @@ fn a_disk_is_rolled_back_on_the_node_with_its_snapshot_while_the_vm_is_off() {
     let operation = VmOperation::Rollback("old".to_owned());
     assert!(plan(&found(there(), "node1"), &operation).is_err_and(|why| why.ends_with("hapair vm stop web")));
     let steps = plan(&found(there(), "off"), &operation).expect("a plan");
-    assert_eq!(steps.iter().map(|step| &step[..step.find(' ').unwrap()]).collect::<Vec<_>>(), ["[1,", "[2]", "[1,"]);
+    assert_eq!(
+        steps.iter().map(|step| &step[..step.find(' ').unwrap()]).collect::<Vec<_>>(),
+        ["[1,", "[1,", "[2]", "[1,"]
+    );
     assert!(
         plan(&found(there(), "off"), &VmOperation::Rollback("new".to_owned()))
             .is_err_and(|why| why.contains("its snapshots: old"))

@@ -12,6 +12,8 @@ common {
     }
     handlers {
         fence-peer "echo 1 >/proc/sys/vm/drop_caches & exec /usr/lib/drbd/crm-fence-peer.sh --timeout 86400 --dc-timeout 90000";
+        # After a `drbdadm verify` by hand: the next reconnect overwrites what that has marked.
+        out-of-sync "systemd-run -q --no-block --collect /usr/local/sbin/hapair-copies compare marked";
         after-resync-target "/usr/lib/drbd/crm-unfence-peer.sh";
     }
 }
