@@ -14,6 +14,7 @@ when: { hypervisor: kvm, init: systemd }
 takes: a few seconds
 actions:
   - file: { path: /etc/hapair/move-proof.xml, template: kvm/move-proof.xml.tera }
+    on_rejoin: messaging
   - file: { path: &program /usr/local/sbin/hapair-prove-move, template: kvm/prove-move.tera, mode: "0755" }
   - command:
       title: move a small guest to the other node and back

@@ -2317,6 +2317,14 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 # skipped: only with init: systemd, nftables: true
 
 
+# === copies: Let the nodes compare the copies of the mirrors
+# skipped: only with init: systemd
+
+
+# === move-proof: Prove that a guest moves live
+# skipped: only with hypervisor: kvm, init: systemd
+
+
 # === verify: Check the whole stack
 #
 # Each step has checked its own part. This one checks the current state of the whole, from both nodes: DRBD Primary and
