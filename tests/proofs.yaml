@@ -759,6 +759,8 @@ proofs:
     minutes: 25
 
 by_hand:
+  - With 4096-byte sectors, md RAID 1, equal UUIDs and a slow stand-in for a Redfish BMC, the install and the scenarios `bad-block` and
+    `large-sectors` pass.
   - On Debian 12, libguestfs reads a file from a backup while its QEMU runs as an unprivileged user.
   - With SSH blocked on the first link, the nodes reach each other over the second, whose cut makes one alert (OCFS2, Debian 13).
   - "A pair of 8546e3b gets `timing: fast` and a witness while its guest runs, and survives a power cut."
@@ -768,8 +770,10 @@ by_hand:
     UEFI."
 
 not_proved:
+  - "On machines: that twelve resyncs take turns in time; the length of a busy guest's pause; a measured limit for a fencing level; the
+    generation id; the comparison's timer; `recover copies` with OCFS2 or Xen."
   - The boot of a pool of some TiB; Hyper-V's timers in a Windows guest; a backup one of whose programs is killed for memory.
-  - "Hardware: a real server, BMC, watchdog or other fence device; fencing a pair over Redfish; SMART of a real disk; an alert to a chat
+  - "Hardware: a real server, BMC, watchdog or other fence device; SMART of a real disk; an alert to a chat
     service."
   - "OCFS2: `node replace`, a restore, `vm show`, `vm restart`, `vm stop --force` and `events`; the manual's steps for a larger disk."
   - "Xen: those, and updates, `shutdown`, backups, alerts, `own-configuration`, a guest that keeps crashing, and live migration through
