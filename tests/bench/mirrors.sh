@@ -15,6 +15,7 @@ are_connected() { on 1 '! grep " ds:" /proc/drbd | grep -qv cs:Connected'; }
 
 remove_mirrors() {
 	for node in 1 2; do
-		on $node 'cd /etc/drbd.d && for file in vm-bench*; do drbdadm down "${file%.res}"; rm -f "$file"; done; lvremove -qq -y /dev/hapair/vm-bench*'
+		on $node 'cd /etc/drbd.d && for file in vm-bench*; do drbdadm disconnect --force "${file%.res}"; drbdadm down "${file%.res}"; rm -f "$file"; done
+			lvremove -qq -y --select "lv_name =~ ^vm-bench" hapair' </dev/null
 	done
 }
