@@ -31,6 +31,8 @@ pub(super) struct Options {
     /// What runs the guest here
     #[arg(value_enum)]
     guest: Guest,
+    /// The revision of the record that the user has seen
+    revision: u64,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
@@ -59,6 +61,7 @@ pub(super) fn run(sides: &mut Sides, options: &Options) -> Result<()> {
             .sum::<Result<u64>>()
     };
     let repaired = record::update(sides, |sides, record| {
+        ensure!(record.state.revision == options.revision, "the finding has changed meanwhile; run the command again");
         if !record.blocks.is_empty() {
             sides.tell(&Request::Store(REPAIRED.to_owned(), record.text()?))?;
         }

@@ -6,7 +6,7 @@ copies=/usr/local/sbin/hapair-copies
 apply() {
 	# The guest must not stay paused if hapair is killed.
 	trap '' HUP PIPE
-	if [ "$3.$5" = off.false ]; then as_primary "$1" $copies repair "$1" "$2" "$3"; else $copies repair "$1" "$2" "$3"; fi
+	if [ "$3.$5" = off.false ]; then as_primary "$1" $copies repair "$1" "$2" "$3" "$4"; else $copies repair "$1" "$2" "$3" "$4"; fi
 }
 
 check() { $copies is-repaired "$1" "$4" 2>/dev/null; }
