@@ -57,6 +57,13 @@ enum Job {
         /// The revision
         revision: u64,
     },
+    /// Drop what is recorded about a disk that has been deleted
+    Forget {
+        /// The DRBD resource
+        resource: String,
+        /// The minor number that the disk had
+        minor: u32,
+    },
     /// Let one mirror resynchronise from this node at a time, until all are done
     Resync,
     /// Answer the other node's requests
@@ -89,6 +96,7 @@ pub fn run(options: &Options) -> Result<()> {
             let state = record::own_state(resource);
             ensure!(state.revision > *revision && state.blocks == 0, "{resource} has not been repaired");
         }
+        Job::Forget { resource, minor } => record::forget(&mut connect()?, resource, *minor)?,
         Job::Resync => resync::take_turns()?,
         Job::Serve => side::serve()?,
     }

@@ -57,6 +57,17 @@ pub(super) fn update(
     Ok(record.state)
 }
 
+/// Drops the blocks of a deleted disk, which a later one of that number would inherit.
+pub(super) fn forget(sides: &mut Sides, resource: &str, minor: u32) -> Result<()> {
+    sides.tell(&Request::Select(resource.to_owned()))?;
+    let forgotten = update(sides, |_, record| {
+        record.blocks.retain(|block| block.minor != minor);
+        record.state.is_partial &= !record.blocks.is_empty();
+        Ok(())
+    });
+    forgotten.map(drop)
+}
+
 impl Record {
     fn parse(text: &str) -> Result<Self> {
         let damaged = || format!("a file {FOLDER}/{RECORD}* is damaged; delete it, and the other node's is used");

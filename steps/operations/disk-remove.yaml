@@ -13,4 +13,5 @@ actions:
   - script: { title: "demote /dev/drbd{{ minor }}", files: [drop_volume.sh], args: ["{{ minor }}", secondary, "ro:Primary/"] }
   - script: { title: "detach /dev/drbd{{ minor }} from its disk", files: [drop_volume.sh], args: ["{{ minor }}", detach, "ds:[^D]"], wait: 60 }
   - script: { title: "remove /dev/drbd{{ minor }}", files: [drop_volume.sh], args: ["{{ minor }}", del-minor, ""] }
+  - script: { title: forget what differed between its copies, files: [forget_copies.sh], args: ["vm-{{ vm }}", "{{ minor }}"] }
   - script: { title: delete the volume and its snapshots, files: [remove_volumes.sh], more_args: volumes }
