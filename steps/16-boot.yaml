@@ -216,7 +216,7 @@ actions:
   - command:
       title: note the sector size of the disk
       run: [sh, -c, 'blockdev --getss "$1" >"$2" && sync "$2"', sh, "{{ node.device }}", &sectors /var/lib/hapair/sector-size]
-      unless: [test, -s, *sectors]
+      unless: [sh, -c, 'read -r noted <"$2" && [ "$(blockdev --getss "$1" || echo "$noted")" = "$noted" ]', sh, "{{ node.device }}", *sectors]
       undo: [rm, *sectors]
     when: { layout: drbd-per-vm, messaging: corosync }
     on_rejoin: messaging
