@@ -23,23 +23,19 @@ pub(super) fn take_turns() -> Result<()> {
         std::thread::sleep(INTERVAL);
         let devices = drbd::proc(&mirror::proc()?).devices;
         let waiting = waiting(&devices, &paused);
-        // All at once: each waits until its mirror has sent what the peer has asked for, and the others would go on asking.
-        std::thread::scope(|scope| {
-            for device in &devices {
-                let Some(minor) = device.minor else { continue };
-                let verb = match (waiting.contains(&minor), paused.contains(&minor)) {
-                    (true, _) if device.connection == Connection::SyncSource => "pause-sync",
-                    (false, true) => "resume-sync",
-                    _ => continue,
-                };
-                scope.spawn(move || {
-                    // Somebody else may have been faster.
-                    if let Err(why) = run(&["drbdsetup", verb, &minor.to_string()]) {
-                        log(&format!("{verb} of drbd{minor}: {why}"));
-                    }
-                });
+        for device in &devices {
+            let Some(minor) = device.minor else { continue };
+            let verb = match (waiting.contains(&minor), paused.contains(&minor)) {
+                (true, _) if device.connection == Connection::SyncSource => "pause-sync",
+                (false, true) => "resume-sync",
+                _ => continue,
+            };
+            // One by one: the kernel takes no other command for DRBD until this mirror has sent what the peer has asked for.
+            // Somebody else may have been faster.
+            if let Err(why) = run(&["drbdsetup", verb, &minor.to_string()]) {
+                log(&format!("{verb} of drbd{minor}: {why}"));
             }
-        });
+        }
         paused = waiting;
         idle = if devices.iter().any(|device| device.connection.is_sync_source()) { 0 } else { idle + 1 };
     }
