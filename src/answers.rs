@@ -31,6 +31,7 @@ pub mod settings;
 mod storage;
 mod timing;
 pub mod tree;
+mod ups;
 mod user_data;
 mod vms;
 mod witness;
@@ -62,6 +63,7 @@ pub use packages::Packages;
 pub use provisioning::{CloudInit, Os, Provisioning, UNMIRRORED_TPM};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
 pub use timing::{Timeouts, Timing};
+pub use ups::{SNMP_DRIVER, Ups, UpsLink};
 pub use vms::{Disk, Firmware, Image, Interface, TextFile, Vm, VmSource};
 pub use witness::Witness;
 
@@ -142,6 +144,9 @@ pub struct Answers {
     /// The backups of the VMs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<Backup>,
+    /// What supplies the nodes in a power cut.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub ups: Vec<Ups>,
     /// Set only in a rehearsal; an answers file can't set it.
     #[serde(skip)]
     pub lab: Option<LabProfile>,
@@ -168,6 +173,7 @@ impl Answers {
         let mut all = self.fencing.method.secrets();
         all.extend(self.alerts.iter_mut().flat_map(Alerts::secrets));
         all.extend(self.backup.iter_mut().flat_map(Backup::secrets));
+        all.extend(self.ups.iter_mut().filter_map(Ups::secret));
         all
     }
 

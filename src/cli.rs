@@ -10,6 +10,7 @@ pub mod order;
 pub mod pool;
 pub mod recover;
 pub mod screen;
+pub mod ups;
 pub mod vm;
 pub mod witness;
 
@@ -431,6 +432,16 @@ pub enum Command {
         /// Wait until this guest answers instead, if another VM comes after it
         #[arg(long, value_name = "VM")]
         wait: Option<String>,
+    },
+    /// On a node: respond to a power cut; hapair-ups.service runs this
+    #[command(hide = true)]
+    Ups {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// What to do
+        #[command(subcommand)]
+        order: ups::UpsCommand,
     },
     /// On a node: note the guests that have crashed, and move one that keeps crashing; a timer runs this
     #[command(hide = true)]

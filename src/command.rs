@@ -33,6 +33,7 @@ pub mod step;
 pub mod steps;
 pub mod undo;
 pub mod update;
+pub mod ups;
 pub mod vm;
 pub mod witness;
 

@@ -10,6 +10,7 @@ use hapair::cli::backup::BackupCommand;
 use hapair::cli::config::ConfigCommand;
 use hapair::cli::node::NodeRequest;
 use hapair::cli::recover::Case;
+use hapair::cli::ups::UpsCommand;
 use hapair::cli::witness::WitnessCommand;
 use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
 use hapair::command::ask::{self, Then};
@@ -192,6 +193,15 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let source = needed(args.answers.clone(), &places, "startup")?;
             let setup = open(&source, places, Secrets::Resolve, Purpose::Follow)?;
             operate(&source, &args, None, |how| command::power::startup(&setup, how))
+        }
+        Command::Ups { order: UpsCommand::Watch, .. } => command::ups::watch::run().map(|()| exit::DONE),
+        Command::Ups { order: UpsCommand::Wait, .. } => command::ups::watch::wait_for_mains().map(|()| exit::DONE),
+        Command::Ups { args, order: UpsCommand::Respond(response) } => {
+            let source = needed(args.answers.clone(), &places, "ups")?;
+            // One guest that has to restart is better than all.
+            let ignore = vec![command::node::LIVE_MIGRATION.to_owned()];
+            let setup = Setup { ignore, ..open(&source, places, Secrets::Resolve, Purpose::Offline)? };
+            operate(&source, &args, None, |how| command::ups::run(&setup, response, how))
         }
         Command::Alerts { args, order } => {
             let source = needed(args.answers.clone(), &places, "alerts")?;

@@ -17,3 +17,4 @@ pub mod metrics;
 pub mod network;
 pub mod refusal;
 pub mod unfit;
+pub mod ups;

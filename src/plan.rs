@@ -202,8 +202,9 @@ fn reason(step: &Step, choices: &Choices) -> String {
     if choices.get("nftables").is_some_and(|has| has == "false") && step.when.contains_key("nftables") {
         return "not rehearsed by this engine: its kernel has no nftables".to_owned();
     }
-    if let Some(section) =
-        ["fix", "interfaces", "networks", "alerts", "backup"].into_iter().find(|key| step.when.contains_key(*key))
+    if let Some(section) = ["fix", "interfaces", "networks", "alerts", "backup", "ups"]
+        .into_iter()
+        .find(|key| step.when.contains_key(*key))
     {
         return format!("{ONLY_WITH} `{section}` in the answers");
     }

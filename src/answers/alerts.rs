@@ -135,7 +135,7 @@ impl Answers {
     /// answers, and whatever changes while it makes no difference to that.
     #[must_use]
     pub fn for_monitoring(&self, index: usize) -> Self {
-        let mut answers = Self { networks: Vec::new(), ..self.clone() };
+        let mut answers = Self { networks: Vec::new(), ups: Vec::new(), ..self.clone() };
         answers.fencing.method = answers.fencing.method.masked();
         for (_, secret) in answers.backup.iter_mut().flat_map(super::Backup::secrets) {
             *secret = Secret::new(MASK);

@@ -30,6 +30,7 @@ pub fn text(answers: &Answers) -> Result<String> {
         vms,
         alerts,
         backup,
+        ups,
         lab: _,
     } = answers;
     let mut file = File::default();
@@ -63,6 +64,9 @@ pub fn text(answers: &Answers) -> Result<String> {
     }
     if let Some(backup) = backup {
         backup.write(&mut file)?;
+    }
+    for (index, ups) in ups.iter().enumerate() {
+        ups.write(&mut file, &format!("ups[{index}]"), nodes)?;
     }
     let entries: Vec<_> = file.0.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     Ok(lines(&entries).into_iter().map(|line| line + "\n").collect())

@@ -17,7 +17,8 @@ use crate::run::failure::{Failure, refused, unreachable};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
-pub(super) const LIVE_MIGRATION: &str = "live-migration";
+/// The precondition that each VM can move while it runs.
+pub const LIVE_MIGRATION: &str = "live-migration";
 pub(super) const MEMORY_SHORT: &str = "memory-short";
 const RESYNC: &str = "resync";
 const WITNESS: &str = "witness";

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::operation::{Operation, Options, Runner};
 use super::say;
-use crate::answers::{FencingMethod, Vm};
+use crate::answers::{Answers, FencingMethod, Vm};
 use crate::exit;
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::trouble::Property;
@@ -31,16 +31,11 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::urgent(setup, "shutdown", options);
     let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
     let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
-    let mut obstacles =
-        status.troubles.iter().filter(|it| it.kind.has(Property::BlocksShutdown)).map(|it| it.what.clone());
     // Without quorum the cluster runs nothing, and would not carry out a stop either.
     let cluster = status.cluster().filter(|(_, view)| view.quorum);
-    let unclean = cluster.and_then(|(_, view)| view.nodes.iter().find(|node| node.unclean));
-    let obstacle = obstacles.next().or(unclean.map(|node| format!("{} has not been fenced yet", node.name)));
     let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
     // The cluster may stop them one after the other.
-    let timeout = |name: &str| answers.vm(name).and_then(|vm| vm.shutdown_timeout).unwrap_or(Vm::SHUTDOWN_TIMEOUT);
-    let timeouts = || status.vms.iter().map(|vm| timeout(&vm.name));
+    let timeouts = || timeouts(answers, &status);
     let limit: u64 = timeouts().sum();
     let is_up = At::BOTH.map(|at| session.absent != Some(at));
     let variables = json!({
@@ -54,7 +49,7 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         "has_backups": answers.backup.is_some(),
         "run": run_id(),
     });
-    let invocation = match obstacle {
+    let invocation = match obstacle(&status) {
         None => Invocation::new("shutdown", variables),
         Some(what) => {
             let obstacle = format!("The cluster can't stop the VMs: {what}");
@@ -80,6 +75,18 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     }
     say("The nodes no longer answer. Give them a minute before you cut the power.");
     Ok(code)
+}
+
+/// Why the cluster can't stop the VMs.
+pub(super) fn obstacle(status: &ClusterStatus) -> Option<String> {
+    let trouble = status.troubles.iter().find(|it| it.kind.has(Property::BlocksShutdown));
+    let unclean = status.view.iter().filter(|view| view.quorum).flat_map(|view| &view.nodes).find(|node| node.unclean);
+    trouble.map(|it| it.what.clone()).or(unclean.map(|node| format!("{} has not been fenced yet", node.name)))
+}
+
+/// The seconds that each guest gets to shut down.
+pub(super) fn timeouts(answers: &Answers, status: &ClusterStatus) -> impl Iterator<Item = u64> {
+    status.vms.iter().map(|vm| answers.vm(&vm.name).and_then(|vm| vm.shutdown_timeout).unwrap_or(Vm::SHUTDOWN_TIMEOUT))
 }
 
 /// Switches the nodes on, and waits until the VMs run. Returns the exit code.
@@ -143,7 +150,7 @@ fn silent(pair: &Pair) -> Result<Vec<(At, Lost)>, Failure> {
 }
 
 /// Uses every device of the node, since both an outlet and the BMC may be off. Each is tried from the peer, and then from here.
-fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Transport>) -> Result<(), String> {
+pub(super) fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Transport>) -> Result<(), String> {
     let order = |method: &FencingMethod| match method {
         FencingMethod::Ipmi { nodes } => {
             let bmc = &nodes[at];

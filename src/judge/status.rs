@@ -24,6 +24,7 @@ mod sbd;
 mod split_brain;
 pub mod stability;
 pub mod trouble;
+pub mod ups;
 pub mod vm;
 pub mod witness;
 
@@ -232,6 +233,7 @@ impl ClusterStatus {
         troubles.extend(left::troubles(seen));
         troubles.extend(sbd::troubles(seen));
         troubles.extend(witness::troubles(seen));
+        ups::add_troubles(seen, &mut troubles);
         let witness = witness::status(seen);
         for (name, node) in seen.reached() {
             for trouble in node.handler.troubles(answers, name) {

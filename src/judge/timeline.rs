@@ -159,6 +159,9 @@ impl Timeline<'_> {
                 let text = format!("{vm} has rebooted itself on {name}");
                 self.add(time, REBOOTED, Some(at), Some(vm), text);
             }
+            Sign::Ups(state) => {
+                self.add(time, "ups", Some(at), None, format!("the UPS of {name} is {state}"));
+            }
             Sign::Run { host, command } => {
                 // `recover` continues a takeover, and may be run again after it has confirmed the fencing.
                 if !command.starts_with("hapair recover") {

@@ -140,6 +140,9 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
         });
     }
     fencing(&mut answers.fencing, ground, &mut change);
+    for ups in std::mem::take(&mut answers.ups) {
+        change("ups".to_owned(), ups.name(), "none: the machines have no UPS");
+    }
     for network in std::mem::take(&mut answers.networks) {
         change(format!("networks.{}", network.bridge), network.port(), "none: the machines have other interfaces");
     }

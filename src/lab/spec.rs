@@ -77,7 +77,9 @@ pub(super) fn spec(
         offered.extend(platform.packages(&["bridge", "cloud_init", "tpm", "uefi_kvm"]).into_iter().map(str::to_owned));
         offered
             .extend(["netplan.io", "restic", "curl", "ca-certificates", "qemu-guest-agent", "fio"].map(str::to_owned));
-        offered.extend(["isc-dhcp-client", "dhcpcd-base", "mdadm", "sudo", "systemd-timesyncd"].map(str::to_owned));
+        offered.extend(
+            ["isc-dhcp-client", "dhcpcd-base", "mdadm", "nut-server", "sudo", "systemd-timesyncd"].map(str::to_owned),
+        );
     }
     let vms = &setup.answers.vms;
     Ok(MachineSpec {

@@ -65,6 +65,7 @@ const FILES: &[&str] = &[
     ALERTS_TIMER,
     cpu::RECORD,
     guest_check::TABLE,
+    super::ups::SETTINGS,
     super::backup::PROGRAM,
     WITNESS_UNIT,
     WATCHDOG_TEST,
@@ -115,6 +116,8 @@ pub struct Facts {
     pub has_alerts: bool,
     /// An install has set up the checks of guests.
     pub has_checks: bool,
+    /// It watches a UPS.
+    pub has_ups: bool,
     /// An install has set up the backups.
     pub has_backup: bool,
     /// It is set up for a witness.
@@ -340,6 +343,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         disks: blocks.disks,
         volumes: blocks.volumes,
         has_alerts: !file(ALERTS_TIMER).is_empty(),
+        has_ups: !file(super::ups::SETTINGS).is_empty(),
         has_checks: !file(guest_check::TABLE).is_empty(),
         has_witness: !file(WITNESS_UNIT).is_empty(),
         has_watchdog: !file(WATCHDOG_TEST).is_empty(),

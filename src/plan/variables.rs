@@ -7,6 +7,7 @@ pub mod backup;
 mod fencing;
 mod media;
 mod supervision;
+mod ups;
 mod vm;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,6 +64,8 @@ pub struct Found {
     pub has_alerts: bool,
     /// An earlier install has set up the checks of guests.
     pub has_checks: bool,
+    /// An earlier install has set up a UPS.
+    pub has_ups: bool,
     /// An earlier install has set up the backups.
     pub has_backup: bool,
     /// An earlier install has set up a witness.
@@ -141,6 +144,7 @@ impl Source<'_> {
             "supervision": supervision::variables(answers, |vm| numbers.get(vm).copied().unwrap_or_default()),
             "alerts": alerts::variables(answers, at),
             "backup": backup::variables(answers),
+            "ups": ups::variables(answers, at),
             "platform": self.platform,
             "secrets": self.secrets,
         })
@@ -300,6 +304,8 @@ impl Source<'_> {
                 ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
                 ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),
                 ("backup", presence(answers.backup.is_some(), self.found.has_backup)),
+                ("ups", presence(!answers.ups.is_empty(), self.found.has_ups)),
+                ("ups_driver", presence(ups::has_driver(answers), false)),
                 ("backup_files", presence(answers.backup.as_ref().is_some_and(|it| it.files), false)),
                 ("witness", presence(answers.witness.is_some(), self.found.has_witness)),
                 ("watchdog", presence(answers.fencing.method.watchdog().is_some(), self.found.has_watchdog)),

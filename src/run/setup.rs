@@ -350,6 +350,7 @@ impl Setup {
             defined: facts.iter().flat_map(|facts| facts.vm_identities.defined.iter().cloned()).collect(),
             moment: crate::plan::operation::run_id(),
             has_alerts: facts.iter().any(|facts| facts.has_alerts),
+            has_ups: facts.iter().any(|facts| facts.has_ups),
             has_checks: facts.iter().any(|facts| facts.has_checks),
             has_backup: facts.iter().any(|facts| facts.has_backup),
             has_witness: facts.iter().any(|facts| facts.has_witness),

@@ -26,6 +26,7 @@ mod secret;
 mod services;
 mod sheet;
 pub mod terminal;
+mod ups;
 mod vms;
 
 use std::collections::BTreeMap;
@@ -79,6 +80,7 @@ impl Known<'_> {
             .or_else(|| bridges::bridge(self))
             .or_else(|| vms::vms(self))
             .or_else(|| fencing::timing(self))
+            .or_else(|| ups::ups(self))
             .or_else(|| services::services(self))
             .or_else(|| self.leftover())
     }

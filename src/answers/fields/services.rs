@@ -1,4 +1,4 @@
-//! The keys of alerts and backups.
+//! The keys of alerts, backups and the UPS.
 
 use super::Need::{self, Default, Optional, When};
 use super::field::{Field, Kind, field, secret, text};
@@ -91,4 +91,22 @@ pub(super) static FIELDS: &[Field] = &[
     text("backup.keep.daily", &form::COUNT, Default("7"), "The last one of so many days."),
     text("backup.keep.weekly", &form::COUNT, Default("4"), "The last one of so many weeks."),
     text("backup.keep.monthly", &form::COUNT, Default("6"), "The last one of so many months."),
+    field("ups", Kind::Sections, Optional, "One UPS for both nodes, or one for each; the nodes watch it with NUT."),
+    text("ups[].feeds", &form::HOST_LABEL, Optional, "The node that it supplies; without this key, both."),
+    text(
+        "ups[].driver",
+        &form::UPS_DRIVER,
+        When("there is no `server`"),
+        "Most with USB take `usbhid-ups` or `nutdrv_qx`.",
+    ),
+    text("ups[].port", &form::UPS_PORT, Default("auto"), "Where the driver finds it; for `snmp-ups`, its address."),
+    text(
+        "ups[].cable",
+        &form::HOST_LABEL,
+        Optional,
+        "The node with its data cable; by default the one it feeds, or the first.",
+    ),
+    secret("ups[].community", Optional, "For `snmp-ups`; without it, `public`."),
+    field("ups[].options", Kind::Texts(&form::UPS_OPTION), Optional, "More settings of the driver, as in ups.conf(5)."),
+    text("ups[].server", &form::UPS_SERVER, Optional, "Instead of a driver: the UPS on another NUT server."),
 ];

@@ -60,6 +60,7 @@ impl Reader<'_> {
         let vms = self.vms(&file, hypervisor.as_ref().is_some_and(|it| it.kind == HypervisorKind::Xen));
         let alerts = self.alerts(&file);
         let backup = self.backup(&file);
+        let ups = self.ups_list(&file, storage.as_ref().map(|it| it.layout));
         if let (Some(platform), Some(hypervisor), Some(fencing)) = (&platform, &hypervisor, &fencing) {
             for (section, key, message) in unsupported(platform, hypervisor.kind, &fencing.method) {
                 self.problem(file.place(section), format!("{section}.{key}"), message);
@@ -93,6 +94,7 @@ impl Reader<'_> {
             vms: vms?,
             alerts,
             backup,
+            ups,
         };
         for (path, message) in provisioning::conflicts(&answers).into_iter().chain(devices::conflicts(&answers)) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);

@@ -1,6 +1,7 @@
 //! The forms of single values: a description, a JSON Schema, and a function that checks them.
 
 use super::{net, release, repository, size, value};
+use crate::answers::ups;
 
 /// The form of a single value.
 #[derive(Debug)]
@@ -132,5 +133,11 @@ forms! {
     INSTANCE_ID: "an id", Pattern("^[A-Za-z0-9._-]{1,64}$"), value::instance_id;
     TIME: "a time of day", Pattern("^[0-9]{1,2}:[0-9]{2}$"), repository::time_of_day;
     COUNT: "a number of backups", Integer(0, 9999), repository::count;
+    UPS_DRIVER: "a driver of NUT",
+        OneOf(&["usbhid-ups", "nutdrv_qx", "blazer_usb", "riello_usb", "tripplite_usb", "bcmxcp_usb", "apcsmart", "snmp-ups", "dummy-ups"]),
+        |text| UPS_DRIVER.choice(text);
+    UPS_PORT: "`auto`, a device or an address", Any, value::line;
+    UPS_OPTION: "NAME or NAME=VALUE", Any, ups::option;
+    UPS_SERVER: "NAME@HOST[:PORT]", Pattern("^[A-Za-z0-9._-]+@[A-Za-z0-9._-]+(:[0-9]+)?$"), ups::server;
     CONFIG: "file:PATH", Pattern("^file:/.+$"), value::config;
 }

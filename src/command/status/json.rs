@@ -44,6 +44,7 @@ fn of_node(name: &str, node: &Result<NodeStatus, Lost>) -> Value {
             "hypervisor": node.hypervisor,
             "memory": node.memory,
             "pool": node.pool,
+            "ups": node.ups.as_ref().and_then(|ups| ups.reading.as_ref().ok()),
             "load": node.load,
             "mount": node.mount,
             "links": node.links,

@@ -91,6 +91,8 @@ pub struct Overview {
     fencing: Graded,
     /// Its state, and what its loss means.
     witness: Option<(Graded, String)>,
+    /// That of each node that answers.
+    ups: Vec<Graded>,
     fencing_warnings: Vec<String>,
     /// As the cluster remembers them; `None` if it does not answer.
     fencings: Option<Vec<Graded>>,
@@ -177,6 +179,7 @@ impl Overview {
                     witness.loss.clone(),
                 )
             }),
+            ups: ups(status, shown.setup.answers.names()),
             fencing_warnings: status.fencing.warning.iter().chain(&status.fencing.last_level).cloned().collect(),
             fencings: status.view.as_ref().map(|view| {
                 let events = view.fencings.iter();
@@ -186,6 +189,16 @@ impl Overview {
             unplaced: status.vms.iter().filter(|vm| vm.node.is_none()).count(),
         }
     }
+}
+
+fn ups(status: &ClusterStatus, names: [&str; 2]) -> Vec<Graded> {
+    let all =
+        names.into_iter().zip(&status.nodes).filter_map(|(name, node)| Some((name, node.as_ref().ok()?.ups.as_ref()?)));
+    let graded = all.map(|(name, ups)| {
+        let is_good = ups.reading.as_ref().is_ok_and(|it| !it.on_battery && !it.worn);
+        Grade::good_if(is_good, Grade::Bad).with(format!("{name}: {}", ups.words()))
+    });
+    graded.collect()
 }
 
 fn member<'a>(status: &'a ClusterStatus, name: &str) -> Option<&'a NodeView> {

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use super::Shown;
 use crate::exit;
+use crate::judge::status::ups::UpsStatus;
 use crate::judge::status::witness::Connection;
 use crate::node::At;
 use crate::pair::metrics::{Sample, whole};
@@ -18,6 +19,11 @@ const HELP: &[(&str, &str)] = &[
     ("node_memory_free_bytes", "Memory that is available to VMs that start now."),
     ("link_up", "Whether the node reaches its peer over this link of Corosync."),
     ("witness_up", "Whether the node is connected to the witness."),
+    ("ups_up", "Whether the node can read its UPS."),
+    ("ups_on_battery", "Whether the mains of the node's UPS have failed."),
+    ("ups_battery_worn", "Whether that UPS asks for a new battery."),
+    ("ups_charge_ratio", "How full its battery is."),
+    ("ups_runtime_seconds", "How long its battery would last."),
     ("pool_used_ratio", "How full the data or the metadata of the thin pool is."),
     ("pool_used_bytes", "Data in the thin pool."),
     ("pool_size_bytes", "Room for data in the thin pool."),
@@ -71,6 +77,19 @@ impl Gauges<'_> {
         }
     }
 
+    fn ups(&mut self, node: (&str, &str), ups: &UpsStatus) {
+        self.flag("ups_up", &[node], ups.reading.is_ok());
+        let Ok(reading) = ups.reading else { return };
+        self.flag("ups_on_battery", &[node], reading.on_battery);
+        self.flag("ups_battery_worn", &[node], reading.worn);
+        if let Some(percent) = reading.charge {
+            self.set("ups_charge_ratio", &[node], format!("{}.{:02}", percent / 100, percent % 100));
+        }
+        if let Some(seconds) = reading.runtime {
+            self.set("ups_runtime_seconds", &[node], seconds);
+        }
+    }
+
     fn flag(&mut self, name: &'static str, labels: &[(&str, &str)], value: bool) {
         self.set(name, labels, u8::from(value));
     }
@@ -110,6 +129,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
         }
         let Ok(reported) = &status.nodes[at] else { continue };
         gauges.sample(node, &reported.sample().unwrap_or_default());
+        reported.ups.iter().for_each(|ups| gauges.ups(node, ups));
         if let Some(memory) = reported.memory {
             gauges.set("node_memory_free_bytes", &[node], memory.free_mib << 20);
         }

@@ -9,6 +9,7 @@ use crate::judge::status::guest::GuestState;
 use crate::judge::status::loss::Loss;
 use crate::judge::status::node::NodeStatus;
 use crate::judge::status::trouble::Trouble;
+use crate::judge::status::ups::UpsStatus;
 use crate::judge::status::vm::VmStatus;
 use crate::judge::status::witness::Connection;
 use crate::pair::drbd::{Device, Sync};
@@ -160,6 +161,9 @@ fn table(shown: &Shown<'_>) -> String {
             )
         }),
     );
+    if !answers.ups.is_empty() {
+        row("UPS", each(&|node| node.ups.iter().map(UpsStatus::words).collect()));
+    }
     row("load", each(&|node| node.load.clone()));
     text
 }

@@ -83,7 +83,12 @@ fn require_cluster(pair: &Pair) -> Result<()> {
 
 /// The steps that depend on the list of VMs. The alerts of an earlier release have such a list too, which their step replaces.
 pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<PlannedStep> {
-    let ids = setup.answers.alerts.as_ref().map(|_| "alerts").into_iter().chain(["shutdown-limits", "order", "health"]);
+    let ids = setup.answers.alerts.as_ref().map(|_| "alerts").into_iter().chain([
+        "shutdown-limits",
+        "order",
+        "health",
+        "ups",
+    ]);
     ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect()
 }
 

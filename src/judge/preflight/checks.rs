@@ -356,6 +356,12 @@ pub static CHECKS: &[Check] = &[
         "A write that is smaller than a sector fails, and DRBD detaches that disk; a partition table is only valid for one sector size.",
     ),
     check(
+        "ups",
+        Warning,
+        "Once NUT is installed: the runtime of each UPS, and what its node does when the power returns.",
+        "A battery that is empty too soon crashes the guests, and a server that stays off needs a person.",
+    ),
+    check(
         "lvm-filter",
         Warning,
         "LVM's `global_filter`, with one mirror per VM.",

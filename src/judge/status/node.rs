@@ -9,6 +9,7 @@ use super::hardware::Hardware;
 use super::memory::{self, Memory};
 use super::pending::{self, Domain};
 use super::replicas::{self, Replicas};
+use super::ups::UpsStatus;
 use super::witness::Connection;
 use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::node::named::{Outputs, Reads};
@@ -58,6 +59,8 @@ pub struct NodeStatus {
     pub links: Vec<Link>,
     /// `None` if the answers have no witness.
     pub witness: Option<Connection>,
+    /// `None` if the answers have no UPS, or it was not asked.
+    pub ups: Option<UpsStatus>,
     /// `xen`, `kvm`, `qemu` (emulation) or `none`.
     pub hypervisor: String,
     /// Load averages.
@@ -107,6 +110,7 @@ impl NodeStatus {
         all.extend(guest::read(answers.hypervisor.kind).map(|read| ("guests", read)));
         all.extend((answers.hypervisor.kind == HypervisorKind::Kvm).then(|| ("domains", pending::read())));
         all.push(("hardware", Hardware::read()));
+        all.extend(UpsStatus::reads(answers, at));
         // After the guests: a backup notes that it pauses one before it does.
         all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
         let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
@@ -178,6 +182,7 @@ impl NodeStatus {
             cluster: health::cluster_view(&outputs["cluster"]).map(|view| with_real_standby(view, &cib)),
             links: corosync::links(&outputs["links"].text()),
             witness: outputs.get("witness").map(Connection::parse),
+            ups: UpsStatus::parse(outputs, &cib),
             hypervisor: outputs["hypervisor"].line(),
             load: outputs["load"].line().split_whitespace().take(3).collect::<Vec<_>>().join(" "),
             memory: memory::parse(&outputs["memory"].text()),

@@ -9,7 +9,7 @@ use crate::node::{Cmd, Output};
 /// The most lines that are read from a node: the latest.
 const MOST_LINES: &str = "20000";
 const WANTED: &str = "Result of (start|stop|migrate_to|migrate_from) operation|Result of monitor operation .*: (?!ok|OK|Cancelled)|\
-    Node .* state is now (lost|member)|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'";
+    Node .* state is now (lost|member)|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'|^the UPS is: ";
 /// A boot whose journal ends this many microseconds after `Journal stopped`, or sooner, was shut down.
 const LAST_WORDS: i64 = 10_000_000;
 
@@ -38,6 +38,8 @@ pub(super) enum Sign {
     Hung(String),
     /// This VM has reset itself, of which the cluster sees nothing.
     Rebooted(String),
+    /// The new state of its UPS, in words.
+    Ups(String),
     /// A command of hapair has locked the node.
     Run {
         host: String,
@@ -135,6 +137,7 @@ fn sign(message: &str) -> Option<Sign> {
         ["event", "'reboot'", "for", "domain", vm] if !vm.starts_with("'_") => {
             Sign::Rebooted(vm.trim_matches('\'').to_owned())
         }
+        ["the", "UPS", "is"] => Sign::Ups(tail.to_owned()),
         ["process", _, "on", host, ..] => {
             Sign::Run { host: host.trim_end_matches(',').to_owned(), command: tail.to_owned() }
         }

@@ -68,6 +68,8 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("alerts", &["none", "set", "removed"]),
     ("checks", &["none", "set", "removed"]),
     ("backup", &["none", "set", "removed"]),
+    ("ups", &["none", "set", "removed"]),
+    ("ups_driver", &["none", "set"]),
     ("backup_files", &["none", "set"]),
     ("witness", &["none", "set", "removed"]),
     ("watchdog", &["none", "set", "removed"]),

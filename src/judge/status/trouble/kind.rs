@@ -121,6 +121,10 @@ kinds! {
     SplitBrain "split-brain" [];
     Standalone "standalone" [PeerAway, VmChange, Rejoin];
     UnitFailed "unit-failed" [];
+    UpsLost "ups-lost" [PeerAway, Install, Rejoin, AllowsUpdate];
+    UpsOnBattery "ups-on-battery" [];
+    UpsUnwatched "ups-unwatched" [NodeAway, Install, Rejoin];
+    UpsWorn "ups-worn" [SurvivesReboot, AllowsUpdate];
     VmCrashed "vm-crashed" [];
     VmForcedStop "vm-forced-stop" [];
     VmHung "vm-hung" [AllowsUpdate];

@@ -1,0 +1,181 @@
+//! The list `ups`: what keeps the nodes running in a power cut, and how NUT reads it.
+
+use std::collections::BTreeMap;
+
+use anyhow::Result;
+use serde::Serialize;
+
+use super::load::read::{Reader, Section};
+use super::load::{form, net, value};
+use super::written::File;
+use super::{Answers, Layout, NodeAnswers, Secret, Vm, start_orders};
+
+/// NUT's driver for a UPS with a network card.
+pub const SNMP_DRIVER: &str = "snmp-ups";
+/// Seconds on top of the guests' own, to notice a low battery and to power a node off.
+const RESERVE: u64 = 120;
+
+/// One UPS.
+#[derive(Debug, Clone, Serialize)]
+pub struct Ups {
+    /// The index of the node that it supplies; `None`: both.
+    pub feeds: Option<usize>,
+    /// How it is read.
+    pub link: UpsLink,
+}
+
+/// How a UPS is read.
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum UpsLink {
+    /// From a NUT server that hapair does not manage: NAME@HOST.
+    Server(String),
+    /// By a driver on the nodes.
+    Driver {
+        /// Its name in NUT.
+        name: String,
+        /// `port` in ups.conf(5).
+        port: String,
+        /// The index of the node that has its data cable; `None`: each node reads it over the network.
+        cable: Option<usize>,
+        /// For SNMP.
+        community: Option<Secret>,
+        /// More lines for ups.conf.
+        options: Vec<String>,
+    },
+}
+
+impl Ups {
+    /// The index of the node without which it can't be read.
+    pub fn cable(&self) -> Option<usize> {
+        if let UpsLink::Driver { cable, .. } = self.link { cable } else { None }
+    }
+
+    /// Its section in ups.conf.
+    pub fn name(&self) -> String {
+        self.feeds.map_or_else(|| "ups".to_owned(), |node| format!("ups{}", node + 1))
+    }
+
+    pub(super) fn secret(&mut self) -> Option<(String, &mut Secret)> {
+        let words = format!("the SNMP community of {}", self.name());
+        if let UpsLink::Driver { community, .. } = &mut self.link { Some((words, community.as_mut()?)) } else { None }
+    }
+
+    pub(super) fn write(&self, file: &mut File, path: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
+        let at = |key: &str| format!("{path}.{key}");
+        file.optional(&at("feeds"), self.feeds.map(|node| nodes[node].name.as_str()))?;
+        match &self.link {
+            UpsLink::Server(server) => file.set(&at("server"), server),
+            UpsLink::Driver { name, port, cable, community, options } => {
+                file.set(&at("driver"), name)?;
+                file.set(&at("port"), port)?;
+                file.optional(&at("cable"), cable.map(|node| nodes[node].name.as_str()))?;
+                file.optional(&at("community"), community.as_ref().map(Secret::reveal))?;
+                options.iter().enumerate().try_for_each(|(n, option)| file.set(&at(&format!("options[{n}]")), option))
+            }
+        }
+    }
+}
+
+impl Answers {
+    /// The UPS that supplies the node of this index.
+    pub fn ups_of(&self, node: usize) -> Option<&Ups> {
+        self.ups.iter().find(|ups| ups.feeds.is_none_or(|fed| fed == node))
+    }
+
+    /// Seconds of battery that the guests need to shut down in their order, if each takes all of its time.
+    pub fn shutdown_time(&self) -> u64 {
+        let timeout = |vm: &Vm| vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT);
+        let own: BTreeMap<&str, u64> = self.vms.iter().map(|vm| (vm.name.as_str(), timeout(vm))).collect();
+        let (orders, mut off_after) = (start_orders(&self.vms), own.clone());
+        // No chain is longer than the list.
+        for _ in 0..own.len() {
+            let before = off_after.clone();
+            for [last, first] in &orders {
+                let wait = first.iter().map(|vm| off_after[vm]).max().unwrap_or_default();
+                for vm in last {
+                    off_after.insert(vm, off_after[vm].max(wait + own[vm]));
+                }
+            }
+            if off_after == before {
+                break;
+            }
+        }
+        off_after.into_values().max().unwrap_or_default() + RESERVE
+    }
+}
+
+pub(super) fn server(text: &str) -> Result<String, String> {
+    let wrong = || format!("{} is not NAME@HOST or NAME@HOST:PORT; `upsc -l HOST` lists the names", value::quote(text));
+    let is_name = |name: &str| name.starts_with(char::is_alphanumeric) && value::all(name, "._-");
+    let (_, place) = text.split_once('@').filter(|(name, _)| is_name(name)).ok_or_else(wrong)?;
+    let (host, port) = place.split_once(':').unwrap_or((place, "3493"));
+    let is_valid = is_name(host) && port.parse::<u16>().is_ok_and(|port| port > 0);
+    is_valid.then(|| text.to_owned()).ok_or_else(wrong)
+}
+
+pub(super) fn option(text: &str) -> Result<String, String> {
+    let line = value::line(text)?;
+    let key = line.split('=').next().unwrap_or_default().trim();
+    if ["driver", "port", "community"].contains(&key) {
+        Err(format!("`{key}` has a key of its own; move it there"))
+    } else if key.to_lowercase().contains("password") {
+        Err("options are shown in plans and reports; for SNMPv3 run a NUT server, and name it as `server`".to_owned())
+    } else if key.is_empty() || !value::all(key, "._-") {
+        Err(format!("{} is not NAME or NAME=VALUE, as in ups.conf(5)", value::quote(text)))
+    } else {
+        Ok(line)
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn ups_list(&mut self, file: &Section<'_>, layout: Option<Layout>) -> Vec<Ups> {
+        let sections = self.sections(file, "ups").unwrap_or_default();
+        if !sections.is_empty() && layout == Some(Layout::Ocfs2) {
+            let why = "with OCFS2 a node never starts without its peer; delete this, and let NUT run `hapair shutdown`";
+            self.problem(file.place("ups"), "ups", why);
+        }
+        let mut all: Vec<Ups> = Vec::new();
+        for section in &sections {
+            let feeds = self.node_index(section, "feeds");
+            if all.iter().any(|other| other.feeds.zip(feeds).is_none_or(|(one, two)| one == two)) {
+                let why = "a node has one UPS: list one for both, or one with `feeds` for each";
+                self.problem(section.place("feeds"), section.path_of("feeds"), why);
+            }
+            all.extend(self.ups_link(section, feeds).map(|link| Ups { feeds, link }));
+        }
+        if let ([_], [Ups { feeds: Some(_), .. }]) = (&sections[..], &all[..]) {
+            let why = "the other node would lose power with its BMC, and could not be fenced; list its UPS too, or delete this line";
+            self.problem(sections[0].place("feeds"), sections[0].path_of("feeds"), why);
+        }
+        all
+    }
+
+    fn ups_link(&mut self, section: &Section<'_>, feeds: Option<usize>) -> Option<UpsLink> {
+        if section.has("server") {
+            let others = ["driver", "port", "cable", "community", "options"];
+            self.exclude(section, "server", &others, ", which has its own driver; delete one of the two");
+            return self.take(section, "server", server).map(UpsLink::Server);
+        }
+        let name = self.needed(section, "driver", |text| form::UPS_DRIVER.choice(text))?.value;
+        let options = self.texts(section, "options", option).into_iter().map(|got| got.value).collect();
+        let community = section.entry("community").and_then(|entry| self.secret(entry, &section.path_of("community")));
+        let (port, cable) = if name == SNMP_DRIVER {
+            self.exclude(section, "driver: snmp-ups", &["cable"], ", which each node reads itself; delete this line");
+            (self.needed(section, "port", net::host).map(|got| got.value), None)
+        } else {
+            self.exclude(section, &format!("driver: {name}"), &["community"], "; delete this line");
+            (self.take(section, "port", value::line), self.node_index(section, "cable").or(feeds).or(Some(0)))
+        };
+        Some(UpsLink::Driver { name: name.to_owned(), port: port?, cable, community, options })
+    }
+
+    fn node_index(&mut self, section: &Section<'_>, key: &str) -> Option<usize> {
+        let got = self.read(section, key, net::host_label)?;
+        let index = self.names.iter().position(|name| name.as_ref() == Some(&got.value));
+        if let (None, [Some(a), Some(b)]) = (index, &self.names) {
+            self.refuse(&got, format!("{} is not the name of a node; use {a} or {b}", value::quote(&got.value)));
+        }
+        index
+    }
+}

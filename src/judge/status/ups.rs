@@ -1,0 +1,71 @@
+//! The UPS of each node, as that node reads it.
+
+use super::CheckContext;
+use super::trouble::{Kind, Trouble};
+use crate::answers::Answers;
+use crate::node::named::{Outputs, Reads};
+use crate::node::{At, Cmd};
+use crate::pair::ups::{HOLD, Reading, Settings};
+
+/// What a node knows about its power.
+#[derive(Debug, Clone)]
+pub struct UpsStatus {
+    /// Or why there is none.
+    pub reading: Result<Reading, String>,
+    is_watched: bool,
+    /// The cluster keeps the VMs off because of a battery.
+    holds_vms: bool,
+}
+
+impl UpsStatus {
+    pub(super) fn reads(answers: &Answers, at: At) -> Reads {
+        let Some(settings) = Settings::of(answers, at) else { return Vec::new() };
+        let watcher = Cmd::read(["systemctl", "is-active", "hapair-ups"]);
+        vec![("ups", Cmd::read(Reading::query(&settings.own))), ("ups-watcher", watcher)]
+    }
+
+    pub(super) fn parse(outputs: &Outputs, cib: &str) -> Option<Self> {
+        let (reading, state) = (Reading::parse(outputs.get("ups")?), outputs["ups-watcher"].line());
+        Some(Self { reading, is_watched: state.starts_with("activ"), holds_vms: cib.contains(HOLD) })
+    }
+
+    /// For a table.
+    pub fn words(&self) -> String {
+        self.reading.as_ref().map_or_else(|_| "no answer".to_owned(), Reading::words)
+    }
+}
+
+/// Adds the troubles of the UPSes, and names them as the reason why all VMs are stopped.
+pub(super) fn add_troubles(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
+    let is_shared = seen.answers.ups.len() == 1;
+    for (name, ups) in seen.reached().filter_map(|(name, node)| Some((name, node.ups.as_ref()?))) {
+        if !ups.is_watched {
+            let what = format!("{name} does not watch its UPS, so an empty battery would crash its guests");
+            found.push(Trouble::new(Kind::UpsUnwatched, Some(name), what).hapair("install", "none"));
+        }
+        for stopped in found.iter_mut().filter(|it| ups.holds_vms && it.kind == Kind::AllStopped) {
+            "the VMs are off because a battery ran low; they start by themselves once the mains are back and it has recharged"
+                .clone_into(&mut stopped.what);
+        }
+        let reading = match &ups.reading {
+            Ok(reading) => reading,
+            Err(why) => {
+                let what = format!("{name} can't read its UPS, and would not notice a power cut: {why}");
+                found.push(
+                    Trouble::new(Kind::UpsLost, Some(name), what).look("both nodes", "journalctl -n 20 -u 'nut-*'"),
+                );
+                continue;
+            }
+        };
+        let (node, whose) = if is_shared { (None, "both nodes") } else { (Some(name), name) };
+        for (kind, applies, advice) in [
+            (Kind::UpsOnBattery, reading.on_battery, "check the mains; the nodes take care of the guests"),
+            (Kind::UpsWorn, reading.worn, "replace its battery"),
+        ] {
+            if applies && !found.iter().any(|known| known.kind == kind && known.node.as_deref() == node) {
+                let what = format!("the UPS of {whose} is {}", reading.words());
+                found.push(Trouble::new(kind, node, what).safe("the UPS", advice));
+            }
+        }
+    }
+}

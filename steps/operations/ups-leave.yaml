@@ -1,0 +1,13 @@
+usage: hapair ups leave
+title: "Take {{ node }} out of the pair before its battery is empty"
+why: |
+  A node that loses power together with its BMC can't be fenced, and its peer would freeze. So it powers off
+  first, and the peer switches it on again. If no fencing device can do that, it reboots instead, and waits
+  outside the cluster for the mains.
+refused:
+  - it still runs a VM, or the peer's VMs can't do without it
+  - the peer is away, or is leaving too
+example: { how: poweroff }
+actions:
+  - on: "{{ node }}"
+    script: { title: "tell {{ peer }}, and run {{ how }}", files: [ups_leave.sh], args: ["{{ peer }}", "{{ how }}"] }
