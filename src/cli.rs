@@ -443,6 +443,13 @@ pub enum Command {
         #[command(subcommand)]
         order: ups::UpsCommand,
     },
+    /// On a node: let scheduled snapshots give way if the pool fills; a timer runs this
+    #[command(hide = true)]
+    ScheduledSnapshots {
+        /// Also take those that are due, and remove those that have expired
+        #[arg(long)]
+        take: bool,
+    },
     /// On a node: note the guests that have crashed, and move one that keeps crashing; a timer runs this
     #[command(hide = true)]
     CrashCheck,

@@ -247,6 +247,10 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::CrashCheck => {
             command::crash_check::run(|| load_live(&Source::ThisNode, places, Vec::new(), &[])).map(|()| exit::DONE)
         }
+        Command::ScheduledSnapshots { take } => {
+            let load = take.then_some(|| load_live(&Source::ThisNode, places, Vec::new(), &[]));
+            command::vm::scheduled::run(load, &Options::new(&Cancel::listen()?, typed(&Source::ThisNode)))
+        }
         Command::Copies(options) => hapair::copies::run(&options).map(|()| exit::DONE),
         Command::Sample => command::sample::run().map(|()| exit::DONE),
         Command::GuestCheck { wait } => command::guest_check::run(wait.as_deref()).map(|()| exit::DONE),

@@ -433,3 +433,34 @@ actions:
       wait: "600"
     when: { messaging: heartbeat }
     for: vms
+
+  # The definition has them for the next start.
+  - command:
+      title: "give the running {{ vm.name }} the limits of its disks"
+      run:
+        - sh
+        - -ec
+        - |
+          group='--group-name hapair'
+          [ "$2$3" != 00 ] || group=
+          for disk in $(virsh -q domblklist --details "$1" | awk '$2 == "disk" { print $3 }'); do
+              virsh -q blkdeviotune "$1" "$disk" --live --total-bytes-sec "$2" --total-iops-sec "$3" $group
+          done
+        - sh
+        - "{{ vm.name }}"
+        - "{{ vm.disk_rate }}"
+        - "{{ vm.disk_iops }}"
+      unless:
+        - sh
+        - -c
+        - |
+          [ ! -e "/run/libvirt/qemu/$1.xml" ] || exec awk -F '>' -v RS='<' -v wanted="$2 $3" '
+              /^disk / { is_disk = /device=.disk/; rate = iops = 0; group = "" }
+              $1 == "total_bytes_sec" { rate = $2 } $1 == "total_iops_sec" { iops = $2 } $1 == "group_name" { group = $2 }
+              $1 == "/disk" && is_disk && (group == "hapair" ? rate " " iops : "0 0") != wanted { exit 1 }' "/run/libvirt/qemu/$1.xml"
+        - sh
+        - "{{ vm.name }}"
+        - "{{ vm.disk_rate }}"
+        - "{{ vm.disk_iops }}"
+    when: { hypervisor: kvm, layout: drbd-per-vm }
+    for: vms

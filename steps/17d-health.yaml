@@ -6,7 +6,7 @@ why: |
   asks its disks for their SMART state once an hour, and each of its guests that has a `check` every 20 seconds.
   `hapair status` and the alerts report what they find. Once a minute it notes what it and its guests use, for the graphs.
   Under KVM it also notes when a guest reboots itself, for `hapair events`. With OCFS2 a timer counts the crashes
-  of each guest, which the cluster forgets after two minutes.
+  of each guest, which the cluster forgets after two minutes. With a mirror for each VM, one takes the scheduled snapshots.
 trouble:
   - "A guest that works is reported as hung: its node has no route to that port, or qemu-guest-agent is not installed in it."
 verify: "`systemctl list-timers 'hapair-*'`, and `ls /run/hapair/smart`"
@@ -40,6 +40,17 @@ actions:
     on_rejoin: messaging
   - service: { name: hapair-crash-check.timer, enabled: "true", active: "true" }
     when: *shared
+  - file: { path: /etc/hapair/snapshots.json, content: "{{ supervision.snapshots }}" }
+    when: &per-vm { layout: drbd-per-vm }
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-snapshots.service, template: health/snapshots.service.tera }
+    when: *per-vm
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-snapshots.timer, template: health/snapshots.timer.tera }
+    when: *per-vm
+    on_rejoin: messaging
+  - service: { name: hapair-snapshots.timer, enabled: "{{ supervision.has_snapshots }}", active: "{{ supervision.has_snapshots }}" }
+    when: *per-vm
   - own-program: { path: /usr/local/bin/hapair }
     when: &set { checks: set }
   # Written first and removed last: by it, an install knows that there is something to remove.

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::fields;
 use super::written::{self, File};
-use super::{Devices, DiskFormat, GuestCheck, NodeAnswers, Origin, Provisioning, Schedule, StartOrder};
+use super::{Devices, DiskFormat, DiskPolicy, GuestCheck, NodeAnswers, Origin, Provisioning, Schedule, StartOrder};
 
 /// Initial content of a VM's disk.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -54,6 +54,9 @@ pub struct Vm {
     /// How often it is backed up; `None`: like the others.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<Schedule>,
+    /// The limits and the snapshots of its disks.
+    #[serde(flatten)]
+    pub disk_policy: DiskPolicy,
     /// How it gets its system.
     #[serde(flatten)]
     pub provisioning: Provisioning,
@@ -155,8 +158,20 @@ impl Vm {
     pub const SHUTDOWN_TIMEOUT: u64 = 200;
 
     /// The keys that say how the cluster treats a VM. A change of them needs no restart.
-    pub const OF_THE_CLUSTER: [&str; 8] =
-        ["prefer", "shutdown_timeout", "after", "priority", "check", "check_timeout", "on_hang", "backup"];
+    pub const OF_THE_CLUSTER: [&str; 12] = [
+        "prefer",
+        "shutdown_timeout",
+        "after",
+        "priority",
+        "check",
+        "check_timeout",
+        "on_hang",
+        "backup",
+        "disk_rate",
+        "disk_iops",
+        "snapshots",
+        "keep_snapshots",
+    ];
 
     /// With the default for everything else.
     pub fn new(name: impl Into<String>, source: VmSource) -> Self {
@@ -168,6 +183,7 @@ impl Vm {
             order: StartOrder::default(),
             check: None,
             backup: None,
+            disk_policy: DiskPolicy::default(),
             provisioning: Provisioning::default(),
             devices: Devices::default(),
         }
@@ -262,6 +278,7 @@ impl Vm {
         self.devices.write(file, path, nodes)?;
         file.optional(&at("shutdown_timeout"), self.shutdown_timeout.map(|seconds| seconds.to_string()).as_deref())?;
         self.order.write(file, path)?;
+        self.disk_policy.write(file, path)?;
         self.check.as_ref().map_or(Ok(()), |check| check.write(file, path))?;
         self.backup.map_or(Ok(()), |schedule| file.keyword(&at("backup"), schedule))?;
         file.optional(&at("prefer"), self.prefer.as_deref())

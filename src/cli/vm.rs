@@ -215,6 +215,18 @@ pub struct Keys {
     /// What is done then [default: report]
     #[arg(long, value_parser = ["report", "restart"])]
     on_hang: Option<String>,
+    /// The most that its disks read and write in a second, such as 50M; or `none`
+    #[arg(long, value_name = "BYTES")]
+    disk_rate: Option<String>,
+    /// The same in requests
+    #[arg(long, value_name = "NUMBER")]
+    disk_iops: Option<String>,
+    /// How often a snapshot is taken [default: never]
+    #[arg(long, value_parser = ["hourly", "daily", "weekly", "never"])]
+    snapshots: Option<String>,
+    /// How many of those are kept [default: 7]
+    #[arg(long, value_name = "NUMBER")]
+    keep_snapshots: Option<String>,
 }
 
 /// What cloud-init is told.
@@ -267,6 +279,10 @@ impl Keys {
             ("check", self.check),
             ("check_timeout", self.check_timeout),
             ("on_hang", self.on_hang),
+            ("disk_rate", self.disk_rate),
+            ("disk_iops", self.disk_iops),
+            ("snapshots", self.snapshots),
+            ("keep_snapshots", self.keep_snapshots),
         ])
     }
 }

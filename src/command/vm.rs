@@ -11,6 +11,7 @@ pub mod keys;
 pub mod list;
 mod lists;
 mod network;
+pub mod scheduled;
 pub mod screen;
 pub mod show;
 

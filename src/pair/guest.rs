@@ -6,6 +6,7 @@
 
 mod domain;
 pub mod generation;
+pub mod iotune;
 pub mod isolated;
 pub mod live;
 mod password;

@@ -26,7 +26,7 @@ use crate::pair::facts::presence::USUAL_SSH_PORT;
 use crate::pair::facts::setup::{SOURCES, WATCHDOG_DRIVERS};
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::taken::{self, Described, Place, adapt};
-use crate::pair::guest::{Language, generation, masked};
+use crate::pair::guest::{Language, generation, iotune, masked};
 use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
 use crate::plan::step::when::Choices;
@@ -189,7 +189,11 @@ impl Source<'_> {
         variables["machine_version"] =
             json!(known.machine_version.as_deref().unwrap_or(self.platform.machine_version()));
         media::add(&mut variables, self.answers, vm);
-        let mut text = self.own_text(vm, &variables);
+        let (policy, limits) = (vm.disk_policy, iotune::element(&vm.disk_policy));
+        let mut text = iotune::set(&self.own_text(vm, &variables), &limits);
+        variables["iotune"] = json!(limits);
+        variables["disk_rate"] = json!(policy.disk_rate.unwrap_or_default());
+        variables["disk_iops"] = json!(policy.disk_iops.unwrap_or_default());
         variables["generation"] = json!("");
         if kvm && (own.os == Some(Os::Windows) || generation::is_wanted(&text)) {
             let id = known.generation.unwrap_or_else(|| vm::uuid(&self.found.moment, &vm.name));

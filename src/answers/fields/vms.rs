@@ -172,6 +172,15 @@ pub(super) static FIELDS: &[Field] = &[
         "`restart` cuts the power of a guest that has stopped answering.",
     ),
     text(
+        "vms[].disk_rate",
+        &form::DISK_RATE,
+        Default("none"),
+        "The most that all its disks together read and write in a second.",
+    ),
+    text("vms[].disk_iops", &form::DISK_IOPS, Default("none"), "The same in requests."),
+    text("vms[].snapshots", &form::SCHEDULE, Default("never"), "How often a snapshot is taken while it runs."),
+    text("vms[].keep_snapshots", &form::SNAPSHOTS, Default("7"), "So many of those are kept; fewer if the pool fills."),
+    text(
         "vms[].backup",
         &form::SCHEDULE,
         Optional,

@@ -3,7 +3,9 @@
 use super::read::Reader;
 use super::{form, release, value};
 use crate::answers::tree::Node;
-use crate::answers::{Answers, FencingMethod, HypervisorKind, devices, edit, ids, nodes, provisioning, witness};
+use crate::answers::{
+    Answers, FencingMethod, HypervisorKind, devices, disk_policy, edit, ids, nodes, provisioning, witness,
+};
 
 /// The platform whose cluster runs Heartbeat 2.
 pub(crate) const HEARTBEAT: &str = "ubuntu-7.10";
@@ -96,7 +98,8 @@ impl Reader<'_> {
             backup,
             ups,
         };
-        for (path, message) in provisioning::conflicts(&answers).into_iter().chain(devices::conflicts(&answers)) {
+        let of_vms = [provisioning::conflicts, devices::conflicts, disk_policy::conflicts];
+        for (path, message) in of_vms.into_iter().flat_map(|conflicts| conflicts(&answers)) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);
         }
         for (path, message) in nodes::conflicts(&answers) {

@@ -1,7 +1,7 @@
 //! The forms of single values: a description, a JSON Schema, and a function that checks them.
 
 use super::{net, release, repository, size, value};
-use crate::answers::ups;
+use crate::answers::{disk_policy, ups};
 
 /// The form of a single value.
 #[derive(Debug)]
@@ -133,6 +133,9 @@ forms! {
     INSTANCE_ID: "an id", Pattern("^[A-Za-z0-9._-]{1,64}$"), value::instance_id;
     TIME: "a time of day", Pattern("^[0-9]{1,2}:[0-9]{2}$"), repository::time_of_day;
     COUNT: "a number of backups", Integer(0, 9999), repository::count;
+    DISK_RATE: "`none` or bytes per second", Any, disk_policy::rate;
+    DISK_IOPS: "`none` or requests per second", Score("none"), disk_policy::iops;
+    SNAPSHOTS: "a number of snapshots", Integer(1, 100), disk_policy::kept;
     UPS_DRIVER: "a driver of NUT",
         OneOf(&["usbhid-ups", "nutdrv_qx", "blazer_usb", "riello_usb", "tripplite_usb", "bcmxcp_usb", "apcsmart", "snmp-ups", "dummy-ups"]),
         |text| UPS_DRIVER.choice(text);

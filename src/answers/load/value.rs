@@ -153,7 +153,7 @@ pub(crate) fn resource(text: &str) -> Result<String, String> {
 }
 
 /// Accepts digits only: no sign, no `0x10`, no `1_000`, and no `010`, which might be octal.
-pub(super) fn decimal(text: &str, least: u16, most: u16) -> Option<u16> {
+pub(in crate::answers) fn decimal(text: &str, least: u16, most: u16) -> Option<u16> {
     text.parse().ok().filter(|number| (least..=most).contains(number) && number.to_string() == text)
 }
 

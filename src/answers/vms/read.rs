@@ -34,7 +34,8 @@ impl Reader<'_> {
                     "has no effect without the section `backup`",
                 );
             }
-            vms.push(vm.map(|vm| Vm { check, backup, ..vm }));
+            let disk_policy = self.disk_policy(section);
+            vms.push(vm.map(|vm| Vm { check, backup, disk_policy, ..vm }));
             let Some(name) = name else { continue };
             if let Some(first) = seen.get(&name.value) {
                 self.refuse(&name, format!("is the same as {first}; give each VM its own name"));

@@ -1,6 +1,6 @@
 //! The variable `supervision`: what follows from all VMs together.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
@@ -15,9 +15,13 @@ pub(super) fn variables(answers: &Answers, number: impl Fn(&str) -> u32) -> Valu
         Some(Guest { vm: vm.name.clone(), check, minor: number(&vm.name), is_awaited })
     });
     let checks = Table { is_xen: answers.hypervisor.kind == HypervisorKind::Xen, guests: guests.collect() };
+    let snapshots: BTreeMap<_, _> =
+        answers.vms.iter().filter_map(|vm| Some((&vm.name, vm.disk_policy.snapshots?))).collect();
     json!({
         "orders": orders.collect::<Vec<_>>().join(" "),
         "evacuation": answers.evacuation_time(),
+        "snapshots": format!("{:#}\n", json!(snapshots)),
+        "has_snapshots": !snapshots.is_empty(),
         "checks": format!("{:#}\n", json!(checks)),
     })
 }

@@ -1,0 +1,95 @@
+//! The keys of a VM that limit its disks and schedule their snapshots.
+
+use anyhow::Result;
+use serde::{Deserialize, Serialize};
+
+use super::load::read::{Reader, Section};
+use super::load::{form, size, value};
+use super::written::{self, File};
+use super::{Answers, HypervisorKind, Layout, Schedule, SyncRate};
+
+/// How the pair treats a VM's disks.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct DiskPolicy {
+    /// Bytes per second for all of them together.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk_rate: Option<u64>,
+    /// The same in requests.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk_iops: Option<u64>,
+    /// `None`: only by hand.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub snapshots: Option<SnapshotSchedule>,
+}
+
+/// When snapshots are taken, and how many stay.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotSchedule {
+    /// How often.
+    pub every: Schedule,
+    /// So many of the latest are kept.
+    pub keep: usize,
+}
+
+impl DiskPolicy {
+    pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
+        file.optional(&format!("{path}.disk_rate"), self.disk_rate.map(written::size).as_deref())?;
+        file.optional(&format!("{path}.disk_iops"), self.disk_iops.map(|it| it.to_string()).as_deref())?;
+        let Some(SnapshotSchedule { every, keep }) = self.snapshots else { return Ok(()) };
+        file.keyword(&format!("{path}.snapshots"), every)?;
+        file.set(&format!("{path}.keep_snapshots"), &keep.to_string())
+    }
+}
+
+pub(super) fn rate(text: &str) -> Result<Option<u64>, String> {
+    match size::rate(text) {
+        Ok(SyncRate::BytesPerSecond(bytes)) => Ok(Some(bytes)),
+        _ if text.eq_ignore_ascii_case("none") => Ok(None),
+        _ => Err(format!("{} is no limit; write bytes per second from 64K to 4G, or `none`", value::quote(text))),
+    }
+}
+
+pub(super) fn iops(text: &str) -> Result<Option<u64>, String> {
+    match text.parse() {
+        Ok(count @ 10..=1_000_000) if !text.starts_with(['+', '0']) => Ok(Some(count)),
+        _ if text.eq_ignore_ascii_case("none") => Ok(None),
+        _ => {
+            Err(format!("{} is no limit; write requests per second from 10 to 1000000, or `none`", value::quote(text)))
+        }
+    }
+}
+
+pub(super) fn kept(text: &str) -> Result<usize, String> {
+    let count = value::decimal(text, 1, 100).map(usize::from);
+    count.ok_or_else(|| format!("{} is not a number of snapshots; write one from 1 to 100", value::quote(text)))
+}
+
+impl Reader<'_> {
+    pub(super) fn disk_policy(&mut self, section: &Section<'_>) -> DiskPolicy {
+        let every = self.one_of(section, "snapshots", &form::SCHEDULE).filter(|it| *it != Schedule::Never);
+        DiskPolicy {
+            disk_rate: self.take(section, "disk_rate", rate).flatten(),
+            disk_iops: self.take(section, "disk_iops", iops).flatten(),
+            snapshots: every
+                .zip(self.take(section, "keep_snapshots", kept))
+                .map(|(every, keep)| SnapshotSchedule { every, keep }),
+        }
+    }
+}
+
+/// What this pair can't do of that: path and message.
+pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
+    let (is_shared, is_xen) = (answers.storage.layout == Layout::Ocfs2, answers.hypervisor.kind == HypervisorKind::Xen);
+    let mut found = Vec::new();
+    for (index, own) in answers.vms.iter().map(|vm| vm.disk_policy).enumerate() {
+        for (key, is_refused, needs) in [
+            ("disk_rate", own.disk_rate.is_some() && (is_shared || is_xen), "KVM and "),
+            ("disk_iops", own.disk_iops.is_some() && (is_shared || is_xen), "KVM and "),
+            ("snapshots", own.snapshots.is_some() && is_shared, ""),
+        ] {
+            let why = || format!("needs {needs}a mirror for each VM (`drbd-per-vm`); delete this line");
+            found.extend(is_refused.then(|| (format!("vms[{index}].{key}"), why())));
+        }
+    }
+    found
+}

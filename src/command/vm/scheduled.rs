@@ -1,0 +1,126 @@
+//! Scheduled snapshots, on a node. The first node takes and expires them as `hapair vm snapshot` would; each makes room in its own pool.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use anyhow::{Context as _, Result, ensure};
+use jiff::ToSpan as _;
+use jiff::civil::DateTime;
+
+use super::query;
+use crate::answers::{Schedule, SnapshotSchedule};
+use crate::command::operation::{Options, Runner};
+use crate::command::say;
+use crate::exit;
+use crate::node::process::{self, Process};
+use crate::pair::lvm::{self, GROUP, Lvm, PROMISED, usage};
+use crate::plan::vm::VmOperation;
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+
+const SCHEDULES: &str = "/etc/hapair/snapshots.json";
+/// Has the label with which each VM was last dealt with, so that most runs ask no node.
+const DONE: &str = "/run/hapair/snapshots-done";
+/// Only snapshots with exactly such a label are ever removed.
+const LABEL: &str = "auto-%Y-%m-%d-%H%M";
+/// From so many percent of a pool on, none is taken: it would soon have to give way.
+const TOO_FULL: u8 = 75;
+
+/// One run of the timer. `load` gives the pair's answers, on the node that takes the snapshots.
+///
+/// # Errors
+/// On a machine that is no node.
+pub fn run(load: Option<impl FnOnce() -> Result<Setup>>, options: &Options<'_>) -> Result<u8> {
+    let mut due: BTreeMap<String, SnapshotSchedule> = serde_json::from_slice(&fs::read(SCHEDULES).context(SCHEDULES)?)?;
+    make_room();
+    let now = jiff::Zoned::now().datetime();
+    let note = |schedule: &SnapshotSchedule| format!("{} {}", label(schedule.every, now), schedule.keep);
+    due.retain(|vm, schedule| fs::read_to_string(format!("{DONE}/{vm}")).ok() != Some(note(schedule)));
+    let Some(setup) = load.filter(|_| !due.is_empty()).map(|load| load()).transpose()? else { return Ok(exit::DONE) };
+    fs::create_dir_all(DONE)?;
+    for (vm, schedule) in &due {
+        match take_and_expire(&setup, vm, &label(schedule.every, now), schedule.keep, options) {
+            Ok(()) => fs::write(format!("{DONE}/{vm}"), note(schedule))?,
+            Err(why) => say(&format!("the snapshot of {vm} is tried again: {why:#}")),
+        }
+    }
+    Ok(exit::DONE)
+}
+
+/// By the start of the hour, day or week.
+fn label(every: Schedule, now: DateTime) -> String {
+    let days = if every == Schedule::Weekly { now.weekday().to_sunday_zero_offset() } else { 0 };
+    let hour = if every == Schedule::Hourly { now.hour() } else { 0 };
+    now.date().saturating_sub(days.days()).at(hour, 0, 0, 0).strftime(LABEL).to_string()
+}
+
+fn is_scheduled(label: &str) -> bool {
+    DateTime::strptime(LABEL, label).is_ok_and(|time| time.strftime(LABEL).to_string() == label)
+}
+
+fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options: &Options<'_>) -> Result<()> {
+    let looking = Options { dry_run: true, ..options.clone() };
+    let session = Runner::begin(setup, "vm snapshot", &looking)?
+        .live(&Setup::connect_even_one, Needs::Both("it needs two equal copies"))?;
+    let vm = query(&session, name)?;
+    let is_full = vm.disks.iter().flat_map(|disks| &disks.lvm).filter_map(Lvm::pool).any(|pool| pool.used >= TOO_FULL);
+    // Snapshots of a guest that is off would push out those from before its trouble.
+    if vm.view.resources.iter().any(|it| it.id == name && it.is_to_stop()) {
+        return Ok(());
+    }
+    ensure!(vm.runs_on().is_some(), "it does not run");
+    let mut older: Vec<&str> = vm.snapshots().into_iter().map(|(_, it)| it).filter(|it| is_scheduled(it)).collect();
+    let new = (!older.contains(&label)).then(|| VmOperation::Snapshot(label.to_owned()));
+    if new.is_some() && is_full {
+        say(&format!("{name} gets no snapshot {label}: a pool is {TOO_FULL} % full or more"));
+        return Ok(());
+    }
+    older.retain(|it| *it != label);
+    older.sort_unstable();
+    let expired =
+        older.into_iter().rev().skip(keep.saturating_sub(1)).map(|it| VmOperation::RemoveSnapshot(it.to_owned()));
+    for operation in new.into_iter().chain(expired) {
+        ensure!(super::run(setup, name, &operation, options)? == exit::DONE, "see above");
+    }
+    Ok(())
+}
+
+/// Removes the oldest of this node until its pool has room again. That waits for no lock and no peer: a full pool stops all VMs.
+fn make_room() {
+    let is_full = || {
+        usage::parse(&Process::new(usage::read().argv).output()).is_some_and(|it| it.data.max(it.metadata) >= PROMISED)
+    };
+    if !is_full() {
+        return;
+    }
+    let (pool, mut snapshots) = (Lvm::parse(&Process::new(lvm::look("").argv).output()), BTreeMap::<_, Vec<_>>::new());
+    for volume in &pool.volumes {
+        if let [vm, label, ..] = volume.name.split('+').collect::<Vec<_>>()[..] {
+            snapshots.entry((label, vm)).or_default().push(format!("{GROUP}/{}", volume.name));
+        }
+    }
+    // Half a rollback can only be finished from its snapshot.
+    let is_rolled_back = |vm: &str| {
+        fs::read_to_string(format!("/var/lib/hapair/rollback-{vm}")).is_ok_and(|it| it.ends_with(" begun\n"))
+    };
+    snapshots.retain(|(label, vm), _| is_scheduled(label) && !is_rolled_back(vm));
+    for ((label, vm), volumes) in snapshots.into_iter().take_while(|_| is_full()) {
+        say(&match volumes.iter().try_for_each(|volume| process::run(&["lvremove", "-q", "-y", volume]).map(drop)) {
+            Ok(()) => format!("the snapshot {label} of {vm} has given way: the pool is {PROMISED} % full or more"),
+            Err(why) => format!("the snapshot {label} of {vm} can't give way: {why}"),
+        });
+    }
+}
+
+#[test]
+fn a_period_has_one_label_and_no_other_label_counts() {
+    let labels =
+        [Schedule::Hourly, Schedule::Daily, Schedule::Weekly].map(|it| label(it, "2027-01-01T13:59".parse().unwrap()));
+    assert_eq!(labels, ["auto-2027-01-01-1300", "auto-2027-01-01-0000", "auto-2026-12-27-0000"]);
+    assert!(labels.iter().all(|it| is_scheduled(it)));
+    assert!(
+        !["auto-update", "2027-01-01-1300", "auto-2027-01-01-1300-keep", "auto-2027-1-1-1300"]
+            .into_iter()
+            .any(is_scheduled)
+    );
+}
