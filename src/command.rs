@@ -26,6 +26,7 @@ pub mod render;
 pub mod replace;
 pub mod report;
 pub mod root_key;
+pub mod rotate_keys;
 pub mod sample;
 pub mod script;
 pub mod status;

@@ -279,6 +279,10 @@ fn config(args: &OperationArgs, places: GlobalOptions, order: ConfigCommand) -> 
             config::show(&as_it_is(&source, places)?, revision, secrets, args.format)
         }
         ConfigCommand::ForgetSecrets => config::forget_secrets(&as_it_is(&source, places)?, args.dry_run),
+        ConfigCommand::RotateKeys => {
+            let setup = load(&source, places)?;
+            operate(&source, args, None, |how| command::rotate_keys::run(&setup, how))
+        }
         ConfigCommand::History => config::history(&as_it_is(&source, places)?, args.format),
         ConfigCommand::Export { file } => config::export(&as_it_is(&source, places)?, &file, args.dry_run),
         ConfigCommand::Edit { ignore } => {

@@ -30,6 +30,10 @@ pub enum ConfigCommand {
     ///
     /// Their comments go too. Make sure that you no longer need any, such as the password of an old repository.
     ForgetSecrets,
+    /// Replace the keys of Corosync, DRBD and the nodes' SSH, while the guests run
+    ///
+    /// It ends with `forget-secrets`. The nodes' host keys stay.
+    RotateKeys,
     /// Write the answers to a file, or bring a file up to date
     ///
     /// The secrets and small files that they name are written beside it, readable by you only. A file that exists keeps its logins, and

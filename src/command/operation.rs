@@ -224,6 +224,11 @@ impl<'a> Runner<'a> {
         Ok((self.setup.plan(&survey.platform, &survey.found, self.keys.get_or_init(|| secrets))?, notes))
     }
 
+    /// Makes [`Runner::install_plan`] use new keys, which the pair's next revision then has.
+    pub(super) fn with_new_keys(self) -> Result<Self> {
+        Ok(Self { keys: Secrets::random()?.into(), ..self })
+    }
+
     /// A session on a running pair, of which a node may be down.
     pub(super) fn live(&self, connect: Connect<'_>, needs: Needs) -> Result<Session<'a, ()>> {
         let cancel = self.log.as_ref().filter(|_| !self.is_urgent).map(|_| self.options.cancel);

@@ -9,8 +9,10 @@ use crate::node::{At, Cmd};
 /// Root's SSH folder; if root's home is elsewhere, sshd would not look there either.
 pub const SSH: &str = "/root/.ssh";
 
-/// Derives the public key from the private key: the file next to it may be missing or belong to another key.
-const PUBLIC: &str = r#"key=$1/id_$2
+/// Derives the public key from the private key: the file next to it may be missing or belong to another key. After
+/// `config rotate-keys` the peer has a key of its own.
+const PUBLIC: &str = r#"key=$1/hapair_$2
+[ -e "$key" ] || key=$1/id_$2
 [ -e "$key" ] || exit 3
 exec ssh-keygen -y -P '' -f "$key" </dev/null"#;
 

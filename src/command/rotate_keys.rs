@@ -1,0 +1,59 @@
+//! `hapair config rotate-keys`: new keys for Corosync, DRBD and the nodes' SSH, while the guests run.
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::config;
+use super::operation::{Edit, Operation, Options, Runner};
+use crate::exit;
+use crate::judge::status::ClusterStatus;
+use crate::pair::drbd::mirror::Mirror;
+use crate::plan::action::Action;
+use crate::plan::operation::{Invocation, run_id};
+use crate::run::failure::refused;
+use crate::run::setup::Setup;
+
+const PREVIEW: &str =
+    "The earlier revisions lose their replaced passwords and keys, as by `hapair config forget-secrets`.";
+
+/// Runs it, and returns the exit code.
+///
+/// # Errors
+/// A pair that is not whole (4), a node that does not answer (5), a held lock (7).
+pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+    let refuse = |what: &str, next: &str| Err(refused(None, what.to_owned(), next).into());
+    let own = setup.config()?;
+    // The files with a key have other settings too, which only an install may change.
+    if own.head().is_none_or(|head| !head.document().settings().changes(&own.document.settings()).is_empty()) {
+        return refuse("these answers have not been installed yet", &setup.command("install"));
+    }
+    let runner = Runner::begin(setup, "config rotate-keys", options)?.with_new_keys()?;
+    let (session, _) = runner.survey()?;
+    if session.survey.platform.messaging != "corosync" {
+        return refuse(
+            "this release's DRBD and OpenSSH take no new key while they run",
+            "move the VMs to a newer pair",
+        );
+    }
+    let (status, _) = ClusterStatus::quick_look(&setup.answers, &session.pair, None);
+    let are_members = status.view.is_some_and(|view| view.nodes.iter().all(|node| node.online));
+    if !are_members || !status.mirrors.iter().all(Mirror::healthy) {
+        let next = "`hapair status` says what to do; `hapair install` finishes a replacement that was interrupted";
+        return refuse("keys are replaced only while both nodes are in the cluster and all mirrors are healthy", next);
+    }
+    let keyed = runner.install_plan(&session)?.0.only(|action| match action.any() {
+        Some(Action::File(file)) => file.secret && file.path.starts_with("/etc/drbd"),
+        other => matches!(other, Some(Action::DrbdConnection(_) | Action::ClusterKey(_))),
+    });
+    let variables = json!({"nodes": setup.answers.names(), "run": run_id()});
+    let mut operation = Operation::load(setup, &Invocation::new("config-rotate-keys", variables))?;
+    operation.plan.steps.splice(..0, keyed.steps);
+    (operation.preview, operation.edit) = (Some(PREVIEW.to_owned()), Some(Edit::Before(setup)));
+    let code = runner.execute(&session, operation)?;
+    if code != exit::DONE || options.dry_run {
+        return Ok(code);
+    }
+    // That replaces the old ones in the state folder.
+    setup.keys_to_install(&session.pair, &session.survey.platform)?;
+    config::forget_secrets(setup, false)
+}
