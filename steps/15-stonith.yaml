@@ -32,6 +32,11 @@ verify: "`stonith_admin --list node2` on node1 names a device; `crm_mon -1` show
 needs: [cib-bootstrap, ssh-keys, watchdog]
 takes: half a minute
 actions:
+  - fencing-identity:
+      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
+      queries: "{{ fencing.identity_queries }}"
+      only_check: "true"
+    when: { fencing: [ipmi, agent, levels], messaging: corosync }
   - packages:
       names: "{{ platform.packages.fencing_ssh }}"
     when: { fencing: ssh }
@@ -340,3 +345,7 @@ actions:
       unless: [sh, /root/cluster/ready.sh, fencing]
       wait: "120"
     when: { messaging: heartbeat }
+  - fencing-identity:
+      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
+      queries: "{{ fencing.identity_queries }}"
+    when: { fencing: [ipmi, agent, levels], messaging: corosync }

@@ -307,6 +307,10 @@ actions:
     when: *timed
   - fencing-limit: *limit
     when: *timed
+  - fencing-identity:
+      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
+      queries: "{{ fencing.identity_queries }}"
+    when: { fencing: [ipmi, agent, levels], messaging: corosync }
 
   # Init scripts: o2cb (60), drbd (70), the mount (72), Heartbeat (75); in reverse order at shutdown.
   - file:

@@ -4,6 +4,7 @@
 //! has really switched off the other, and only for the configuration at that time.
 
 mod configuration;
+pub mod identity;
 pub mod login;
 pub mod object;
 pub mod redfish;
@@ -15,7 +16,7 @@ use serde::Serialize;
 
 use crate::node::{Cmd, Output};
 
-pub use configuration::{Configuration, by_sbd, hash, is_of};
+pub use configuration::{Configuration, by_sbd, hash, hash_without_logins, is_of};
 
 const LOOK: &str = include_str!("fencing/look.sh");
 const KEEP: &str = include_str!("fencing/keep.sh");
@@ -188,6 +189,11 @@ pub fn parse(output: &Output) -> Kept {
 /// The order that atomically writes the record `name` in /var/lib/hapair, and then removes the record `instead`.
 pub fn keep(name: &str, text: &str, instead: &str) -> Cmd {
     Cmd::write_sh(KEEP, [name, text, instead])
+}
+
+/// The same for a text that must be on no command line.
+pub fn keep_secret(name: &str, text: String) -> Cmd {
+    Cmd::write_sh(&format!("set -- \"$1\" \"$(cat)\n\" ''\n{KEEP}"), [name]).stdin(text).secret(true)
 }
 
 /// Fields as the text of a record.

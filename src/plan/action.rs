@@ -28,6 +28,7 @@ pub mod fencing_case;
 pub mod fencing_cut;
 pub mod fencing_delay;
 pub mod fencing_device;
+pub mod fencing_identity;
 pub mod fencing_limit;
 pub mod fencing_login;
 pub mod fencing_proof;
@@ -182,6 +183,8 @@ kinds! {
     "fencing-delay" => fencing_delay::FencingDelay on Pair;
     /// A time limit that fits the fencing devices.
     "fencing-limit" => fencing_limit::FencingLimit on Pair;
+    /// BMCs whose machines are known, so that a new login needs no new proof.
+    "fencing-identity" => fencing_identity::FencingIdentity on Pair;
     /// A watchdog that has reset its node.
     "watchdog-reset" => watchdog_reset::WatchdogReset on Node;
     /// The service on the witness.

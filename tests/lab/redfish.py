@@ -13,6 +13,7 @@ from pathlib import Path
 REQUEST_SECONDS: int = 3
 POWER_OFF_SECONDS: int = 20
 SYSTEM: str = "/redfish/v1/Systems/1"
+ACCOUNTS: str = "/redfish/v1/AccountService/Accounts"
 RESET: str = SYSTEM + "/Actions/ComputerSystem.Reset"
 
 pem, address, port, bmc, user, password_file = sys.argv[1:]
@@ -26,9 +27,13 @@ def power(verb: str) -> str:
 def resource(path: str) -> dict[str, object] | None:
     if path == SYSTEM:
         state = "On" if "is on" in power("status") else "Off"
-        return {"PowerState": state, "Actions": {"#ComputerSystem.Reset": {"target": RESET}}}
+        return {"PowerState": state, "SerialNumber": port, "Actions": {"#ComputerSystem.Reset": {"target": RESET}}}
     if path == "/redfish/v1/Systems":
         return {"Members": [{"@odata.id": SYSTEM}]}
+    if path == ACCOUNTS:
+        return {"Members": [{"@odata.id": f"{ACCOUNTS}/2"}]}
+    if path == f"{ACCOUNTS}/2":
+        return {"UserName": user, "RoleId": "Operator"}
     if path == "/redfish/v1":
         return {"RedfishVersion": "1.6.0", "Systems": {"@odata.id": "/redfish/v1/Systems"}}
     return None

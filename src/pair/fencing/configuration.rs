@@ -21,6 +21,21 @@ const PROPERTIES: [&str; 6] = [
 /// # Errors
 /// When `xml` is not XML, with a message for the user.
 pub fn hash(xml: &str, salt: &str) -> Result<String, String> {
+    hash_without(xml, salt, &|_, _| false)
+}
+
+/// The same without the addresses and logins of these devices.
+///
+/// # Errors
+/// As [`hash`].
+pub fn hash_without_logins(xml: &str, salt: &str, devices: &[&str]) -> Result<String, String> {
+    const LOGIN: [&str; 10] =
+        ["ip", "ipaddr", "ipport", "userid", "username", "login", "passwd", "password", "priv", "privlvl"];
+    hash_without(xml, salt, &|device, name| devices.contains(&device) && LOGIN.contains(&name))
+}
+
+/// `is_left_out` gets the id of a device and the name of a parameter.
+fn hash_without(xml: &str, salt: &str, is_left_out: &dyn Fn(&str, &str) -> bool) -> Result<String, String> {
     let document = Document::parse(xml).map_err(|error| format!("cibadmin printed no XML: {error}"))?;
     let mut facts: Vec<String> = Vec::new();
     let mut devices: Vec<&str> = Vec::new();
@@ -33,7 +48,8 @@ pub fn hash(xml: &str, salt: &str) -> Result<String, String> {
         // The monitor interval has no influence on which node is switched off.
         for set in device.children().filter(|node| node.has_tag_name("instance_attributes")) {
             let given = set.children().filter(|pair| !is_own(*pair));
-            facts.extend(given.filter_map(pair).map(|(name, value)| format!("parameter {id} {name}={value}")));
+            let given = given.filter_map(pair).filter(|(name, _)| !is_left_out(id, name));
+            facts.extend(given.map(|(name, value)| format!("parameter {id} {name}={value}")));
         }
     }
     for node in all() {

@@ -1,9 +1,14 @@
 # One GET over HTTPS: HOST PORT PATH verify|unchecked, and perhaps USER:PASSWORD on standard input. Prints the status and the body, or why not.
+# With `identity` as one more argument, it prints what identity.rs asks for.
 import base64
 import http.client
+import json
 import ssl
 import sys
 import urllib.parse
+from typing import Any
+
+login: bytes = sys.stdin.buffer.read()
 
 
 def get(host: str, port: str, path: str, trust: str) -> str:
@@ -11,7 +16,6 @@ def get(host: str, port: str, path: str, trust: str) -> str:
     if trust == "unchecked":
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
-    login = sys.stdin.buffer.read()
     headers = {"Authorization": "Basic " + base64.b64encode(login).decode()} if login else {}
     try:
         # Some BMCs redirect to the path with a trailing slash. The password follows only within the same origin.
@@ -34,4 +38,24 @@ def get(host: str, port: str, path: str, trust: str) -> str:
         return "silent"
 
 
-print(get(*sys.argv[1:]))
+def print_identity(host: str, port: str, path: str, trust: str) -> None:
+    def load(place: str) -> Any:
+        status, _, body = get(host, port, place, trust).partition("\n")
+        return json.loads(body) if status == "200" else {}
+
+    system = load(path)
+    if len(system.get("Members", [])) == 1:
+        system = load(system["Members"][0]["@odata.id"])
+    if system.get("UUID") or system.get("SerialNumber"):
+        print("id", system.get("UUID"), system.get("SerialNumber"), flush=True)
+    for member in load("/redfish/v1/AccountService/Accounts").get("Members", []):
+        account = load(member["@odata.id"])
+        if account.get("UserName") == login.partition(b":")[0].decode():
+            print("may-switch" if account.get("RoleId") in ("Operator", "Administrator") else "")
+            break
+
+
+if sys.argv[5:] == ["identity"]:
+    print_identity(*sys.argv[1:5])
+else:
+    print(get(*sys.argv[1:]))

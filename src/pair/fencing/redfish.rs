@@ -58,6 +58,11 @@ impl<'a> Bmc<'a> {
 
     /// The read that tests the login; `None` if a script has the password.
     pub fn read(self) -> Option<Cmd> {
+        self.request().map(|(read, login)| read.stdin(login).secret(true))
+    }
+
+    /// The same with its input, which is the login, apart.
+    pub(super) fn request(self) -> Option<(Cmd, String)> {
         let password = self.value(&["password", "passwd"])?;
         let port = self.value(&["ipport"]).unwrap_or("443");
         let (host, port) =
@@ -66,7 +71,7 @@ impl<'a> Bmc<'a> {
         let is_unchecked =
             self.value(&["ssl_insecure"]).is_some_and(|it| ["1", "yes", "on", "true"].contains(&&*it.to_lowercase()));
         let read = get(host, port, self.value(&["systems_uri"]).unwrap_or(&all), !is_unchecked);
-        Some(read.stdin(format!("{}:{password}", self.user())).secret(true))
+        Some((read, format!("{}:{password}", self.user())))
     }
 
     /// Interprets its output; `node` is the machine to which the BMC belongs.

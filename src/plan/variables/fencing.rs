@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::answers::fencing::limits;
 use crate::answers::{Answers, Bmc, FencingMethod};
 use crate::node::At;
-use crate::pair::fencing::{object, sbd};
+use crate::pair::fencing::{identity, object, sbd};
 
 pub(super) fn variables(answers: &Answers) -> Value {
     let (fencing, nodes) = (&answers.fencing, answers.names());
@@ -26,6 +26,7 @@ pub(super) fn variables(answers: &Answers) -> Value {
     variables["objects"] = json!(object::ids(&fencing.method, nodes).join(" "));
     // As text, since templates do not render a list as JSON.
     variables["bmcs"] = At::BOTH.iter().map(|at| bmcs(&fencing.method, *at).to_string()).collect();
+    variables["identity_queries"] = json!(json!(At::BOTH.map(|at| identity::queries(answers, at.peer()))).to_string());
     variables
 }
 
