@@ -6,6 +6,7 @@
 
 mod alerts;
 mod backup;
+mod bonds;
 mod cib;
 mod destination;
 mod devices;
@@ -44,6 +45,7 @@ use serde::Serialize;
 
 pub use alerts::{Alerts, Verify, WebhookFormat};
 pub use backup::{Backup, Schedule, TestSchedule};
+pub use bonds::{Bond, BondMode};
 pub use cib::{Cib, Score};
 pub use destination::Destination;
 pub use devices::{Devices, DiskBus, NicModel, PCI_PORTS};
@@ -135,6 +137,9 @@ pub struct Answers {
     pub timing: Timing,
     /// Cluster properties that users may want to tune.
     pub cib: Cib,
+    /// The bonds that hapair creates.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub bonds: Vec<Bond>,
     /// The bridges that hapair creates.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub networks: Vec<Network>,

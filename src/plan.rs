@@ -116,7 +116,8 @@ impl Plan {
         let cds = vms.iter().flat_map(Given::cds).collect();
         let networks = pair.for_each("network", [&first["networks"], &second["networks"]]);
         let interfaces = pair.for_each("interface", [&first["interfaces"], &second["interfaces"]]);
-        let all = All { pair, vms, volumes, cds, networks, interfaces };
+        let bonds = pair.for_each("bond", [&first["bonds"], &second["bonds"]]);
+        let all = All { pair, vms, volumes, cds, bonds, networks, interfaces };
         let steps = catalog
             .steps
             .iter()
@@ -218,6 +219,7 @@ struct All {
     vms: Vec<Given>,
     volumes: Vec<Given>,
     cds: Vec<Given>,
+    bonds: Vec<Given>,
     networks: Vec<Given>,
     interfaces: Vec<Given>,
 }
@@ -288,6 +290,7 @@ fn actions(entries: &[&Entry], templates: &Templates, all: &All) -> Result<Vec<P
             Some(Loop::Vms) => &all.vms,
             Some(Loop::Volumes) => &all.volumes,
             Some(Loop::Cds) => &all.cds,
+            Some(Loop::Bonds) => &all.bonds,
             Some(Loop::Networks) => &all.networks,
             Some(Loop::Interfaces) => &all.interfaces,
             None => std::slice::from_ref(&all.pair),

@@ -5,7 +5,7 @@ why: |
   A VM reaches the network through a bridge, which must have the same name on both nodes. hapair adds it to the node's own
   configuration (ifupdown, systemd-networkd or netplan), and moves the interface's addresses and its MAC address there.
   The node applies the change by itself, and restores its old files unless a new SSH connection confirms it within two
-  minutes. If it loses power meanwhile, it restores them when it boots.
+  minutes. If it loses power meanwhile, it restores them when it boots. Bonds come first, in the same way.
 tutorial: |
   The page leaves this to xend, which built a bridge on eth0 at each start. Today's Xen and libvirt don't.
 warnings:
@@ -32,12 +32,25 @@ actions:
       name: hapair-bridge-restore
       enabled: "true"
   - bridge:
+      name: "{{ bond.name }}"
+      interface: "{{ bond.first }}"
+      vlan: "0"
+      bond_mode: "{{ bond.mode }}"
+      bond_others: "{{ bond.others }}"
+      cluster_address: &cluster_address "{{ node.address }}"
+      can_leave: &can_leave "{{ storage.layout == 'drbd-per-vm' or storage.start == 'cluster' }}"
+      vms: &vms "{% for vm in vms %}{{ vm.name }} {% endfor %}"
+      neighbours: &neighbours "{{ peer.address }} {{ peer.second_address }} {{ fencing.bmc_addresses }}"
+      readdressed: &readdressed "{% for interface in interfaces %}{{ interface.name }} {% endfor %}"
+    for: bonds
+  - bridge:
       name: "{{ network.bridge }}"
       interface: "{{ network.interface }}"
       vlan: "{{ network.vlan }}"
-      cluster_address: "{{ node.address }}"
-      can_leave: "{{ storage.layout == 'drbd-per-vm' or storage.start == 'cluster' }}"
-      vms: "{% for vm in vms %}{{ vm.name }} {% endfor %}"
-      neighbours: "{{ peer.address }} {{ peer.second_address }} {{ fencing.bmc_addresses }}"
-      readdressed: "{% for interface in interfaces %}{{ interface.name }} {% endfor %}"
+      cluster_address: *cluster_address
+      can_leave: *can_leave
+      vms: *vms
+      neighbours: *neighbours
+      readdressed: *readdressed
+      bonds: "{% for bond in bonds %}{{ bond.name }} {% endfor %}"
     for: networks

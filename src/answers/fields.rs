@@ -266,6 +266,26 @@ static PAIR: &[Field] = &[
         Default("-500"),
         "How strongly a failure drives a VM away: used as it is on ubuntu-7.10, converted to migration-threshold elsewhere.",
     ),
+    field("bonds", Kind::Sections, Optional, "Bonds that hapair creates on both nodes, so that a cable may fail."),
+    text("bonds[].name", &form::NEW_BOND, Required, "Name of the new bond."),
+    field(
+        "bonds[].members",
+        Kind::Texts(&form::INTERFACE),
+        Required,
+        "Its cards. It takes over the addresses or the bridge of the first; the others must be unused.",
+    ),
+    field(
+        "bonds[].second_members",
+        Kind::Texts(&form::INTERFACE),
+        Optional,
+        "Their names on the second node, if these differ.",
+    ),
+    text(
+        "bonds[].mode",
+        &form::BOND_MODE,
+        Default("active-backup"),
+        "`lacp` uses all cables at once, and needs a switch that is set up for it.",
+    ),
     field(
         "networks",
         Kind::Sections,

@@ -8,7 +8,7 @@ use super::tree::{self, Node, Value};
 use super::{MASK, Secret, edit};
 
 /// The lists whose items are told apart by a key, since their positions shift.
-const NAMED_BY: [(&str, &str); 2] = [("vms", "name"), ("networks", "bridge")];
+const NAMED_BY: [(&str, &str); 3] = [("vms", "name"), ("bonds", "name"), ("networks", "bridge")];
 
 /// The contents of what answers name, by `PATH` or `env:NAME`.
 pub type Named = BTreeMap<String, Secret>;

@@ -26,6 +26,7 @@ pub fn text(answers: &Answers) -> Result<String> {
         witness,
         timing,
         cib,
+        bonds,
         networks,
         vms,
         alerts,
@@ -53,6 +54,9 @@ pub fn text(answers: &Answers) -> Result<String> {
         file.keyword("timing", timing)?;
     }
     cib.write(&mut file)?;
+    for (index, bond) in bonds.iter().enumerate() {
+        bond.write(&mut file, &format!("bonds[{index}]"))?;
+    }
     for (index, network) in networks.iter().enumerate() {
         network.write(&mut file, &format!("networks[{index}]"))?;
     }

@@ -143,6 +143,9 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
     for ups in std::mem::take(&mut answers.ups) {
         change("ups".to_owned(), ups.name(), "none: the machines have no UPS");
     }
+    for bond in std::mem::take(&mut answers.bonds) {
+        change(format!("bonds.{}", bond.name), bond.members[0].join(", "), "none: the machines have other interfaces");
+    }
     for network in std::mem::take(&mut answers.networks) {
         change(format!("networks.{}", network.bridge), network.port(), "none: the machines have other interfaces");
     }

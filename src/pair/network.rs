@@ -2,6 +2,7 @@
 //! the node off.
 
 mod address;
+mod bond;
 pub mod cable;
 mod hook;
 mod ifupdown;
@@ -13,13 +14,16 @@ use std::collections::BTreeMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
+pub use self::bond::Bonding;
 use crate::answers::{Network, StaticAddress};
 use crate::node::{Cmd, Output};
 
 /// Paths with their texts.
 pub type Files = BTreeMap<String, String>;
 
-const READ: &str = include_str!("network/read.sh");
+/// Shell functions that list the files of the network managers.
+pub const FILES: &str = include_str!("network/files.sh");
+const READ: &str = concat!(include_str!("network/files.sh"), include_str!("network/read.sh"));
 
 /// Keeps cloud-init from writing its own file again.
 const NO_CLOUD_INIT: (&str, &str) = (

@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::answers::{
-    Answers, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, Os, SyncRate, Verify, Vm,
+    Answers, Bond, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, Os, SyncRate, Verify, Vm,
     VmSource,
 };
 use crate::node::At;
@@ -137,6 +137,7 @@ impl Source<'_> {
             "fencing_delay": answers.fencing_delay(),
             "cib": cib(&answers.cib),
             "networks": answers.networks.iter().map(|it| network(&it.on_nodes()[at])).collect::<Vec<_>>(),
+            "bonds": answers.bonds.iter().map(|it| bond(it, at)).collect::<Vec<_>>(),
             "interfaces": interfaces(answers, at),
             "watchdog_drivers": WATCHDOG_DRIVERS,
             "apt_sources": SOURCES,
@@ -299,7 +300,7 @@ impl Source<'_> {
                 ("fencing", answers.fencing.method.name().to_owned()),
                 ("initial_sync", word(answers.storage.initial_sync)),
                 ("ssh_port", if self.found.ssh_ports == [None; 2] { "usual" } else { "other" }.to_owned()),
-                ("networks", if answers.networks.is_empty() { "none" } else { "set" }.to_owned()),
+                ("networks", presence(!answers.networks.is_empty() || !answers.bonds.is_empty(), false)),
                 ("fix", presence(!answers.fix.is_empty(), false)),
                 ("interfaces", presence(answers.nodes.iter().any(|node| !node.interfaces.is_empty()), false)),
                 ("volume_group", presence(answers.nodes.iter().any(|node| node.volume_group.is_some()), false)),
@@ -381,6 +382,10 @@ fn presence(in_answers: bool, installed: bool) -> String {
         (false, false) => "none",
     }
     .to_owned()
+}
+
+fn bond(bond: &Bond, at: At) -> Value {
+    json!({"name": bond.name, "mode": bond.mode, "first": bond.members[at][0], "others": bond.members[at][1..].join(" ")})
 }
 
 fn network(network: &Network) -> Value {

@@ -4,7 +4,7 @@ use super::read::Reader;
 use super::{form, release, value};
 use crate::answers::tree::Node;
 use crate::answers::{
-    Answers, FencingMethod, HypervisorKind, devices, disk_policy, edit, ids, nodes, provisioning, witness,
+    Answers, FencingMethod, HypervisorKind, bonds, devices, disk_policy, edit, ids, nodes, provisioning, witness,
 };
 
 /// The platform whose cluster runs Heartbeat 2.
@@ -58,6 +58,7 @@ impl Reader<'_> {
         let witness = self.witness(&file);
         let timing = self.one_of(&file, "timing", &form::TIMING);
         let cib = self.cib(&file);
+        let bonds = self.bonds(&file);
         let networks = self.networks(&file);
         let vms = self.vms(&file, hypervisor.as_ref().is_some_and(|it| it.kind == HypervisorKind::Xen));
         let alerts = self.alerts(&file);
@@ -92,6 +93,7 @@ impl Reader<'_> {
             witness,
             timing: timing?,
             cib: cib?,
+            bonds,
             networks: networks?,
             vms: vms?,
             alerts,
@@ -102,7 +104,7 @@ impl Reader<'_> {
         for (path, message) in of_vms.into_iter().flat_map(|conflicts| conflicts(&answers)) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("vms"), |value| value.at), path, message);
         }
-        for (path, message) in nodes::conflicts(&answers) {
+        for (path, message) in nodes::conflicts(&answers).into_iter().chain(bonds::conflicts(&answers)) {
             self.problem(edit::at(root, &path).map_or_else(|| file.place("nodes"), |value| value.at), path, message);
         }
         for (path, message) in witness::conflicts(&answers, file.has("witness")) {

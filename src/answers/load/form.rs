@@ -121,6 +121,8 @@ forms! {
     BRIDGE: "`none` or a bridge", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,14}$"), value::bridge;
     NEW_BRIDGE: "a name for a bridge", Pattern("^[A-Za-z0-9_][A-Za-z0-9_-]{0,14}$"), net::new_bridge;
     INTERFACE: "a network card or a bond", Pattern("^[A-Za-z0-9_][A-Za-z0-9._-]{0,14}$"), net::interface;
+    NEW_BOND: "a name for a bond", Pattern("^[A-Za-z0-9_][A-Za-z0-9_-]{0,14}$"), net::new_bridge;
+    BOND_MODE: "`active-backup` or `lacp`", OneOf(&["active-backup", "lacp"]), |text| BOND_MODE.choice(text);
     VLAN: "a VLAN", Integer(1, 4094), net::vlan;
     MAC: "a MAC address", Pattern("^[0-9A-Fa-f]{2}([:-][0-9A-Fa-f]{2}){5}$"), value::mac;
     MAIL: "a mail address", Pattern("^[A-Za-z0-9._+=-]+@[A-Za-z0-9._+=-]+$"), net::mail_address;

@@ -1,4 +1,4 @@
-//! What lies below the pair: RAID arrays, the disks' own health, the system's file systems and the guests' bridges.
+//! What lies below the pair: RAID arrays, the disks' own health, the system's file systems, bonds and the guests' bridges.
 
 mod smart;
 
@@ -31,6 +31,8 @@ pub struct Hardware {
     pub(super) is_full: bool,
     /// Its network interfaces; none if it was not asked.
     links: Vec<String>,
+    /// Whether each card of each bond works.
+    members: BTreeMap<[String; 2], bool>,
 }
 
 impl Hardware {
@@ -46,6 +48,9 @@ impl Hardware {
                 ("smart", _) => found.disks.extend(Disk::parse(rest)),
                 ("silent", [file, json @ ..]) => {
                     found.silent_disks.extend(Disk::parse(&json.join(" ")).map(|disk| ((*file).to_owned(), disk)));
+                }
+                ("member", [bond, card, state]) => {
+                    drop(found.members.insert([*bond, *card].map(str::to_owned), *state == "up"))
                 }
                 ("links", names) => found.links = names.iter().map(|name| (*name).to_owned()).collect(),
                 ("blocks", ["0", for_root, size]) => {
@@ -121,9 +126,28 @@ pub(super) fn missing_bridges<'a>(seen: CheckContext<'a>, vm: &str, at: At) -> i
     bridges.filter(move |bridge| links.is_some_and(|links| !links.contains(bridge))).map(String::as_str)
 }
 
+/// Also of bonds that hapair has not made. Of its own, it knows a card that is gone altogether.
+fn lost_members(seen: CheckContext<'_>, at: At) -> Vec<Trouble> {
+    let Some(hardware) = seen.node(at).map(|node| &node.hardware) else { return Vec::new() };
+    let (node, mut members) = (seen.names[at], hardware.members.clone());
+    for bond in seen.answers.bonds.iter().filter(|bond| hardware.links.contains(&bond.name)) {
+        for card in &bond.members[at] {
+            members.entry([bond.name.clone(), card.clone()]).or_default();
+        }
+    }
+    let lost = members.into_iter().filter(|(_, works)| !works).map(|([bond, card], _)| {
+        let what = format!("the bond {bond} on {node} has lost its member {card}: check its cable and its port");
+        Trouble::new(Kind::BondDegraded, Some(node), what)
+            .about(&card)
+            .look(node, format!("cat /proc/net/bonding/{bond}"))
+    });
+    lost.collect()
+}
+
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let mut found: Vec<Trouble> = seen.reached().flat_map(|(name, node)| node.hardware.troubles(name)).collect();
     for at in At::BOTH {
+        found.extend(lost_members(seen, at));
         let (node, mut users) = (seen.names[at], BTreeMap::<&str, Vec<&str>>::new());
         for vm in seen.vms.iter().filter(|vm| vm.role != "not in the CIB") {
             missing_bridges(seen, &vm.name, at).for_each(|bridge| users.entry(bridge).or_default().push(&vm.name));

@@ -12,6 +12,14 @@ done
 printf 'links'
 for link in /sys/class/net/*; do printf ' %s' "${link##*/}"; done
 echo
+for card in /sys/class/net/*/lower_*; do
+	read -r state 2>/dev/null <"$card/bonding_slave/mii_status" || continue
+	bond=${card%/*} partner=32
+	# With LACP a cable counts only if the switch sends over it, which is the sixth bit of its state.
+	! grep -qs 802.3ad "$bond/bonding/mode" || read -r partner <"$card/bonding_slave/ad_partner_oper_port_state"
+	case $state in up | 'going back') [ $((partner & 32)) = 0 ] && state=down || state=up ;; *) state=down ;; esac
+	echo "member ${bond##*/} ${card##*/lower_} $state"
+done
 # See templates/kvm/hook.tera.
 [ -s /var/lib/hapair/reserve ] || stat -f -c 'blocks %a %f %S' /var/lib
 df -Pk / /boot /var/lib /var/log 2>/dev/null | {

@@ -1,8 +1,9 @@
-//! A bridge in interfaces(5). Comments and all other stanzas stay as they are.
+//! A bridge or a bond in interfaces(5). Comments and all other stanzas stay as they are.
 
+use super::bond::{Bonding, MONITOR, UP_DELAY};
 use super::hook::Hook;
 use super::{Configuration, Files, Vlan, appended};
-use crate::answers::Network;
+use crate::answers::{BondMode, Network};
 
 pub(super) const MAIN: &str = "/etc/network/interfaces";
 
@@ -144,6 +145,59 @@ pub(super) fn by_hand(network: &Network) -> String {
 }
 
 pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
+    take_over(node, network, &bridge_options(network))
+}
+
+/// With `ip`, which needs no package, and takes a card whether its own stanza has brought it up or not.
+pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<Files, String> {
+    let Bonding { name, first, mode, others } = *bond;
+    let own = if mode == BondMode::Lacp {
+        "lacp_rate fast xmit_hash_policy layer3+4".to_owned()
+    } else {
+        format!("updelay {UP_DELAY} primary {first}")
+    };
+    let (mtu, mac, mode) = (node.mtu(), node.mac(), mode.kernel_name());
+    let mut options =
+        format!("    pre-up ip link add {name} address {mac} mtu {mtu} type bond mode {mode} miimon {MONITOR}\n");
+    // A card that has died must not keep the bond down.
+    options.push_str(&format!("    pre-up ip link set {name} type bond {own} || true\n"));
+    for card in bond.members() {
+        options.extend(
+            ["down", &format!("master {name}"), "up"].map(|it| format!("    pre-up ip link set {card} {it} || true\n")),
+        );
+    }
+    options.push_str(&format!("    post-down ip link delete {name}\n"));
+    let mut in_bridge = Files::new();
+    for (path, text) in node.files_of("ifupdown") {
+        let (mut edited, all) = (String::new(), lines(text));
+        for line in &all {
+            if line.iface().is_some_and(|card| others.iter().any(|it| it == card))
+                && line.words.get(3) != Some(&"manual")
+            {
+                return Err(format!("{path} has `{}`", line.text.trim()));
+            }
+            let names_port = ["bridge-ports", "bridge-hw"].contains(&line.key().as_str());
+            edited.push_str(&if names_port {
+                super::hook::renamed(line.text, first, name)
+            } else {
+                line.text.to_owned()
+            });
+        }
+        // At the top: it has to be up before its bridge.
+        in_bridge.extend(
+            (edited != text)
+                .then(|| (path.to_owned(), format!("auto {name}\niface {name} inet manual\n{options}\n{edited}"))),
+        );
+    }
+    match node.get("master") {
+        None => take_over(node, &bond.as_network(), &options),
+        Some(_) if in_bridge.len() == 1 => Ok(in_bridge),
+        Some(bridge) => Err(format!("{first} is in {bridge}, but not by one `bridge_ports`")),
+    }
+}
+
+/// Gives the port's addresses to a new interface with these options.
+fn take_over(node: &Configuration, network: &Network, options: &str) -> Result<Files, String> {
     let (bridge, port) = (&network.bridge, network.port());
     let mut home = MAIN;
     let mut files = Files::new();
@@ -163,7 +217,7 @@ pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, Str
             }
         }
         let first = files.is_empty();
-        if let Some(text) = readdressed(&lines, network, first).map_err(|why| format!("in {path}, {why}"))? {
+        if let Some(text) = readdressed(&lines, network, options, first).map_err(|why| format!("in {path}, {why}"))? {
             files.insert(path.to_owned(), text);
         }
     }
@@ -175,15 +229,19 @@ pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, Str
         return Err(format!("{port} has the address {address}, which is in none of its files"));
     }
     let stanza = format!(
-        "auto {bridge}\niface {bridge} inet manual\n{}    # The node itself stays out of this network.\n    \
-         up echo 1 >/proc/sys/net/ipv6/conf/{bridge}/disable_ipv6 || true\n",
-        bridge_options(network)
+        "auto {bridge}\niface {bridge} inet manual\n{options}    # The node itself stays out of this network.\n    \
+         up echo 1 >/proc/sys/net/ipv6/conf/{bridge}/disable_ipv6 || true\n"
     );
     Ok(Files::from([(home.to_owned(), appended(node.files.get(home).map_or("", String::as_str), &stanza))]))
 }
 
 /// The text with the port's addresses on the bridge; `None` if it gives the port none. `first`: the bridge is not defined yet.
-fn readdressed(lines: &[Line<'_>], network: &Network, mut first: bool) -> Result<Option<String>, String> {
+fn readdressed(
+    lines: &[Line<'_>],
+    network: &Network,
+    options: &str,
+    mut first: bool,
+) -> Result<Option<String>, String> {
     let (bridge, port) = (&network.bridge, network.port());
     let (mut text, mut changed) = (String::new(), false);
     for stanza in lines.chunk_by(|_, next| !next.ends_stanza()) {
@@ -232,8 +290,7 @@ fn readdressed(lines: &[Line<'_>], network: &Network, mut first: bool) -> Result
         if first || !kept.is_empty() {
             text.push_str(&format!("iface {port} {family} manual\n{kept}\n"));
         }
-        let (auto, options) =
-            if first { (format!("auto {bridge}\n"), bridge_options(network)) } else { Default::default() };
+        let (auto, options) = if first { (format!("auto {bridge}\n"), options) } else { Default::default() };
         text.push_str(&format!("{auto}iface {bridge} {family} {method}\n{options}{moved}"));
         (first, changed) = (false, true);
     }

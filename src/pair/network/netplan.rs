@@ -1,10 +1,11 @@
-//! A bridge in netplan's YAML. netplan adds up the addresses of all files, so the port's own file is written anew; of its comments only
+//! A bridge or a bond in netplan's YAML. netplan adds up the addresses of all files, so the port's own file is written anew; of its comments only
 //! those at the top stay.
 
 use serde_yaml::{Mapping, Value};
 
+use super::bond::{Bonding, MONITOR, UP_DELAY};
 use super::{Configuration, Files, Vlan};
-use crate::answers::Network;
+use crate::answers::{BondMode, Network};
 
 /// Keys that go to the bridge.
 const MOVED: &[&str] = &[
@@ -55,11 +56,62 @@ pub(super) fn by_hand(network: &Network, mac: &str) -> String {
 }
 
 pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
+    take_over(node, network, None)
+}
+
+pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<Files, String> {
+    take_over(node, &bond.as_network(), Some(bond))
+}
+
+/// Makes `entry`, which has the first member, that of a bond; the file of that `index` gets what else it needs.
+fn complete_bond(
+    node: &Configuration,
+    bond: &Bonding<'_>,
+    documents: &mut [(String, Value)],
+    index: usize,
+    entry: &mut Value,
+) -> Result<(), String> {
+    let mut members = vec![entry["interfaces"][0].clone()];
+    for card in bond.others {
+        let (file, group, id) = find(documents, card, None)?.unwrap_or((index, "ethernets", card.clone()));
+        let mut keys = documents[file].1["network"][group][id.as_str()].as_mapping().cloned().unwrap_or_default();
+        if take_addresses(&mut keys, card)?.contains_key("addresses") {
+            return Err(format!("{card} has an address in {}", documents[file].0));
+        }
+        members.push(id.into());
+    }
+    let network = &mut documents[index].1["network"];
+    // Or each boot would wait for a cable that is out.
+    for id in &members {
+        network["ethernets"][id]["optional"] = true.into();
+    }
+    if let Some(bridge) = node.get("master") {
+        let mut ports = network["bridges"][bridge]["interfaces"].as_sequence_mut().into_iter().flatten();
+        *ports
+            .find(|port| **port == members[0])
+            .ok_or_else(|| format!("{} and {bridge} are not in one file", bond.first))? = bond.name.into();
+    }
+    let own = match bond.mode {
+        BondMode::Lacp => "lacp-rate: fast, transmit-hash-policy: layer3+4".to_owned(),
+        BondMode::ActiveBackup => {
+            format!("up-delay: {UP_DELAY}, primary: '{}'", members[0].as_str().unwrap_or_default())
+        }
+    };
+    entry["parameters"] =
+        yaml(&format!("{{mode: {}, mii-monitor-interval: {MONITOR}, {own}}}", bond.mode.kernel_name()));
+    entry["interfaces"] = members.into();
+    entry["mtu"] = node.mtu().into();
+    Ok(())
+}
+
+/// Gives the port's addresses to a new bridge, or to that bond.
+fn take_over(node: &Configuration, network: &Network, bond: Option<&Bonding<'_>>) -> Result<Files, String> {
+    let kind = bond.map_or("bridges", |_| "bonds");
     let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
     let mut documents: Vec<(String, Value)> = Vec::new();
     for (path, text) in node.files_of("netplan") {
         let document: Value = serde_yaml::from_str(text).map_err(|error| format!("{path} can't be read: {error}"))?;
-        if !document["network"]["bridges"][bridge.as_str()].is_null() {
+        if !document["network"][kind][bridge.as_str()].is_null() {
             return Err(format!("{path} defines {bridge}, but it is not up on {port}"));
         }
         documents.push((path.to_owned(), document));
@@ -108,11 +160,14 @@ pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, Str
     for (key, value) in moved {
         entry[key] = value;
     }
+    if let Some(bond) = bond {
+        complete_bond(node, bond, &mut documents, index, &mut entry)?;
+    }
     let (path, document) = &mut documents[index];
     if !path.starts_with("/etc/") {
         return Err(format!("{port} is defined in {path}, outside /etc"));
     }
-    document["network"]["bridges"][bridge.as_str()] = entry;
+    document["network"][kind][bridge.as_str()] = entry;
     let old = node.files.get(path).map_or("", String::as_str);
     let head: String = old.split_inclusive('\n').take_while(|line| line.starts_with('#')).collect();
     let text = serde_yaml::to_string(document).map_err(|error| format!("{path} can't be written: {error}"))?;

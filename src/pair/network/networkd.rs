@@ -1,12 +1,14 @@
-//! A bridge in the files of systemd-networkd (systemd.network(5), systemd.netdev(5)).
+//! A bridge or a bond in the files of systemd-networkd (systemd.network(5), systemd.netdev(5)).
 
+use super::bond::{Bonding, MONITOR, UP_DELAY};
 use super::{Configuration, Files, appended};
-use crate::answers::Network;
+use crate::answers::{BondMode, Network};
 
 const FOLDER: &str = "/etc/systemd/network";
 
 /// Keys of `[Network]` that go to the bridge.
 const MOVED: &[&str] = &[
+    "Bridge",
     "Address",
     "Gateway",
     "DNS",
@@ -77,24 +79,51 @@ pub(super) fn by_hand(network: &Network, mac: &str) -> String {
 
 pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, String> {
     let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
-    if let Some(path) = node.get("drop-ins") {
-        return Err(format!("{path} has drop-ins"));
-    }
-    if node.files.contains_key(&own(bridge, "netdev")) {
-        return Err(format!("{} exists, but {bridge} is not up on {port}", own(bridge, "netdev")));
-    }
     let mut files = Files::from([(own(bridge, "netdev"), netdev(bridge, node.mac()))]);
     if let Some(id) = vlan.filter(|_| !node.all("link").contains(&port.as_str())) {
         let (path, text) = file_of(node, "interface-file", interface)?;
         files.insert(path, appended(&text, &format!("[Network]\nVLAN={port}\n")));
         files.insert(own(&port, "netdev"), vlan_netdev(&port, id));
     }
+    take_over(node, network, &format!("Bridge={bridge}\n"), files)
+}
+
+pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<Files, String> {
+    let (name, mac, mtu, mode) = (bond.name, node.mac(), node.mtu(), bond.mode.kernel_name());
+    let (options, primary) = match bond.mode {
+        BondMode::Lacp => ("LACPTransmitRate=fast\nTransmitHashPolicy=layer3+4".to_owned(), ""),
+        BondMode::ActiveBackup => (format!("UpDelaySec={UP_DELAY}ms"), "PrimarySlave=true\n"),
+    };
+    let device = format!(
+        "[NetDev]\nName={name}\nKind=bond\nMACAddress={mac}\nMTUBytes={mtu}\n\n[Bond]\nMode={mode}\nMIIMonitorSec={MONITOR}ms\n{options}\n"
+    );
+    // Or each boot would wait for a cable that is out.
+    let member = format!("Bond={name}\n\n[Link]\nRequiredForOnline=no\n");
+    let others =
+        bond.others.iter().map(|card| (own(card, "network"), format!("{}\n[Network]\n{member}", matching(card))));
+    take_over(
+        node,
+        &bond.as_network(),
+        &format!("{primary}{member}"),
+        others.chain([(own(name, "netdev"), device)]).collect(),
+    )
+}
+
+/// Adds the files that give the port's addresses to a new interface, which it joins with `membership`.
+fn take_over(node: &Configuration, network: &Network, membership: &str, mut files: Files) -> Result<Files, String> {
+    let (bridge, port) = (&network.bridge, network.port());
+    if let Some(path) = node.get("drop-ins") {
+        return Err(format!("{path} has drop-ins"));
+    }
+    if node.files.contains_key(&own(bridge, "netdev")) {
+        return Err(format!("{} exists, but {bridge} is not up on {port}", own(bridge, "netdev")));
+    }
     let (path, text) = file_of(node, "port-file", &port)?;
     let (kept, moved) = split(&text, &port).map_err(|why| format!("in {path}, {why}"))?;
     if let Some(address) = node.get("address").filter(|address| !gives(&moved, address)) {
         return Err(format!("{port} has the address {address}, which is not in {path}"));
     }
-    files.insert(path, appended(&kept, &format!("[Network]\nBridge={bridge}\n")));
+    files.insert(path, appended(&kept, &format!("[Network]\n{membership}")));
     let moved = if moved.contains('=') { moved.as_str() } else { NO_ADDRESS };
     files.insert(own(bridge, "network"), appended(&matching(bridge), moved));
     Ok(files)

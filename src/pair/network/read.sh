@@ -4,37 +4,6 @@
 bridge=$1 interface=$2 port=$3 wanted=${4-}
 net=/sys/class/net state=/var/lib/hapair/network
 
-file() { # file KEY PATH
-	[ -f "$2" ] || return 0
-	echo "$1 $2"
-	if [ "$(stat -L -c %s -- "$2")" -gt 262144 ]; then echo "unreadable $2"; else echo "file $(base64 -w 0 -- "$2") $2"; fi
-}
-
-# A subshell, because it calls itself. The patterns are for the shell to expand, as in interfaces(5).
-interfaces() (
-	[ -f "$1" ] || exit 0
-	[ "$2" -le 4 ] || { echo "unreadable $1"; exit; }
-	file ifupdown "$1"
-	cd "${1%/*}" || exit
-	while read -r word patterns || [ -n "$word" ]; do
-		case $word in source | source-directory) ;; *) continue ;; esac
-		for path in $patterns; do
-			case $path in /*) ;; *) path=$PWD/$path ;; esac
-			[ "$word" = source-directory ] || interfaces "$path" $(($2 + 1))
-			[ "$word" = source ] || for part in "$path"/*; do
-				case ${part##*/} in *[!A-Za-z0-9_-]*) ;; *) interfaces "$part" $(($2 + 1)) ;; esac
-			done
-		done
-	done <"$1"
-)
-
-# The files that a network manager reads, and not the copies that an editor or dpkg has left beside them.
-in_force() {
-	interfaces /etc/network/interfaces 0 | sed -n 's/^ifupdown //p'
-	printf '%s\n' /etc/systemd/network/*.network /etc/systemd/network/*.network.d/*.conf /etc/netplan/*.yaml
-	printf '%s\n' /etc/NetworkManager/system-connections/* | grep -v '~$'
-}
-
 # A change that the node is working on.
 case $(systemctl is-active hapair-bridge.service 2>/dev/null) in active | activating | deactivating) echo busy ;; esac
 if [ -e $state/pending ] || [ -e $state/restoring ]; then echo pending; fi
@@ -60,15 +29,21 @@ fi
 if [ -e "$net/$port/master" ]; then
 	master=$(basename "$(readlink "$net/$port/master")")
 	echo "master $master"
+	! read -r mode _ 2>/dev/null <"$net/$master/bonding/mode" || echo "bond-mode $mode"
 	[ "$master" != "$bridge" ] || exit 0
+	[ ! -d "$net/$master/bridge" ] || echo in-bridge
+	ip -o -4 address show dev "$master" | awk '{ sub("/.*", "", $4); print "bridge-address", $4 }'
 fi
 for link in "$net"/*; do
 	[ ! -d "$link" ] || [ "$link" = $net/lo ] || echo "link ${link##*/}"
+	for upper in "$link"/upper_*; do [ ! -e "$upper" ] || echo "upper ${link##*/} ${upper##*/upper_}"; done
 done
 [ -d "$net/$interface" ] || exit 0
 if [ -d "$net/$interface/bridge" ]; then echo kind bridge
 elif [ -e "$net/$interface/phy80211" ]; then echo kind wireless
 else echo kind wired; fi
+ip -o address show scope global | awk '$3 == "inet" || !/ dynamic / { print "addressed", $2 }'
+echo "mtu $(cat "$net/$interface/mtu")"
 echo "mac $(cat "$net/$interface/address")"
 ip -o -4 address show dev "$port" 2>/dev/null | awk '{ sub("/.*", "", $4); print "address", $4 } / dynamic / { print "dhcp", $4 }'
 [ ! -r /proc/net/vlan/config ] || awk 'NR > 2 { gsub(/[|]/, " "); print "vlan", $1, $2, $3 }' /proc/net/vlan/config

@@ -1,4 +1,4 @@
-//! A bridge for the VMs, perhaps on the interface that hapair logs in through.
+//! A bridge for the VMs or a bond, perhaps on the interface that hapair logs in through.
 
 use std::time::Duration;
 
@@ -13,9 +13,9 @@ use super::{Act, ByHand, Order, ProbeOutputs, Settle, State};
 use crate::answers::Network;
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
-use crate::pair::network::{self, Configuration, Edit};
+use crate::pair::network::{self, Bonding, Configuration, Edit, Problem};
 
-/// A bridge on one node.
+/// A bridge or a bond on one node. Both take over the addresses of an interface.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Bridge {
@@ -40,6 +40,15 @@ pub struct Bridge {
     /// The interfaces to which an earlier step gives a static address.
     #[serde(default, deserialize_with = "words")]
     pub readdressed: Vec<String>,
+    /// The bonds that earlier actions create.
+    #[serde(default, deserialize_with = "words")]
+    pub bonds: Vec<String>,
+    /// `active-backup` or `lacp` makes this a bond, with `interface` as its first member.
+    #[serde(default)]
+    pub bond_mode: String,
+    /// Its other members.
+    #[serde(default, deserialize_with = "words")]
+    pub bond_others: Vec<String>,
 }
 
 impl Bridge {
@@ -52,8 +61,18 @@ impl Bridge {
         }
     }
 
+    fn bond(&self) -> Option<Bonding<'_>> {
+        let mode = serde_json::from_value(self.bond_mode.as_str().into()).ok()?;
+        Some(Bonding { name: &self.name, first: &self.interface, others: &self.bond_others, mode })
+    }
+
+    fn edit(&self, node: &Configuration) -> Result<Edit, Problem> {
+        self.bond().map_or_else(|| node.edit(&self.network()), |bond| node.edit_bond(&bond))
+    }
+
     fn must_leave(&self, node: &Configuration) -> bool {
-        node.get("cluster").is_some() && node.all("address").contains(&self.cluster_address.as_str())
+        node.get("cluster").is_some()
+            && [node.all("address"), node.all("bridge-address")].concat().contains(&self.cluster_address.as_str())
     }
 
     fn change(&self, node: &Configuration, edit: &Edit) -> Change {
@@ -65,6 +84,9 @@ impl Bridge {
 
 impl Act for Bridge {
     fn title(&self) -> String {
+        if self.bond().is_some() {
+            return format!("create the bond {} of {} and {}", self.name, self.interface, self.bond_others.join(", "));
+        }
         format!("create the bridge {} on {}", self.name, self.network().port())
     }
 
@@ -77,13 +99,19 @@ impl Act for Bridge {
         if let Some(state) = network_change::unfinished(&node) {
             return state;
         }
+        if let Some((what, next)) = self.bond().and_then(|bond| node.other_mode(&bond)) {
+            return State::preflight(what, next).under("bridge");
+        }
         if node.has(&self.network()) {
             return State::Satisfied;
+        }
+        if self.bonds.contains(&self.interface) && node.get("kind").is_none() {
+            return State::Unknown(format!("the bond {} is not there yet", self.interface));
         }
         if self.readdressed.contains(&self.interface) && node.get("dhcp").is_some() {
             return State::Unknown(format!("{} does not have its static address yet", self.interface));
         }
-        let edit = match node.edit(&self.network()) {
+        let edit = match self.edit(&node) {
             Ok(edit) => edit,
             Err((what, next)) => return State::preflight(what, next).under("bridge"),
         };
@@ -91,8 +119,11 @@ impl Act for Bridge {
             let what = format!("{} carries the shared file system, which the cluster does not manage", self.interface);
             return State::preflight(what, "put the bridge on another interface or on a VLAN").under("bridge");
         }
-        network_change::restored(&node, "a switch or a provider may not allow bridges on this port")
-            .unwrap_or_else(|| State::Drift(self.change(&node, &edit)))
+        let hint = match self.bond() {
+            Some(_) => "check the cables; `lacp` needs a switch that is set up for it, `active-backup` does not",
+            None => "a switch or a provider may not allow bridges on this port",
+        };
+        network_change::restored(&node, hint).unwrap_or_else(|| State::Drift(self.change(&node, &edit)))
     }
 
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
@@ -101,10 +132,14 @@ impl Act for Bridge {
             return Ok(orders);
         }
         let network = self.network();
-        let edit = node.edit(&network).map_err(|(what, _)| anyhow!(what))?;
+        let edit = self.edit(&node).map_err(|(what, _)| anyhow!(what))?;
         let leave = Cmd::write(script(["leave"].into_iter().chain(self.vms.iter().map(String::as_str))));
         let port = network.port();
-        let words = ["begin", &self.name, &port, edit.manager.name()];
+        let others = self.bond_others.join(" ");
+        let words = match self.bond() {
+            Some(_) => vec!["bond", &self.name, &port, edit.manager.name(), &others],
+            None => vec!["begin", &self.name, &port, edit.manager.name()],
+        };
         let begin = network_change::begin(words.into_iter().chain(self.neighbours.iter().map(String::as_str)), &edit);
         // As long as for the migration of large guests.
         let leave = self.must_leave(&node).then(|| leave.timeout(Duration::from_secs(12 * 3600)));
@@ -126,12 +161,15 @@ impl Act for Bridge {
     }
 
     fn settle(&self) -> Option<Settle> {
-        let shell = format!("[ -e /sys/class/net/{}/brif/{} ]", self.name, self.network().port());
+        let shell = format!("[ -e /sys/class/net/{}/lower_{} ]", self.name, self.network().port());
         Some(Settle::within(network_change::LIMIT, format!("{} to carry a new connection", self.name), shell))
     }
 
     fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
-        vec![network_change::removal(format!("remove the bridge {}", self.name), &self.name)]
+        vec![network_change::removal(
+            format!("remove the {} {}", self.bond().map_or("bridge", |_| "bond"), self.name),
+            &self.name,
+        )]
     }
 }
 

@@ -16,6 +16,8 @@ pub enum Loop {
     Vms,
     /// Each disk of each virtual machine, as `volume`, with its VM as `vm`. `image` in `when` is that of the disk.
     Volumes,
+    /// Each bond of the answers, as `bond`.
+    Bonds,
     /// Each bridge of the answers, as `network`.
     Networks,
     /// Each static address of the node, as `interface`. On the node that has fewer, the rest are empty.

@@ -41,7 +41,7 @@ pub(super) fn addresses(known: &Known<'_>) -> Option<Question> {
         return None;
     }
     let leased = |n: usize| known.facts[n].links.iter().find_map(|link| instead_of_lease(known, n, link));
-    (0..2).find_map(leased).or_else(|| cable(known))
+    (0..2).find_map(leased).or_else(|| cable(known)).or_else(|| bond(known))
 }
 
 /// The keys of the next item of a node's `interfaces`.
@@ -181,6 +181,31 @@ fn cable(known: &Known<'_>) -> Option<Question> {
     let question =
         Question::checked("@cable_address", NETWORK, text, usual.map(|address| format!("{address}/30")), check);
     Some(question.because(why("Only the two machines use this network, so any that you have nowhere else will do.")))
+}
+
+/// Offers a second cable of the same kind as a spare for the chosen one.
+fn bond(known: &Known<'_>) -> Option<Question> {
+    let draft = known.draft;
+    let (chosen, cables) =
+        (draft.get(CABLE).filter(|_| !draft.has("@bond") && draft.count("bonds") == 0)?, draft.get(CABLES)?);
+    let first = chosen.split_once(' ')?;
+    let all = || cables.lines().filter_map(|line| line.rsplit_once(' ')).map(|(cards, others)| (cards, others == "0"));
+    let (_, is_direct) = all().find(|(cards, _)| *cards == chosen)?;
+    let mut alike = all().filter(|(_, own)| *own == is_direct).filter_map(|(cards, _)| cards.split_once(' '));
+    let second = alike.find(|cards| cards.0 != first.0 && cards.1 != first.1)?;
+    let is_free = |name: &String| known.facts.iter().flat_map(|facts| &facts.links).all(|link| link.name != *name);
+    let name = (0..100).map(|number| format!("bond{number}")).find(is_free)?;
+    let mut keys = vec![("name", name.as_str()), ("members[0]", first.0), ("members[1]", second.0)];
+    if (first.0, second.0) != (first.1, second.1) {
+        keys.extend([("second_members[0]", first.1), ("second_members[1]", second.1)]);
+    }
+    let values = keys.into_iter().map(|(key, value)| (format!("bonds[0].{key}"), value.to_owned())).collect();
+    let choices = vec![
+        Choice::values(format!("yes, as {name}: either cable may fail"), values),
+        Choice::value("no", "@bond", "no"),
+    ];
+    let text = format!("There is a second cable, {} to {}. Bond the two?", second.0, second.1);
+    Some(Question::choose("@bond", NETWORK, text, choices).because(known.step("network", "bonds")))
 }
 
 impl Wizard<'_> {
