@@ -100,6 +100,9 @@ pub struct RunArgs {
     /// Allow VMs even though fencing was never tested; confirm with the cluster's name. `status` keeps reminding you
     #[arg(long, value_name = "CLUSTER")]
     pub skip_fencing_proof: Option<String>,
+    /// Confirm with the cluster's name that the VMs may be shut down for new addresses
+    #[arg(long, value_name = "CLUSTER")]
+    pub confirm: Option<String>,
 }
 
 /// Arguments of the operations on a running pair.

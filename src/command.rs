@@ -21,6 +21,7 @@ pub mod plan;
 pub mod pool;
 pub mod power;
 mod prove;
+mod readdress;
 pub mod recover;
 pub mod render;
 pub mod replace;

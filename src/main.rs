@@ -285,10 +285,10 @@ fn config(args: &OperationArgs, places: GlobalOptions, order: ConfigCommand) -> 
         }
         ConfigCommand::History => config::history(&as_it_is(&source, places)?, args.format),
         ConfigCommand::Export { file } => config::export(&as_it_is(&source, places)?, &file, args.dry_run),
-        ConfigCommand::Edit { ignore } => {
+        ConfigCommand::Edit { ignore, confirm } => {
             may_ignore(&ignore)?;
             let setup = Setup { ignore, ..open(&source, places, Secrets::Resolve, Purpose::Follow)? };
-            operate(&source, args, None, |how| config::edit(&setup, how))
+            operate(&source, args, confirm, |how| config::edit(&setup, how))
         }
     }
 }
@@ -476,7 +476,12 @@ fn install(
         with_needs: with_needs.unwrap_or_default(),
         continue_after_reboot,
         stores: true,
-        options: Options { dry_run: args.dry_run, format: args.format, ..Options::new(&cancel, typed(source)) },
+        options: Options {
+            dry_run: args.dry_run,
+            confirm: args.confirm,
+            format: args.format,
+            ..Options::new(&cancel, typed(source))
+        },
     };
     install::run_with_images(setup, &run)
 }

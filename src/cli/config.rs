@@ -23,6 +23,9 @@ pub enum ConfigCommand {
         /// Skip this preflight check; can be repeated
         #[arg(long, value_name = "NAME")]
         ignore: Vec<String>,
+        /// Confirm with the cluster's name that the VMs may be shut down for new addresses
+        #[arg(long, value_name = "CLUSTER")]
+        confirm: Option<String>,
     },
     /// List who has changed what, and when
     History,

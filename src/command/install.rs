@@ -6,7 +6,7 @@ use crate::answers::{Layout, Vm};
 use crate::command::answers_file::with_disk;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::command::plan::NOTHING_TO_DO;
-use crate::command::{first_login, step};
+use crate::command::{first_login, readdress, step};
 use crate::exit;
 use crate::judge::preflight;
 use crate::node::At;
@@ -62,7 +62,9 @@ pub fn run_with_images(setup: Setup, how: &Run<'_>) -> Result<u8> {
     if !how.options.dry_run {
         measure::download_images(setup.answers.vms.iter().flat_map(Vm::disks).filter(|disk| disk.bytes == 0))?;
     }
-    run(&with_sizes(setup)?, how)
+    let setup = with_sizes(setup)?;
+    let ended = if how.steps.is_none() { readdress::run(&setup, &how.options)? } else { None };
+    ended.map_or_else(|| run(&setup, how), Ok)
 }
 
 /// The setup with the sizes of all images in the text of its answers.

@@ -10,6 +10,7 @@ use serde_json::{Map, Value};
 
 use crate::node::{At, Cmd};
 use crate::pair::drbd::AS_PRIMARY;
+use crate::pair::network;
 use crate::plan::action::command::script;
 use crate::plan::action::entry::Entry;
 use crate::plan::action::{Action, Scope};
@@ -102,6 +103,9 @@ struct Script {
     /// The files also define `cancel`: see [`super::action::command::Command::cancel`].
     #[serde(default)]
     cancel: bool,
+    /// It may end the connection, so it is checked over a new one.
+    #[serde(default)]
+    cuts_network: bool,
 }
 
 /// An operation's file with its values filled in.
@@ -127,7 +131,7 @@ impl Library {
     pub fn load(steps_dir: Option<&Path>) -> Result<Self> {
         let embedded = EMBEDDED.get_dir(FOLDER).into_iter().flat_map(Dir::files);
         let embedded = embedded.filter_map(|file| file.path().file_name()?.to_str().zip(file.contents_utf8()));
-        let embedded = embedded.chain([("as_primary.sh", AS_PRIMARY)]);
+        let embedded = embedded.chain([("as_primary.sh", AS_PRIMARY), ("network_files.sh", network::FILES)]);
         let mut files: BTreeMap<_, _> = embedded.map(|(name, text)| (name.to_owned(), text.to_owned())).collect();
         if let Some(dir) = steps_dir.map(|dir| dir.join(FOLDER)).filter(|dir| dir.is_dir()) {
             files.extend(crate::folder::texts(&dir, "yaml")?);
@@ -247,6 +251,7 @@ impl Renderer<'_> {
         if given.progress {
             command.progress = Cmd::read_sh(&progress, args).argv;
         }
+        command.cuts_network = given.cuts_network;
         command.timeout = given.timeout.unwrap_or(command.timeout);
         if let Some(wait) = self.optional(given.wait.as_deref())? {
             command.wait = wait.parse().context("wait")?;

@@ -1,0 +1,191 @@
+//! What an install does first if the answers give the nodes of a running pair other addresses than its last revision.
+
+use std::net::Ipv4Addr;
+use std::path::Path;
+
+use anyhow::Result;
+use serde_json::json;
+
+use super::operation::sequence::Sequence;
+use super::operation::{Consent, Edit, Operation, Options, Runner};
+use super::{power, say};
+use crate::answers::load::{self, Secrets};
+use crate::answers::{Answers, Layout, Reach};
+use crate::exit;
+use crate::judge::status::ClusterStatus;
+use crate::node::{At, Cmd};
+use crate::pair::drbd::mirror::Mirror;
+use crate::plan::operation::{Invocation, run_id};
+use crate::run::failure::{Failure, refused};
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+
+const BOTH: Needs = Needs::Both("addresses are changed only while both nodes are up");
+
+/// One address of one node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Change {
+    at: At,
+    old: Ipv4Addr,
+    new: Ipv4Addr,
+    /// Corosync or DRBD is bound to it.
+    is_clusters: bool,
+}
+
+impl Change {
+    fn all(before: &Answers, after: &Answers) -> Vec<Self> {
+        let mut all: Vec<Self> = Vec::new();
+        for (at, old, new) in At::BOTH.map(|at| (at, &before.nodes[at], &after.nodes[at])) {
+            let links = [Some((old.address, new.address)), old.second_address.zip(new.second_address)];
+            let cards = old.interfaces.iter().filter_map(|card| {
+                Some((card.address, new.interfaces.iter().find(|it| it.interface == card.interface)?.address))
+            });
+            let links = links.into_iter().flatten().map(|both| (both, true));
+            for ((old, new), is_clusters) in links.chain(cards.map(|both| (both, false))) {
+                if old != new && !all.iter().any(|known| (known.old, known.new) == (old, new)) {
+                    all.push(Self { at, old, new, is_clusters });
+                }
+            }
+        }
+        all
+    }
+
+    /// As `steps/operations/address.sh` takes it.
+    fn word(self, answers: &Answers) -> String {
+        let node = &answers.nodes[self.at];
+        let card = node.interfaces.iter().find(|card| card.address == self.new);
+        let (prefix, gateway) =
+            (card.map(|it| it.prefix.to_string()), card.and_then(|it| Some(it.gateway?.to_string())));
+        format!(
+            "{},{},{},{},{}",
+            node.name,
+            self.old,
+            self.new,
+            prefix.unwrap_or_default(),
+            gateway.unwrap_or_default()
+        )
+    }
+
+    /// Refuses an edit that is only half done, or that this pair can't follow.
+    fn check(self, before: &Answers, answers: &Answers, all: &[Self]) -> Result<(), Failure> {
+        let (Self { at, old, new, .. }, node) = (self, &answers.nodes[self.at]);
+        let refuse = |what: String, next: &str| Err(refused(Some(&node.name), what, next));
+        let known = &before.nodes[at].interfaces;
+        // The cluster moves to another card that the node has, and no card changes.
+        let has_both = known.iter().any(|card| card.address == new);
+        let mut cards = node.interfaces.iter();
+        let mut named = [node.address].into_iter().chain(node.second_address).chain(cards.clone().map(|it| it.address));
+        if self.is_clusters && answers.storage.layout == Layout::Ocfs2 {
+            refuse(
+                format!("with OCFS2, hapair does not change {old} to {new} while the cluster runs"),
+                "see `New addresses` in docs/networks.md",
+            )
+        } else if all.iter().any(|other| other.old == new) {
+            refuse(format!("{new} is in use by this pair"), "go through a free address, in two installs")
+        } else if let Some(card) = cards
+            .find(|it| it.address == new && !known.is_empty() && known.iter().all(|own| own.interface != it.interface))
+        {
+            refuse(
+                format!("{} has no address yet", card.interface),
+                "install its item of `interfaces` first, and change the rest afterwards",
+            )
+        } else if !has_both && named.any(|it| it == old) {
+            refuse(
+                format!("{old} becomes {new}, but the answers still have it"),
+                "change it in `address`, `second_address` and `interfaces` alike",
+            )
+        } else if !has_both && matches!(&node.ssh, Reach::Ssh { host, .. } if *host == old.to_string()) {
+            refuse(
+                format!("hapair logs in at {old}, which goes away"),
+                &format!("write {new} in `ssh`, and keep the old login as `initial_ssh`"),
+            )
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// Changes the addresses. Returns the exit code if the install ends here: after a failure, and in a dry run.
+pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
+    let Some(stored) = setup.config.as_ref().and_then(|config| Some(config.head()?.document())) else {
+        return Ok(None);
+    };
+    let Ok(before) = load::named(&stored.text, Path::new(""), Secrets::Leave, &stored.named, false) else {
+        return Ok(None);
+    };
+    let (answers, names, changes) =
+        (&setup.answers, setup.answers.names(), Change::all(&before.answers, &setup.answers));
+    if changes.is_empty() {
+        return Ok(None);
+    }
+    let (status, _) = ClusterStatus::quick_look(&before.answers, &setup.connect(false)?, None);
+    let was_installed =
+        status.nodes.iter().flatten().any(|node| !node.fencing.proofs.is_empty() || node.fencing.skipped.is_some());
+    // A mistake in a first install is corrected, or the user has done it all by hand.
+    if status.view.is_none() && (!was_installed || answers.storage.layout == Layout::Ocfs2) {
+        return Ok(None);
+    }
+    changes.iter().try_for_each(|change| change.check(&before.answers, answers, &changes))?;
+    let stops = changes.iter().any(|change| change.is_clusters);
+    let has_guests = stops && status.vms.iter().any(|vm| vm.node.is_some());
+    let unhealthy = (!status.mirrors.iter().all(Mirror::healthy)).then(|| "a mirror is not healthy".to_owned());
+    if let Some(what) = power::obstacle(&status).or(unhealthy).filter(|_| has_guests) {
+        return Err(refused(None, what, "`hapair status` says what to do; then change the addresses").into());
+    }
+    let cluster = status.cluster().filter(|(_, view)| stops && view.quorum);
+    let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
+    let variables = json!({
+        "changes": changes.iter().map(|change| change.word(answers)).collect::<Vec<_>>(),
+        "targets": changes.iter().filter(|change| change.is_clusters).map(|change| change.new).collect::<Vec<_>>(),
+        "stops": stops,
+        "cluster_runs": cluster.is_some(),
+        "cluster_node": cluster.map(|(at, _)| names[at]),
+        "members": members.map(|node| &node.name).collect::<Vec<_>>(),
+        "limit": power::timeouts(answers, &status).sum::<u64>() + 900,
+        "run": run_id(),
+    });
+    for Change { at, old, new, .. } in &changes {
+        say(&format!("{}: {old} becomes {new}", names[*at]));
+    }
+    let code = Sequence::run(setup, "install", &[], options, |options| {
+        let stage = |name: &str, edit: Option<Edit<'_>>| {
+            let runner = Runner::begin(setup, "install", options)?;
+            let operation = Operation::load(setup, &Invocation::new(name, variables.clone()))?;
+            runner.execute(&runner.live(&Setup::connect_even_one, BOTH)?, Operation { edit, ..operation })
+        };
+        if has_guests {
+            say(
+                "Corosync and DRBD can't change addresses while they run: all VMs are shut down, and start again in a few minutes.",
+            );
+            if !options.dry_run && !Runner::begin(setup, "install", options)?.confirm(&Consent::cluster(setup, ""))? {
+                return Ok(exit::USAGE);
+            }
+        }
+        let tried = stage("readdress-try", None)?;
+        let logins = if tried == exit::DONE && !options.dry_run { require_logins(setup) } else { Ok(()) };
+        let ended = stage("readdress-untry", None)?;
+        logins?;
+        [tried, ended]
+            .into_iter()
+            .find(|code| *code != exit::DONE)
+            .map_or_else(|| stage("readdress", Some(Edit::After(setup))), Ok)
+    })?;
+    Ok((code != exit::DONE || options.dry_run).then_some(code))
+}
+
+/// Logs in as hapair will once the old addresses are gone.
+fn require_logins(setup: &Setup) -> Result<()> {
+    let mut later = setup.edited(setup.text()?, None)?;
+    later.answers.nodes.iter_mut().for_each(|node| node.initial_ssh = None);
+    for node in &later.connect_what_answers()?.0 {
+        let cut_off = |lost| {
+            refused(
+                Some(&node.name),
+                format!("with the new addresses it {lost}"),
+                "they were taken back; correct them, or `ssh`",
+            )
+        };
+        node.exec(&Cmd::read(["true"])).map_err(cut_off)?;
+    }
+    Ok(())
+}
