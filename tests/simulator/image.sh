@@ -22,6 +22,8 @@ ln -s /simulator/hapair usr/bin/hapair
 # Nothing is lost in a simulated power cut, and `sync` would wait for this machine's disks. No demo guest's initramfs is ever booted.
 for program in sync busybox cpio; do ln -sf true usr/bin/$program; done
 echo kernel >boot/vmlinuz-6.1.0
+# Only root exists in the machines' namespace.
+echo nut:x:0: >>etc/group
 echo '# LVM' >etc/lvm/lvmlocal.conf
 echo 'Include /etc/ssh/sshd_config.d/*.conf' >etc/ssh/sshd_config
 echo 'the certificate of the witness' >etc/corosync/qnetd/nssdb/qnetd-cacert.crt
@@ -46,6 +48,10 @@ libvirt-guests.service WantedBy=multi-user.target
 drbd.service WantedBy=multi-user.target
 ssh.service WantedBy=multi-user.target
 systemd-timesyncd.service WantedBy=multi-user.target
+nut.target WantedBy=multi-user.target
+nut-server.service PartOf=nut.target WantedBy=nut.target
+nut-driver-enumerator.service
+nut-monitor.service
 virtlogd.service
 virt-guest-shutdown.target
 network-online.target

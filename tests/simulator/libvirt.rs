@@ -3,6 +3,8 @@
 use std::io::{Read as _, Write as _};
 
 use anyhow::{Context, Result};
+use hapair::answers::DiskPolicy;
+use hapair::pair::guest::iotune;
 use roxmltree::{Document, Node};
 use rustix::event::{PollFd, PollFlags, Timespec};
 
@@ -13,7 +15,8 @@ use crate::machine::{Boot, Daemon, NAMES};
 use crate::world::{self, World};
 
 const OPTIONS: &str = "-c= -q -r|--readonly --auto-converge --domain= --event= --file= --list-active --listen-address= --live --loop --mac= \
-                       --name --rawstats --reason --state --state-running --target= --timeout= --timeout-suspend --type=";
+                       --name --rawstats --reason --state --state-running --target= --timeout= --timeout-suspend --type= \
+                       --details --group-name= --total-bytes-sec= --total-iops-sec=";
 
 fn error(why: impl std::fmt::Display) -> Reply {
     Reply::failure(1, format!("error: {why}"))
@@ -103,7 +106,14 @@ fn of_guest(
             return Ok(Reply::lines(memory.macs().map(|mac| format!(" vnet0 bridge br0 virtio {mac}"))));
         }
         ("domblklist", []) => {
-            return Ok(Reply::lines(memory.disks.iter().map(|disk| format!(" {} {}", disk.target, path(disk)))));
+            let kind = if options.has("--details") { " block disk" } else { "" };
+            return Ok(Reply::lines(memory.disks.iter().map(|disk| format!("{kind} {} {}", disk.target, path(disk)))));
+        }
+        ("blkdeviotune", [_]) => {
+            let [disk_rate, disk_iops] = ["--total-bytes-sec", "--total-iops-sec"]
+                .map(|it| options.get(it)?.parse().ok().filter(|limit| *limit > 0));
+            let limits = iotune::element(&DiskPolicy { disk_rate, disk_iops, snapshots: None });
+            memory.xml = iotune::set(&memory.xml, &format!(" {limits}"));
         }
         ("domblkinfo", [device]) => {
             return Ok(Reply::lines(

@@ -264,7 +264,14 @@ pub(crate) fn device_mapper(call: &Call) -> Result<Reply> {
         Ok(match call.words()[..] {
             _ if group.pool_bytes() == 0 || group.has_failed => Reply::failure(1, "Device does not exist."),
             ["status", "hapair-pool-tpool"] => {
-                Reply::line(format!("0 {} thin-pool 1 41/4096 10/1000 - rw", group.pool_bytes() / 512))
+                // A case says there how many thousandths each snapshot takes.
+                let snapshots = machine
+                    .list("/dev/hapair")
+                    .iter()
+                    .filter(|name| !name.starts_with("vm-") && name.contains('+'))
+                    .count();
+                let used = 10 + snapshots * machine.read("/run/snapshot-size").trim().parse().unwrap_or(0);
+                Reply::line(format!("0 {} thin-pool 1 41/4096 {used}/1000 - rw", group.pool_bytes() / 512))
             }
             ["status", name] => {
                 let used = chunks(&file(machine, &name.trim_start_matches("hapair-").replace("--", "-")))?.len();

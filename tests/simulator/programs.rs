@@ -4,11 +4,11 @@ use anyhow::Result;
 
 use crate::call::{Call, Reply, unknown};
 use crate::machine::NAMES;
-use crate::{apt, corosync, drbd, hardware, journal, libvirt, lvm, pacemaker, ssh, systemd};
+use crate::{apt, corosync, drbd, hardware, journal, libvirt, lvm, nut, pacemaker, ssh, systemd};
 
 type Model = fn(&Call) -> Result<Reply>;
 
-const PROGRAMS: [(&str, Model); 17] = [
+const PROGRAMS: [(&str, Model); 18] = [
     ("apt-cache apt-get dpkg dpkg-query dpkg-reconfigure", apt::run),
     ("corosync-cfgtool corosync-cmapctl corosync-qdevice-tool corosync-qnetd-tool corosync-quorumtool", corosync::tool),
     ("certutil corosync-qdevice-net-certutil corosync-qnetd-certutil pk12util", corosync::certificates),
@@ -17,6 +17,7 @@ const PROGRAMS: [(&str, Model); 17] = [
     ("blockdev fallocate lsblk modinfo modprobe nft sbd sfdisk tc timedatectl udevadm wipefs", hardware::run),
     ("ipmitool", hardware::ipmitool),
     ("journalctl logger", journal::run),
+    ("upsc", nut::upsc),
     ("virsh", libvirt::virsh),
     ("lvchange lvcreate lvextend lvmconfig lvremove lvs pvcreate pvs vgchange vgcreate vgextend vgs", lvm::run),
     ("dmsetup thin_delta", lvm::device_mapper),

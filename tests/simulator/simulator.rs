@@ -20,6 +20,7 @@ mod journal;
 mod libvirt;
 mod lvm;
 mod machine;
+mod nut;
 mod pacemaker;
 mod programs;
 mod ssh;

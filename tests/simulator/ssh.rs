@@ -95,7 +95,10 @@ pub(crate) fn ssh(call: &Call) -> Result<Reply> {
     let home = if from.is_some() { PathBuf::from("/root") } else { world::lock().folder.join("desk") };
     let usual = format!("{}/.ssh/known_hosts", home.display());
     if options.has("-G") {
-        return Ok(Reply::line(format!("hostname {host}\nport 22\nuserknownhostsfile {usual}")));
+        let own = from
+            .map(|boot| world::lock().machines[boot.node].read("/etc/ssh/ssh_config.d/hapair-key.conf"))
+            .unwrap_or_default();
+        return Ok(Reply::line(format!("hostname {host}\nport 22\nuserknownhostsfile {usual}\n{own}")));
     } else if options.has("-O") {
         return Ok(Reply::OK);
     }
@@ -111,10 +114,11 @@ pub(crate) fn ssh(call: &Call) -> Result<Reply> {
     let mut world = world::lock();
     let server = &world.machines[connection.to.node];
     let is_known = options.setting("-o", "StrictHostKeyChecking") == Some("no") || known.contains(&host_key(server));
-    let key = from.map(|boot| world.machines[boot.node].read("/root/.ssh/id_ed25519.pub"));
+    let keys = from
+        .map(|boot| ["id", "hapair"].map(|it| world.machines[boot.node].read(&format!("/root/.ssh/{it}_ed25519.pub"))));
     let is_allowed =
-        |key: String| key.split(' ').nth(1).is_some_and(|it| server.read("/root/.ssh/authorized_keys").contains(it));
-    let is_allowed = key.is_none_or(is_allowed);
+        |key: &String| key.split(' ').nth(1).is_some_and(|it| server.read("/root/.ssh/authorized_keys").contains(it));
+    let is_allowed = keys.is_none_or(|keys| keys.iter().any(is_allowed));
     if from.is_none() && !options.has("-M") {
         world.clock.last_progress = world.now();
     }
