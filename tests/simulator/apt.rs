@@ -103,6 +103,9 @@ fn apt(call: &Call) -> Result<Reply> {
             new.iter().map(|(name, version)| format!("Inst {name} {}({version} Debian [amd64])", old(name))),
         );
         if is_for_real {
+            if new.contains_key("nut-server") {
+                machine.link("/usr/local/bin/stat", "/usr/lib/real/stat-with-nut")?;
+            }
             machine.disks.packages.append(&mut new);
             if *verb == "dist-upgrade" && sources.contains(" trixie ") {
                 machine.write("/usr/lib/os-release", DEBIAN_13)?;

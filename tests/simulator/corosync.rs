@@ -166,6 +166,8 @@ pub(crate) fn tool(call: &Call) -> Result<Reply> {
             ("cfgtool", ["-R"]) => {
                 for side in [node].into_iter().chain(hears_peer(world, node).then(|| 1 - node)) {
                     world.on(side).corosync.as_mut().unwrap().settings = load(&world.machines[side]);
+                    let key = std::fs::read(world.machines[side].path("/etc/corosync/authkey"))?;
+                    world.on(side).corosync.as_mut().unwrap().key = key;
                 }
                 Reply::OK
             }

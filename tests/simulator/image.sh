@@ -22,8 +22,12 @@ ln -s /simulator/hapair usr/bin/hapair
 # Nothing is lost in a simulated power cut, and `sync` would wait for this machine's disks. No demo guest's initramfs is ever booted.
 for program in sync busybox cpio; do ln -sf true usr/bin/$program; done
 echo kernel >boot/vmlinuz-6.1.0
-# Only root exists in the machines' namespace.
+# Only root exists in the machines' namespace, so NUT's group is another name for it. `stat` is told that when NUT is installed.
 echo nut:x:0: >>etc/group
+install -m 755 /dev/stdin usr/lib/real/stat-with-nut <<'END'
+#!/bin/sh
+case $* in *%G*/etc/nut/ups*) exec /usr/bin/stat -c '%a %U:nut %F' "$4" ;; *) exec /usr/bin/stat "$@" ;; esac
+END
 echo '# LVM' >etc/lvm/lvmlocal.conf
 echo 'Include /etc/ssh/sshd_config.d/*.conf' >etc/ssh/sshd_config
 echo 'the certificate of the witness' >etc/corosync/qnetd/nssdb/qnetd-cacert.crt

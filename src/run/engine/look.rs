@@ -129,7 +129,19 @@ impl Looked {
             let states = self.states(index, action, memory).into_iter();
             states.map(move |(at, state)| Judged { step, action, at, state })
         });
-        states.collect()
+        // Whether the fencing needs a new proof is known only once the old one has had its chance to be kept.
+        let mut may_keep_proofs = false;
+        let in_order = states.map(|judged| match (judged.action.any(), &judged.state) {
+            (Some(Action::FencingIdentity(_)), State::Drift(_)) => {
+                may_keep_proofs = true;
+                judged
+            }
+            (Some(Action::FencingShot(_) | Action::FencingCut(_)), State::Drift(_) | State::Refused(_)) if may_keep_proofs => {
+                Judged { state: State::Unknown("its proof has not been carried over yet".to_owned()), ..judged }
+            }
+            _ => judged,
+        });
+        in_order.collect()
     }
 
     /// The state of an action on each node that it applies to.
