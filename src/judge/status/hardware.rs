@@ -49,7 +49,9 @@ impl Hardware {
                 ("silent", [file, json @ ..]) => {
                     found.silent_disks.extend(Disk::parse(&json.join(" ")).map(|disk| ((*file).to_owned(), disk)));
                 }
-                ("member", [bond, card, state]) => found.members.extend([([*bond, *card].map(str::to_owned), *state == "up")]),
+                ("member", [bond, card, state]) => {
+                    found.members.extend([([*bond, *card].map(str::to_owned), *state == "up")]);
+                }
                 ("links", names) => found.links = names.iter().map(|name| (*name).to_owned()).collect(),
                 ("blocks", ["0", for_root, size]) => {
                     let blocks = for_root.parse::<u64>().ok().zip(size.parse().ok());

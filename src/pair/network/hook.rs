@@ -1,7 +1,14 @@
 //! What a command in interfaces(5), such as `post-up`, has to do with a port that goes into a bridge.
 
 /// Commands that set up the card itself.
-const OF_LINK: [&[&str]; 6] = [&["ethtool"], &["mii-tool"], &["ip", "link", "add"], &["ip", "link", "delete"], &["ip", "link", "set"], &["ip", "l", "set"]];
+const OF_LINK: [&[&str]; 6] = [
+    &["ethtool"],
+    &["mii-tool"],
+    &["ip", "link", "add"],
+    &["ip", "link", "delete"],
+    &["ip", "link", "set"],
+    &["ip", "l", "set"],
+];
 /// Commands that need the address.
 const OF_ROUTE: [&[&str]; 6] =
     [&["route"], &["ip", "route"], &["ip", "ro"], &["ip", "r"], &["ip", "rule"], &["ip", "ru"]];

@@ -229,3 +229,27 @@ fn no_part_of_a_file_causes_a_panic() {
         let _ = (networkd(&NETWORKD[..end.min(NETWORKD.len())]), netplan("", &UBUNTU[..end.min(UBUNTU.len())], None));
     }
 }
+
+#[test]
+fn a_bond_takes_the_place_of_its_first_member_and_can_get_a_bridge() {
+    let others = ["eth1".to_owned()];
+    let bond = Bonding { name: "bond0", first: "eth0", others: &others, mode: crate::answers::BondMode::ActiveBackup };
+    let edit = |facts: &str, text: &str| node(facts, &[("ifupdown", MAIN, text)]).edit_bond(&bond);
+    let own = "iface eth0 inet static\n address 192.0.2.1/24\n";
+    let text = &edit("address 192.0.2.1\nmtu 9000", own).unwrap().files[MAIN];
+    assert!(text.contains("mtu 9000 type bond") && text.ends_with("delete bond0\n address 192.0.2.1/24\n"), "{text}");
+    assert!(node("address 192.0.2.1", &[("ifupdown", MAIN, text)]).edit(&network("bond0", None)).is_ok());
+
+    let bridged = "master br0\nin-bridge\nupper eth0 br0";
+    let text = &edit(bridged, "auto br0\niface br0 inet manual\n bridge_ports eth0 eth00\n").unwrap().files[MAIN];
+    assert!(text.starts_with("auto bond0") && text.ends_with("bridge_ports bond0 eth00\n"), "{text}");
+    for (facts, text, why) in [
+        ("", DEBIAN, "iface eth1 inet dhcp"),
+        ("upper eth0 eth0.20", own, "eth0 carries eth0.20"),
+        ("upper eth1 br1", own, "eth1 carries br1"),
+        ("dhcp 192.0.2.1", own, "from DHCP"),
+        (bridged, own, "not by one `bridge_ports`"),
+    ] {
+        assert!(edit(facts, text).unwrap_err().0.contains(why), "{why}");
+    }
+}

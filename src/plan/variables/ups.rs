@@ -40,3 +40,16 @@ fn section(ups: &Ups) -> Option<String> {
     }));
     Some(text)
 }
+
+#[test]
+#[allow(clippy::unwrap_used)]
+fn each_node_gets_the_drivers_that_it_can_use_and_the_longest_chain_of_guests() {
+    let path = std::path::Path::new("tests/answers/good/power-and-cables.yaml");
+    let answers = crate::answers::file(path, crate::answers::Secrets::Resolve).unwrap().answers;
+    let [first, second] = At::BOTH.map(|at| variables(&answers, at));
+    let snmp = "[ups2]\n    driver = snmp-ups\n    port = \"192.0.2.9\"\n    community = \"a \\\"\\#1\"\n";
+    let usb = "[ups1]\n    driver = usbhid-ups\n    port = \"auto\"\n    vendorid = \"051d\"\n    pollonly\n";
+    assert_eq!([&first["sections"], &second["sections"]], [&json!(format!("{usb}{snmp}")), &json!(snmp)]);
+    assert_eq!(second["sources"], "ups2@127.0.0.1 ups1@10.0.0.1");
+    assert_eq!(answers.shutdown_time(), 300 + 60 + 30 + 120);
+}

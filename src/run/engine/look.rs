@@ -136,7 +136,9 @@ impl Looked {
                 may_keep_proofs = true;
                 judged
             }
-            (Some(Action::FencingShot(_) | Action::FencingCut(_)), State::Drift(_) | State::Refused(_)) if may_keep_proofs => {
+            (Some(Action::FencingShot(_) | Action::FencingCut(_)), State::Drift(_) | State::Refused(_))
+                if may_keep_proofs =>
+            {
                 Judged { state: State::Unknown("its proof has not been carried over yet".to_owned()), ..judged }
             }
             _ => judged,

@@ -95,3 +95,27 @@ fn an_array_is_named_by_its_uuid() {
     assert_eq!(device, "/dev/disk/by-id/md-uuid-1a:2b");
     assert_eq!(toys.facts[0].device_size(device), Some(("/dev/md0", 1 << 40)));
 }
+
+#[test]
+fn a_second_cable_is_offered_as_a_bond_and_each_machine_may_have_its_ups() {
+    let mut toys = installed();
+    let cable = |cards: [&str; 2], others| Cable { cards: cards.map(str::to_owned), others };
+    toys.cables =
+        [vec![cable(["eno2", "enp2s0"], 0), cable(["eno3", "enp3s0"], 4), cable(["eno4", "enp4s0"], 0)]].into();
+    let logins = [("nodes[0].ssh", Say("root@10.1.0.1")), ("nodes[1].ssh", Say("root@10.1.0.2"))];
+    let leases = [("@lease:0:eno1", Say("the same")), ("@lease:1:enp1s0", Say("the same"))];
+    let ups = [
+        ("@ups", Say("one each")),
+        ("@ups:1", Say("from another")),
+        ("ups[1].server", Wrong("nas", "NAME@HOST")),
+        ("ups[1].server", Say("ups@nas")),
+    ];
+    let mut person = script(&[&logins, &leases, &IPMI, &ups]);
+    let answers = run("", &mut toys, &mut person).unwrap().resolved().unwrap().answers;
+    assert!(person.script.is_empty(), "{:?} in {:?}", person.script, person.asked);
+    assert_eq!(answers.bonds[0].members, [["eno2", "eno4"], ["enp2s0", "enp4s0"]]);
+    assert_eq!(
+        answers.ups.iter().map(|it| (it.feeds, it.cable())).collect::<Vec<_>>(),
+        [(Some(0), Some(0)), (Some(1), None)]
+    );
+}
