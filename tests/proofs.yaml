@@ -181,6 +181,21 @@ proofs:
     command: HARDWARE=server SEED=1 EVENTS=25 WITH='bad-block disk-fail:1 large-sectors disk-fail:2' tests/lab/run
     inputs: [PER_VM, FENCING, STATUS, SOAK]
     minutes: 60
+  - name: soak-power
+    claim: 25 events break no rule, among them five kinds of power cut under NUT's `dummy-ups`, a bond, new keys, a new BMC password, new
+      addresses, disk limits and scheduled snapshots
+    pair: saved
+    command: SEED=2 EVENTS=25 WITH='bond rotate-keys bmc-password disk-policy ups-one ups-after ups-flicker new-addresses ups-during
+      ups-empty' tests/lab/run
+    inputs: [PER_VM, FENCING, STATUS, SOAK, NETWORK, OPERATIONS, src/command/ups, src/pair/ups, steps/17h*, templates/ups,
+      src/command/readdress, src/command/rotate_keys, src/command/vm]
+    minutes: 60
+  - name: bond-managers
+    claim: "under ifupdown, systemd-networkd and netplan: LACP and active-backup bonds, below a new and an existing bridge, outlast a cable"
+    pair: saved
+    command: tests/lab/run bond-managers
+    inputs: [NETWORK]
+    minutes: 15
   - name: office
     claim: a failed move restarts no guest; the node with the VMs wins a split; order, checks, crashes, restarts and quiet alerts
     pair: saved
