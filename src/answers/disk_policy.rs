@@ -3,10 +3,11 @@
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
+use super::load::disk_limit::{iops, kept, rate};
+use super::load::form;
 use super::load::read::{Reader, Section};
-use super::load::{form, size, value};
 use super::written::{self, File};
-use super::{Answers, HypervisorKind, Layout, Schedule, SyncRate};
+use super::{Answers, HypervisorKind, Layout, Schedule};
 
 /// How the pair treats a VM's disks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
@@ -39,29 +40,6 @@ impl DiskPolicy {
         file.keyword(&format!("{path}.snapshots"), every)?;
         file.set(&format!("{path}.keep_snapshots"), &keep.to_string())
     }
-}
-
-pub(super) fn rate(text: &str) -> Result<Option<u64>, String> {
-    match size::rate(text) {
-        Ok(SyncRate::BytesPerSecond(bytes)) => Ok(Some(bytes)),
-        _ if text.eq_ignore_ascii_case("none") => Ok(None),
-        _ => Err(format!("{} is no limit; write bytes per second from 64K to 4G, or `none`", value::quote(text))),
-    }
-}
-
-pub(super) fn iops(text: &str) -> Result<Option<u64>, String> {
-    match text.parse() {
-        Ok(count @ 10..=1_000_000) if !text.starts_with(['+', '0']) => Ok(Some(count)),
-        _ if text.eq_ignore_ascii_case("none") => Ok(None),
-        _ => {
-            Err(format!("{} is no limit; write requests per second from 10 to 1000000, or `none`", value::quote(text)))
-        }
-    }
-}
-
-pub(super) fn kept(text: &str) -> Result<usize, String> {
-    let count = value::decimal(text, 1, 100).map(usize::from);
-    count.ok_or_else(|| format!("{} is not a number of snapshots; write one from 1 to 100", value::quote(text)))
 }
 
 impl Reader<'_> {

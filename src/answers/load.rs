@@ -1,9 +1,11 @@
 //! Loads an answers file and reports every problem at once, each with its line and column.
 
 mod build;
+pub(super) mod disk_limit;
 pub(crate) mod form;
 mod mend;
 pub(crate) mod net;
+pub(super) mod nut;
 pub(crate) mod public_key;
 pub(super) mod read;
 mod release;

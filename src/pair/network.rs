@@ -3,6 +3,7 @@
 
 mod address;
 mod bond;
+mod bond_edit;
 pub mod cable;
 mod hook;
 mod ifupdown;

@@ -1,7 +1,7 @@
 //! The forms of single values: a description, a JSON Schema, and a function that checks them.
 
+use super::{disk_limit, nut};
 use super::{net, release, repository, size, value};
-use crate::answers::{disk_policy, ups};
 
 /// The form of a single value.
 #[derive(Debug)]
@@ -135,14 +135,14 @@ forms! {
     INSTANCE_ID: "an id", Pattern("^[A-Za-z0-9._-]{1,64}$"), value::instance_id;
     TIME: "a time of day", Pattern("^[0-9]{1,2}:[0-9]{2}$"), repository::time_of_day;
     COUNT: "a number of backups", Integer(0, 9999), repository::count;
-    DISK_RATE: "`none` or bytes per second", Any, disk_policy::rate;
-    DISK_IOPS: "`none` or requests per second", Score("none"), disk_policy::iops;
-    SNAPSHOTS: "a number of snapshots", Integer(1, 100), disk_policy::kept;
+    DISK_RATE: "`none` or bytes per second", Any, disk_limit::rate;
+    DISK_IOPS: "`none` or requests per second", Score("none"), disk_limit::iops;
+    SNAPSHOTS: "a number of snapshots", Integer(1, 100), disk_limit::kept;
     UPS_DRIVER: "a driver of NUT",
         OneOf(&["usbhid-ups", "nutdrv_qx", "blazer_usb", "riello_usb", "tripplite_usb", "bcmxcp_usb", "apcsmart", "snmp-ups", "dummy-ups"]),
         |text| UPS_DRIVER.choice(text);
     UPS_PORT: "`auto`, a device or an address", Any, value::line;
-    UPS_OPTION: "NAME or NAME=VALUE", Any, ups::option;
-    UPS_SERVER: "NAME@HOST[:PORT]", Pattern("^[A-Za-z0-9._-]+@[A-Za-z0-9._-]+(:[0-9]+)?$"), ups::server;
+    UPS_OPTION: "NAME or NAME=VALUE", Any, nut::option;
+    UPS_SERVER: "NAME@HOST[:PORT]", Pattern("^[A-Za-z0-9._-]+@[A-Za-z0-9._-]+(:[0-9]+)?$"), nut::server;
     CONFIG: "file:PATH", Pattern("^file:/.+$"), value::config;
 }
