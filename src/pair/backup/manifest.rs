@@ -15,7 +15,7 @@ const MOST_STATE_BYTES: u64 = 32 << 20;
 const LAST_DISK: u32 = 15;
 
 /// The keys that a backup writes, with `[]` for an index. Others, such as `from` and `iso`, would name files of the pair.
-const KEYS: [&str; 32] = [
+const KEYS: [&str; 36] = [
     "name",
     "memory",
     "vcpus",
@@ -41,6 +41,10 @@ const KEYS: [&str; 32] = [
     "cloud_init.user_data",
     "cloud_init.instance_id",
     "shutdown_timeout",
+    "disk_rate",
+    "disk_iops",
+    "snapshots",
+    "keep_snapshots",
     "after[]",
     "priority",
     "check",
