@@ -178,7 +178,10 @@ mod tests {
     fn every_operation_has_a_page() {
         for name in Library::load(None).expect("operations").names() {
             let page = page(setup(), name).expect(name);
-            assert!(page.contains("Usage: hapair ") && page.contains("Refused if") && !page.contains("{{"), "{page}");
+            assert!(page.contains("Usage: hapair ") && !page.contains("{{"), "{page}");
+            // A battery does not wait, and a way back has to be open.
+            let is_never_refused = name.starts_with("ups-") || name == "readdress-untry";
+            assert!(page.contains("Refused if") || is_never_refused, "{page}");
         }
         assert!(page(setup(), "drain").expect_err("unknown").to_string().contains("node-drain"));
     }
@@ -188,14 +191,15 @@ mod tests {
         for step in &setup().catalog.steps {
             let page = page(setup(), &step.id).expect("a page");
             assert!(!page.contains("{{") && !page.contains("{%"), "{page}");
-            // The tutorial's pair has no bridge, witness, alerts, backups or KVM.
-            let what = if ["prepare", "addresses", "network", "watchdog", "witness", "alerts", "backups", "move-proof"]
-                .contains(&step.id.as_str())
-            {
-                "Skipped for this pair"
-            } else {
-                "What it ensures on node1 and node2"
-            };
+            // The tutorial's pair has no bridge, witness, alerts, backups, KVM or UPS.
+            let what =
+                if ["prepare", "addresses", "network", "watchdog", "witness", "alerts", "backups", "move-proof", "ups"]
+                    .contains(&step.id.as_str())
+                {
+                    "Skipped for this pair"
+                } else {
+                    "What it ensures on node1 and node2"
+                };
             assert!(page.contains(what) && page.contains("\nTakes: "), "{page}");
         }
         let page = page(setup(), "drbd-resource").expect("a page");

@@ -189,6 +189,7 @@ mod tests {
                 "firewall",
                 "copies",
                 "move-proof",
+                "ups",
                 "verify"
             ]
         );

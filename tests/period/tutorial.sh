@@ -1324,6 +1324,13 @@ $1 !~ /^#/ { for (i = 1; i <= NF; i++) if ($i == word[2]) there = 1 }
 END { if (!there) print ENVIRON["key"] }'
 END-OF-PROGRAM
 
+keep ssh-trust-look <<'END-OF-PROGRAM'
+key=$1/hapair_$2
+[ -e "$key" ] || key=$1/id_$2
+[ -e "$key" ] || exit 3
+exec ssh-keygen -y -P '' -f "$key" </dev/null
+END-OF-PROGRAM
+
 keep ssh-trust-2 <<'END-OF-PROGRAM'
 # Prints known_hosts with the host keys $1, one per line, for the names $2... Other keys for these names are stale and are removed;
 # lines for other hosts, and lines with a marker, stay. Names may be hashed: ssh-keygen finds the lines for them.
@@ -1785,15 +1792,11 @@ on 2 sh -c "$(program ssh-key)" sh /root/.ssh root@node2 rsa
 
 # let root of node1 and node2 log in to the other node without a prompt
 on 1 install -d -m 0700 -o root -g root /root/.ssh
-on 1 sh -c "$(program host-names)" sh /root/.ssh/authorized_keys %2Froot%2F.ssh%2Fauthorized_keys "$(program file)" "$(program ssh-trust)" "$(look 2 sh -c 'key=$1/id_$2
-[ -e "$key" ] || exit 3
-exec ssh-keygen -y -P '\'''\'' -f "$key" </dev/null' sh /root/.ssh rsa)"
+on 1 sh -c "$(program host-names)" sh /root/.ssh/authorized_keys %2Froot%2F.ssh%2Fauthorized_keys "$(program file)" "$(program ssh-trust)" "$(look 2 sh -c "$(program ssh-trust-look)" sh /root/.ssh rsa)"
 on 1 chmod 0600 /root/.ssh/authorized_keys
 on 1 sh -c "$(program host-names)" sh /root/.ssh/known_hosts %2Froot%2F.ssh%2Fknown_hosts "$(program file)" "$(program ssh-trust-2)" "$(look 2 sh -c 'cat /etc/ssh/ssh_host_*_key.pub' sh)" node2 192.0.2.2
 on 2 install -d -m 0700 -o root -g root /root/.ssh
-on 2 sh -c "$(program host-names)" sh /root/.ssh/authorized_keys %2Froot%2F.ssh%2Fauthorized_keys "$(program file)" "$(program ssh-trust)" "$(look 1 sh -c 'key=$1/id_$2
-[ -e "$key" ] || exit 3
-exec ssh-keygen -y -P '\'''\'' -f "$key" </dev/null' sh /root/.ssh rsa)"
+on 2 sh -c "$(program host-names)" sh /root/.ssh/authorized_keys %2Froot%2F.ssh%2Fauthorized_keys "$(program file)" "$(program ssh-trust)" "$(look 1 sh -c "$(program ssh-trust-look)" sh /root/.ssh rsa)"
 on 2 chmod 0600 /root/.ssh/authorized_keys
 on 2 sh -c "$(program host-names)" sh /root/.ssh/known_hosts %2Froot%2F.ssh%2Fknown_hosts "$(program file)" "$(program ssh-trust-2)" "$(look 1 sh -c 'cat /etc/ssh/ssh_host_*_key.pub' sh)" node1 192.0.2.1
 
@@ -2323,6 +2326,10 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 
 # === move-proof: Prove that a guest moves live
 # skipped: only with hypervisor: kvm, init: systemd
+
+
+# === ups: Let the nodes watch their UPS
+# skipped: only with `ups` in the answers
 
 
 # === verify: Check the whole stack

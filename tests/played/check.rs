@@ -338,7 +338,7 @@ fn two_releases_and_one_machine_are_refused() {
 /// Of all checks only these are in none of the texts above; each has its unit tests, on both sides.
 #[test]
 fn the_golden_texts_show_nearly_every_check() {
-    const ELSEWHERE: [&str; 28] = [
+    const ELSEWHERE: [&str; 29] = [
         "sleep",
         "sector-size",
         "lvm-filter",
@@ -367,6 +367,7 @@ fn the_golden_texts_show_nearly_every_check() {
         "package-security",
         "release-unproved",
         "root-login",
+        "ups",
     ];
     let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/check/broken.txt")).unwrap();
     for check in hapair::judge::preflight::checks::CHECKS {

@@ -1,9 +1,9 @@
 //! Whether a node keeps an address through a boot, with a network and an `/etc` of the test's own.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
-/// `$1` the script; then a path below `/etc` and its text, for each file.
+/// `$1` the scripts' folder; then a path below `/etc` and its text, for each file.
 const TRY: &str = r#"set -e
-PATH=$PATH:/usr/sbin:/sbin script=$1
+PATH=$PATH:/usr/sbin:/sbin folder=$1
 shift
 ip address add 192.0.2.10/24 dev lo
 # awk is a link through /etc/alternatives.
@@ -14,10 +14,10 @@ while [ $# -gt 0 ]; do
     mkdir -p "/etc/${1%/*}" && printf '%s\n' "$2" >"/etc/$1"
     shift 2
 done
-sh "$script" lo lo lo 192.0.2.10"#;
+sh -c "$(cat "$folder/files.sh" "$folder/read.sh")" sh lo lo lo 192.0.2.10"#;
 
 fn is_saved(files: &[[&str; 2]]) -> bool {
-    let words = ["-r", "-m", "-n", "sh", "-c", TRY, "sh", "src/pair/network/read.sh"];
+    let words = ["-r", "-m", "-n", "sh", "-c", TRY, "sh", "src/pair/network"];
     let facts = duct::cmd("unshare", words.iter().chain(files.iter().flatten())).read().unwrap();
     assert!(facts.contains("permanent 192.0.2.10/24"), "{facts}");
     !facts.contains("unsaved")

@@ -176,11 +176,11 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
             says(if there { "1 fence device found\n" } else { "0 fence devices found\n" })
         }
         (Action::FencingLogin(_), _) => says(if machine.has("ipmitool") { "ok\n" } else { "missing\n" }),
-        (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_), 0)
+        (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_) | Action::FencingIdentity(_), 0)
         | (Action::FencingDelay(_) | Action::FencingLimit(_), 1) => {
             let mut text = format!("boot {}uptime 1000\nnow 2026-11-23T00:00:00Z\n", boot_id(world, at));
             for (name, kept) in &machine.records {
-                if name.starts_with("fencing") {
+                if name.starts_with("fencing") && name != "fencing.bmcs" {
                     kept.lines().for_each(|line| _ = writeln!(text, "{name} {line}"));
                 }
             }
@@ -197,6 +197,9 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
             };
             says(format!("<r>{}</r>", world.fenced.iter().map(event).collect::<String>()))
         }
+        (Action::FencingIdentity(_), 2) => says(machine.records.get("fencing.bmcs").cloned().unwrap_or_default()),
+        // These BMCs name no machine; those of the simulated pair do.
+        (Action::FencingIdentity(_), 3..) => fails(1, "Invalid command"),
         // No SBD: the methods of these answers have none.
         (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_), 6) => says("end\n"),
         (Action::SharedFile(_) | Action::VmConfig(_) | Action::DiskImage(_), 0) => {
