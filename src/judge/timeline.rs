@@ -84,6 +84,8 @@ struct Timeline<'a> {
     fenced: [Option<(i64, i64)>; 2],
     /// Since when each node has not been in the cluster. A peer that boots fences it once more.
     absent: [Option<i64>; 2],
+    /// Its journal has ended, and it has not booted since. It may still have run: a power cut loses the last lines.
+    is_down: [bool; 2],
     has_journal: [bool; 2],
     events: Vec<Event>,
 }
@@ -104,6 +106,7 @@ pub fn events(names: [&str; 2], outputs: [Option<&Outputs>; 2], is_vm: impl Fn(&
         left: [None; 2],
         fenced: [None; 2],
         absent: [None; 2],
+        is_down: [false; 2],
         has_journal: outputs.map(|it| it.is_some()),
         events: Vec::new(),
     };
@@ -119,9 +122,11 @@ impl Timeline<'_> {
         let named = |node: &str| At::BOTH.into_iter().find(|at| names[*at] == node);
         match sign {
             Sign::Booted => {
+                self.is_down[at] = false;
                 self.add(time, "node-booted", Some(at), None, format!("{name} has booted"));
             }
             Sign::Ended { is_clean } => {
+                self.is_down[at] = true;
                 self.lose(at, time, Cause::NodeDown);
                 let (kind, text) = if is_clean {
                     ("node-shut-down", format!("{name} has shut down"))
@@ -210,7 +215,7 @@ impl Timeline<'_> {
                 let target = if operation == "migrate_to" { at.peer() } else { at };
                 self.left[target] = None;
                 if guest.host.replace(target) != Some(target) {
-                    guest.off = None;
+                    guest.off = self.is_down[target].then_some((time, Cause::NodeDown));
                     let text = format!("{vm} has moved to {} while it ran", self.names[target]);
                     self.add(time, "vm-moved", Some(target), Some(vm), text);
                 }

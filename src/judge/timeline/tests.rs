@@ -152,3 +152,17 @@ fn a_takeover_stays_one_although_its_first_start_fails() {
     let lines = [(20, FENCED), (80, "start error"), (81, "stop ok"), (900, "start ok")];
     assert!(told(&journal(1000, &[], &lines), None).ends_with("vm-failed vm-started(NodeLost 880)"));
 }
+
+#[test]
+fn a_guest_that_arrives_after_the_last_line_of_a_node_goes_down_with_it() {
+    let victim = journal(1000, &[(0, 50), (100, 1000)], &[]);
+    for (lines, expected) in [
+        (&[(60, "migrate_to ok")][..], "NodeDown 140"),
+        (&[(60, "migrate_to ok"), (70, " notice: Node b state is now lost "), (80, FENCED)], "NodeLost 130"),
+        (&[(60, "migrate_to ok"), (70, "migrate_from ok"), (190, "stop ok")], "Stopped 10"),
+    ] {
+        let all = [&[(10, "start ok")], lines, &[(200, "start ok")]].concat();
+        let told = told(&journal(1000, &[], &all), Some(&victim));
+        assert!(told.ends_with(&format!("vm-started({expected})")), "{told}");
+    }
+}
