@@ -190,6 +190,12 @@ proofs:
     inputs: [PER_VM, FENCING, STATUS, SOAK, NETWORK, OPERATIONS, src/command/ups, src/pair/ups, steps/17h*, templates/ups,
       src/command/readdress, src/command/rotate_keys, src/command/vm]
     minutes: 60
+  - name: new-login
+    claim: the address of a node's login changes under a guest; one that would cut hapair off is taken back
+    pair: saved
+    command: tests/lab/run new-login
+    inputs: [NETWORK, src/command/readdress, steps/operations]
+    minutes: 10
   - name: bond-managers
     claim: "under ifupdown, systemd-networkd and netplan: LACP and active-backup bonds, below a new and an existing bridge, outlast a cable"
     pair: saved
