@@ -146,6 +146,16 @@ impl Cmd {
         self
     }
 
+    /// Keeps only so many bytes of its output, whose length a stranger decides.
+    #[must_use]
+    pub fn cut_after(mut self, bytes: usize) -> Self {
+        let script = format!(
+            r#"exec 4>&1; exit $({{ {{ "$@" 5>&-; echo $? >&5; }} | {{ head -c {bytes} >&4; cat >/dev/null; }}; }} 5>&1)"#
+        );
+        self.argv.splice(..0, ["sh", "-c", &script, "sh"].map(str::to_owned));
+        self
+    }
+
     /// Sets the timeout.
     #[must_use]
     pub fn timeout(mut self, limit: Duration) -> Self {

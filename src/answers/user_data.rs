@@ -27,6 +27,10 @@ pub(super) fn keys(text: &str) -> Result<Vec<String>, String> {
             "would be ignored by cloud-init; its first line has to be #cloud-config, or #! for a script".to_owned()
         );
     }
+    // The parser takes quadratic time for nested ones.
+    if text.matches(['[', '{']).count() > 4000 {
+        return Err("has more than 4000 opening brackets; put large files into it with `encoding: b64`".to_owned());
+    }
     // The parser's own message may quote a password.
     if let Err(error) = serde_yaml::from_str::<IgnoredAny>(text) {
         return Err(format!("is not YAML, in line {}", error.location().map_or(1, |at| at.line())));

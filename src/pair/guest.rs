@@ -14,6 +14,7 @@ pub mod reach;
 pub mod taken;
 mod tree;
 mod xl;
+pub mod xml;
 
 use serde::{Deserialize, Serialize};
 

@@ -12,6 +12,9 @@ use crate::answers::fields::{self, Field, Form, Kind, Need};
 use crate::answers::tree::{At, Entry, Node, Style, Tree, Value};
 use crate::answers::{Answers, Secret};
 
+/// After so many problems no more unknown keys are reported: each costs a look at all other keys.
+const MOST_UNKNOWN: usize = 100;
+
 /// A value with its position, for checks that compare values.
 pub(in crate::answers) struct Got<T> {
     pub(in crate::answers) value: T,
@@ -217,7 +220,7 @@ impl Reader<'_> {
 
     pub(in crate::answers) fn unknown(&mut self, section: &Section<'_>, entry: &Entry, known: &[&str]) {
         // An empty key stands for one that is not a single word, which is already reported.
-        if entry.key.is_empty() || entry.duplicate {
+        if entry.key.is_empty() || entry.duplicate || self.problems.len() >= MOST_UNKNOWN {
             return;
         }
         let elsewhere = fields::named(&entry.key).find(|field| field.path.contains('.'));

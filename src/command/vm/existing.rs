@@ -9,6 +9,7 @@ use crate::command::say;
 use crate::encoding;
 use crate::node::Cmd;
 use crate::pair::guest::taken::{self, Described, ovf};
+use crate::pair::guest::xml;
 use crate::pair::image::{self, File, Reading};
 use crate::plan::variables::language;
 use crate::run::failure::refused;
@@ -45,7 +46,8 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     let Some(file) = File::parse(&output) else { return Ok(None) };
     warn_of_signature(&origin.path, &file);
     let read = match file.descriptor() {
-        Some(name) => Cmd::read(["tar", "--no-wildcards", "--occurrence", "-xOf", &origin.path, "--", name]),
+        Some(name) => Cmd::read(["tar", "--no-wildcards", "--occurrence", "-xOf", &origin.path, "--", name])
+            .cut_after(xml::LARGEST + 1),
         None if !file.is_text() || origin.download.is_some() => return Ok(None),
         None if file.bytes > LIMIT => {
             return Err(refuse(vm, format!("{} is larger than a configuration", origin.path), "name the right file"));

@@ -145,7 +145,7 @@ impl Saved {
 
     /// The command that prints its manifest.
     pub fn read_manifest(&self, which: Which) -> Cmd {
-        which.restic(&["dump", &self.id, &format!("/{}.manifest", self.vm)])
+        which.restic(&["dump", &self.id, &format!("/{}.manifest", self.vm)]).cut_after(super::manifest::LARGEST + 1)
     }
 }
 

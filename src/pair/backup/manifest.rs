@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 use super::{TPM_FILE, Which};
 use crate::answers::load::value;
 
+/// Bytes of a manifest.
+pub(super) const LARGEST: usize = 1 << 20;
+
 /// More than a thin pool can address.
 const MOST_BYTES: u64 = 1 << 48;
 /// The volumes after the disks hold the state of UEFI and TPM. They may be restored to a node's root file system.
@@ -203,6 +206,7 @@ impl Manifest {
     /// # Errors
     /// When it is damaged, has what no backup has, or is of a later release.
     pub fn parse(text: &str) -> Result<Self> {
+        anyhow::ensure!(text.len() <= LARGEST, "its manifest is larger than 1 MiB, which none of hapair is");
         let has_pieces = match text.lines().next() {
             Some("hapair-backup 1") => false,
             Some("hapair-backup 2") => true,

@@ -129,7 +129,7 @@ impl Assignments {
         self.0.iter().rev().find(|(name, _)| name == key).map(|(_, values)| values.as_slice()).unwrap_or_default()
     }
 
-    /// Every key with each of its values, also those that a later assignment overrides.
+    /// Every key with each of the values that count.
     pub(super) fn each(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().flat_map(|(key, values)| values.iter().map(move |value| (key.as_str(), value.as_str())))
     }
@@ -147,6 +147,7 @@ impl Assignments {
     pub(super) fn read(text: &str) -> Self {
         let mut unreadable = None;
         let mut found: Vec<(String, Vec<String>)> = Vec::new();
+        let mut latest = std::collections::HashMap::<String, usize>::new();
         let line = std::cell::Cell::new(1);
         let mut rest = text.chars().inspect(|c| line.set(line.get() + usize::from(*c == '\n'))).peekable();
         let (mut word, mut depth, mut in_value) = (String::new(), 0_u32, false);
@@ -174,8 +175,9 @@ impl Assignments {
                 }
                 '=' if !in_value => {
                     let key = word.trim().trim_end_matches('+').trim().to_owned();
-                    let earlier = found.iter().rev().find(|(name, _)| *name == key && word.trim().ends_with('+'));
-                    let values = earlier.map(|(_, values)| values.clone()).unwrap_or_default();
+                    let earlier =
+                        latest.insert(key.clone(), found.len()).map(|index| std::mem::take(&mut found[index].1));
+                    let values = earlier.filter(|_| word.trim().ends_with('+')).unwrap_or_default();
                     found.push((key, values));
                     word.clear();
                     in_value = true;

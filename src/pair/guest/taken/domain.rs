@@ -4,10 +4,11 @@ mod adapt;
 
 pub(super) use adapt::adapt;
 
-use roxmltree::{Document, Node};
+use roxmltree::Node;
 
 use super::Described;
 use crate::pair::guest::domain::{attribute, child, content, devices, has_uefi, memory};
+use crate::pair::guest::xml;
 
 fn is_disk(node: Node<'_, '_>) -> bool {
     node.has_tag_name("disk") && matches!(node.attribute("device"), None | Some("disk"))
@@ -20,14 +21,14 @@ fn modules<'a, 'input>(domain: Node<'a, 'input>) -> impl Iterator<Item = Node<'a
 
 /// Whether the disk at this path is raw; `None` if there is none.
 pub(super) fn is_raw(text: &str, path: &str) -> Option<bool> {
-    let document = Document::parse(text).ok()?;
+    let document = xml::parse(text).ok()?;
     let has_path = |disk: Node<'_, '_>| ["file", "dev"].iter().any(|key| attribute(disk, "source", key) == Some(path));
     let disk = devices(document.root_element()).find(|disk| is_disk(*disk) && has_path(*disk))?;
     Some(matches!(attribute(disk, "driver", "type"), None | Some("raw" | "aio")))
 }
 
 pub(super) fn describe(text: &str) -> Result<Described, String> {
-    let document = Document::parse(text).map_err(|error| format!("it is not a libvirt domain: {error}"))?;
+    let document = xml::parse(text).map_err(|error| format!("it is not a libvirt domain: {error}"))?;
     let domain = document.root_element();
     if !domain.has_tag_name("domain") {
         return Err(format!("it is not a libvirt domain: it begins with <{}>", domain.tag_name().name()));

@@ -2,16 +2,17 @@
 
 use std::collections::HashSet;
 
-use roxmltree::{Document, Node};
+use roxmltree::Node;
 
 use super::Described;
+use crate::pair::guest::xml;
 
 /// What it says about the guest, without its disks.
 ///
 /// # Errors
 /// When it is not XML, or gives the memory in an unknown unit.
 pub fn describe(text: &str) -> Result<Described, String> {
-    let document = Document::parse(text).map_err(|error| format!("its descriptor can't be read: {error}"))?;
+    let document = xml::parse(text).map_err(|error| format!("its descriptor can't be read: {error}"))?;
     let mut guest = Described::default();
     for node in document.descendants() {
         let value = |name| node.children().find(|child| child.tag_name().name() == name)?.text().map(str::trim);
@@ -48,7 +49,7 @@ pub enum Disk {
 /// # Errors
 /// When it is not XML, or refers to a file that it does not list.
 pub fn disks(text: &str) -> Result<Vec<Disk>, String> {
-    let document = Document::parse(text).map_err(|error| format!("its descriptor can't be read: {error}"))?;
+    let document = xml::parse(text).map_err(|error| format!("its descriptor can't be read: {error}"))?;
     let named = |name: &'static str| document.descendants().filter(move |node| node.tag_name().name() == name);
     let file = |id: &str| {
         let name =

@@ -20,7 +20,7 @@ pub(in crate::pair::guest) fn adapt(text: &str, place: &Place<'_>) -> Result<Str
 
 fn edited(text: &str, place: &Place<'_>) -> Result<String> {
     // Without the declaration, which may name another encoding.
-    let document = roxmltree::Document::parse(text)?;
+    let document = crate::pair::guest::xml::parse(text).map_err(anyhow::Error::msg)?;
     let root = document.root_element().range();
     let is_resized = size(document.root_element()) != (Some(place.memory_mib), Some(place.vcpus));
     let mut tree = Tree::default();

@@ -1,0 +1,33 @@
+//! Parses a stranger's XML, within limits that no real guest comes near.
+
+use roxmltree::{Document, Error, ParsingOptions};
+
+/// Bytes.
+pub const LARGEST: usize = 1 << 20;
+/// Elements, texts and comments together.
+const MOST_NODES: u32 = 9000;
+const DEEPEST: usize = 32;
+
+/// The error continues a sentence about the text.
+pub(super) fn parse(text: &str) -> Result<Document<'_>, String> {
+    if text.len() > LARGEST {
+        return Err("it is larger than 1 MiB".to_owned());
+    }
+    match Document::parse_with_options(text, ParsingOptions { nodes_limit: MOST_NODES, ..ParsingOptions::default() }) {
+        Err(Error::NodesLimitReached) => Err(format!("it has more than {MOST_NODES} parts")),
+        Err(error) => Err(error.to_string()),
+        Ok(document) if document.descendants().any(|node| node.ancestors().nth(DEEPEST).is_some()) => {
+            Err(format!("it has more than {DEEPEST} levels"))
+        }
+        Ok(document) => Ok(document),
+    }
+}
+
+#[test]
+fn what_is_too_large_too_long_or_too_deep_is_refused() {
+    let nested = |levels: usize| "<a>".repeat(levels) + &"</a>".repeat(levels);
+    assert!(parse(&nested(20)).is_ok());
+    for (inner, why) in [(nested(40), "levels"), ("<b/>".repeat(20_000), "parts"), (" ".repeat(LARGEST), "1 MiB")] {
+        assert!(parse(&format!("<a>{inner}</a>")).unwrap_err().contains(why), "{why}");
+    }
+}
