@@ -32,6 +32,9 @@ pub enum Order {
         /// A cloud image, or the disk or configuration of an existing guest: a file here, NODE:/path, or a URL
         #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["config", "image"])]
         from: Option<String>,
+        /// Accept with the VM's name that its configuration uses files or devices of the node
+        #[arg(long, value_name = "VM", requires = "from")]
+        confirm: Option<String>,
         /// The checksum that the download must have
         #[arg(long, value_name = "HEX", requires = "from")]
         sha256: Option<String>,
@@ -294,7 +297,20 @@ impl Order {
     /// `change` without anything to change.
     pub fn described(&self) -> Result<Option<(String, described::VmEdit, Option<String>)>, WrongUsage> {
         Ok(match self.clone() {
-            Self::Add { name, keys, from, sha256, disk_format, other_files, iso, cloud, disk, image, config } => {
+            Self::Add {
+                name,
+                keys,
+                from,
+                sha256,
+                disk_format,
+                other_files,
+                iso,
+                cloud,
+                disk,
+                image,
+                config,
+                confirm,
+            } => {
                 let own = given([
                     ("from", from),
                     ("sha256", sha256),
@@ -309,7 +325,7 @@ impl Order {
                     ("cloud_init.dns", cloud.dns),
                 ]);
                 let files = Files { iso, ssh_keys: cloud.ssh_key, user_data: cloud.user_data };
-                Some((name, described::VmEdit::Add([keys.given(), own].concat(), files), None))
+                Some((name, described::VmEdit::Add([keys.given(), own].concat(), files), confirm))
             }
             Self::Change { name, keys, eject } => {
                 let keys = keys.given();

@@ -14,6 +14,7 @@ mod network;
 pub mod scheduled;
 pub mod screen;
 pub mod show;
+pub(super) mod trust;
 
 use anyhow::Result;
 

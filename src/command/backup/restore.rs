@@ -21,12 +21,11 @@ use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
 use crate::pair::drbd::Device;
 use crate::pair::facts::vm_identity::VmIdentity;
-use crate::pair::guest::reach;
 use crate::pair::lvm::GROUP;
 use crate::plan::action::Action;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::secrets::Secrets;
-use crate::plan::variables::{Source, UEFI_VOLUME, backing, backup, language, mirror, vm_disk};
+use crate::plan::variables::{Source, UEFI_VOLUME, backing, backup, mirror, vm_disk};
 use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -107,7 +106,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
                 .with_context(|| format!("{name} would not be valid on this pair"))?;
             refuse_other_file(setup, name, beside.as_ref())?;
             next.measure()?;
-            match restore.create(&next, &restore.foreign_reach(setup))? {
+            match restore.create(&next, setup)? {
                 exit::DONE if !options.dry_run => restore.start(&next),
                 code => Ok(code),
             }
@@ -203,18 +202,6 @@ impl Restore<'_> {
         Consent { name: &self.request.name, whose: "the VM", question, replan: None }
     }
 
-    /// What the saved definition names of its host, unless this pair has that definition itself. Whoever can write to the repository could
-    /// get at a node that way.
-    fn foreign_reach(&self, setup: &Setup) -> Vec<String> {
-        let description = &self.manifest.description;
-        let is_own = |text: &str| setup.answers.vms.iter().filter_map(Vm::definition).any(|own| own.text == text);
-        let foreign = description
-            .file
-            .as_deref()
-            .filter(|text| description.values("definition").next().is_some() && !is_own(text));
-        foreign.map(|text| reach::of_host(language(&setup.answers), text)).unwrap_or_default()
-    }
-
     fn overwrite(&self, setup: &Setup, vm: &Vm) -> Result<u8> {
         let name = &vm.name;
         let as_new = "restore it as a new VM, with --as NAME";
@@ -261,7 +248,7 @@ impl Restore<'_> {
     }
 
     /// Creates the VM's disks and files, and fills the disks.
-    fn create(&self, next: &Setup, reach: &[String]) -> Result<u8> {
+    fn create(&self, next: &Setup, before: &Setup) -> Result<u8> {
         let (name, description) = (self.request.name.as_str(), &self.manifest.description);
         let runner = Runner::begin(next, &self.command(), self.options)?;
         let (mut session, _) = runner.survey()?;
@@ -297,15 +284,11 @@ impl Restore<'_> {
         operation.plan.steps = [vec![noting], plan.steps, vec![writing]].concat();
         operation.consent = (has_disk && self.token.is_none())
             .then(|| self.consent(&format!("The disks that an earlier VM {name} has left")));
-        if let Some(preview) = operation.preview.as_mut().filter(|_| !reach.is_empty()) {
-            preview.push_str(&format!(
-                "\nIts saved definition uses this of the node that it runs on:\n  {}",
-                reach.join("\n  ")
-            ));
-            let question =
-                "Accept that only if you know it from the original. Type the VM's name to continue".to_owned();
-            operation.consent.get_or_insert(Consent { name, whose: "the VM", question, replan: None });
-        }
+        vm::trust::ask_about_host(
+            &before.answers,
+            next.answers.vm(name).context("it is not in the answers")?,
+            &mut operation,
+        );
         operation.edit = Some(Edit::After(next));
         let cardless =
             !self.naming(next).is_same_computer && self.request.bridge.is_none() && !description.macs.is_empty();

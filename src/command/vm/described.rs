@@ -187,8 +187,9 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
         }
         _ => first_login::advice(&next, own),
     };
-    let code =
-        runner.execute(&session, Operation { edit: Some(Edit::Before(&next)), ..Operation::new(plan, summary) })?;
+    let mut operation = Operation { edit: Some(Edit::Before(&next)), ..Operation::new(plan, summary) };
+    super::trust::ask_about_host(&setup.answers, own, &mut operation);
+    let code = runner.execute(&session, operation)?;
     if code == exit::DONE && !options.dry_run {
         measure::forget_downloads(own);
     }

@@ -5,6 +5,7 @@ mod domain;
 pub mod ovf;
 mod xl;
 
+pub(super) use self::domain::repeated;
 use super::Language;
 use crate::answers::DiskFormat;
 

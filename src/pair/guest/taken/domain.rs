@@ -14,6 +14,11 @@ fn is_disk(node: Node<'_, '_>) -> bool {
     node.has_tag_name("disk") && matches!(node.attribute("device"), None | Some("disk"))
 }
 
+/// An element that it has twice. libvirt reads both, and hapair adapts only the first.
+pub(in crate::pair::guest) fn repeated(domain: Node<'_, '_>) -> Option<&'static str> {
+    ["devices", "os"].into_iter().find(|name| domain.children().filter(|it| it.has_tag_name(*name)).count() > 1)
+}
+
 /// The devices that add to its memory.
 fn modules<'a, 'input>(domain: Node<'a, 'input>) -> impl Iterator<Item = Node<'a, 'input>> {
     devices(domain).filter(|device| device.has_tag_name("memory"))
@@ -33,7 +38,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     if !domain.has_tag_name("domain") {
         return Err(format!("it is not a libvirt domain: it begins with <{}>", domain.tag_name().name()));
     }
-    let mut obstacles = Vec::new();
+    let mut obstacles = Vec::from_iter(repeated(domain).map(|name| format!("it has <{name}> twice; join the two")));
     if let Some(kind) = domain.attribute("type").filter(|kind| !["kvm", "qemu"].contains(kind)) {
         obstacles.push(format!("it is a domain of type {kind}, which KVM can't run"));
     }

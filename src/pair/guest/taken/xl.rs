@@ -1,6 +1,7 @@
 //! An existing guest of Xen.
 
 use super::{Described, Place};
+use crate::pair::guest::PYGRUB;
 use crate::pair::guest::xl::{Assignments, is_cd, option, target};
 
 /// What xl does when the guest ends.
@@ -21,7 +22,15 @@ fn replaced(guest: &Assignments) -> Vec<(&'static str, String, &'static str)> {
         let new = if order.contains('c') { order.replace('d', "") } else { order.replace('d', "c") };
         found.push(("boot", new, "it has no CD drive"));
     }
+    if guest.one("bootloader").is_some_and(|path| path.rsplit('/').next() == Some("pygrub")) {
+        found.push(("bootloader", PYGRUB.to_owned(), "pygrub itself would read its disk as root"));
+    }
     found
+}
+
+/// As a string for xl.
+fn quoted(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\"").replace(char::is_control, " "))
 }
 
 /// The words of a disk beside its path.
@@ -156,14 +165,14 @@ pub(super) fn adapt(text: &str, place: &Place<'_>) -> String {
     let disks = place.disks.iter().zip(&drives).map(|(path, (name, is_read_only))| {
         format!("\"format=raw,vdev={name},access={},target={path}\"", if *is_read_only { "ro" } else { "rw" })
     });
-    let settings: String = replaced(&guest).iter().map(|(key, new, _)| format!("{key} = \"{new}\"\n")).collect();
+    let settings: String = replaced(&guest).iter().map(|(key, new, _)| format!("{key} = {}\n", quoted(new))).collect();
     let cards = place.interfaces.iter().enumerate().map(|(number, (bridge, mac))| {
         let own = guest.all("vif").get(number).map(String::as_str).unwrap_or_default().split(',').map(str::trim);
         let own =
             own.filter(|part| !part.is_empty() && option(part, "mac").is_none() && option(part, "bridge").is_none());
         let options: Vec<String> =
             [format!("mac={mac}"), format!("bridge={bridge}")].into_iter().chain(own.map(str::to_owned)).collect();
-        format!("\"{}\"", options.join(","))
+        quoted(&options.join(","))
     });
     let lacks_uuid = guest.one("uuid").is_none() && !place.uuid.is_empty();
     let uuid = if lacks_uuid { format!("uuid = \"{}\"\n", place.uuid) } else { String::new() };
