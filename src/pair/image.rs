@@ -12,7 +12,8 @@ use crate::pair::device::bytes;
 pub const OTHER_FILES: &str = include_str!("image/other_files.sh");
 
 /// The read for [`File::parse`]. `$1` is the file, or empty. For a VM's disk, use [`Reading::read`].
-pub const READ: &str = concat!(include_str!("image/other_files.sh"), include_str!("image/read.sh"));
+pub const READ: &str =
+    concat!(include_str!("image/other_files.sh"), include_str!("image/snapshots.sh"), include_str!("image/read.sh"));
 
 /// The format of a file that is not a raw disk image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,6 +63,8 @@ const MARKS: &[(&[u8], Format)] = &[
     (b"MSWIM\0\0\0", Other("a Windows installation image (WIM)")),
     (b"hsqs", Other("a SquashFS, the content of a live CD")),
     (b"EVF\x09\x0d\x0a\xff\0", Other("an EnCase image")),
+    (b"\xbe\xba\xfe\xca\0\0\0\0", Other("the data of a snapshot of ESXi, which its small .vmdk file describes")),
+    (b"\x14\x20\x28\x01", Other("the settings of a guest of Hyper-V, whose disk is a .vhdx file")),
     (b"\x7fELF", Other("a program")),
 ];
 
@@ -79,6 +82,10 @@ pub struct File {
     inner: Vec<u8>,
     /// The image that an incremental one is based on, if it is missing.
     without: Option<String>,
+    /// A file beside it that has what was written later.
+    snapshot: Option<String>,
+    /// It has only differences, and does not tell QEMU to what.
+    is_partial: bool,
     /// The files that it refers to, each with the offset of the member of an OVA that does, or 0.
     others: Vec<(u64, String)>,
     /// It is taken for a raw disk, whatever it contains.
@@ -149,6 +156,8 @@ impl File {
             tail: hex("source-tail "),
             inner: hex("source-inner "),
             without: value("source-without ").map(str::to_owned),
+            snapshot: value("source-snapshot ").map(str::to_owned),
+            is_partial: value("source-partial").is_some(),
             others: text.lines().filter_map(other).collect(),
             raw: value("source-raw").is_some(),
             members: text.lines().filter_map(member).collect(),
@@ -228,6 +237,15 @@ impl File {
         if let Some(base) = &self.without {
             let next = format!("use an image that is complete in itself; if both are your own, put {base} there");
             return problem(&format!("contains only the differences to {base}, which does not exist"), &next);
+        }
+        if let Some(name) = &self.snapshot {
+            let next = "delete the snapshots in its hypervisor first, or name the latest one; if that file is of no use, move it away";
+            return problem(&format!("lacks all that was written since its snapshot {name}"), next);
+        } else if self.is_partial && !self.raw {
+            return problem(
+                "has only the differences to another image",
+                "merge it with its parent first, in the hypervisor that made it",
+            );
         }
         let plain = |format, bytes| DiskSource { format, unpack: &[], part: None, bytes };
         match self.format() {

@@ -23,6 +23,8 @@ elif command -v losetup >/dev/null; then
     [ -z "$(losetup -j "$file" 2>/dev/null)" ] || echo source-used
 fi
 
+[ -b "$file" ] || snapshots "$file"
+
 # A guest can write anything to its raw disk, also the header of an image that names a file of the host.
 if [ "${2-}" = raw ] || { [ "${2-}" = default ] && [ -b "$file" ]; }; then
     echo source-raw

@@ -142,3 +142,22 @@ fn qemu_img_finds_damage() {
         assert_eq!(read(folder.path(), name).expect(name).bytes, Some(8 * MIB));
     }
 }
+
+#[test]
+fn a_base_disk_with_a_snapshot_beside_it_is_refused() {
+    let folder = made(
+        r#"for format in vmdk qcow2 vhdx vdi; do qemu-img convert -O $format disk.raw a.$format; cp a.$format alone.$format; done
+           qemu-img create -q -f vmdk -F vmdk -b a.vmdk a-000001.vmdk; qemu-img create -q -f qcow2 -F qcow2 -b "$PWD/a.qcow2" a.snap1
+           qemu-img create -q -f qcow2 -F qcow2 -b alone.qcow2 clone.qcow2; : >a_0AB00000-0000-0000-0000-000000000001.avhdx
+           mkdir Snapshots; cp a.vdi b.vdi; dd if=a.vdi of=Snapshots/1.vdi bs=1 skip=392 seek=424 count=16
+           cp disk.raw e-flat.vmdk; cp a.vmdk e-delta.vmdk
+           printf '# Disk DescriptorFile\nparentFileNameHint="/vmfs/e.vmdk"\nRW 9 VMFSSPARSE "e-delta.vmdk"\n' >e-1.vmdk"#,
+    );
+    for name in ["a.vmdk", "a.qcow2", "a.vhdx", "b.vdi", "e-flat.vmdk"] {
+        assert!(read(folder.path(), name).expect_err(name).0.contains("since its snapshot"), "{name}");
+    }
+    assert!(read(folder.path(), "e-delta.vmdk").expect_err("a part").0.contains("only the differences"));
+    for name in ["alone.vmdk", "alone.qcow2", "alone.vhdx", "a-000001.vmdk"] {
+        read(folder.path(), name).expect(name);
+    }
+}
