@@ -1,14 +1,16 @@
-//! `hapair vm add --from` with the configuration of an existing guest: libvirt's, one for xl, or an OVA's. It becomes keys of the answers file, and a
+//! `hapair vm add --from` with the configuration of an existing guest: libvirt's, one for xl, VMware's or an OVA's. It becomes keys of the answers file, and a
 //! file beside it for everything that has no key.
+
+use std::path::Path;
 
 use anyhow::Result;
 
 use crate::answers::load::size::SMALLEST_DISK;
-use crate::answers::{Image, Machine, Origin, Vm, written};
+use crate::answers::{HypervisorKind, Image, Machine, Origin, Vm, written};
 use crate::command::say;
 use crate::encoding;
 use crate::node::Cmd;
-use crate::pair::guest::taken::{self, Described, ovf};
+use crate::pair::guest::taken::{self, Described, ovf, vmx};
 use crate::pair::guest::xml;
 use crate::pair::image::{self, File, Reading};
 use crate::plan::variables::language;
@@ -80,7 +82,20 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         } else {
             described.interfaces.clear();
         }
-        let keys = [disks_of_ova(setup, origin, &disks), keys(vm, &described, machine, None, given)?].concat();
+        let own = keys(vm, &described, machine, None, given)?;
+        let keys = [disks_of_ova(setup, origin, &disks), own, known_hardware(setup, vm, &described, given)].concat();
+        return Ok(Some(Existing { keys, file: None }));
+    }
+    if vmx::is_one(&text) {
+        let unfit = |why| refuse(vm, format!("{}: {why}", origin.path), "correct that in VMware, and copy it again");
+        let described = vmx::describe(&origin.path, &text).map_err(unfit)?;
+        // A stranger's file could name any file or device of this machine as its disk.
+        let folder = Path::new(&origin.path).parent();
+        if let Some(path) = described.disks.iter().find(|path| Path::new(path).parent() != folder) {
+            let next = "copy that disk beside the .vmx file, and write only its name there";
+            return Err(refuse(vm, format!("its disk {path} is in another folder"), next));
+        }
+        let keys = [keys(vm, &described, machine, None, given)?, known_hardware(setup, vm, &described, given)].concat();
         return Ok(Some(Existing { keys, file: None }));
     }
     let language = language(&setup.answers);
@@ -120,6 +135,30 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     }
     let keys = keys.into_iter().chain([("definition".to_owned(), file.clone())]).collect();
     Ok(Some(Existing { keys, file: Some((file, text.into_owned())) }))
+}
+
+/// For a guest of another hypervisor: the keys for hardware that it has drivers for. Says what will be different.
+fn known_hardware(setup: &Setup, vm: &Vm, described: &Described, given: &[(String, String)]) -> Vec<(String, String)> {
+    let is_kvm = setup.answers.hypervisor.kind == HypervisorKind::Kvm;
+    let (is_windows, has_tpm) = (described.is_foreign_windows, described.packages.contains(&"tpm"));
+    let wanted = [
+        ("os", "windows", is_windows),
+        ("disk_bus", "sata", is_windows && is_kvm),
+        ("nic_model", "e1000e", is_windows && is_kvm),
+        ("tpm", "true", has_tpm && is_kvm),
+    ];
+    let open = wanted.into_iter().filter(|(key, _, applies)| *applies && given.iter().all(|(own, _)| own != key));
+    let keys: Vec<(String, String)> = open.map(|(key, value, _)| (key.to_owned(), value.to_owned())).collect();
+    let words: Vec<String> = keys.iter().map(|(key, value)| format!("`{key}: {value}`")).collect();
+    let mut changes = described.changes.clone();
+    changes.extend((is_windows && !keys.is_empty()).then(|| format!("it is Windows, so it gets {}", words.join(", "))));
+    changes.extend(
+        has_tpm.then(|| "what its TPM holds is not taken over: have BitLocker's recovery key at hand".to_owned()),
+    );
+    for change in changes {
+        say(&format!("{}: {change}", vm.name));
+    }
+    keys
 }
 
 /// Copied as it is, an image of another format gives a guest that does not boot.

@@ -3,6 +3,7 @@
 
 mod domain;
 pub mod ovf;
+pub mod vmx;
 mod xl;
 
 pub(super) use self::domain::repeated;
@@ -18,6 +19,8 @@ pub struct Described {
     pub vcpus: Option<u32>,
     /// It starts with UEFI.
     pub uefi: bool,
+    /// It runs Windows, and comes from a hypervisor without virtio.
+    pub is_foreign_windows: bool,
     /// It is a PV guest of Xen, which can't migrate live.
     pub paravirtual: bool,
     /// The file with its UEFI variables.

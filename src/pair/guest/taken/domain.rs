@@ -88,6 +88,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         ("spice", has("graphics", |screen| screen.attribute("type") == Some("spice"))),
     ];
     Ok(Described {
+        is_foreign_windows: false,
         packages: packages.into_iter().filter(|(_, needed)| *needed).map(|(group, _)| group).collect(),
         changes: changes(domain),
         obstacles,

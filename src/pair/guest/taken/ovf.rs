@@ -13,7 +13,7 @@ use crate::pair::guest::xml;
 /// When it is not XML, or gives the memory in an unknown unit.
 pub fn describe(text: &str) -> Result<Described, String> {
     let document = xml::parse(text).map_err(|error| format!("its descriptor can't be read: {error}"))?;
-    let mut guest = Described::default();
+    let (mut guest, mut adapters) = (Described::default(), Vec::new());
     for node in document.descendants() {
         let value = |name| node.children().find(|child| child.tag_name().name() == name)?.text().map(str::trim);
         let quantity = value("VirtualQuantity").and_then(|number| number.parse::<u64>().ok());
@@ -22,6 +22,16 @@ pub fn describe(text: &str) -> Result<Described, String> {
                 guest.uefi = attribute(node, "value") == Some("efi");
             }
             ("Firmware", _) => guest.uefi = attribute(node, "type").is_some_and(|kind| kind.starts_with("EFI")),
+            ("OperatingSystemSection", _) => {
+                let texts = ["OSType", "Description"].map(value).into_iter().chain([attribute(node, "osType")]);
+                let is_windows = |text: String| text.starts_with("win") || text.starts_with("microsoft windows");
+                guest.is_foreign_windows = texts.flatten().map(str::to_lowercase).any(is_windows);
+            }
+            ("TrustedPlatformModule", _) if attribute(node, "type") != Some("None") => guest.packages.push("tpm"),
+            _ if value("ResourceSubType") == Some("vmware.vtpm") => guest.packages.push("tpm"),
+            ("Adapter", _) if attribute(node, "enabled") == Some("true") => {
+                adapters.push(attribute(node, "MACAddress"));
+            }
             // Of several configurations, the first one counts.
             (_, Some("3")) => guest.vcpus = guest.vcpus.or(quantity.and_then(|count| count.try_into().ok())),
             (_, Some("4")) if guest.memory_mib.is_none() => {
@@ -31,6 +41,12 @@ pub fn describe(text: &str) -> Result<Described, String> {
             (_, Some("10")) => guest.interfaces.push((None, value("Address").map(str::to_ascii_lowercase))),
             _ => {}
         }
+    }
+    // VirtualBox has the addresses in a section of its own, without colons.
+    guest.interfaces.resize(guest.interfaces.len().max(adapters.len()), (None, None));
+    for ((_, mac), digits) in guest.interfaces.iter_mut().zip(adapters) {
+        let bytes: Option<Vec<&str>> = (0..6).map(|index| digits?.get(2 * index..2 * index + 2)).collect();
+        *mac = mac.take().or(bytes.map(|bytes| bytes.join(":").to_lowercase()));
     }
     Ok(guest)
 }
@@ -144,5 +160,23 @@ mod tests {
         assert_eq!((guest.vcpus, guest.memory_mib, guest.uefi), (Some(4), Some(2048), true));
         assert_eq!(guest.interfaces, [(None, Some("00:50:56:aa:00:01".to_owned()))]);
         assert!(describe(&text.replace("2^30", "9")).is_err_and(|why| why.contains("byte * 9")));
+    }
+
+    #[test]
+    fn windows_a_tpm_and_the_addresses_of_virtualbox_are_found() {
+        let read = |inner: &str| describe(&format!("<Envelope>{inner}</Envelope>")).expect("a descriptor");
+        for (system, is_windows) in
+            [("osType='winXPProGuest'>", true), ("><OSType>Windows11_64</OSType>", true), ("osType='darwin'>", false)]
+        {
+            let guest = read(&format!("<OperatingSystemSection {system}</OperatingSystemSection>"));
+            assert_eq!(guest.is_foreign_windows, is_windows, "{system}");
+        }
+        let guest = read(
+            "<Adapter MACAddress='080027000001'/><Adapter enabled='true' MACAddress='0800270000AB'/><TrustedPlatformModule type='v2_0'/>",
+        );
+        assert_eq!(
+            (guest.interfaces, guest.packages),
+            (vec![(None, Some("08:00:27:00:00:ab".to_owned()))], vec!["tpm"])
+        );
     }
 }

@@ -111,6 +111,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         vcpus: one("vcpus").and_then(number).and_then(|count| count.try_into().ok()),
         uefi: ["firmware", "bios"].into_iter().filter_map(one).any(|firmware| ["uefi", "ovmf"].contains(&firmware)),
         uefi_variables: None,
+        is_foreign_windows: false,
         disks,
         interfaces: guest
             .all("vif")

@@ -1,0 +1,103 @@
+//! The `.vmx` file of a guest of VMware.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::Described;
+
+/// In the order in which its firmware tries them.
+const BUSES: [&str; 4] = ["ide", "scsi", "sata", "nvme"];
+
+/// By the key in lower case. A value has `|22` for a quote, and so on.
+fn settings(text: &str) -> BTreeMap<String, String> {
+    let decoded = |value: &str| {
+        [("|22", "\""), ("|23", "#"), ("|7C", "|")]
+            .iter()
+            .fold(value.to_owned(), |text, (code, it)| text.replace(code, it))
+    };
+    let pairs = text.lines().filter_map(|line| line.split_once('='));
+    pairs
+        .map(|(key, value)| (key.trim().to_lowercase(), decoded(value.split('"').nth(1).unwrap_or(value.trim()))))
+        .collect()
+}
+
+/// Whether this text is such a file.
+pub fn is_one(text: &str) -> bool {
+    let all = settings(text);
+    ["config.version", "virtualhw.version", "encryption.keysafe"].iter().any(|key| all.contains_key(*key))
+}
+
+/// What the file at `path` says about its guest. Of a disk with snapshots it names the latest.
+///
+/// # Errors
+/// When the guest is encrypted or suspended, or has no disk.
+pub fn describe(path: &str, text: &str) -> Result<Described, String> {
+    let all = settings(text);
+    let get = |key: &str| all.get(key).map(|value| value.to_lowercase()).filter(|value| !value.is_empty());
+    let has = |device: &str| get(&format!("{device}.present")).is_some_and(|value| value == "true");
+    if get("checkpoint.vmstate").is_some() {
+        return Err("its guest is suspended, so its disks lack what is in its memory; shut it down".to_owned());
+    }
+    let mut guest = Described {
+        memory_mib: get("memsize").and_then(|mib| mib.parse().ok()),
+        vcpus: get("numvcpus").and_then(|count| count.parse().ok()),
+        uefi: get("firmware").is_some_and(|kind| kind == "efi"),
+        is_foreign_windows: get("guestos").is_some_and(|os| os.starts_with("win") || os.starts_with("longhorn")),
+        packages: Vec::from_iter(has("vtpm").then_some("tpm")),
+        ..Described::default()
+    };
+    let mut disks = BTreeMap::new();
+    for (drive, name) in all.iter().filter_map(|(key, name)| Some((key.strip_suffix(".filename")?, name))) {
+        let Some(place) = place(drive).filter(|_| has(drive)) else { continue };
+        if get(&format!("{drive}.devicetype")).is_some_and(|kind| kind.contains("cdrom")) {
+            guest.changes.push(format!("its CD drive {drive} is removed"));
+        } else {
+            disks.insert(place, Path::new(path).with_file_name(name).display().to_string());
+        }
+    }
+    if disks.is_empty() {
+        return Err("it names no disk, or is encrypted".to_owned());
+    }
+    guest.disks = disks.into_values().collect();
+    for card in (0..10).map(|number| format!("ethernet{number}")).filter(|card| has(card)) {
+        let is_static = get(&format!("{card}.addresstype")).is_some_and(|kind| kind == "static");
+        let generated = get(&format!("{card}.generatedaddress")).filter(|_| !is_static);
+        guest.interfaces.push((None, generated.or_else(|| get(&format!("{card}.address")))));
+    }
+    guest.changes.push("it gets a new UUID, and its network cards may get other names in the guest".to_owned());
+    guest.changes.extend(guest.uefi.then(|| "its UEFI begins without boot entries".to_owned()));
+    Ok(guest)
+}
+
+/// Bus, controller and unit of `scsi0:1`.
+fn place(drive: &str) -> Option<[usize; 3]> {
+    let (bus, numbers) = BUSES.iter().enumerate().find_map(|(index, bus)| Some((index, drive.strip_prefix(bus)?)))?;
+    let (controller, unit) = numbers.split_once(':')?;
+    Some([bus, controller.parse().ok()?, unit.parse().ok()?])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_disk_that_is_present_is_named_in_its_order() {
+        let drive =
+            |(drive, name): (&str, &str)| format!("{drive}.present = \"TRUE\"\r\n{drive}.fileName = \"{name}\"\r\n");
+        let drives =
+            [("scsi0:10", "/vmfs/b.vmdk"), ("scsi0:2", "a |231.vmdk"), ("sata0:0", "c.iso"), ("serial0", "log")];
+        let text = drives.map(drive).concat()
+            + "virtualHW.version = 19\nsata0:0.deviceType = \"cdrom-image\"\nide0:0.fileName = \"gone.vmdk\"\nguestOS = \"windows9-64\"\n\
+               ethernet1.present = \"true\"\nethernet1.generatedAddress = \"00:0C:29:00:00:01\"\nmemsize = \"512\"\n";
+        let guest = describe("/srv/a.vmx", &text).expect("a guest");
+        assert_eq!(guest.disks, ["/srv/a #1.vmdk", "/vmfs/b.vmdk"]);
+        assert_eq!(
+            (guest.memory_mib, guest.interfaces),
+            (Some(512), vec![(None, Some("00:0c:29:00:00:01".to_owned()))])
+        );
+        assert!(guest.is_foreign_windows && is_one(&text) && !is_one("name = \"xl\""));
+        assert!(
+            describe("a.vmx", &(text + "checkpoint.vmState = \"a.vmss\"")).is_err_and(|why| why.contains("suspended"))
+        );
+    }
+}
