@@ -14,3 +14,8 @@ test:
   date: 2027-01-01T02:03:50Z
   seconds: 3307
   inputs: 0f7cf0a6cba73843
+upgrade-75a30890:
+  commit: 5f846a8e
+  date: 2027-01-01T06:14:08Z
+  seconds: 1419
+  inputs: e9a6369290b0e9cb
