@@ -112,7 +112,7 @@ mod tests {
     fn whatever_leads_to_the_host_is_found_and_an_ordinary_guest_has_none() {
         let domain = |more: &str| {
             let text = format!(
-                "<domain xmlns:q='urn:q'><metadata><q:os id='http://debian.org/12'/></metadata><os><loader>/usr/share/OVMF/a.fd</loader>\
+                "<domain xmlns:q='urn:q'><metadata><q:os id='http://debian.org/12'/></metadata><os><type/><loader>/usr/share/OVMF/a.fd</loader>\
                  <nvram>/var/lib/a.fd</nvram></os><devices><emulator>/usr/bin/kvm</emulator><disk><source file='/a.qcow2'/></disk>{more}</devices></domain>"
             );
             of_host(Language::Libvirt, &text)
