@@ -13,6 +13,7 @@ mod fetch;
 mod files;
 mod guest;
 mod host;
+mod import;
 mod job;
 mod note;
 mod pieces;
@@ -50,6 +51,7 @@ enum Kind {
     Backup,
     Restore,
     Verify,
+    Import,
 }
 
 /// The backups' work on this node
@@ -119,6 +121,8 @@ enum Verb {
     #[command(hide = true)]
     Files(files::Request),
     #[command(hide = true)]
+    Guests { source: String, names: Vec<String> },
+    #[command(hide = true)]
     MakeRoom,
     #[command(hide = true)]
     Diagnose,
@@ -140,8 +144,9 @@ enum Verb {
     Note { name: String, text: Vec<String> },
 }
 
-/// Runs the command line that follows [`COMMAND`], and returns the exit code.
+/// Runs the command line that follows [`COMMAND`] or that of the imports, and returns the exit code.
 pub fn main() -> u8 {
+    rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
     match run(Verb::parse_from(std::env::args_os().skip(1))) {
         Ok(true) => exit::DONE,
         Ok(false) => exit::STEP_FAILED,
@@ -154,7 +159,8 @@ pub fn main() -> u8 {
 
 /// Returns the answer to a question, and true for anything else.
 fn run(verb: Verb) -> Result<bool> {
-    let host = &Host::load()?;
+    let is_import = std::env::args_os().nth(1).is_some_and(|word| word != COMMAND);
+    let host = &if is_import { Host::for_imports() } else { Host::load()? };
     let print = |text: &str| if text.is_empty() { Ok(()) } else { writeln!(std::io::stdout(), "{text}") };
     match verb {
         Verb::Restic { arguments } => Restic::open(Which::First)?.take_over(&arguments)?,
@@ -179,6 +185,7 @@ fn run(verb: Verb) -> Result<bool> {
             Kind::Backup => save::run(job),
             Kind::Restore => job.succeed(&restore::run(job, &arguments)?),
             Kind::Verify => job.succeed(&boot::run(job, &arguments)?),
+            Kind::Import => job.succeed(&import::run(job)?),
         })?,
         Verb::Clean { vm } => clean(&Job::of(host, &vm)),
         Verb::IsReader { vm } => return Ok(Vm::read(&vm).is_ok_and(|vm| reader::side(host, &vm).is_some())),
@@ -188,6 +195,7 @@ fn run(verb: Verb) -> Result<bool> {
         Verb::Succeeded { vm, taken } => save::note_success(&vm, taken)?,
         Verb::TestBoot { vm } => boot::scheduled(host, &vm)?,
         Verb::Files(request) => files::run(&request)?,
+        Verb::Guests { source, names } => print(&serde_json::to_string(&import::inventory::list(&source, &names)?)?)?,
         Verb::MakeRoom => base::make_room()?,
         Verb::Diagnose => print(&diagnose::explain(&std::io::read_to_string(std::io::stdin())?))?,
         Verb::Connect => connect::run(host)?,

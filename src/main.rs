@@ -30,7 +30,10 @@ use hapair::ui::report::Format;
 
 fn main() -> ExitCode {
     // It passes restic's options on, so the parser of all other commands never sees it.
-    if std::env::args_os().nth(1).is_some_and(|word| word == hapair::backup::COMMAND) {
+    if std::env::args_os()
+        .nth(1)
+        .is_some_and(|word| word == hapair::backup::COMMAND || word == hapair::pair::import::COMMAND)
+    {
         return ExitCode::from(hapair::backup::main());
     }
     let cli = cli::parse();
@@ -306,6 +309,10 @@ fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: c
     match order {
         cli::vm::Order::Disk(order) => return edit_device(order.into()),
         cli::vm::Order::Nic(order) => return edit_device(order.into()),
+        cli::vm::Order::Import { request, confirm } => {
+            let setup = whole()?;
+            return operate(&source, args, confirm, |how| command::vm::import::run(&setup, &request, how));
+        }
         cli::vm::Order::Clone(request) => {
             let setup = whole()?;
             return operate(&source, args, None, |how| command::vm::clone::run(&setup, &request, how));

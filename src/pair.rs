@@ -12,6 +12,7 @@ pub mod guest;
 pub mod guest_check;
 pub mod health;
 pub mod image;
+pub mod import;
 pub mod lvm;
 pub mod metrics;
 pub mod network;

@@ -196,6 +196,13 @@ proofs:
     command: tests/lab/run new-login
     inputs: [NETWORK, src/command/readdress, steps/operations]
     minutes: 10
+  - name: import
+    claim: running guests move in from libvirt and from a stand-in for Proxmox, and lose no record although the link breaks and hapair is
+      killed; a guest with a snapshot moves in from a stand-in for ESXi
+    pair: saved
+    command: tests/lab/run import
+    inputs: [src/backup, src/pair/import, src/pair/guest, src/command/vm, steps/operations, tests/lab/sources]
+    minutes: 25
   - name: bond-managers
     claim: "under ifupdown, systemd-networkd and netplan: LACP and active-backup bonds, below a new and an existing bridge, outlast a cable"
     pair: saved

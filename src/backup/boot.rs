@@ -22,18 +22,25 @@ use crate::pair::lvm::{GROUP, POOL};
 /// taken, and the sign of life.
 pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     let [limit, needs_agent, volumes @ ..] = arguments else { bail!("verify takes SECONDS NEEDS_AGENT VOLUMES") };
-    let (transfers, copy) = (Transfer::parse(volumes)?, isolated::name(job.vm));
+    let transfers = Transfer::parse(volumes)?;
     fetch::expect(job, &transfers);
     let busy = busy::keep_from_pruning(job.host, busy::READ)?;
     job.check_space()?;
-    for transfer in &transfers {
-        create(job, transfer).with_context(|| format!("{} can't be created", transfer.target))?;
-        fetch::run(job, transfer, &transfer.target, &PieceSet::none(transfer.bytes))?;
-        if transfer.target.ends_with(".17") {
-            start_tpm(job, &copy, &transfer.target).context("swtpm does not start")?;
-        }
+    for transfer @ Transfer { target, bytes, .. } in &transfers {
+        create(job, target, *bytes).with_context(|| format!("{target} can't be created"))?;
+        fetch::run(job, transfer, target, &PieceSet::none(*bytes))?;
+        start_tpm_if_state(job, target)?;
     }
     drop(busy);
+    let first_disk = &transfers.first().context("there is no volume")?.target;
+    let result = start(job, first_disk, limit.parse()?, needs_agent == "true")?;
+    note::write_on_both(job.host, &format!("backup-booted-{}", job.vm), &host::now().to_string())?;
+    Ok(result)
+}
+
+/// Boots the definition that is the job's input, and waits for a sign of life.
+pub(super) fn start(job: &Job<'_>, first_disk: &str, limit: u64, needs_agent: bool) -> Result<String> {
+    let copy = isolated::name(job.vm);
     host::remove(Path::new(&isolated::console(&copy)))?;
     let definition = job.file("input").display().to_string();
     let create: &[&str] = if job.host.pair.hypervisor == "xen" {
@@ -44,10 +51,7 @@ pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     host::run(&[create, &["create", &definition]].concat()).context("the restored guest can't be started")?;
     // Its QEMU has connected, and no other one may.
     host::remove(Path::new(&isolated::tpm_socket(&copy)))?;
-    let first_disk = &transfers.first().context("there is no volume")?.target;
-    let result = watch(job.host, &copy, first_disk, limit.parse()?, needs_agent == "true")?;
-    note::write_on_both(job.host, &format!("backup-booted-{}", job.vm), &host::now().to_string())?;
-    Ok(result)
+    watch(job.host, &copy, first_disk, limit, needs_agent)
 }
 
 /// QEMU's user has to get there.
@@ -57,8 +61,9 @@ fn open_folder(folder: &Path) -> std::io::Result<()> {
     missing.into_iter().try_for_each(|folder| fs::set_permissions(folder, Permissions::from_mode(0o755)))
 }
 
-fn create(job: &Job<'_>, Transfer { target, bytes, .. }: &Transfer) -> Result<()> {
-    job.temporary(std::slice::from_ref(target))?;
+/// A temporary volume or file.
+pub(super) fn create(job: &Job<'_>, target: &str, bytes: u64) -> Result<()> {
+    job.temporary(&[target.to_owned()])?;
     if let Some(name) = thin::name_of(target) {
         let size = format!("{}b", bytes.next_multiple_of(512));
         return host::run(&["lvcreate", "-q", "-y", "-V", &size, "--thinpool", &format!("{GROUP}/{POOL}"), "-n", name])
@@ -70,7 +75,15 @@ fn create(job: &Job<'_>, Transfer { target, bytes, .. }: &Transfer) -> Result<()
         fs::create_dir_all(folder)?;
     }
     open_folder(folder)?;
-    Ok(File::create(target)?.set_len(*bytes)?)
+    Ok(File::create(target)?.set_len(bytes)?)
+}
+
+/// If this volume is the state of a TPM.
+pub(super) fn start_tpm_if_state(job: &Job<'_>, volume: &str) -> Result<()> {
+    if volume.ends_with(".17") {
+        start_tpm(job, &isolated::name(job.vm), volume).context("swtpm does not start")?;
+    }
+    Ok(())
 }
 
 fn start_tpm(job: &Job<'_>, copy: &str, state: &str) -> Result<()> {

@@ -8,11 +8,13 @@ use std::{fs, io};
 use anyhow::Result;
 use sha2::{Digest as _, Sha256};
 
+use crate::answers::{Schedule, TestSchedule};
 use crate::node::process::Process;
 pub(super) use crate::node::process::{one_line, run, succeeded};
 use crate::node::{Output, quote};
 use crate::pair::backup::PROGRAM;
 use crate::pair::backup::config::{NodeConfig, PairConfig};
+use crate::pair::import;
 use crate::pair::lvm::usage;
 
 pub(super) const ETC: &str = "/etc/hapair/backup";
@@ -27,6 +29,8 @@ pub(super) struct Host {
     pub(super) peer: String,
     pub(super) is_first: bool,
     pub(super) pair: PairConfig,
+    /// The words that start this program.
+    pub(super) program: &'static [&'static str],
     /// The socket of a connection to the peer that is kept open.
     pub(super) connection: Option<String>,
 }
@@ -37,7 +41,26 @@ impl Host {
         let read = || Ok::<_, anyhow::Error>(serde_json::from_slice(&fs::read(&path)?)?);
         let NodeConfig { peer, is_first, pair } =
             read().map_err(|why| anyhow::anyhow!("{path}: {why}; run hapair install"))?;
-        Ok(Self { peer, is_first, pair, connection: None })
+        Ok(Self { peer, is_first, pair, program: &[PROGRAM], connection: None })
+    }
+
+    /// A pair need not have backups to import a guest.
+    pub(super) fn for_imports() -> Self {
+        let pair = PairConfig {
+            cluster: String::new(),
+            hypervisor: "kvm".to_owned(),
+            mount: None,
+            freeze: false,
+            schedule: Schedule::Never,
+            at: (0, 0),
+            keep: [0; 4],
+            verify: TestSchedule::Never,
+            memory_mib: 1024,
+            memory_grows: true,
+            append_only: true,
+            copy_append_only: true,
+        };
+        Self { peer: "the other node".to_owned(), is_first: true, pair, program: &import::PROGRAM, connection: None }
     }
 
     /// This program on the peer. The code is 255 if that does not answer.
@@ -94,7 +117,7 @@ impl Host {
             .chain(properties.iter().map(String::as_str))
             .flat_map(|property| ["--property", property]);
         let begin = ["systemd-run", "--quiet", "--collect", "--nice=10", "--unit", unit].into_iter().chain(properties);
-        run(&begin.chain([PROGRAM]).chain(words.iter().copied()).collect::<Vec<_>>()).map(drop)
+        run(&begin.chain(self.program.iter().chain(words).copied()).collect::<Vec<_>>()).map(drop)
     }
 }
 

@@ -12,7 +12,6 @@ use anyhow::{Context as _, Result, bail, ensure};
 use super::host::{self, Host, RUN};
 use super::note;
 use super::thin;
-use crate::pair::backup::PROGRAM;
 
 #[derive(Debug)]
 pub(super) struct Job<'a> {
@@ -78,7 +77,11 @@ impl<'a> Job<'a> {
         fs::write(self.file("input"), input)?;
         note::write(&format!("job-{}", self.vm), &format!("{token} {kind}"))?;
         let words: Vec<&str> = ["job", kind, self.vm].into_iter().chain(arguments.iter().map(String::as_str)).collect();
-        self.host.start_unit(&self.unit(), &[format!("ExecStopPost={PROGRAM} clean {}", self.vm)], &words)
+        self.host.start_unit(
+            &self.unit(),
+            &[format!("ExecStopPost={} clean {}", self.host.program.join(" "), self.vm)],
+            &words,
+        )
     }
 
     /// Does the work, and records a failure.

@@ -19,24 +19,12 @@ pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     job.check_space()?;
     ensure!(!guest::runs_here(job.host, vm), "{vm} is running; stop it: hapair vm stop {vm}");
     if job.host.pair.mount.is_none() {
-        let mirror = mirror(vm);
-        // Else the job's end would demote a mirror that somebody else has promoted.
-        ensure!(
-            !host::run(&["drbdadm", "role", &mirror])?.contains("Primary"),
-            "the mirror of {vm} is in use; stop it: hapair vm stop {vm}"
-        );
-        fs::write(job.file("promoted"), "")?;
-        host::run(&["drbdadm", "primary", &mirror])
-            .with_context(|| format!("DRBD does not let {mirror} be written"))?;
+        promote(job)?;
     }
     let (devices, files): (Vec<_>, Vec<_>) = transfers.iter().partition(|it| it.target.starts_with("/dev/"));
     for transfer in devices {
-        fetch::run(
-            job,
-            transfer,
-            &transfer.target,
-            &used(vm, transfer).unwrap_or_else(|| PieceSet::all(transfer.bytes)),
-        )?;
+        let number = transfer.name.trim_end_matches(".img").rsplit('.').next().unwrap_or_default();
+        fetch::run(job, transfer, &transfer.target, &used(vm, number, transfer.bytes))?;
     }
     files.iter().try_for_each(|transfer| write_beside(job, transfer))?;
     demote(job)?;
@@ -51,14 +39,18 @@ pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     Ok("written".to_owned())
 }
 
+/// The pieces of a mirror's volume that may hold something else than zeros.
+pub(super) fn used(vm: &str, number: &str, bytes: u64) -> PieceSet {
+    allocated(vm, number, bytes).unwrap_or_else(|| PieceSet::all(bytes))
+}
+
 /// What is allocated below a mirror. The peer's copy is equal, so elsewhere it has zeros too.
-fn used(vm: &str, transfer: &Transfer) -> Option<PieceSet> {
-    let number = transfer.name.trim_end_matches(".img").rsplit('.').next()?;
+fn allocated(vm: &str, number: &str, bytes: u64) -> Option<PieceSet> {
     let volume = format!("{}/{number}", mirror(vm));
     let is_equal = host::run(&["drbdadm", "dstate", &volume]).ok()? == "UpToDate/UpToDate";
     let backing = host::run(&["drbdadm", "sh-ll-dev", &volume]).ok().filter(|_| is_equal)?;
     let thin = thin::volumes().ok()?.into_iter().find(|it| thin::path(&it.name) == backing)?;
-    thin::compare(&thin, &thin, transfer.bytes)
+    thin::compare(&thin, &thin, bytes)
         .inspect_err(|error| host::log(&format!("{error:#}")))
         .ok()
         .map(|found| found.allocated)
@@ -78,6 +70,19 @@ fn write_beside(job: &Job<'_>, transfer: &Transfer) -> Result<()> {
     if is_disk && job.host.pair.hypervisor == "kvm" {
         host::run(&["chattr", "+S", &new]).with_context(|| format!("{new} can't be given the attribute S"))?;
     }
+    Ok(())
+}
+
+/// Makes the mirror writable, until [`demote`] or the job's end.
+pub(super) fn promote(job: &Job<'_>) -> Result<()> {
+    let (vm, mirror) = (job.vm, mirror(job.vm));
+    // Else the job's end would demote a mirror that somebody else has promoted.
+    ensure!(
+        !host::run(&["drbdadm", "role", &mirror])?.contains("Primary"),
+        "the mirror of {vm} is in use; stop it: hapair vm stop {vm}"
+    );
+    fs::write(job.file("promoted"), "")?;
+    host::run(&["drbdadm", "primary", &mirror]).with_context(|| format!("DRBD does not let {mirror} be written"))?;
     Ok(())
 }
 

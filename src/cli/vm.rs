@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use crate::answers::Answers;
 use crate::answers::load::size::size;
 use crate::command::vm::keys::Files;
-use crate::command::vm::{clone, described, label};
+use crate::command::vm::{clone, described, import, label};
 use crate::exit::WrongUsage;
 use crate::node::At;
 use crate::plan::vm::{VmOperation, is_label};
@@ -79,6 +79,15 @@ pub enum Order {
     Nic(devices::Nic),
     /// Create a VM with a copy of another one's disks
     Clone(clone::Request),
+    /// Move guests in from libvirt, Proxmox VE or ESXi; without names, list those of the host
+    Import {
+        /// Which, and how far.
+        #[command(flatten)]
+        request: import::Request,
+        /// Confirm without a prompt: the name of the cluster
+        #[arg(long, value_name = "CLUSTER")]
+        confirm: Option<String>,
+    },
     /// Remove a VM from the pair and the answers file; its disk stays
     Remove {
         /// Name of the VM
@@ -357,6 +366,7 @@ impl Order {
             | Self::Disk(_)
             | Self::Nic(_)
             | Self::Clone(_)
+            | Self::Import { .. }
             | Self::Remove { .. } => {
                 return Ok(None);
             }

@@ -56,7 +56,7 @@ fn running(jobs: &[Option<Job>; 2], kind: &str) -> Option<(At, String)> {
 }
 
 /// Gives the results of a plan's jobs after it has run: for each its VM, the first word, the rest, and how much it has read.
-fn results(plan: &Plan) -> impl FnOnce() -> Vec<(String, String, String, Option<u64>)> + use<> {
+pub(super) fn results(plan: &Plan) -> impl FnOnce() -> Vec<(String, String, String, Option<u64>)> + use<> {
     let actions = plan.steps.iter().flat_map(|step| &step.actions).flat_map(PlannedAction::each);
     let jobs: Vec<BackupJob> = actions
         .filter_map(|(_, action)| if let Action::BackupJob(job) = action { Some(job.clone()) } else { None })

@@ -7,6 +7,7 @@ pub(super) mod definition;
 pub mod described;
 pub mod devices;
 mod existing;
+pub mod import;
 pub mod keys;
 pub mod list;
 mod lists;

@@ -75,11 +75,6 @@ impl Job {
         Cmd::read([PROGRAM, "state", vm])
     }
 
-    /// The same, once the job has ended or after some seconds.
-    pub fn wait(vm: &str) -> Cmd {
-        Cmd::read([PROGRAM, "state", vm, "--wait"])
-    }
-
     /// `None` if there has been none.
     pub fn parse(text: &str) -> Option<Self> {
         let mut lines = text.lines().filter_map(|line| line.split_once(' '));

@@ -67,6 +67,8 @@ pub struct NodeRecord {
     pub orders: usize,
     /// The VMs whose disks a restore is writing from there.
     pub restoring: Vec<String>,
+    /// The VMs whose import has not been cut over.
+    pub importing: Vec<String>,
     /// It is a throw-away machine of a rehearsal.
     pub lab: bool,
 }
@@ -121,6 +123,7 @@ pub fn parse(output: &Output) -> NodeRecord {
         ocfs2: value("ocfs2.made "),
         orders: text.lines().filter(|line| line.starts_with("order ")).count(),
         restoring: text.lines().filter_map(|line| line.strip_prefix("restoring ")).map(str::to_owned).collect(),
+        importing: text.lines().filter_map(|line| line.strip_prefix("importing ")).map(str::to_owned).collect(),
         lab: text.lines().any(|line| line == "lab"),
     }
 }

@@ -46,6 +46,7 @@ pub(super) const BUTTONS: &[Button] = &[
         usual: "name from iso os memory vcpus disk bridge prefer ssh-key address gateway",
         ..of_pair("vm-add", "Add VM", "vm add")
     },
+    of_pair("vm-import", "Import", "vm import"),
     of_one("vm-remove", "Remove", "vm remove"),
     of_one("node-drain", "Drain", "node drain"),
     of_one("node-resume", "Resume", "node resume"),

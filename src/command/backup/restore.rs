@@ -9,7 +9,7 @@ use crate::answers::load::value;
 use crate::answers::{Layout, Vm};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::vm::copy::{self, Naming};
-use crate::command::vm::definition::steps_for_all_vms;
+use crate::command::vm::definition::{disks_and_files, refuse_importing, steps_for_all_vms};
 use crate::command::vm::described::refuse_other_file;
 use crate::command::{install, say, vm};
 use crate::exit;
@@ -22,7 +22,6 @@ use crate::pair::device::bytes;
 use crate::pair::drbd::Device;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::lvm::GROUP;
-use crate::plan::action::Action;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::secrets::Secrets;
 use crate::plan::variables::{Source, UEFI_VOLUME, backing, backup, mirror, vm_disk};
@@ -252,6 +251,7 @@ impl Restore<'_> {
         let (name, description) = (self.request.name.as_str(), &self.manifest.description);
         let runner = Runner::begin(next, &self.command(), self.options)?;
         let (mut session, _) = runner.survey()?;
+        refuse_importing(&session, name)?;
         if session.survey.found.defined.contains(name) {
             let what = format!("the cluster has a resource {name}, which is not in the answers");
             return Err(refused(None, what, "choose another name with --as").into());
@@ -268,13 +268,7 @@ impl Restore<'_> {
         let has_disk = has_disk(next, &session.pair, name)?;
         let (whole, _) = runner.install_plan(&session)?;
         install::check(&session, true, &[], &|text| runner.note(text))?;
-        let mut plan = whole.of_vm(name);
-        plan.steps
-            .truncate(plan.steps.iter().position(|step| step.step.id == "vms").context("there is no step vms")? + 1);
-        if let Some(last) = plan.steps.last_mut() {
-            let defines = last.actions.iter().position(|action| matches!(action.any(), Some(Action::Cib(_))));
-            last.actions.truncate(defines.unwrap_or(last.actions.len()));
-        }
+        let plan = disks_and_files(&whole, name)?;
         let mut operation = self.writing(&session, true)?;
         // The note comes first: by it a later run knows whose disks these are.
         let mut writing = operation.plan.steps.remove(0);
@@ -320,7 +314,7 @@ impl Restore<'_> {
 }
 
 /// Whether a VM that was removed has left its disk.
-fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
+pub(in crate::command) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
     let read = match setup.answers.storage.layout {
         Layout::DrbdPerVm => Cmd::read(["lvs", &format!("{GROUP}/{}", mirror(vm))]),
         Layout::Ocfs2 => Cmd::read(["test", "-e", &vm_disk(&setup.answers, vm, 0)]),

@@ -12,7 +12,6 @@ use crate::node::At;
 use crate::pair::backup::{TPM_FILE, tpm_file};
 use crate::pair::guest::isolated::{self, Isolation};
 use crate::pair::guest::{Guest, Need};
-use crate::pair::lvm::GROUP;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::{UEFI_VOLUME, backup, language, uuid};
 use crate::run::failure::{Failure, refused};
@@ -41,8 +40,7 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
     let uuid = uuid(&answers.cluster, &name);
     let target = |number: u32| match (number, answers.storage.layout) {
         (TPM_FILE, _) => tpm_file(&uuid),
-        (UEFI_VOLUME.., _) => format!("/var/lib/hapair-media/{name}.{number}"),
-        (_, Layout::DrbdPerVm) => format!("/dev/{GROUP}/verify.{vm}.{number}"),
+        (UEFI_VOLUME.., _) | (_, Layout::DrbdPerVm) => isolated::volume(vm, number, number < UEFI_VOLUME),
         (_, Layout::Ocfs2) => format!("{}/.verify.{vm}.{number}", answers.storage.mount),
     };
     let targets: Vec<(u32, String)> = manifest.volumes.iter().map(|it| (it.number, target(it.number))).collect();

@@ -12,7 +12,7 @@ use crate::pair::cluster::CRM_MON;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::live::Live;
 use crate::pair::health::cluster_view;
-use crate::plan::action::State;
+use crate::plan::action::{Action, State};
 use crate::plan::{Plan, PlannedStep};
 use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
@@ -44,6 +44,7 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
     let (mut session, _) = runner.survey()?;
     let next = session.setup;
     session.refuse_restoring(vm)?;
+    refuse_importing(&session, vm)?;
     if !matches!(subject, Subject::Existing) && session.survey.found.defined.contains(vm) {
         let why = format!("there is already a VM {vm} in the cluster, which the answers lack; choose another name");
         return Err(WrongUsage(why).into());
@@ -71,8 +72,31 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
     Ok((session, plan))
 }
 
+/// Whether the disks of this name belong to an import that has not been cut over.
+pub(super) fn is_importing(session: &Session<'_>, vm: &str) -> bool {
+    session.survey.records.iter().flat_map(|record| &record.importing).any(|name| name == vm)
+}
+
+/// No other VM may get those.
+pub(in crate::command) fn refuse_importing(session: &Session<'_>, vm: &str) -> Result<()> {
+    let next = "choose another name, or end that: hapair vm import, with --cut-over or --discard";
+    anyhow::ensure!(!is_importing(session, vm), refused(None, format!("{vm} is being imported"), next));
+    Ok(())
+}
+
+/// The part of an install's plan that gives a VM its disks and files, without telling the cluster.
+pub(in crate::command) fn disks_and_files(whole: &Plan, vm: &str) -> Result<Plan> {
+    let mut plan = whole.of_vm(vm);
+    plan.steps.truncate(plan.steps.iter().position(|step| step.step.id == "vms").context("there is no step vms")? + 1);
+    if let Some(last) = plan.steps.last_mut() {
+        let defines = last.actions.iter().position(|action| matches!(action.any(), Some(Action::Cib(_))));
+        last.actions.truncate(defines.unwrap_or(last.actions.len()));
+    }
+    Ok(plan)
+}
+
 /// Refuses unless Pacemaker answers on at least one node.
-fn require_cluster(pair: &Pair) -> Result<()> {
+pub(super) fn require_cluster(pair: &Pair) -> Result<()> {
     let read = Cmd::read(CRM_MON);
     let outputs = pair.read_one([&read, &read]).map_err(unanswered(pair))?;
     match outputs.each_ref().map(cluster_view) {
@@ -93,7 +117,7 @@ pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<P
 }
 
 /// The agent of an earlier release knows neither installers nor the TPM. Only an install replaces it, together with what it relies on.
-fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
+pub(super) fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
     let path = format!("{}/vm", session.survey.platform.path("agents"));
     let agent = plan.only(|action| action.any().is_some_and(|it| it.files().iter().any(|file| file.path == path)));
     if session.judge(&agent)?.iter().all(|judged| judged.state == State::Satisfied) {

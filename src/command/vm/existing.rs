@@ -10,15 +10,13 @@ use crate::answers::{HypervisorKind, Image, Machine, Origin, Vm, written};
 use crate::command::say;
 use crate::encoding;
 use crate::node::Cmd;
-use crate::pair::guest::taken::{self, Described, ovf, vmx};
+use crate::pair::guest::taken::{self, Described, UEFI_VARIABLES, ovf, vmx};
 use crate::pair::guest::xml;
 use crate::pair::image::{self, File, Reading};
 use crate::plan::variables::language;
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
 
-/// The size of the UEFI variables of the firmware that the nodes have.
-const UEFI_VARIABLES: u64 = 528 << 10;
 /// The largest file beside the answers file that is read.
 const LIMIT: u64 = 64 << 10;
 

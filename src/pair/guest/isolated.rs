@@ -9,10 +9,20 @@ use roxmltree::{Document, Node};
 use super::domain::{attribute, child, content, devices, has_uefi, memory};
 use super::xl::Assignments;
 use super::{Language, PYGRUB, is_under};
+use crate::pair::lvm::GROUP;
 
 /// The name of a VM's copy. No VM has such a name: theirs begin with a letter.
 pub fn name(vm: &str) -> String {
     format!("_verify-{vm}")
+}
+
+/// Where the copy of a VM with a mirror has a volume: a disk, or the state of its UEFI or TPM.
+pub fn volume(vm: &str, number: u32, is_disk: bool) -> String {
+    if is_disk {
+        format!("/dev/{GROUP}/verify.{vm}.{number}")
+    } else {
+        format!("/var/lib/hapair-media/{}.{number}", name(vm))
+    }
 }
 
 /// The file that gets a copy's serial console.

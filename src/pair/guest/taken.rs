@@ -2,13 +2,19 @@
 //! network. Everything else in it stays: UUID, machine type, processor, devices.
 
 mod domain;
+mod hardware;
 pub mod ovf;
+pub mod proxmox;
 pub mod vmx;
 mod xl;
 
+pub use self::domain::disks;
 pub(super) use self::domain::repeated;
 use super::Language;
 use crate::answers::DiskFormat;
+
+/// The size of the UEFI variables of the firmware that the nodes have.
+pub const UEFI_VARIABLES: u64 = 528 << 10;
 
 /// What the answers file needs to know about a guest.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

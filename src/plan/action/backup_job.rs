@@ -11,14 +11,15 @@ use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::change::Change;
 use crate::node::{At, Cmd};
 use crate::pair::backup::{Job, JobState, PROGRAM};
+use crate::pair::import;
 
-/// A backup, a restore, or the test of a backup.
+/// A backup, a restore, the test of a backup, or an import.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BackupJob {
     /// One line for the user.
     pub title: String,
-    /// `backup`, `restore` or `verify`.
+    /// `backup`, `restore`, `verify` or `import`.
     pub kind: String,
     /// The VM.
     pub vm: String,
@@ -38,18 +39,25 @@ pub struct BackupJob {
     pub finished: Arc<OnceLock<Job>>,
 }
 
+impl BackupJob {
+    /// The words of a request to the program that runs it.
+    fn request<'a>(&self, words: &[&'a str]) -> Vec<&'a str> {
+        [if self.kind == import::JOB { &import::PROGRAM[..] } else { &[PROGRAM] }, words].concat()
+    }
+}
+
 impl Act for BackupJob {
     fn title(&self) -> String {
         self.title.clone()
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
-        if self.is_new { Vec::new() } else { vec![Job::read(&self.vm)] }
+        if self.is_new { Vec::new() } else { vec![Cmd::read(self.request(&["state", &self.vm]))] }
     }
 
     /// Asking again and again would take time from the job, and notice its end late.
     fn watches(&self, _at: At) -> Vec<Cmd> {
-        vec![Job::wait(&self.vm)]
+        vec![Cmd::read(self.request(&["state", &self.vm, "--wait"]))]
     }
 
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State {
@@ -78,7 +86,8 @@ impl Act for BackupJob {
         if Job::parse(&seen.only(at).text()).is_some_and(|job| job.runs(&self.kind)) {
             return Ok(Vec::new());
         }
-        let words = [PROGRAM, "start", &self.kind, &self.vm, &self.token]
+        let words = self
+            .request(&["start", &self.kind, &self.vm, &self.token])
             .into_iter()
             .chain(self.args.iter().map(String::as_str));
         Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])
@@ -89,7 +98,7 @@ impl Act for BackupJob {
     }
 
     fn settle(&self) -> Option<Settle> {
-        let shell = format!("{PROGRAM} state {} | grep -q '^done '", self.vm);
+        let shell = format!("{} | grep -q '^done '", self.request(&["state", &self.vm]).join(" "));
         Some(Settle::within(30 * 24 * 3600, format!("the {} job of {}", self.kind, self.vm), shell))
     }
 }

@@ -9,6 +9,7 @@ use roxmltree::Node;
 use super::Described;
 use crate::pair::guest::domain::{attribute, child, content, devices, has_uefi, memory};
 use crate::pair::guest::xml;
+use crate::pair::import::Disk;
 
 fn is_disk(node: Node<'_, '_>) -> bool {
     node.has_tag_name("disk") && matches!(node.attribute("device"), None | Some("disk"))
@@ -30,6 +31,18 @@ pub(super) fn is_raw(text: &str, path: &str) -> Option<bool> {
     let has_path = |disk: Node<'_, '_>| ["file", "dev"].iter().any(|key| attribute(disk, "source", key) == Some(path));
     let disk = devices(document.root_element()).find(|disk| is_disk(*disk) && has_path(*disk))?;
     Some(matches!(attribute(disk, "driver", "type"), None | Some("raw" | "aio")))
+}
+
+/// The disks of a domain, without their sizes.
+pub fn disks(text: &str) -> Vec<Disk> {
+    let Ok(document) = xml::parse(text) else { return Vec::new() };
+    let disk = |disk: Node<'_, '_>| Disk {
+        volume: ["file", "dev"].iter().find_map(|key| attribute(disk, "source", key)).unwrap_or_default().to_owned(),
+        format: attribute(disk, "driver", "type").unwrap_or("raw").to_owned(),
+        device: attribute(disk, "alias", "name").unwrap_or_default().to_owned(),
+        bytes: 0,
+    };
+    devices(document.root_element()).filter(|it| is_disk(*it)).map(disk).collect()
 }
 
 pub(super) fn describe(text: &str) -> Result<Described, String> {

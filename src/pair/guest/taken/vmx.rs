@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::Described;
+use super::hardware::{Card, Hardware};
+use crate::pair::import::{Candidate, Disk};
 
 /// In the order in which its firmware tries them.
 const BUSES: [&str; 4] = ["ide", "scsi", "sata", "nvme"];
@@ -32,6 +34,13 @@ pub fn is_one(text: &str) -> bool {
 /// # Errors
 /// When the guest is encrypted or suspended, or has no disk.
 pub fn describe(path: &str, text: &str) -> Result<Described, String> {
+    let mut guest = read(path, text)?;
+    guest.changes.push("it gets a new UUID".to_owned());
+    guest.changes.extend(guest.uefi.then(|| "its UEFI begins without boot entries".to_owned()));
+    Ok(guest)
+}
+
+fn read(path: &str, text: &str) -> Result<Described, String> {
     let all = settings(text);
     let get = |key: &str| all.get(key).map(|value| value.to_lowercase()).filter(|value| !value.is_empty());
     let has = |device: &str| get(&format!("{device}.present")).is_some_and(|value| value == "true");
@@ -64,9 +73,53 @@ pub fn describe(path: &str, text: &str) -> Result<Described, String> {
         let generated = get(&format!("{card}.generatedaddress")).filter(|_| !is_static);
         guest.interfaces.push((None, generated.or_else(|| get(&format!("{card}.address")))));
     }
-    guest.changes.push("it gets a new UUID, and its network cards may get other names in the guest".to_owned());
-    guest.changes.extend(guest.uefi.then(|| "its UEFI begins without boot entries".to_owned()));
+    guest.changes.push("its network cards may get other names in the guest".to_owned());
     Ok(guest)
+}
+
+/// Fills in the definition, the disks without their sizes, and the changes of a guest of ESXi.
+///
+/// # Errors
+/// As [`describe`].
+pub fn describe_remote(guest: &mut Candidate, text: &str) -> Result<(), String> {
+    let own = read(&guest.id, text)?;
+    let model = if own.is_foreign_windows { "e1000e" } else { "virtio" };
+    let hardware = Hardware {
+        uuid: settings(text).get("uuid.bios").and_then(|bytes| uuid(bytes)),
+        memory_mib: own.memory_mib.unwrap_or(1024),
+        vcpus: own.vcpus.unwrap_or(1),
+        is_q35: true,
+        uefi: own.uefi,
+        tpm: own.packages.contains(&"tpm"),
+        is_windows: own.is_foreign_windows,
+        scsi: None,
+        disks: (0..own.disks.len()).map(|place| ("sata", Some(place))).collect(),
+        cards: own.interfaces.into_iter().map(|(_, mac)| Card { model, mac, ..Card::default() }).collect(),
+    };
+    guest.definition = hardware.domain();
+    guest.disks =
+        own.disks.into_iter().map(|volume| Disk { volume, format: "vmdk".to_owned(), ..Disk::default() }).collect();
+    guest.changes = [own.changes, vec![format!("its disks become SATA disks, and its cards {model}")]].concat();
+    Ok(())
+}
+
+/// VMware puts these bytes into the firmware's table as they are, and QEMU turns the first three fields around.
+fn uuid(text: &str) -> Option<String> {
+    let bytes: [&str; 16] = text.split([' ', '-']).collect::<Vec<_>>().try_into().ok()?;
+    let turned = |field: &[&str]| field.iter().rev().copied().collect::<String>();
+    Some(
+        [turned(&bytes[..4]), turned(&bytes[4..6]), turned(&bytes[6..8]), bytes[8..10].concat(), bytes[10..].concat()]
+            .join("-"),
+    )
+}
+
+/// The bytes of the disk with this descriptor; `None` for a mapped device.
+pub fn capacity(descriptor: &str) -> Option<u64> {
+    let mut extents = descriptor.lines().filter_map(|line| line.strip_prefix("RW ").or(line.strip_prefix("RDONLY ")));
+    extents.try_fold(0_u64, |sum, extent| {
+        let (sectors, _) = extent.split_once(' ').filter(|(_, kind)| !kind.starts_with("VMFSR"))?;
+        sum.checked_add(sectors.parse::<u64>().ok()?.checked_mul(512)?)
+    })
 }
 
 /// Bus, controller and unit of `scsi0:1`.

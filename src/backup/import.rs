@@ -1,0 +1,81 @@
+//! The job that copies a guest of another host into its new mirror. It is a restore from another kind of source.
+
+pub(super) mod inventory;
+mod nbd;
+mod qemu;
+mod replica;
+mod source;
+mod transfer;
+
+use std::fs;
+use std::sync::atomic::Ordering;
+
+use anyhow::Result;
+
+use self::qemu::Qemu;
+use self::replica::Replica;
+use self::source::Source;
+use super::job::Job;
+use super::{boot, host, restore, thin};
+use crate::pair::guest::isolated;
+use crate::pair::import::{Candidate, Goal, Order};
+use crate::plan::variables::{UEFI_VOLUME, backing};
+
+/// Returns the bytes that it has read, and a remark.
+pub(super) fn run(job: &Job<'_>) -> Result<String> {
+    let order: Order = serde_json::from_slice(&fs::read(job.file("input"))?)?;
+    let (source, guest) = (Source::connect(&order.import.host), &order.import.guest);
+    if matches!(order.goal, Goal::Discard) {
+        let left = source.and_then(|source| release(&source, guest)).inspect_err(|why| host::log(&format!("{why:#}")));
+        return Ok(format!("0 {}", if left.is_ok() { "released" } else { "not released" }));
+    }
+    let source = source?;
+    let mut replica = Replica::open(job, &source, &order);
+    // The guest may have run here since.
+    if replica.is_complete() {
+        return Ok("0 copied".to_owned());
+    }
+    job.check_space()?;
+    restore::promote(job)?;
+    let mut remark = "copied".to_owned();
+    if matches!(order.goal, Goal::CutOver) {
+        replica.cut_over()?;
+        let _ = remove_trackers(&source, guest);
+    } else {
+        replica.update()?;
+    }
+    if let Goal::Test(definition) = &order.goal {
+        remark = test(job, &order, definition)?;
+    }
+    restore::demote(job)?;
+    Ok(format!("{} {remark}", job.done.load(Ordering::Relaxed)))
+}
+
+fn release(source: &Source, guest: &Candidate) -> Result<()> {
+    remove_trackers(source, guest)?;
+    if source.ask(&["state", &guest.id])? == "running" { Qemu::attach(source, guest)?.forget() } else { Ok(()) }
+}
+
+fn remove_trackers(source: &Source, guest: &Candidate) -> Result<()> {
+    let paths: Vec<String> = (0..guest.disks.len()).map(|number| qemu::tracker_path(source, guest, number)).collect();
+    source.ask(&["rm", "-f"].into_iter().chain(paths.iter().map(String::as_str)).collect::<Vec<_>>()).map(drop)
+}
+
+/// Boots snapshots, so that the copy stays as the source has it.
+fn test(job: &Job<'_>, order: &Order, definition: &str) -> Result<String> {
+    fs::write(job.file("input"), definition)?;
+    for (number, device) in &order.targets {
+        let copy = isolated::volume(job.vm, *number, *number < UEFI_VOLUME);
+        if let Some(name) = thin::name_of(&copy) {
+            job.temporary(std::slice::from_ref(&copy))?;
+            let origin = thin::path(&backing(job.vm, *number));
+            host::run(&["lvcreate", "-q", "--snapshot", "--ignoreactivationskip", "--name", name, &origin])?;
+        } else {
+            boot::create(job, &copy, 0)?;
+            fs::write(&copy, fs::read(device)?)?;
+            boot::start_tpm_if_state(job, &copy)?;
+        }
+    }
+    restore::demote(job)?;
+    boot::start(job, &isolated::volume(job.vm, 0, true), order.timeout, false)
+}

@@ -1,0 +1,82 @@
+//! The guests of a source, and what stands in the way of each.
+
+use anyhow::{Context as _, Result, anyhow, bail, ensure};
+
+use super::source::{FOLDER, Kind, Source};
+use crate::node::quote;
+use crate::pair::guest::Language;
+use crate::pair::guest::taken::{self, UEFI_VARIABLES, proxmox, vmx};
+use crate::pair::import::Candidate;
+
+/// All, or those with these names or ids.
+pub(in crate::backup) fn list(host: &str, wanted: &[String]) -> Result<Vec<Candidate>> {
+    let source = Source::connect(host)?;
+    let entry = |line: &str| {
+        let (id, name) = match source.kind {
+            Kind::Esxi => (line, line.rsplit('/').next()?.strip_suffix(".vmx")?),
+            _ => line.split_once(' ')?,
+        };
+        Some(Candidate { id: id.to_owned(), name: name.trim().to_owned(), ..Candidate::default() })
+    };
+    let mut guests: Vec<Candidate> = source.ask(&["list"])?.lines().map(str::trim).filter_map(entry).collect();
+    guests.retain(|it| wanted.is_empty() || wanted.contains(&it.name) || wanted.contains(&it.id));
+    for guest in &mut guests {
+        if let Err(why) = describe(&source, guest) {
+            guest.obstacles.push(format!("{why:#}"));
+        }
+    }
+    Ok(guests)
+}
+
+fn describe(source: &Source, guest: &mut Candidate) -> Result<()> {
+    guest.state = source.ask(&["state", &guest.id])?;
+    guest.is_disabled = source.affirms("is_disabled", &guest.id)?;
+    let (config, id) = (source.ask(&["config", &guest.id])?, quote::word(&guest.id));
+    guest.way_back = match source.kind {
+        Kind::Libvirt => format!("virsh define {FOLDER}/{id}.xml && virsh start {id}"),
+        Kind::Proxmox => format!("qm unlock {id} && qm start {id}"),
+        Kind::Esxi => format!("vim-cmd vmsvc/power.on $(vim-cmd solo/registervm {id})"),
+    };
+    match source.kind {
+        Kind::Libvirt => of_libvirt(source, guest, config)?,
+        Kind::Proxmox => proxmox::describe(guest, &config),
+        Kind::Esxi => vmx::describe_remote(guest, &config).map_err(|why| anyhow!(why))?,
+    }
+    let described = taken::read(Language::Libvirt, &guest.definition).map_err(|why| anyhow!(why))?;
+    guest.changes.extend(described.changes);
+    guest.obstacles.extend(described.obstacles);
+    for disk in &mut guest.disks {
+        let bytes = match source.kind {
+            Kind::Esxi => vmx::capacity(&source.ask(&["config", &disk.volume])?),
+            _ => source.ask(&["size", &guest.id, &disk.volume, &disk.format])?.parse::<u64>().ok(),
+        };
+        let bytes = bytes.filter(|bytes| (1..1 << 48).contains(bytes));
+        disk.bytes =
+            bytes.with_context(|| format!("{} is no disk that can be copied", disk.volume))?.next_multiple_of(512);
+    }
+    if let Some(volume) = guest.uefi_variables.take().or(described.uefi_variables) {
+        let fits = source.output(&["variables", &source.open(&volume)?])?.stdout.len() as u64 == UEFI_VARIABLES;
+        guest.uefi_variables = fits.then_some(volume);
+    }
+    if described.uefi && guest.uefi_variables.is_none() {
+        let next = "if it does not start, choose its boot file in the firmware's menu once";
+        guest.changes.push(format!("its UEFI variables are those of another firmware, and are not kept: {next}"));
+    }
+    match (guest.state.as_str(), source.kind) {
+        ("running", Kind::Esxi) => bail!("ESXi lets nobody read the disks of a running guest; shut it down"),
+        ("running" | "off", _) => Ok(()),
+        _ => bail!("it is suspended, so its disks lack what is in its memory; resume it"),
+    }
+}
+
+fn of_libvirt(source: &Source, guest: &mut Candidate, config: String) -> Result<()> {
+    guest.disks = taken::disks(&config);
+    guest.definition = config;
+    if guest.state == "running" {
+        let live = taken::disks(&source.ask(&["live_config", &guest.id])?);
+        let is_same = live.iter().map(|it| &it.volume).eq(guest.disks.iter().map(|it| &it.volume));
+        ensure!(is_same, "it runs with other disks than it would start with; make them agree: virsh edit");
+        guest.disks = live;
+    }
+    Ok(())
+}

@@ -1,0 +1,162 @@
+//! The host that guests come from, over one SSH connection. It is not trusted: it gets no way into the node, and its replies have limits.
+
+use std::io::{BufRead as _, Read as _};
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Result, bail, ensure};
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::backup::host;
+use crate::node::process::{Process, Running, succeeded};
+use crate::node::{Output, quote};
+use crate::random;
+
+/// Where hapair keeps files on the source.
+pub(super) const FOLDER: &str = "/var/lib/hapair-import";
+const LONGEST_REPLY: u64 = 4 << 20;
+const OPTIONS: [&str; 5] =
+    ["BatchMode=yes", "ForwardAgent=no", "ConnectTimeout=10", "ServerAliveInterval=5", "ServerAliveCountMax=6"];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    Libvirt,
+    Proxmox,
+    Esxi,
+}
+
+pub(super) struct Source {
+    /// `[USER@]HOST[:PORT]`.
+    pub(super) name: String,
+    pub(super) kind: Kind,
+    connection: Running,
+    sockets: TempDir,
+}
+
+/// An NBD server, as long as this exists.
+pub(super) struct Server {
+    /// On this node.
+    pub(super) socket: String,
+    process: Running,
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        self.process.input = None;
+    }
+}
+
+impl Source {
+    pub(super) fn connect(name: &str) -> Result<Self> {
+        let sockets = tempfile::Builder::new().prefix("hapair-import-").tempdir_in("/run")?;
+        let connection = Process::new(ssh(name, sockets.path(), &["-M", "-N", "-o", "ControlPersist=no"])).start()?;
+        let mut source = Self { name: name.to_owned(), kind: Kind::Libvirt, connection, sockets };
+        while !source.sockets.path().join("ssh").exists() {
+            if source.connection.has_ended() {
+                let (node, said) = (host::name(), host::one_line(&source.connection.finish()?.errors()));
+                bail!("{node} can't log in to {name}: {said}; try it there, and let it in: ssh-copy-id ssh://{name}");
+            }
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        source.kind = match source.ask(&["kind"])?.as_str() {
+            "virsh" => Kind::Libvirt,
+            "qm" => Kind::Proxmox,
+            "vim-cmd" => Kind::Esxi,
+            _ => bail!("{name} has neither libvirt, Proxmox VE nor ESXi; export the guest, for hapair vm add --from"),
+        };
+        Ok(source)
+    }
+
+    fn ssh(&self, options: &[&str]) -> Vec<String> {
+        ssh(&self.name, self.sockets.path(), options)
+    }
+
+    /// The words that run a function of this host's scripts there.
+    fn request(&self, words: &[&str]) -> Vec<String> {
+        let own = match self.kind {
+            Kind::Libvirt => include_str!("libvirt.sh"),
+            Kind::Proxmox => include_str!("proxmox.sh"),
+            Kind::Esxi => include_str!("esxi.sh"),
+        };
+        let script = format!("{}{own}\"$@\"", include_str!("any.sh"));
+        [self.ssh(&[]), vec![quote::line(&owned(&[&["sh", "-c", &script, "sh"], words].concat()))]].concat()
+    }
+
+    /// Fails only if the host does not answer.
+    pub(super) fn output(&self, words: &[&str]) -> Result<Output> {
+        let mut running = Process::new([owned(&["timeout", "180"]), self.request(words)].concat()).start()?;
+        running.input = None;
+        let mut stdout = Vec::new();
+        let bytes = (&mut running.output).take(LONGEST_REPLY).read_to_end(&mut stdout)?;
+        ensure!((bytes as u64) < LONGEST_REPLY, "{} replies with more than 4 MiB; is it the right host?", self.name);
+        let output = Output { stdout, ..running.finish()? };
+        let said = host::one_line(&output.errors());
+        ensure!(![124, 255].contains(&output.code), "{} does not answer: {said}; repeat the command", self.name);
+        Ok(output)
+    }
+
+    pub(super) fn ask(&self, words: &[&str]) -> Result<String> {
+        let output = self.output(words)?;
+        succeeded(words[0], &output).map_err(|said| said.context(self.name.clone()))?;
+        Ok(output.text().trim().to_owned())
+    }
+
+    pub(super) fn affirms(&self, question: &str, guest: &str) -> Result<bool> {
+        Ok(self.output(&[question, guest])?.ok())
+    }
+
+    /// The path of a volume, which is then active.
+    pub(super) fn open(&self, volume: &str) -> Result<String> {
+        if self.kind == Kind::Proxmox { self.ask(&["open", volume]) } else { Ok(volume.to_owned()) }
+    }
+
+    fn new_socket(&self) -> Result<String> {
+        Ok(format!("{}/{}", self.sockets.path().display(), random::hex::<4>()?))
+    }
+
+    /// A socket on this node that leads to this one of the host.
+    pub(super) fn forward(&self, socket: &str) -> Result<String> {
+        ensure!(
+            socket.starts_with('/') && !socket.contains(':'),
+            "{socket} can't be reached over SSH; rename the guest"
+        );
+        let near = self.new_socket()?;
+        succeeded("ssh", &Process::new(self.ssh(&["-O", "forward", "-L", &format!("{near}:{socket}")])).output())?;
+        Ok(near)
+    }
+
+    /// Offers an image of the host for reading. It takes no lock: one that a broken link leaves behind would keep the guest off.
+    pub(super) fn serve(&self, mut image: Value, options: &[&str]) -> Result<Server> {
+        image["force-share"] = true.into();
+        let (far, image) = (format!("{FOLDER}/{}", random::hex::<4>()?), format!("json:{image}"));
+        let process = ready(self.request(&[&["serve", &far, &image], options].concat()))?;
+        Ok(Server { process, socket: self.forward(&far)? })
+    }
+
+    /// The same for ESXi, which has no QEMU, so this node reads the files.
+    pub(super) fn serve_vmdk(&self, path: &str) -> Result<Server> {
+        let (folder, ssh) = (self.new_socket()?, quote::line(&self.ssh(&["-s"])));
+        let script = include_str!("vmdk.sh");
+        let process = ready(owned(&["unshare", "--mount", "sh", "-c", script, "sh", &folder, &ssh, path]))?;
+        Ok(Server { process, socket: format!("{folder}/nbd") })
+    }
+}
+
+/// Starts a server, and waits for its first line.
+fn ready(words: Vec<String>) -> Result<Running> {
+    let mut process = Process::new(words).start()?;
+    if process.output.fill_buf()?.is_empty() {
+        bail!("the disk can't be read: {}", host::one_line(&process.finish()?.errors()));
+    }
+    Ok(process)
+}
+
+fn ssh(name: &str, sockets: &Path, options: &[&str]) -> Vec<String> {
+    let (socket, login) = (format!("{}/ssh", sockets.display()), format!("ssh://{name}"));
+    owned(&[&["ssh", "-S", &socket], OPTIONS.map(|option| ["-o", option]).as_flattened(), options, &[&login]].concat())
+}
+
+fn owned(words: &[&str]) -> Vec<String> {
+    words.iter().map(|word| (*word).to_owned()).collect()
+}
