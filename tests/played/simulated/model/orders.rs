@@ -101,6 +101,10 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str]) 
         world.machines[me].continues = script.contains("systemctl enable");
         return says("");
     }
+    if args == ["fencing.bmcs"] {
+        world.machines[me].records.insert(args[0].to_owned(), String::from_utf8_lossy(&cmd.stdin).into_owned());
+        return says("");
+    }
     if script.contains("# $1 name, $2 text, $3 name of what it takes the place of") {
         let machine = &mut world.machines[me];
         machine.records.insert(args[0].to_owned(), args[1].to_owned());
