@@ -22,6 +22,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use sha2::{Digest as _, Sha256};
 
 use self::lan::Lan;
 use crate::answers::{self, Secret};
@@ -106,8 +107,10 @@ impl Bmc {
             .with_context(|| format!("protect {}", folder.display()))?;
         let open = fs::File::open(folder).with_context(|| format!("open {}", folder.display()))?;
         let listener = UnixListener::bind(socket(&open)).with_context(|| format!("listen in {}", folder.display()))?;
+        // A saved pair finds the same BMCs again.
+        let guid = format!("{:x}", Sha256::digest(format!("{address}:{port}")));
         let files = [
-            ("lan.conf", settings(&lan::behind(address)?, port, password, &random::hex::<16>()?)),
+            ("lan.conf", settings(&lan::behind(address)?, port, password, &guid[..32])),
             ("controller.emu", CONTROLLER.to_owned()),
             ("control.pl", CONTROL.to_owned()),
         ];
