@@ -130,7 +130,7 @@ impl Looked {
             states.map(move |(at, state)| Judged { step, action, at, state })
         });
         // Whether the fencing needs a new proof is known only once the old one has had its chance to be kept.
-        let mut may_keep_proofs = false;
+        let (mut may_keep_proofs, mut has_new_devices) = (false, false);
         let in_order = states.map(|judged| match (judged.action.any(), &judged.state) {
             (Some(Action::FencingIdentity(_)), State::Drift(_)) => {
                 may_keep_proofs = true;
@@ -140,6 +140,14 @@ impl Looked {
                 if may_keep_proofs =>
             {
                 Judged { state: State::Unknown("its proof has not been carried over yet".to_owned()), ..judged }
+            }
+            (Some(Action::Cib(_)), State::Drift(_)) if judged.step.step.id == "stonith" => {
+                has_new_devices = true;
+                judged
+            }
+            // A wrong configuration must not stand in the way of its own correction.
+            (Some(Action::FencingShot(_) | Action::FencingCut(_)), State::Refused(_)) if has_new_devices => {
+                Judged { state: State::Unknown("the cluster still has other fencing devices".to_owned()), ..judged }
             }
             _ => judged,
         });
