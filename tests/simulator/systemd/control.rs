@@ -37,6 +37,7 @@ pub(crate) fn systemctl(call: &Call) -> Result<Reply> {
         "start" => outcome(start(boot, &names)?),
         "stop" => stop(boot, is_named).map(|_| Reply::OK)?,
         "restart" => outcome(start(boot, &[stop(boot, is_named)?, names.clone()].concat())?),
+        "try-restart" => outcome(start(boot, &stop(boot, is_named)?)?),
         "reload" => outcome(
             boot.query(|world| Unit::load(world, node, &names[0]))?
                 .map_or(Ok(false), |unit| execute(boot, &unit, "ExecReload"))?,
