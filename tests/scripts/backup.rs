@@ -2,6 +2,7 @@
 //! the thin pool needs a kernel of its own, which the scenarios have. The variable RESTIC names another release of restic.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
+mod limits;
 mod locks;
 mod node;
 mod retention;

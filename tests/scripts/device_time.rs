@@ -32,5 +32,10 @@ fn it_is_the_time_of_the_agent_without_the_wait_for_corosync_or_a_delay() {
 #[test]
 fn a_node_that_stays_off_ends_the_proof() {
     let complaint = "fence_redfish[2302] stderr: [ ERROR: Timed out waiting to power ON ]";
-    assert_eq!([50.0, 190.0].map(|time| run("require_power a 100; echo $?", &[(time, complaint)])), ["0", "1"]);
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("uptime"), "100.00 0\n").unwrap();
+    let shoot = include_str!("../../src/pair/fencing/shoot.sh").replace("/var/lib/hapair/", "").replace("/proc/", "");
+    let command =
+        format!("stonith_admin() {{ :; }}; set a note; cd {} && (\n{shoot}); echo $?", folder.path().display());
+    assert_eq!([50.0, 190.0].map(|time| run(&command, &[(time, complaint)])), ["0", "1"]);
 }

@@ -1,0 +1,37 @@
+//! The memory and the rights that the programs of a backup get.
+
+use hapair::pair::backup::Which::First;
+use serde_json::json;
+
+use super::node::Node;
+
+#[test]
+fn a_job_gets_memory_by_the_pool_and_outlives_a_program_that_takes_more() {
+    let node = Node::new();
+    node.configure(&json!({"mount": null, "memory_grows": true}));
+    node.stand_in("dmsetup", &format!("echo 0 {} thin-pool 1 10/4096 1/67108864 - rw", 4_u64 << 31));
+    node.stand_in("systemd-run", "echo \"$@\" >/var/lib/hapair/unit");
+    node.run("start backup web 1").unwrap();
+    let unit = node.note("unit");
+    assert!(unit.contains("MemoryMax=6144M") && unit.contains("OOMPolicy=continue"), "{unit}");
+}
+
+#[test]
+fn the_qemu_that_reads_a_guests_files_is_told_to_give_up_roots_rights() {
+    // Notes the dialogue up to the start of QEMU.
+    const GUESTFISH: &str = r#"while read -r line; do
+        /usr/bin/printf '%b\n' "$line" >&3
+        case $line in get-hv) echo qemu ;; echo*) $line ;; run) exit 1 ;; esac
+    done 3>/var/lib/hapair/dialogue"#;
+    let node = Node::with_repository();
+    node.job("backup", "").unwrap();
+    let request = format!("files --path / {}", node.latest(First));
+    node.stand_in("restic", "for last; do :; done; mkdir \"$last/ids\"");
+    node.stand_in("guestfish", GUESTFISH);
+    for (option, prefix) in [("-runas", ""), ("-run-with", "user=")] {
+        node.stand_in("qemu", &format!("printf 'usage\\n{option} user\\n'"));
+        let (said, dialogue) = (node.run(&request), node.note("dialogue").replace('"', ""));
+        let lines = [&format!("config {option} {prefix}2099999999:"), "config -sandbox on", "\nrun\n"];
+        assert!(lines.iter().all(|line| dialogue.contains(line)), "{dialogue}{said:?}");
+    }
+}
