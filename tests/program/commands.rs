@@ -123,3 +123,30 @@ fn render_writes_every_file_and_asks_no_node() {
     files(&folder, &folder, &mut golden);
     assert!(now == golden && !now.is_empty(), "look at `cargo test --test files render`");
 }
+
+/// What `render` says for a pair with a mirror for each VM and these lines, and those lines of its files that are no comments.
+fn rendered_with(lines: &str) -> (String, String) {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("hapair.yaml"), include_str!("../examples/per-vm.yaml").to_owned() + lines).unwrap();
+    let render = duct::cmd!(env!("CARGO_BIN_EXE_hapair"), "render", "--out", "out");
+    let said = render.dir(folder.path()).stderr_to_stdout().read().unwrap();
+    (said, duct::cmd!("grep", "-rIhv", "^ *#", "out").dir(folder.path()).read().unwrap())
+}
+
+/// No small pair would miss them, and the golden files have neither this layout nor Windows.
+#[test]
+fn render_has_the_settings_that_large_servers_need() {
+    let (_, files) = rendered_with(
+        "  - { name: dc, os: windows, memory: 4G, disk: 64G, bridge: br0 }\nbackup: { repository: /mnt, password: 'env:A' }\n",
+    );
+    let settings = ["--skip-mappings", "start --no-block hapair-resync", "al-extents 6433;", "OOMPolicy=continue"];
+    let timers = ["vpindex", "synic", "stimer", "ipi"].map(|name| format!("<{name} state=\"on\"/>"));
+    let all = settings.into_iter().chain(timers.iter().map(String::as_str));
+    assert_eq!(all.filter(|it| !files.contains(it)).collect::<Vec<_>>(), [""; 0], "these are missing");
+}
+
+#[test]
+fn render_warns_of_an_sftp_port_that_would_be_a_folder() {
+    let (said, _) = rendered_with("backup: { repository: 'sftp:me@example.org:2222/srv', password: 'env:A' }\n");
+    assert!(said.contains("restic takes 2222 for a folder"), "{said}");
+}

@@ -295,3 +295,20 @@ fn replaced_secrets_can_be_removed_and_the_history_still_works() {
     desk.says("config history", 0, &["revision 2", "backup.repository: /mnt/backup (added)"]);
     drawer.says("plan", 4, &["would take back", "vms[mail]"]);
 }
+
+#[test]
+fn a_report_has_no_comment_and_no_password_that_an_agent_quotes() {
+    let pair = Pair::new();
+    let desk = Workstation::new(&pair, "desk");
+    fs::write(desk.folder.join("restic"), "MARK1\n").unwrap();
+    let backup = "backup: { repository: 'rest:https://example.org/', password: 'file:restic', login: 'me:MARK2' }";
+    desk.edit("vms:", &format!("{backup} # was MARK3\nvms:"));
+    desk.install();
+    let program = pair.root(1).join("local/bin/crm_mon");
+    fs::create_dir_all(program.parent().unwrap()).unwrap();
+    pair.program(program.to_str().unwrap(), "#!/bin/sh\necho 'refused: MARK1 MARK2'\n");
+    desk.says("report --out report", 0, &[]);
+    let report = fs::read_to_string(desk.folder.join("report")).unwrap();
+    assert_eq!(report.lines().filter(|line| line.contains("MARK")).collect::<Vec<_>>(), [""; 0]);
+    assert!(report.contains("refused: ******** ********"), "{report}");
+}

@@ -196,7 +196,7 @@ impl Pair {
     }
 
     /// Writes a program by a process of its own: what this one writes may still be open in what another test starts, and can't be run then.
-    fn program(&self, name: &str, text: &str) {
+    pub(crate) fn program(&self, name: &str, text: &str) {
         fs::write(self.sshd.path("text"), text).unwrap();
         let (from, to) = (self.sshd.path("text"), self.sshd.path(name));
         assert!(Command::new("install").args(["-m", "755"]).arg(from).arg(to).status().unwrap().success());
