@@ -185,8 +185,8 @@ proofs:
     claim: 25 events break no rule, among them five kinds of power cut under NUT's `dummy-ups`, a bond, new keys, a new BMC password, new
       addresses, disk limits and scheduled snapshots
     pair: saved
-    command: SEED=2 EVENTS=25 WITH='bond rotate-keys bmc-password disk-policy ups-one ups-after ups-flicker new-addresses ups-during
-      ups-empty' tests/lab/run
+    command: SEED=1 EVENTS=25 WITH='bond ups-empty ups-during new-addresses rotate-keys ups-one bmc-password ups-after ups-flicker
+      disk-policy power-cut:1' tests/lab/run
     inputs: [PER_VM, FENCING, STATUS, SOAK, NETWORK, OPERATIONS, src/command/ups, src/pair/ups, steps/17h*, templates/ups,
       src/command/readdress, src/command/rotate_keys, src/command/vm]
     minutes: 60
