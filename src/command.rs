@@ -14,6 +14,7 @@ pub mod explain;
 mod first_login;
 pub mod guest_check;
 pub mod install;
+mod job_results;
 pub mod manual;
 pub mod node;
 pub mod operation;

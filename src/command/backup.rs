@@ -11,6 +11,7 @@ use anyhow::Result;
 use serde_json::json;
 
 use self::choice::{catalog, with_install};
+use super::job_results::results;
 use super::operation::{Operation, Options, Runner};
 use super::steps::columns;
 use super::{print, print_json, say, vm};
@@ -19,10 +20,8 @@ use crate::exit;
 use crate::judge::status::backup::local_time;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::backup::catalog::{Saved, consistency};
-use crate::pair::backup::{Job, JobState, PROGRAM, Which};
+use crate::pair::backup::{Job, PROGRAM, Which};
 use crate::pair::device::bytes;
-use crate::plan::action::Action;
-use crate::plan::action::backup_job::BackupJob;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::{Plan, PlannedAction};
 use crate::run::failure::{Failure, refused};
@@ -53,19 +52,6 @@ fn jobs(pair: &Pair, vm: &str) -> [Option<Job>; 2] {
 /// The node and the token of a job that an interrupted run has left running.
 fn running(jobs: &[Option<Job>; 2], kind: &str) -> Option<(At, String)> {
     At::BOTH.into_iter().find_map(|at| Some((at, jobs[at].as_ref().filter(|job| job.runs(kind))?.token.clone())))
-}
-
-/// Gives the results of a plan's jobs after it has run: for each its VM, the first word, the rest, and how much it has read.
-pub(super) fn results(plan: &Plan) -> impl FnOnce() -> Vec<(String, String, String, Option<u64>)> + use<> {
-    let actions = plan.steps.iter().flat_map(|step| &step.actions).flat_map(PlannedAction::each);
-    let jobs: Vec<BackupJob> = actions
-        .filter_map(|(_, action)| if let Action::BackupJob(job) = action { Some(job.clone()) } else { None })
-        .collect();
-    let result = |job: BackupJob| {
-        let Job { state: JobState::Done(text), read, .. } = job.finished.get()? else { return None };
-        text.split_once(' ').map(|(first, rest)| (job.vm.clone(), first.to_owned(), rest.to_owned(), *read))
-    };
-    move || jobs.into_iter().filter_map(result).collect()
 }
 
 fn describe(saved: &Saved) -> String {

@@ -5,15 +5,15 @@ use serde_json::json;
 
 use super::choice::Choice;
 use super::{configured, describe, jobs};
+use crate::answers::Vm;
 use crate::answers::load::value;
-use crate::answers::{Layout, Vm};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::vm::copy::{self, Naming};
-use crate::command::vm::definition::{disks_and_files, refuse_importing, steps_for_all_vms};
+use crate::command::vm::definition::{disks_and_files, has_disk, refuse_importing, steps_for_all_vms};
 use crate::command::vm::described::refuse_other_file;
 use crate::command::{install, say, vm};
 use crate::exit;
-use crate::node::{At, Cmd, Output, Pair};
+use crate::node::{At, Cmd, Pair};
 use crate::pair::backup::catalog::Saved;
 use crate::pair::backup::manifest::Manifest;
 use crate::pair::backup::{TPM_FILE, Which};
@@ -21,10 +21,9 @@ use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
 use crate::pair::drbd::Device;
 use crate::pair::facts::vm_identity::VmIdentity;
-use crate::pair::lvm::GROUP;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::secrets::Secrets;
-use crate::plan::variables::{Source, UEFI_VOLUME, backing, backup, mirror, vm_disk};
+use crate::plan::variables::{Source, UEFI_VOLUME, backing, backup};
 use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -311,13 +310,4 @@ impl Restore<'_> {
         operation.plan.steps.splice(..0, steps);
         runner.execute(&session, operation)
     }
-}
-
-/// Whether a VM that was removed has left its disk.
-pub(in crate::command) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
-    let read = match setup.answers.storage.layout {
-        Layout::DrbdPerVm => Cmd::read(["lvs", &format!("{GROUP}/{}", mirror(vm))]),
-        Layout::Ocfs2 => Cmd::read(["test", "-e", &vm_disk(&setup.answers, vm, 0)]),
-    };
-    Ok(pair.read_one([&read, &read]).map_err(unanswered(pair))?.iter().any(Output::ok))
 }

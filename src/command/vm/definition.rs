@@ -3,7 +3,7 @@
 use anyhow::{Context as _, Result};
 
 use super::no_cluster;
-use crate::answers::{HypervisorKind, Interface};
+use crate::answers::{HypervisorKind, Interface, Layout};
 use crate::command::install;
 use crate::command::operation::{Options, Runner};
 use crate::exit::WrongUsage;
@@ -12,7 +12,9 @@ use crate::pair::cluster::CRM_MON;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::live::Live;
 use crate::pair::health::cluster_view;
+use crate::pair::lvm::GROUP;
 use crate::plan::action::{Action, State};
+use crate::plan::variables::{mirror, vm_disk};
 use crate::plan::{Plan, PlannedStep};
 use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
@@ -139,4 +141,13 @@ pub(super) fn live(setup: &Setup, vm: &str) -> Result<Option<Live>> {
         return Err(refused(None, what, "`hapair status` says what to do").into());
     }
     Ok(outputs.iter().map(Output::text).find(|text| !text.is_empty()).map(Live))
+}
+
+/// Whether a VM that was removed has left its disk.
+pub(in crate::command) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
+    let read = match setup.answers.storage.layout {
+        Layout::DrbdPerVm => Cmd::read(["lvs", &format!("{GROUP}/{}", mirror(vm))]),
+        Layout::Ocfs2 => Cmd::read(["test", "-e", &vm_disk(&setup.answers, vm, 0)]),
+    };
+    Ok(pair.read_one([&read, &read]).map_err(unanswered(pair))?.iter().any(Output::ok))
 }

@@ -4,8 +4,7 @@ use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
 
 use super::Request;
-use crate::command::backup::restore::has_disk;
-use crate::command::backup::results;
+use crate::command::job_results::results;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::command::vm::{definition, trust};
 use crate::command::{install, undo};
@@ -70,7 +69,7 @@ impl<'a> Stages<'a> {
     /// Gives the VM its empty disks.
     fn prepare(&self, runner: &Runner<'_>, session: &Session<'_>) -> Result<Operation<'a>> {
         let (name, guest) = (self.name, &self.import.guest);
-        let has_disk = has_disk(self.next, &session.pair, name)?;
+        let has_disk = definition::has_disk(self.next, &session.pair, name)?;
         let is_taken =
             session.survey.found.defined.contains(name) || (has_disk && !definition::is_importing(session, name));
         let what = format!("the pair has the disk or the resource of another VM {name}");
