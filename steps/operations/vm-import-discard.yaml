@@ -5,7 +5,7 @@ why: |
 refused:
   - the VM has been cut over, or its copy is under way
 example: { host: old, token: "1", order: "", record: import-of-vm01, way_back: qm unlock 100 }
-consent: "The copy of {{ vm }} on this pair is deleted."
+consent: "The disks of {{ vm }} on this pair are deleted, with anything that it has written here."
 actions:
   - on: "{{ node }}"
     action:

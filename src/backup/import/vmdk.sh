@@ -6,7 +6,8 @@ root=$1/root
 mkdir -m 755 "$1" "$root"
 chown nobody "$1"
 mount -t tmpfs -o mode=755 none "$root"
-mkdir "$root/usr" "$root/vmfs" "$root/run"
+mkdir -m 755 "$root/usr" "$root/vmfs" "$root/run" "$root/dev"
+mknod -m 666 "$root/dev/null" c 1 3
 ln -s usr/lib usr/lib64 "$root"
 mount --bind /usr "$root/usr"
 mount --bind "$1" "$root/run"
