@@ -94,10 +94,13 @@ impl Witness {
         if values(witness, "system").is_empty() {
             return Some(State::preflight("the witness lacks apt or systemd", "use a machine with Debian"));
         }
-        (of_a_node(seen).is_none() && !values(witness, "clients").is_empty()).then(|| {
+        // Under a new address, it is known by what it has issued.
+        let holds = |issued: String| client.iter().any(|node| values(node, "holds").contains(&issued));
+        let is_own = of_a_node(seen).is_some() || credentials(witness).is_some_and(holds);
+        (!is_own && !values(witness, "clients").is_empty()).then(|| {
             State::preflight(
                 format!("the witness already serves a cluster with the name {}", self.cluster),
-                "if that is another pair, use another witness; if it is this one under another address, run `hapair witness remove` first",
+                "that is another pair: use another witness",
             )
         })
     }

@@ -8,6 +8,7 @@ look() {
 	{ grep -hs '<mac ' /run/libvirt/qemu/*.xml; [ ! -e /proc/xen/capabilities ] || xl list -l; } 2>/dev/null |
 		grep -oiE '([0-9a-f]{2}:){5}[0-9a-f]{2}' | tr A-F a-f | sed 's/^/mac /'
 	[ ! -r $folder/hapair ] || sed -n "s/^$1 /credentials /p" $folder/hapair
+	[ ! -r $folder/hapair ] || sed 's/^[^ ]* /holds /' $folder/hapair
 }
 
 reach() {
