@@ -24,7 +24,7 @@ struct Asked {
 fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
     let [one, two] = bmcs else { panic!("two BMCs: {bmcs:?}") };
     let typed = |text: &str| format!("{text}\r");
-    let lines: [(&str, &str, &str, &str); 34] = [
+    let lines: [(&str, &str, &str, &str); 35] = [
         ("How should hapair log in to the first machine?", "node1", "has no user", FIRST),
         ("Is this the host key of root@198.18.77.1", "zz", NOTHING, "y"),
         ("How should hapair log in to the second machine?", FIRST, "same machine as the first", SECOND),
@@ -56,6 +56,7 @@ fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
         ("Where should vm01 run", "zz", NOTHING, ""),
         ("Another virtual machine", "zz", NOTHING, ""),
         ("When does a silent machine count as lost", "zz", NOTHING, ""),
+        ("Do the machines have a UPS", "zz", NOTHING, ""),
         ("How do you want to be told of problems", "zz", NOTHING, ""),
         ("Where should the VMs be backed up", "zz", NOTHING, ""),
         ("In which file should the answers be saved", "/no/such/folder/x", "there is no folder", ""),
