@@ -68,7 +68,7 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
         (Kind::Diskless, Kind::ResourceDown) => {
             effect.resource.as_ref().is_some_and(|id| id.ends_with("-clone")) && shared
         }
-        (Kind::PoolFull, Kind::HypervisorDown) | (Kind::Diskless, Kind::VmNoFailover) => same_node,
+        (Kind::PoolFull, Kind::HypervisorDown) => same_node,
         _ => false,
     }
 }
