@@ -26,7 +26,8 @@ groups:
     src/pair/refusal]
   VMS: [src/command/vm, src/plan/vm, src/plan/variables, src/plan/action/thin*, src/plan/action/vm*, src/plan/action/disk*, src/pair/guest,
     src/pair/lvm, steps/17-vms.yaml, templates/kvm]
-  BACKUP: [src/backup, src/pair/backup, src/command/backup, src/plan/action/backup_job, steps/17b*, steps/operations/backup*,
+  BACKUP: [src/backup, src/pair/backup, src/command/backup, src/command/job_results,
+    src/plan/action/backup_job, steps/17b*, steps/operations/backup*,
     templates/backup]
   ALERTS: [src/command/alerts, steps/17a*, templates/alerts]
   NETWORK: [src/pair/network, src/plan/action/address, src/plan/action/bridge, src/plan/action/network_change, steps/00a*, steps/01a*,
@@ -787,8 +788,11 @@ proofs:
     minutes: 25
 
 by_hand:
-  - With 4096-byte sectors, md RAID 1, equal UUIDs and a slow stand-in for a Redfish BMC, the install and the scenarios `bad-block` and
-    `large-sectors` pass.
+  - With `HARDWARE=server`, a busy guest moves with a pause of 0.8 s.
+  - "One by one, without the soak's rules: the scenarios `ups-flicker`, `ups-one`, `ups-after`, `bond`, `bond-managers`, `bmc-password`,
+    `rotate-keys`, `new-addresses` and `disk-policy`."
+  - "The job of `vm import`, without a pair or a guest system: its copies are equal to the disks of a real libvirt and QEMU that are
+    written meanwhile, and to those of the stand-ins for Proxmox and ESXi, also after QEMU was killed."
   - On Debian 12, libguestfs reads a file from a backup while its QEMU runs as an unprivileged user.
   - With SSH blocked on the first link, the nodes reach each other over the second, whose cut makes one alert (OCFS2, Debian 13).
   - "A pair of 8546e3b gets `timing: fast` and a witness while its guest runs, and survives a power cut."
@@ -798,9 +802,11 @@ by_hand:
     UEFI."
 
 not_proved:
-  - "On machines: that twelve resyncs take turns in time; the length of a busy guest's pause; a measured limit for a fencing level; the
-    generation id; the comparison's timer; `recover copies` with OCFS2 or Xen."
-  - The boot of a pool of some TiB; Hyper-V's timers in a Windows guest; a backup one of whose programs is killed for memory.
+  - "On machines: a measured limit for a fencing level; the generation id; the comparison's timer; `recover copies` with Xen; a new address
+    of the witness or of a BMC; a new password over Redfish."
+  - Hyper-V's timers in a Windows guest; a backup one of whose programs is killed for memory.
+  - A real UPS, and one over SNMP or on a foreign NUT server; a bond of real cards, or with a real switch.
+  - "`vm import`: Proxmox VE and ESXi themselves, UEFI, Windows, a source with AppArmor or SELinux, and its speed."
   - "Hardware: a real server, BMC, watchdog or other fence device; SMART of a real disk; an alert to a chat
     service."
   - "OCFS2: `node replace`, a restore, `vm show`, `vm restart`, `vm stop --force` and `events`; the manual's steps for a larger disk."
@@ -813,7 +819,7 @@ not_proved:
   - "Guests: AppArmor on Debian 13 or Ubuntu; swtpm as its own user on Debian 13; a gateway outside their network; a user named like a
     group; a move to a node whose disk is full."
   - "Preparation: Debian's sources from the network, a watchdog's driver, root's key in `node replace`, `preseed.cfg` beyond its syntax,
-    routes in `up` commands, the manual's steps for new addresses."
+    routes in `up` commands."
   - "The witness: watchdog fencing on a pair of an older release; its vote in a split with VMs on both nodes."
   - "On machines: the order of the stages of `update --release`; a drawn soak with four guests on Debian 12; that a long takeover makes no
     alert."
