@@ -20,6 +20,8 @@ const VMS: [&str; 4] = [
 ];
 /// Scripts of operations that give no order on this pair: one is for Xen, and the others check what is in order here.
 const NOT_NEEDED: [&str; 4] = ["allow_migrate.sh", "kernel.sh", "may_go_down.sh", "pin_names.sh"];
+/// A node runs these on itself in the cases `ups-*`. Only what goes over SSH is in [`ORDERS`].
+const RUN_LOCALLY: [&str; 2] = ["ups_hold.sh", "ups_leave.sh"];
 const CASE: &str = "case::the_log_is_as_expected";
 const HISTORY: &str = "no_event_breaks_a_rule";
 
@@ -139,7 +141,7 @@ fn each_case_has_its_log_and_each_operation_a_case() -> Result<()> {
             unused.push(path);
         }
     }
-    unused.retain(|path| !NOT_NEEDED.iter().any(|name| path.ends_with(name)));
+    unused.retain(|path| !NOT_NEEDED.iter().chain(&RUN_LOCALLY).any(|name| path.ends_with(name)));
     ensure!(unused.is_empty(), "no case runs {unused:?}");
     Ok(())
 }
