@@ -9,6 +9,21 @@ install-ocfs2:
   date: 2027-01-01T02:18:38Z
   seconds: 792
   inputs: 167333fb1454858f
+large-pool:
+  commit: 670f93b4
+  date: 2027-01-01T10:41:06Z
+  seconds: 592
+  inputs: e893ff7572097146
+soak-power:
+  commit: 670f93b4
+  date: 2027-01-01T09:50:59Z
+  seconds: 2919
+  inputs: 36cef14aae59bb0a
+soak-servers:
+  commit: 670f93b4
+  date: 2027-01-01T10:31:13Z
+  seconds: 2413
+  inputs: ad43b5108b0dc639
 test:
   commit: 3e057843
   date: 2027-01-01T02:03:50Z

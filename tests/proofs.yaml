@@ -789,8 +789,7 @@ proofs:
 
 by_hand:
   - With `HARDWARE=server`, a busy guest moves with a pause of 0.8 s.
-  - "One by one, without the soak's rules: the scenarios `ups-flicker`, `ups-one`, `ups-after`, `bond`, `bond-managers`, `bmc-password`,
-    `rotate-keys`, `new-addresses` and `disk-policy`."
+  - The scenario `bond-managers`, without the soak's rules.
   - "The job of `vm import`, without a pair or a guest system: its copies are equal to the disks of a real libvirt and QEMU that are
     written meanwhile, and to those of the stand-ins for Proxmox and ESXi, also after QEMU was killed."
   - On Debian 12, libguestfs reads a file from a backup while its QEMU runs as an unprivileged user.
