@@ -165,6 +165,11 @@ impl Answers {
         self.nodes.each_ref().map(|node| node.name.as_str())
     }
 
+    /// Whether the first node is alone, because the second comes later.
+    pub fn is_single(&self) -> bool {
+        self.nodes[1].later
+    }
+
     /// The VM with this name.
     pub fn vm(&self, name: &str) -> Option<&Vm> {
         self.vms.iter().find(|vm| vm.name == name)

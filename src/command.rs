@@ -15,6 +15,7 @@ mod first_login;
 pub mod guest_check;
 pub mod install;
 mod job_results;
+mod join;
 pub mod manual;
 pub mod node;
 pub mod operation;

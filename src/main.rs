@@ -483,6 +483,7 @@ fn install(
         with_needs: with_needs.unwrap_or_default(),
         continue_after_reboot,
         stores: true,
+        is_part_of_join: false,
         options: Options {
             dry_run: args.dry_run,
             confirm: args.confirm,

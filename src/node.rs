@@ -3,6 +3,7 @@
 //! A command is an argument vector, marked as a read or a write. Code that only reads nodes gets a
 //! [`ReadOnly`], which refuses everything that is not marked as a read. So the type system keeps a dry run safe.
 
+pub mod absent;
 pub mod batch;
 pub mod child;
 pub mod fallback;
@@ -318,6 +319,11 @@ pub trait Transport: Send + Sync {
     fn is_connected(&self) -> bool {
         true
     }
+
+    /// Whether there is no such machine yet.
+    fn is_absent(&self) -> bool {
+        false
+    }
 }
 
 /// Opens a connection when it is first needed.
@@ -419,6 +425,16 @@ impl Pair {
         &self.0[at]
     }
 
+    /// Whether the second node has not joined yet.
+    pub fn is_single(&self) -> bool {
+        self.at(At::Second).transport.is_absent()
+    }
+
+    /// The nodes that there are.
+    pub fn present(&self) -> &[Node] {
+        &self.0[..if self.is_single() { 1 } else { 2 }]
+    }
+
     /// Like [`Pair::read_both`], with one read for each node.
     pub fn read_one(&self, reads: [&Cmd; 2]) -> Result<[Output; 2], (At, Lost)> {
         let outputs = self.read_both(reads.map(std::slice::from_ref))?;
@@ -430,6 +446,9 @@ impl Pair {
     /// # Errors
     /// The first node that could not be reached.
     pub fn read_both(&self, reads: [&[Cmd]; 2]) -> Result<[Vec<Output>; 2], (At, Lost)> {
+        if self.is_single() {
+            return absent::read_for_both(self.at(At::First), reads).map_err(|lost| (At::First, lost));
+        }
         let [first, second] = At::both(|at| self.at(at).read_all(reads[at]));
         Ok([first.map_err(|lost| (At::First, lost))?, second.map_err(|lost| (At::Second, lost))?])
     }

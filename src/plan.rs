@@ -5,6 +5,7 @@ pub mod operation;
 pub mod platform;
 pub mod recover;
 pub mod secrets;
+pub mod single;
 pub mod step;
 pub mod template;
 pub mod undo;
@@ -141,6 +142,11 @@ impl Plan {
             .collect::<Result<Vec<_>>>()?;
         let hash = hash.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect();
         let mut plan = Self { steps, hash };
+        if source.answers.is_single() {
+            single::leave_peer_out(&mut plan);
+        } else if source.found.is_joining {
+            single::fence_before_copying(&mut plan)?;
+        }
         plan.ask_for_packages_once();
         Ok(plan)
     }

@@ -19,6 +19,7 @@ use super::load::form;
 pub use super::load::form::{Form, Shape};
 
 const BY_METHOD: Need = When("`method: ipmi` or `method: agent`");
+const NOT_LATER: Need = When("there is no `later`");
 const IPMI: Need = When("`method: ipmi`");
 
 /// Every key, in the order of the wizard's questions and of the reference page.
@@ -49,8 +50,14 @@ static PAIR: &[Field] = &[
     text(
         "nodes[].ssh",
         &form::SSH,
-        Required,
+        NOT_LATER,
         "How to log in: user@host[:port], or `local` if hapair runs on this node; for any user other than root, `sudo -n` is used.",
+    ),
+    text(
+        "nodes[].later",
+        &form::FLAG,
+        Default("false"),
+        "The second node joins later; until then it needs only its name and addresses.",
     ),
     text(
         "nodes[].initial_ssh",
@@ -189,7 +196,7 @@ static PAIR: &[Field] = &[
     field(
         "fencing",
         Kind::Section,
-        Required,
+        NOT_LATER,
         "How a node that no longer answers is switched off by its peer; without fencing, both would write to the same data.",
     ),
     text(

@@ -220,6 +220,7 @@ fn load(source: &str, name: &Path, references: References<'_>, open: bool) -> Re
         references,
         name,
         legacy: false,
+        is_single: false,
         names: [None, None],
         addresses: Vec::new(),
     };

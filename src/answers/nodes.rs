@@ -5,6 +5,7 @@ use std::net::Ipv4Addr;
 use anyhow::Result;
 use serde::Serialize;
 
+use super::HypervisorKind;
 use super::load::read::{Got, Reader, Section};
 use super::load::{net, value};
 use super::written::File;
@@ -42,6 +43,9 @@ pub struct NodeAnswers {
     pub device: String,
     /// Serial or by-id name: consent to destroy what the device holds.
     pub erase: Option<String>,
+    /// It has not joined yet, so nothing may touch it or its BMC. Until then it counts as having the first node's device.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub later: bool,
 }
 
 /// How a node is reached.
@@ -77,6 +81,7 @@ impl NodeAnswers {
     pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
         let at = |key: &str| format!("{path}.{key}");
         file.set(&at("name"), &self.name)?;
+        file.optional(&at("later"), self.later.then_some("true"))?;
         file.set(&at("ssh"), &self.ssh.to_string())?;
         file.optional(&at("initial_ssh"), self.initial_ssh.as_ref().map(Reach::to_string).as_deref())?;
         file.optional(&at("login_user"), self.login_user.as_deref())?;
@@ -103,6 +108,11 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
             report("volume_group", "is for `layout: drbd-per-vm`; create a logical volume, and name it as `device`");
         } else if node.volume_group.is_some() && answers.storage.create == Create::No {
             report("volume_group", "needs `create` under `storage`: `rest` for all its free space, or a size");
+        }
+        if node.later && (answers.storage.layout, answers.hypervisor.kind) != (Layout::DrbdPerVm, HypervisorKind::Kvm) {
+            report("later", "needs `layout: drbd-per-vm` under `storage`, and `kind: kvm` under `hypervisor`");
+        } else if node.later && (answers.witness.is_some() || !answers.ups.is_empty()) {
+            report("later", "rules out `witness` and `ups`; add them once this node has joined");
         }
         let is_root = |reach: &Reach| matches!(reach, Reach::Ssh { user, .. } if user == "root");
         if node.login_user.is_some() && !(is_root(&node.ssh) && node.initial_ssh.iter().all(is_root)) {
@@ -131,13 +141,17 @@ struct Draft {
     second: Option<Got<Ipv4Addr>>,
     device: Option<String>,
     erase: Option<String>,
+    later: bool,
 }
 
 impl Draft {
     fn finish(self) -> Option<NodeAnswers> {
+        let name = self.name?.value;
+        let by_name = self.later.then(|| Reach::Ssh { user: "root".to_owned(), host: name.clone(), port: None });
         Some(NodeAnswers {
-            name: self.name?.value,
-            ssh: self.ssh?.value,
+            name,
+            later: self.later,
+            ssh: by_name.or(self.ssh.map(|got| got.value))?,
             initial_ssh: self.initial_ssh,
             login_user: self.login_user,
             host_key: self.host_key,
@@ -187,7 +201,12 @@ impl Reader<'_> {
             }
         }
         let mut drafts = drafts.into_iter();
-        let pair = [drafts.next().unwrap_or_default(), drafts.next().unwrap_or_default()];
+        let mut pair = [drafts.next().unwrap_or_default(), drafts.next().unwrap_or_default()];
+        if let [first, second @ Draft { later: true, .. }] = &mut pair {
+            (second.device, second.volume_group, second.erase) =
+                (first.device.clone(), first.volume_group.clone(), first.erase.clone());
+            (second.initial_ssh, second.login_user, self.is_single) = (None, None, true);
+        }
         self.compare(&pair);
         self.names = pair.each_ref().map(|draft| draft.name.as_ref().map(|got| got.value.clone()));
         let addresses = pair.iter().flat_map(|draft| [&draft.address, &draft.second]);
@@ -203,13 +222,19 @@ impl Reader<'_> {
             self.refuse(got, "takes the place of `device`; delete one of the two");
         }
         let own = if node.has("volume_group") { Some(MAPPED_DEVICE.to_owned()) } else { own };
-        if !shared && !node.has("device") && !node.has("volume_group") {
+        let later = self.read(node, "later", value::flag).filter(|got| got.value);
+        if let Some(got) = later.as_ref().filter(|got| got.path.starts_with("nodes[0]")) {
+            self.refuse(got, "is for the second node; list the machine that you have first");
+        }
+        let later = later.is_some();
+        if !later && !shared && !node.has("device") && !node.has("volume_group") {
             let why = "set `storage.device` for both nodes, or `device` for each node";
             self.missing(node, "device", why);
         }
         Draft {
             name: self.read(node, "name", net::host_label),
-            ssh: self.read(node, "ssh", net::reach),
+            later,
+            ssh: if later { self.read(node, "ssh", net::reach) } else { self.needed(node, "ssh", net::reach) },
             initial_ssh: self.take(node, "initial_ssh", net::reach),
             login_user: self.take(node, "login_user", net::login_user),
             interfaces: Vec::new(),

@@ -63,7 +63,12 @@ fn cross_section_rules() -> Value {
         {
             "$comment": "one device path for both nodes, or one for each",
             "if": { "not": { "required": ["storage"], "properties": { "storage": { "required": ["device"] } } } },
-            "then": { "properties": { "nodes": { "items": { "anyOf": [{ "required": ["device"] }, { "required": ["volume_group"] }] } } } }
+            "then": { "properties": { "nodes": { "items": { "anyOf": [{ "required": ["device"] }, { "required": ["volume_group"] }, { "required": ["later"] }] } } } }
+        },
+        {
+            "$comment": "a node that comes later needs no login, and no fencing",
+            "properties": { "nodes": { "items": { "anyOf": [{ "required": ["ssh"] }, { "required": ["later"] }] } } },
+            "anyOf": [{ "required": ["fencing"] }, { "properties": { "nodes": { "contains": { "required": ["later"] } } } }]
         },
         {
             "$comment": "the second link needs an address on both nodes",

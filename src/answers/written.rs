@@ -46,7 +46,9 @@ pub fn text(answers: &Answers) -> Result<String> {
     for (index, fix) in fix.iter().enumerate() {
         file.set(&format!("fix[{index}]"), fix.name())?;
     }
-    fencing.write(&mut file, nodes)?;
+    if !answers.is_single() {
+        fencing.write(&mut file, nodes)?;
+    }
     if let Some(witness) = witness {
         witness.write(&mut file)?;
     }

@@ -44,7 +44,13 @@ fn wanted(which: Which) -> Result<Restic> {
 
 fn connect(host: &Host, which: Which, restic: &Restic, init: &[&str]) -> Result<()> {
     let question: &[&str] = if which == Which::Copy { &["repository_id", "copy"] } else { &["repository_id"] };
-    let ids = || Ok::<_, anyhow::Error>([repository_id(which)?, host::succeeded("ssh", &host.ask_peer(question))?]);
+    let ids = || {
+        let own = repository_id(which)?;
+        anyhow::Ok([
+            own.clone(),
+            if host::is_single() { own } else { host::succeeded("ssh", &host.ask_peer(question))? },
+        ])
+    };
     let mut found = ids()?;
     if found == [NONE; 2] {
         restic.run(init)?;

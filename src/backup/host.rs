@@ -24,6 +24,11 @@ pub(super) const RUN: &str = "/run/hapair-backup";
 /// In seconds.
 pub(super) const DAY: i64 = 24 * 3600;
 
+/// Whether this node's peer has not joined yet.
+pub(super) fn is_single() -> bool {
+    fs::read_to_string(format!("{NOTES}/record")).is_ok_and(|record| record.lines().any(|line| line == "single=alone"))
+}
+
 #[derive(Debug, Clone)]
 pub(super) struct Host {
     pub(super) peer: String,
@@ -65,6 +70,9 @@ impl Host {
 
     /// This program on the peer. The code is 255 if that does not answer.
     pub(super) fn ask_peer(&self, words: &[&str]) -> Output {
+        if is_single() {
+            return Output { code: 255, ..Output::default() };
+        }
         // Two at a time would both log in.
         static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
         let _turn = ONE_AT_A_TIME.lock();

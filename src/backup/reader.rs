@@ -16,7 +16,9 @@ pub(super) enum Side {
 
 /// `None` unless this node is the one to read.
 pub(super) fn side(host: &Host, vm: &Vm) -> Option<Side> {
-    if host.pair.mount.is_none() {
+    if super::host::is_single() {
+        return is_up_to_date(vm).then_some(Side::Here);
+    } else if host.pair.mount.is_none() {
         return of_mirror(&devices(&drbd(), vm)?, host.is_first);
     }
     let is_off =

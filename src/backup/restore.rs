@@ -47,7 +47,7 @@ pub(super) fn used(vm: &str, number: &str, bytes: u64) -> PieceSet {
 /// What is allocated below a mirror. The peer's copy is equal, so elsewhere it has zeros too.
 fn allocated(vm: &str, number: &str, bytes: u64) -> Option<PieceSet> {
     let volume = format!("{}/{number}", mirror(vm));
-    let is_equal = host::run(&["drbdadm", "dstate", &volume]).ok()? == "UpToDate/UpToDate";
+    let is_equal = host::is_single() || host::run(&["drbdadm", "dstate", &volume]).ok()? == "UpToDate/UpToDate";
     let backing = host::run(&["drbdadm", "sh-ll-dev", &volume]).ok().filter(|_| is_equal)?;
     let thin = thin::volumes().ok()?.into_iter().find(|it| thin::path(&it.name) == backing)?;
     thin::compare(&thin, &thin, bytes)

@@ -114,7 +114,7 @@ impl Checked {
     /// The findings as text.
     pub fn text(&self, setup: &Setup) -> String {
         let mut text = String::new();
-        for (node, facts) in setup.answers.nodes.iter().zip(&self.facts) {
+        for (node, facts) in setup.answers.nodes.iter().filter(|node| !node.later).zip(&self.facts) {
             let _ = writeln!(text, "{}: {}", node.name, facts.summary());
         }
         if let Some(rate) = self.wire.rate() {

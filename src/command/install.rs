@@ -36,6 +36,8 @@ pub struct Run<'a> {
     pub continue_after_reboot: bool,
     /// The pair keeps the answers.
     pub stores: bool,
+    /// [`super::join`] has started it.
+    pub is_part_of_join: bool,
     /// The options of every operation.
     pub options: Options<'a>,
 }
@@ -49,6 +51,7 @@ impl<'a> Run<'a> {
             with_needs: false,
             continue_after_reboot: false,
             stores: true,
+            is_part_of_join: false,
             options,
         }
     }
@@ -88,6 +91,7 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
     let may_prepare = run.steps.is_none() && !run.options.dry_run;
     match attempt(setup, run, may_prepare)? {
         Pass::Prepared => Ok(attempt(setup, run, false)?.exit()),
+        Pass::Joins => super::join::run(setup, run),
         Pass::Ended(code) => Ok(code),
     }
 }
@@ -96,6 +100,8 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
 /// for that get these in a run of their own, and are then surveyed anew.
 enum Pass {
     Prepared,
+    /// Nothing was done: the second node has to join one that has begun alone.
+    Joins,
     Ended(u8),
 }
 
@@ -142,6 +148,9 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     }
     let (session, settled) = runner.survey()?;
     let (pair, survey, single) = (&session.pair, &session.survey, run.steps.is_some());
+    if survey.found.is_joining && !single && !run.is_part_of_join {
+        return Ok(Pass::Joins);
+    }
     let (mut plan, taken) = runner.install_plan(&session)?;
     if may_prepare && preflight::preparation::is_due(&setup.answers, &survey.facts) {
         return prepare(&session, runner, &plan);
@@ -164,8 +173,8 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     let mut operation = Operation { edit: run.stores.then_some(Edit::Before(setup)), ..Operation::new(plan, None) };
     operation.preflight = Some(Box::new(|| {
         if let Some(log) = runner.show() {
-            for (at, facts) in At::BOTH.into_iter().zip(&survey.facts) {
-                log.say(&Event::NodeReached { node: pair.at(at).name.clone(), summary: facts.summary() })?;
+            for (node, facts) in pair.present().iter().zip(&survey.facts) {
+                log.say(&Event::NodeReached { node: node.name.clone(), summary: facts.summary() })?;
             }
         }
         for text in settled.into_iter().chain(taken).chain(notes(setup, survey, &history)) {
@@ -188,7 +197,7 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
         if changed > 0 {
             learn(&session)?;
         }
-        let mut lines = summary(setup, &survey.platform.messaging, changed, single);
+        let mut lines = summary(setup, &survey.platform.messaging, changed, single || run.is_part_of_join);
         lines.extend(without_program(&session, &program));
         let is_new = |vm: &&Vm| is_continued || !survey.found.defined.contains(&vm.name);
         for vm in setup.answers.vms.iter().filter(is_new).filter(|_| changed > 0 && !single) {
@@ -241,6 +250,8 @@ pub(super) fn check(
 ) -> Result<()> {
     let Session { setup, pair, .. } = session;
     let (answers, facts) = (&setup.answers, &session.survey.facts);
+    let unfinished = || format!("{} has not finished joining", answers.names()[1]);
+    anyhow::ensure!(!(part && session.survey.found.is_joining), refused(None, unfinished(), "run hapair install"));
     let platforms = setup.platforms(facts);
     // An existing pair needs no measurements, and a second install should take no longer than reading the state.
     let evidence = if part || preflight::is_a_pair(answers, facts) {
@@ -278,14 +289,15 @@ fn notes(setup: &Setup, survey: &Survey, lines: &[journal::Line]) -> Vec<String>
             "the cluster has a VM {vm} that the answers lack. It stays as it is; to change, back up or remove it, put it back into them"
         ));
     }
-    if setup.answers.fencing.skip_proof {
+    if setup.answers.fencing.skip_proof && !survey.found.is_joining {
         notes.push(
             "skipping the proof of the fencing, as requested (--skip-fencing-proof): it is unknown whether a lost node can be \
              switched off, and `hapair status` will keep reporting this"
                 .to_owned(),
         );
     }
-    if setup.answers.fencing.method.uses_ssh() && survey.platform.messaging == "corosync" {
+    if setup.answers.fencing.method.uses_ssh() && !setup.answers.is_single() && survey.platform.messaging == "corosync"
+    {
         notes.push(
             "fencing over SSH is proved only by an explicit fencing command, not by cutting the cluster link: SSH uses that link"
                 .to_owned(),
@@ -325,6 +337,13 @@ fn summary(setup: &Setup, messaging: &str, changed: usize, single: bool) -> Vec<
         return Vec::new();
     }
     let ([first, second], storage) = (&setup.answers.nodes, &setup.answers.storage);
+    if second.later {
+        return vec![
+            format!("{} is ready for VMs. NOTHING IS REDUNDANT until {} has joined.", first.name, second.name),
+            format!("To list the guests of another host: {}", setup.command("vm import HOST")),
+            format!("When {} is free: {}, and install again.", second.name, crate::judge::status::single::HOW_TO_JOIN),
+        ];
+    }
     let vms: Vec<&str> = setup.answers.vms.iter().map(|vm| vm.name.as_str()).collect();
     let (shared, vms) = match storage.layout {
         Layout::Ocfs2 => (format!("{} on both, mirrored by DRBD ({})", storage.mount, storage.resource), vms),

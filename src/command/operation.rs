@@ -263,6 +263,7 @@ impl<'a> Runner<'a> {
     /// Runs an operation, or shows it in a dry run, and returns the exit code. The failure of a step has been shown by then.
     pub(super) fn execute<S>(&self, session: &Session<'_, S>, mut operation: Operation<'_>) -> Result<u8> {
         let Options { confirm, format, .. } = self.options;
+        operation = operation.without(session.pair.is_single().then_some(At::Second));
         if let Some(preview) = &operation.preview {
             say(preview);
         }

@@ -14,7 +14,7 @@ use crate::judge::status::trouble::Property;
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Lost, Pair, Transport};
 use crate::plan::operation::{Invocation, run_id};
-use crate::run::failure::{Failure, failed, unreachable};
+use crate::run::failure::{Failure, failed, refused, unreachable};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
@@ -28,6 +28,7 @@ const BETWEEN: Duration = Duration::from_secs(3);
 /// No node that answers (5).
 pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let (answers, names) = (&setup.answers, setup.answers.names());
+    refuse_single(setup)?;
     let runner = Runner::urgent(setup, "shutdown", options);
     let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
     let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
@@ -77,6 +78,12 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     Ok(code)
 }
 
+fn refuse_single(setup: &Setup) -> Result<()> {
+    let next = "use `systemctl poweroff` and its power button; the guests are shut down, and start again by themselves";
+    anyhow::ensure!(!setup.answers.is_single(), refused(None, "there is only one node".to_owned(), next));
+    Ok(())
+}
+
 /// Why the cluster can't stop the VMs.
 pub(super) fn obstacle(status: &ClusterStatus) -> Option<String> {
     let trouble = status.troubles.iter().find(|it| it.kind.has(Property::BlocksShutdown));
@@ -95,6 +102,7 @@ pub(super) fn timeouts(answers: &Answers, status: &ClusterStatus) -> impl Iterat
 /// A node that does not come up (5), a held lock (7).
 pub fn startup(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let names = setup.answers.names();
+    refuse_single(setup)?;
     let runner = Runner::begin(setup, "startup", options)?;
     let mut operation = Operation::load(
         setup,

@@ -115,7 +115,12 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     };
     let (answers, names, changes) =
         (&setup.answers, setup.answers.names(), Change::all(&before.answers, &setup.answers));
-    if changes.is_empty() {
+    if before.answers.is_single() && changes.iter().any(|change| change.is_clusters) {
+        let what = "the addresses of the cluster can't be changed before the second node has joined".to_owned();
+        return Err(
+            refused(None, what, "put the earlier ones back into the answers, and change them afterwards").into()
+        );
+    } else if changes.is_empty() {
         return Ok(None);
     }
     let (status, _) = ClusterStatus::quick_look(&before.answers, &setup.connect(false)?, None);

@@ -104,7 +104,7 @@ fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>
     // Drift needs both nodes, and with one of them down there is something more urgent.
     let drift = if options.health_only {
         Drift::NotLooked("--health".to_owned())
-    } else if status.nodes.iter().all(Result::is_ok) {
+    } else if status.nodes[..pair.present().len()].iter().all(Result::is_ok) {
         Drift::look(setup, pair)
     } else {
         Drift::NotLooked("a node can't be reached".to_owned())

@@ -162,14 +162,20 @@ pub fn gather<'a>(
     platforms: &'a [Result<Platform, String>; 2],
     packages: &[String],
 ) -> Result<Evidence<'a>, (At, Lost)> {
-    let [first, second] = At::both(|at| asked::ask(pair.at(at), answers, packages, at));
+    let [first, second] = At::both(|at| {
+        if answers.nodes[at].later {
+            Ok(asked::Asked::default())
+        } else {
+            asked::ask(pair.at(at), answers, packages, at)
+        }
+    });
     let asked = [first.map_err(|lost| (At::First, lost))?, second.map_err(|lost| (At::Second, lost))?];
     let mut guests = guests::ask(pair, answers, facts)?;
-    if is_a_pair(answers, facts) {
+    if is_a_pair(answers, facts) && !answers.is_single() {
         guests.no_way = guests::without_a_way(pair, answers)?;
     }
     let mut evidence = Evidence { answers, facts, platforms, asked, wire: wire::Wire::default(), guests };
-    if let Some(platform) = evidence.platform() {
+    if let Some(platform) = evidence.platform().filter(|_| !answers.is_single()) {
         let used = evidence.asked.each_ref().map(|asked| asked.used.clone());
         evidence.wire = wire::measure(pair, answers, &platform.messaging, facts, &used)?;
     }
@@ -232,6 +238,11 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
     let mut found = Vec::new();
     for group in GROUPS {
         group(evidence, &mut found);
+    }
+    if evidence.answers.is_single() {
+        // The first node has answered for both, and its cable to the second may lead nowhere yet.
+        let needs_peer = |name: &str| name.starts_with("same-") || name.starts_with("fencing") || name == "link-down";
+        found.retain(|it| it.node.as_deref() != Some(evidence.name(At::Second)) && !needs_peer(it.name));
     }
     found
 }

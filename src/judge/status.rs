@@ -21,6 +21,7 @@ mod pool;
 pub mod proof;
 mod replicas;
 mod sbd;
+pub mod single;
 mod split_brain;
 pub mod stability;
 pub mod trouble;
@@ -220,7 +221,7 @@ impl ClusterStatus {
         let seen = CheckContext { answers, names, nodes: &nodes, view: view.as_ref(), vms: &placed, mirrors: &mirrors };
         let judged = |vm: &VmStatus| VmStatus { bound: placement::migration_obstacle(seen, vm), ..vm.clone() };
         let vms = placed.iter().map(judged).collect();
-        let proved = proof::all(seen);
+        let proved = if answers.is_single() { Vec::new() } else { proof::all(seen) };
         let unproved = proof::troubles(&proved);
         let fencing = fencing(answers, view.as_ref(), proved);
         let losses = At::BOTH.map(|lost| loss::judge(seen, lost));
@@ -244,11 +245,12 @@ impl ClusterStatus {
             }
         }
         troubles.extend(unproved);
-        let move_proof = MoveProof::of(seen);
+        let move_proof = MoveProof::of(seen).filter(|_| !answers.is_single());
         troubles.extend(move_proof.as_ref().and_then(MoveProof::trouble));
         let backups = backup::all(seen);
         let backup_copy = backup::copy(seen, &backups);
         troubles.extend(backup::troubles(seen, &backups));
+        single::replace_troubles(seen, &mut troubles);
         follows::mark(seen, &mut troubles);
         name_the_working_node(seen, &mut troubles);
         Self { nodes, view, vms, mirrors, fencing, move_proof, witness, losses, backups, backup_copy, troubles }
@@ -310,7 +312,7 @@ fn fencing(answers: &Answers, view: Option<&ClusterView>, proved: Vec<Proved>) -
     }
     let history = view.iter().flat_map(|view| &view.fencings).take(3).map(FencingView::words);
     Fencing {
-        method: method.name(),
+        method: if answers.is_single() { "none" } else { method.name() },
         last_level: method.ends_in_a_person().then(|| {
             "manual: if every device fails, nothing is taken over from a lost node until you confirm that it is off. Do so only when you have SEEN that it is off, on the other node: stonith_admin --confirm NODE (if it is still running, both nodes write to the same disks and the data is destroyed)".to_owned()
         }),
@@ -318,7 +320,7 @@ fn fencing(answers: &Answers, view: Option<&ClusterView>, proved: Vec<Proved>) -
         devices,
         history: history.collect(),
         proved,
-        warning: if method.uses_ssh() {
+        warning: if answers.is_single() { None } else if method.uses_ssh() {
             Some("fencing uses SSH, which can't switch off a node that is dead, hung or unplugged: nothing is taken over from such a node until you confirm that it is off".to_owned())
         } else if answers.fencing.accept_unsafe_softdog && method.needs_watchdog() {
             Some("the answers file allows softdog as the watchdog: with softdog, a node whose kernel hangs does not reset itself".to_owned())

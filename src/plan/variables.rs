@@ -54,6 +54,8 @@ pub struct Found {
     pub drbd_minors: BTreeMap<String, u32>,
     /// The node that has never been in the cluster, while its peer already has resources.
     pub new_node: Option<At>,
+    /// The first node has begun alone, and the second has not finished joining it.
+    pub is_joining: bool,
     /// UUID and machine type of the VMs that already have them, by name.
     pub vm_identities: BTreeMap<String, VmIdentity>,
     /// Differs between any two surveys, so that no VM gets a generation id that an earlier one of its name has had.
@@ -101,6 +103,7 @@ impl Source<'_> {
             "peer": nodes[at.peer()],
             "nodes": nodes,
             "new_node": self.rejoining().unwrap_or_default(),
+            "single": answers.is_single(),
             "storage": self.storage(),
             "drbd": {
                 "device": format!("/dev/drbd{}", crate::pair::drbd::MINOR),

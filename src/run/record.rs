@@ -71,18 +71,37 @@ pub struct NodeRecord {
     pub importing: Vec<String>,
     /// It is a throw-away machine of a rehearsal.
     pub lab: bool,
+    /// It has begun without its peer, and that has not finished joining.
+    pub single: Option<Single>,
+}
+
+/// How far the peer of a node is that has begun alone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Single {
+    /// It has never been in the cluster.
+    Alone,
+    /// It may be a member, and may have copies.
+    Joining,
 }
 
 impl NodeRecord {
-    /// Keeps what a rehearsal waives or replaces away from real servers.
+    /// Keeps what a rehearsal waives away from real servers, and what a single node does without away from a pair.
     ///
     /// # Errors
-    /// A [`Failure`] with exit code 4 when the answers are adapted to a lab, and this node is not one of its machines.
-    pub fn refuse_real_server(&self, answers: &Answers, at: At) -> Result<(), Failure> {
+    /// A [`Failure`] with exit code 4 when the answers are not for such a node.
+    pub fn refuse_unfit_answers(&self, answers: &Answers, at: At) -> Result<(), Failure> {
         if answers.throw_away() && !self.lab {
             let what =
                 format!("--lab and HAPAIR_LAB are only for the machines of a rehearsal, but this one has no {MARKER}");
             return Err(refused(Some(answers.names()[at]), what, "leave out --lab, and unset HAPAIR_LAB"));
+        }
+        if answers.is_single() && self.belongs.is_some() && self.single != Some(Single::Alone) {
+            let what = format!("{} has joined already, and `later` would switch the fencing off", answers.names()[1]);
+            return Err(refused(
+                None,
+                what,
+                "delete `later` from the answers; for a node that is gone: hapair recover alone",
+            ));
         }
         Ok(())
     }
@@ -124,6 +143,7 @@ pub fn parse(output: &Output) -> NodeRecord {
         orders: text.lines().filter(|line| line.starts_with("order ")).count(),
         restoring: text.lines().filter_map(|line| line.strip_prefix("restoring ")).map(str::to_owned).collect(),
         importing: text.lines().filter_map(|line| line.strip_prefix("importing ")).map(str::to_owned).collect(),
+        single: value("record single=").map(|word| if word == "alone" { Single::Alone } else { Single::Joining }),
         lab: text.lines().any(|line| line == "lab"),
     }
 }

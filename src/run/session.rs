@@ -105,7 +105,16 @@ impl<'a> Session<'a> {
     fn knowing(setup: &'a Setup, pair: Pair, survey: Survey, install: Install, lines: &[Line]) -> Self {
         let memory = Memory { rebooted: journal::rebooted(lines, &setup.names()), ..install.memory() };
         let (was_locked, restoring) = (is_locked(&survey.records), restoring(&survey.records));
-        Self { setup, pair, survey, install, memory, absent: None, was_locked, restoring }
+        Self {
+            setup,
+            pair,
+            survey,
+            install,
+            memory,
+            absent: setup.answers.is_single().then_some(At::Second),
+            was_locked,
+            restoring,
+        }
     }
 
     /// The plan to compare with the nodes. It has the pair's keys, or placeholders for those that don't exist yet.
@@ -137,7 +146,11 @@ impl<'a> Session<'a, ()> {
         tell: &dyn Fn(String) -> Result<()>,
     ) -> Result<Self> {
         let (answers, resource) = (&setup.answers, &setup.answers.storage.resource);
-        let mut absent = if let Needs::Only(at) = needs { Some(at.peer()) } else { None };
+        let mut absent = match needs {
+            Needs::Both(why) => setup.require_pair(why).map(|()| None)?,
+            Needs::Only(at) => setup.require_pair("this is for a pair").map(|()| Some(at.peer()))?,
+            Needs::Either => answers.is_single().then_some(At::Second),
+        };
         let replies = At::both(|at| (absent != Some(at)).then(|| pair.at(at).exec(&record::read(resource))));
         let mut records: [NodeRecord; 2] = Default::default();
         for (at, reply) in At::BOTH.into_iter().zip(replies) {
@@ -145,7 +158,7 @@ impl<'a> Session<'a, ()> {
                 (None, _) => {}
                 (Some(Ok(output)), _) => {
                     records[at] = record::parse(&output);
-                    records[at].refuse_real_server(answers, at)?;
+                    records[at].refuse_unfit_answers(answers, at)?;
                 }
                 // A wrong host key or a refused login is no outage, and must not go unnoticed.
                 (Some(Err(lost @ (Lost::Unreachable(_) | Lost::Dropped(_)))), Needs::Either) if absent.is_none() => {

@@ -211,6 +211,16 @@ impl Setup {
         self.answers.names().map(str::to_owned)
     }
 
+    /// Refuses, for this reason, while there is only one node.
+    ///
+    /// # Errors
+    /// A [`Failure`](crate::run::failure::Failure) with exit code 4.
+    pub fn require_pair(&self, why: &str) -> Result<()> {
+        let what = format!("{why}, and {} has not joined yet", self.answers.names()[1]);
+        anyhow::ensure!(!self.answers.is_single(), refused(None, what, "`hapair status` says how it joins"));
+        Ok(())
+    }
+
     /// Whether `--ignore` names this check.
     pub fn ignores(&self, check: &str) -> bool {
         self.ignore.iter().any(|name| name == check)
@@ -288,11 +298,12 @@ impl Setup {
         let [first, second] = pair.read_both([&reads, &reads]).map_err(unanswered(pair))?;
         let parsed = |at: At, mut outputs: Vec<Output>| -> Result<(Facts, NodeRecord)> {
             let record = record::parse(&outputs.pop().unwrap_or_default());
-            record.refuse_real_server(&self.answers, at)?;
+            record.refuse_unfit_answers(&self.answers, at)?;
             let facts = facts::judge_of(depth, &outputs).with_context(|| format!("surveying {}", pair.at(at).name))?;
             Ok((facts, record))
         };
         let ((first, first_record), (second, second_record)) = (parsed(At::First, first)?, parsed(At::Second, second)?);
+        let second_record = if pair.is_single() { NodeRecord::default() } else { second_record };
         Ok(([first, second], [first_record, second_record]))
     }
 
@@ -302,7 +313,8 @@ impl Setup {
     /// A [`Failure`](crate::run::failure::Failure) when a release is not supported (4).
     pub fn judged(&self, facts: [Facts; 2], records: [NodeRecord; 2]) -> Result<Survey> {
         let platform = self.platform(&facts)?;
-        let found = self.found(&facts);
+        let found =
+            Found { is_joining: records[0].single.is_some() && !self.answers.is_single(), ..self.found(&facts) };
         Ok(Survey { facts, platform, found, records })
     }
 
@@ -338,7 +350,7 @@ impl Setup {
     pub fn found(&self, facts: &[Facts; 2]) -> Found {
         let port = |at: At| {
             let node = &self.answers.nodes[at];
-            facts[at].other_ssh_port(node.address, &node.ssh)
+            facts[at].other_ssh_port(node.address, &node.ssh).filter(|_| !node.later)
         };
         let resources = facts.each_ref().map(|facts| {
             let ours = facts.presence.messaging().is(&self.answers.cluster, &self.answers.names());
@@ -357,7 +369,8 @@ impl Setup {
             has_watchdog: facts.iter().any(|facts| facts.has_watchdog),
             lacks_nftables: facts.iter().any(|facts| facts.virtualization == "uml"),
             processor: if facts[0].cpu.like(&facts[1].cpu) { facts[0].cpu.signature.clone() } else { String::new() },
-            has_same_uuid: facts[0].has_host_uuid_of(&facts[1]),
+            is_joining: false,
+            has_same_uuid: !self.answers.is_single() && facts[0].has_host_uuid_of(&facts[1]),
             ssh_ports: At::BOTH.map(port),
             // Both nodes have the same files, but in the middle of an install only one may have them.
             drbd_minors: facts.iter().rev().flat_map(|facts| facts.presence.drbd_minors.iter().cloned()).collect(),
@@ -393,6 +406,7 @@ impl Setup {
     /// # Errors
     /// As [`Setup::plan`].
     pub fn plan_by_hand(&self, platform: &Platform, found: &Found) -> Result<Plan> {
+        self.require_pair("a script is made only for two nodes")?;
         let mut answers = self.answers.clone();
         for (number, (_, secret)) in answers.secrets().into_iter().enumerate() {
             *secret = Secret::new(format!("{}{}", Secrets::NAMED, number + 1));

@@ -67,6 +67,7 @@ pub(crate) struct Known<'a> {
 impl Known<'_> {
     /// The next question, if anything is left to decide.
     fn next(&self) -> Option<Question> {
+        let is_pair = self.draft.machines() == 2;
         hosts::names(self)
             .or_else(|| hosts::cluster(self))
             .or_else(|| repairs::offer(self, &[Fix::Sources, Fix::Clock, Fix::Sleep]))
@@ -74,13 +75,13 @@ impl Known<'_> {
             .or_else(|| hosts::network(self))
             .or_else(|| disks::layout(self))
             .or_else(|| disks::devices(self))
-            .or_else(|| fencing::fencing(self))
+            .or_else(|| fencing::fencing(self).filter(|_| is_pair))
             .or_else(|| repairs::watchdog(self))
             .or_else(|| vms::hypervisor(self))
             .or_else(|| bridges::bridge(self))
             .or_else(|| vms::vms(self))
             .or_else(|| fencing::timing(self))
-            .or_else(|| ups::ups(self))
+            .or_else(|| ups::ups(self).filter(|_| is_pair))
             .or_else(|| services::services(self))
             .or_else(|| self.leftover())
     }
@@ -164,7 +165,7 @@ impl<'a> Wizard<'a> {
             }
             let Some(facts) = self.survey()? else { continue };
             self.take_names(&facts)?;
-            if !self.probe_bmc(&facts)? || !self.find_cables(&facts)? {
+            if self.draft.machines() == 2 && (!self.probe_bmc(&facts)? || !self.find_cables(&facts)?) {
                 continue;
             }
             let Some(question) = self.next(&facts) else { return Ok(facts) };
@@ -248,7 +249,8 @@ impl<'a> Wizard<'a> {
 
     /// Connects to the machines that have been named. `false`: a question has to be asked again.
     fn meet_all(&mut self) -> Result<bool> {
-        for section in MACHINES {
+        let is_pair = self.draft.machines() == 2;
+        for section in MACHINES.into_iter().take(if is_pair { MACHINES.len() } else { 1 }) {
             let Some(reach) = self.reach(section) else { continue };
             let name = format!("{reach:?}");
             if let Some(accepted) = self.entered.get(&name).cloned() {
@@ -325,14 +327,18 @@ impl<'a> Wizard<'a> {
 
     /// Inspects both machines, once. `None`: a question has to be asked again.
     fn survey(&mut self) -> Result<Option<[Facts; 2]>> {
-        let (Some(left), Some(right)) = (self.reach(MACHINES[0]), self.reach(MACHINES[1])) else { return Ok(None) };
+        // A single machine stands for both.
+        let count = self.draft.machines();
+        let (Some(left), Some(right)) = (self.reach(MACHINES[0]), self.reach(MACHINES[count - 1])) else {
+            return Ok(None);
+        };
         if let Some((_, facts)) = self.found.as_ref().filter(|(reaches, _)| *reaches == [left.clone(), right.clone()]) {
             return Ok(Some(facts.clone()));
         }
-        let what = format!("inspecting {} and {}", shown(&left), shown(&right));
+        let what = format!("inspecting {}", [shown(&left), shown(&right)][..count].join(" and "));
         match self.wait(&what, |machines| machines.survey([&left, &right]))? {
             Ok(facts) => {
-                for (reach, facts) in [&left, &right].into_iter().zip(&facts) {
+                for (reach, facts) in [&left, &right].into_iter().zip(&facts[..count]) {
                     self.asker.say(Tone::Faint, &format!("{}: {}, {}", shown(reach), facts.hostname, facts.summary()));
                 }
                 self.found = Some(([left, right], facts.clone()));

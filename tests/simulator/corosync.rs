@@ -51,8 +51,10 @@ fn of(world: &World, node: usize) -> Option<&Corosync> {
 pub(crate) fn start(world: &mut World, node: usize) {
     let machine = &world.machines[node];
     let key = std::fs::read(machine.path("/etc/corosync/authkey")).unwrap_or_default();
+    let settings = load(machine);
+    let has_seen_all = settings.get("quorum.wait_for_all").is_some_and(|value| value == "0");
     world.on(node).corosync =
-        Some(Corosync { settings: load(machine), key, started: world.now(), ..Corosync::default() });
+        Some(Corosync { settings, has_seen_all, key, started: world.now(), ..Corosync::default() });
 }
 
 /// It says goodbye, so the peer waits for no timeout.

@@ -50,7 +50,23 @@ fn misplaced(method: &str, place: Place) -> Option<&'static str> {
 }
 
 impl Reader<'_> {
+    /// A single node fences nobody. Its method is one without devices, so that nothing can reach the BMC of a machine that is still in use.
     pub(in crate::answers) fn fencing(&mut self, file: &Section<'_>) -> Option<Fencing> {
+        if !self.is_single {
+            return self.fencing_section(file);
+        } else if file.has("fencing") {
+            self.fencing_section(file)?;
+        }
+        Some(Fencing {
+            method: FencingMethod::Ssh,
+            accept_unsafe_ssh: true,
+            accept_unsafe_softdog: false,
+            skip_proof: false,
+            replace: false,
+        })
+    }
+
+    fn fencing_section(&mut self, file: &Section<'_>) -> Option<Fencing> {
         let section = self.section(file, "fencing");
         let accepted = self.read(&section, "accept_unsafe", |text| form::ACCEPT.choice(text));
         let method = self.method(&section, Place::Top)?;

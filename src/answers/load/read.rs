@@ -81,6 +81,8 @@ pub(in crate::answers) struct Reader<'a> {
     pub(in crate::answers) name: &'a Path,
     /// The platform uses Heartbeat 2, which passes secrets on unchanged.
     pub(in crate::answers) legacy: bool,
+    /// The second node comes later.
+    pub(in crate::answers) is_single: bool,
     /// The nodes' names, as far as they are known.
     pub(in crate::answers) names: [Option<String>; 2],
     /// The nodes' own addresses.

@@ -221,7 +221,9 @@ impl Restore<'_> {
             return Err(refused(None, format!("there is a VM {name}, and it has not been stopped"), &next).into());
         }
         if let Some(disks) = &state.disks {
-            if !disks.drbd.iter().flatten().all(|device| device.as_ref().is_some_and(Device::whole)) {
+            if !setup.answers.is_single()
+                && !disks.drbd.iter().flatten().all(|device| device.as_ref().is_some_and(Device::whole))
+            {
                 return Err(refused(
                     None,
                     format!("the two copies of {name} are not equal"),

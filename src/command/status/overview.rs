@@ -151,7 +151,9 @@ impl Overview {
         complete_advice(setup, &mut status, false);
         let shown = Shown { setup, status, drift: Drift::NotLooked(String::new()), checkpoints: Vec::new() };
         let (status, answers) = (&shown.status, &setup.answers);
-        let grade = if status.nodes.iter().any(Result::is_err) || status.view.is_none() {
+        let grade = if status.nodes.iter().zip(&answers.nodes).any(|(it, node)| it.is_err() && !node.later)
+            || status.view.is_none()
+        {
             Grade::Bad
         } else {
             Grade::good_if(status.troubles.is_empty(), Grade::Warning)
@@ -161,13 +163,19 @@ impl Overview {
             Problem { cause: cause.clone(), consequences: follows.map(|trouble| trouble.what.clone()).collect() }
         };
         let vms = status.vms.iter().map(|vm| of_vm(status, answers.names(), answers.vm(&vm.name), vm));
+        let mut nodes = At::BOTH.map(|at| of_node(status, answers.names()[at], at));
+        if let ([first, second], true) = (&mut nodes, answers.is_single()) {
+            first.loss = Grade::Warning.with(format!("if {} is lost: so are its VMs", first.name));
+            (second.state, second.detail) = (Grade::Idle.with("has not joined yet"), String::new());
+            second.loss = Grade::Idle.with("it has no copies");
+        }
         Self {
             verdict: grade.with(text::headline(&shown)),
             per_vm: answers.storage.layout == Layout::DrbdPerVm,
             has_backup: answers.backup.is_some(),
             has_alerts: answers.alerts.is_some(),
             problems: status.causes().map(problem).collect(),
-            nodes: At::BOTH.map(|at| of_node(status, answers.names()[at], at)),
+            nodes,
             links: links(status),
             mirrors: mirrors(status),
             resyncs: status.mirrors.iter().filter_map(resync).collect(),

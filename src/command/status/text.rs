@@ -43,18 +43,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
             let _ = writeln!(text, "  The copy is {}.", copy.words());
         }
     }
-    text.push_str(&fencing(shown));
-    text.extend(status.move_proof.iter().map(|proof| format!("live move: {}\n", proof.words())));
-    text.push_str(&compared(status));
-    text.push('\n');
-    let [first, second] = &status.losses;
-    for (loss, other) in [(first, second), (second, first)] {
-        let _ = writeln!(text, "{}", of_loss(loss, other));
-        if !loss.lost_already && !other.lost_already {
-            text.extend(loss.obstacles.iter().map(|obstacle| format!("    {obstacle}\n")));
-        }
-    }
-    text.extend(status.witness.iter().map(|witness| format!("{}\n", witness.loss)));
+    text.push_str(&if shown.setup.answers.is_single() { "\n".to_owned() } else { redundancy(shown) });
     text.push_str(&drift(&shown.drift));
     text.push_str(&checkpoints(shown));
     if !status.troubles.is_empty() {
@@ -67,6 +56,23 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
     text
 }
 
+/// What protects the VMs, and what the loss of each machine would mean.
+fn redundancy(shown: &Shown<'_>) -> String {
+    let (status, mut text) = (&shown.status, fencing(shown));
+    text.extend(status.move_proof.iter().map(|proof| format!("live move: {}\n", proof.words())));
+    text.push_str(&compared(status));
+    text.push('\n');
+    let [first, second] = &status.losses;
+    for (loss, other) in [(first, second), (second, first)] {
+        let _ = writeln!(text, "{}", of_loss(loss, other));
+        if !loss.lost_already && !other.lost_already {
+            text.extend(loss.obstacles.iter().map(|obstacle| format!("    {obstacle}\n")));
+        }
+    }
+    text.extend(status.witness.iter().map(|witness| format!("{}\n", witness.loss)));
+    text
+}
+
 pub(super) fn headline(shown: &Shown<'_>) -> String {
     let cluster = &shown.setup.answers.cluster;
     let status = &shown.status;
@@ -74,6 +80,7 @@ pub(super) fn headline(shown: &Shown<'_>) -> String {
         _ if status.unreachable() => format!("{cluster}: neither node can be reached"),
         0 if shown.drift.is_none() => format!("{cluster}: healthy"),
         0 => format!("{cluster}: works, but differs from the answers"),
+        1 if shown.setup.answers.is_single() => format!("{cluster}: works on one node; nothing is redundant"),
         1 => format!("{cluster}: degraded, 1 problem"),
         many => format!("{cluster}: degraded, {many} problems"),
     }
@@ -96,6 +103,9 @@ fn table(shown: &Shown<'_>) -> String {
         "cluster",
         [0, 1].map(|index| {
             let name = &answers.nodes[index].name;
+            if answers.nodes[index].later {
+                return "has not joined yet".to_owned();
+            }
             let Some(view) = &shown.status.view else {
                 return match &nodes[index] {
                     Ok(node) => node.cluster.as_ref().err().cloned().unwrap_or_default(),

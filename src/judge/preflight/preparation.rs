@@ -17,6 +17,7 @@ pub fn is_due(answers: &Answers, facts: &[Facts; 2]) -> bool {
         .nodes
         .iter()
         .zip(facts)
+        .filter(|(node, _)| !node.later)
         .any(|(node, facts)| lacking(node, facts).next().is_some() || !answers.fix.is_disjoint(&facts.setup.wanted))
 }
 

@@ -47,6 +47,9 @@ pub struct Wait {
     /// Seconds.
     #[serde(default = "limit", deserialize_with = "number")]
     pub limit: u64,
+    /// There is no peer yet.
+    #[serde(skip)]
+    pub is_single: bool,
 }
 
 /// What both nodes see, or why that is not known.
@@ -80,6 +83,7 @@ fn pending(summary: String, detail: String) -> State {
 impl Wait {
     fn what(&self) -> String {
         match self.goal {
+            Goal::Membership if self.is_single => format!("{} to be online", self.nodes[0]),
             Goal::Membership => format!("{} to be online with a controller (DC) and quorum", self.nodes.join(" and ")),
             Goal::Dc => "a controller (DC)".to_owned(),
             Goal::Quorum => "quorum".to_owned(),
@@ -88,15 +92,21 @@ impl Wait {
         }
     }
 
+    fn missing_members(&self, view: &ClusterView) -> Vec<String> {
+        let (mut view, members) = (view.clone(), if self.is_single { 1 } else { 2 });
+        view.nodes.retain(|node| !self.nodes[members..].contains(&node.name));
+        view.missing_membership(&self.nodes[..members])
+    }
+
     /// What one node's view lacks.
     fn missing(&self, view: &ClusterView) -> Vec<String> {
         match self.goal {
-            Goal::Membership => view.missing_membership(&self.nodes),
+            Goal::Membership => self.missing_members(view),
             Goal::Dc if view.dc.is_none() => vec!["no controller (DC) is elected".to_owned()],
             Goal::Quorum if !view.quorum => vec!["this partition has no quorum".to_owned()],
             Goal::Dc | Goal::Quorum => Vec::new(),
             Goal::Resources => {
-                let mut missing = view.missing_membership(&self.nodes);
+                let mut missing = self.missing_members(view);
                 missing.extend(view.missing_resources(&self.resources));
                 missing
             }

@@ -83,7 +83,11 @@ impl Store {
         // The check of the nodes' records refuses those of another pair.
         let is_ours = |replica: &Replica| replica.head().is_none_or(|head| head.content.cluster == cluster);
         let replicas = replies.each_ref().map(|reply| reply.as_ref().ok().map(Replica::parse).filter(is_ours));
-        (Self { names: pair.0.each_ref().map(|node| node.name.clone()), replicas }, replies.map(Result::err))
+        let [first, second] = replies.map(Result::err);
+        (
+            Self { names: pair.0.each_ref().map(|node| node.name.clone()), replicas },
+            [first, second.filter(|_| !pair.is_single())],
+        )
     }
 
     fn each(&self) -> impl Iterator<Item = (At, &Replica)> {
@@ -174,7 +178,9 @@ impl Store {
 /// # Errors
 /// A [`Failure`]: a node does not answer (5), or can't be written (1).
 pub fn add(pair: &Pair, revision: &Revision) -> Result<(), Failure> {
-    pair.0.iter().try_for_each(|node| write(node, &revision.name, revision.content.parent.as_deref(), &revision.line))
+    pair.present()
+        .iter()
+        .try_for_each(|node| write(node, &revision.name, revision.content.parent.as_deref(), &revision.line))
 }
 
 fn write(node: &Node, name: &str, parent: Option<&str>, line: &str) -> Result<(), Failure> {

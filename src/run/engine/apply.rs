@@ -197,6 +197,10 @@ impl Engine<'_> {
 
     fn order(&self, step: &PlannedStep, action: &PlannedAction, order: &Order, reboots: bool) -> Result<(), Stop> {
         let node = self.pair.at(order.at);
+        // If it was needed all the same, the check that follows says so.
+        if node.transport.is_absent() {
+            return Ok(());
+        }
         let name = if order.cmd.is_for_witness() { "the witness" } else { &node.name };
         self.say(&Event::Command { node: name.to_owned(), command: order.cmd.shown() })?;
         let still = |so_far: Duration| {
@@ -363,7 +367,7 @@ impl Engine<'_> {
 
     /// Makes a new connection through a node's network: to it, or from it to its peer if hapair runs there.
     fn reconnect(&self, at: At) -> Result<(), (At, Lost)> {
-        let far = if self.local == Some(at) { at.peer() } else { at };
+        let far = if self.local == Some(at) && !self.pair.is_single() { at.peer() } else { at };
         let node = self.pair.at(far);
         node.transport.reset();
         node.exec(&Cmd::read(["true"])).map(drop).map_err(|lost| (far, lost))

@@ -39,13 +39,14 @@ impl Claim {
     pub fn new(pair: &Pair, answers: &Answers, install: &Install, owner: String, who: &str) -> Self {
         let record = |at: At| {
             format!(
-                "hapair-record={FORMAT}\ncluster={}\ninstall={}\nnode={}\npeer={}\nsince={}\nversion={}\n",
+                "hapair-record={FORMAT}\ncluster={}\ninstall={}\nnode={}\npeer={}\nsince={}\nversion={}\n{}",
                 answers.cluster,
                 install.id,
                 answers.nodes[at].name,
                 answers.nodes[at.peer()].name,
                 jiff::Timestamp::now(),
-                env!("CARGO_PKG_VERSION")
+                env!("CARGO_PKG_VERSION"),
+                if answers.is_single() { "single=alone\n" } else { "" }
             )
         };
         Self {

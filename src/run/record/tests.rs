@@ -91,10 +91,10 @@ fn the_state_folder_keeps_what_the_nodes_have_lost() {
 fn answers_for_a_lab_are_refused_on_any_other_machine() {
     let record = |text: &str| parse(&Output { stdout: text.into(), ..Output::default() });
     let mut answers = mapping::tutorial();
-    assert!(record("").refuse_real_server(&answers, At::First).is_ok());
+    assert!(record("").refuse_unfit_answers(&answers, At::First).is_ok());
     answers.rehearse_on(crate::answers::LabProfile::StandIn);
-    assert!(record("lab\n").refuse_real_server(&answers, At::First).is_ok());
-    let refusal = record("record node=lab\n").refuse_real_server(&answers, At::Second).unwrap_err();
+    assert!(record("lab\n").refuse_unfit_answers(&answers, At::First).is_ok());
+    let refusal = record("record node=lab\n").refuse_unfit_answers(&answers, At::Second).unwrap_err();
     assert_eq!((refusal.exit, refusal.node.as_deref()), (exit::PREFLIGHT, Some("node2")));
     assert!(READ.contains(MARKER));
 }

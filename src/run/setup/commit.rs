@@ -82,7 +82,8 @@ impl Setup {
         if let Some(content) = self.draft(keys, command, file)? {
             let revision = Revision::new(content)?;
             store::add(pair, &revision)?;
-            tell(format!("both nodes keep the configuration as revision {}", revision.number()))?;
+            let keepers = if pair.is_single() { "the node keeps" } else { "both nodes keep" };
+            tell(format!("{keepers} the configuration as revision {}", revision.number()))?;
             config.known().head = Some(revision);
         }
         self.note_seen()

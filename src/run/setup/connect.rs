@@ -7,6 +7,7 @@ use anyhow::Result;
 
 use super::Setup;
 use crate::answers::{NodeAnswers, Reach};
+use crate::node::absent::Absent;
 use crate::node::fallback::Fallback;
 use crate::node::local::Local;
 use crate::node::ssh::Ssh;
@@ -97,6 +98,9 @@ impl Setup {
     /// The connection to a node, or the reason why there is none.
     fn way(&self, at: At) -> Attempt {
         let node = &self.answers.nodes[at];
+        if node.later {
+            return Ok(Arc::new(Absent));
+        }
         match self.opened.0[at].lock().unwrap_or_else(PoisonError::into_inner).take() {
             Some((_, Ok(transport))) => Ok(transport),
             Some((when, Err(lost))) if when.elapsed() < STILL_LOST => Err(lost),
@@ -168,5 +172,5 @@ pub(super) fn open(target: Option<Target>, host_key: Option<&str>) -> Attempt {
 }
 
 fn guarded(transport: Arc<dyn Transport>, may_write: bool) -> Arc<dyn Transport> {
-    if may_write { transport } else { Arc::new(ReadOnly(transport)) }
+    if may_write || transport.is_absent() { transport } else { Arc::new(ReadOnly(transport)) }
 }

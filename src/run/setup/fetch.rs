@@ -129,6 +129,7 @@ impl Fetched {
                 match early {
                     // The key of a node that was replaced is known only now.
                     Some(Reply { attempt: Err(Lost::HostKey(_)), .. }) => {}
+                    _ if setup.answers.is_single() => {}
                     Some(early) => {
                         ahead[at.peer()] = early.ahead;
                         setup.reuse(at.peer(), early.attempt);

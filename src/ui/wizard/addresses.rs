@@ -32,6 +32,7 @@ pub(super) fn foreseen(draft: &Draft, facts: &[Facts; 2]) -> [Facts; 2] {
             }
         }
     }
+    facts[1] = facts[draft.machines() - 1].clone();
     facts
 }
 
@@ -41,6 +42,9 @@ pub(super) fn addresses(known: &Known<'_>) -> Option<Question> {
         return None;
     }
     let leased = |n: usize| known.facts[n].links.iter().find_map(|link| instead_of_lease(known, n, link));
+    if known.draft.machines() == 1 {
+        return leased(0);
+    }
     (0..2).find_map(leased).or_else(|| cable(known)).or_else(|| bond(known))
 }
 

@@ -37,7 +37,7 @@ pub(super) fn layout(known: &Known<'_>) -> Option<Question> {
 
 /// The device of each node; consent where it holds something; the size where it is to be made.
 pub(super) fn devices(known: &Known<'_>) -> Option<Question> {
-    for n in 0..2 {
+    for n in 0..known.draft.machines() {
         let path = format!("nodes[{n}].device");
         if !known.draft.has("storage.device")
             && !known.draft.has(&path)

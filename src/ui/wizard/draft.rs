@@ -60,6 +60,11 @@ impl Draft {
         self.at(path).is_some_and(|value| !matches!(value, tree::Value::Null))
     }
 
+    /// How many machines there are to ask about: one, if the second comes later.
+    pub fn machines(&self) -> usize {
+        if self.get("nodes[1].later").is_some_and(|it| load::value::flag(&it) == Ok(true)) { 1 } else { 2 }
+    }
+
     /// How many items a list has; 0 if there is none.
     pub fn count(&self, path: &str) -> usize {
         match self.at(path) {

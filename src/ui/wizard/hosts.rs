@@ -15,16 +15,26 @@ pub(super) const NETWORK: &str = "Network";
 
 /// How to log in to the nodes. Everything else is asked after they were inspected.
 pub(super) fn reach(draft: &Draft) -> Option<Question> {
-    let n = (0..2).find(|n| !draft.has(&format!("nodes[{n}].ssh")))?;
+    let n = (0..draft.machines()).find(|n| !draft.has(&format!("nodes[{n}].ssh")))?;
     let (text, more) = if n == 0 {
         (
             "How should hapair log in to the first machine? (user@host, or local)",
             "Whatever has to be done only once, such as creating the file system, is done on the first machine.",
         )
     } else {
-        ("How should hapair log in to the second machine? (user@host)", "The second machine of the pair.")
+        (
+            "How should hapair log in to the second machine? (user@host, or later)",
+            "Type `later` if it is still in use: the first then runs the VMs alone, with KVM, until it joins.",
+        )
     };
-    Some(Question::text(format!("nodes[{n}].ssh"), PART, text, None).because((
+    let check = move |typed: &str| {
+        let alone = [("nodes[1].later", "true"), ("storage.layout", "drbd-per-vm"), ("hypervisor.kind", "kvm")];
+        Ok(match (n, typed) {
+            (1, "later") => alone.map(|(key, value)| (key.to_owned(), value.to_owned())).to_vec(),
+            _ => vec![(format!("nodes[{n}].ssh"), typed.to_owned())],
+        })
+    };
+    Some(Question::checked(format!("nodes[{n}].ssh"), PART, text, None, check).because((
         "Name root, or the user that Debian's installer has created.".to_owned(),
         format!(
             "{more}\nType user@host or user@host:port, such as admin@192.0.2.1. Host names and jump hosts from your ~/.ssh/config \
@@ -148,7 +158,10 @@ fn wires(facts: &[Facts; 2]) -> Vec<Wire<'_>> {
 /// Asks for the network of DRBD and the cluster, and for the second link.
 pub(super) fn network(known: &Known<'_>) -> Option<Question> {
     let missing = [0, 1].map(|n| !known.draft.has(&format!("nodes[{n}].address")));
-    let wires = wires(known.facts);
+    let mut wires = if known.draft.machines() == 1 { Vec::new() } else { wires(known.facts) };
+    // The network of the login is likely that of the users too.
+    let login = known.draft.get("nodes[0].ssh").and_then(|ssh| ssh.split(['@', ':']).nth(1)?.parse().ok());
+    wires.sort_by_key(|wire| (wire.has_no_cable(), wire.is_default_route(), login == Some(wire.addresses[0])));
     let choices = |key: &str, skip: Option<Ipv4Addr>| -> Vec<Choice> {
         wires
             .iter()
@@ -169,7 +182,7 @@ pub(super) fn network(known: &Known<'_>) -> Option<Question> {
     if let Some(n) = missing.iter().position(|missing| *missing) {
         let text = format!("Address of {} for DRBD and the cluster", known.name(n));
         let own = known.facts[n].links.iter().flat_map(|link| &link.addresses).next();
-        let default = own.map(|address| address.address.to_string());
+        let default = own.filter(|_| n < known.draft.machines()).map(|address| address.address.to_string());
         return Some(
             Question::text(format!("nodes[{n}].address"), NETWORK, text, default)
                 .because(known.step("messaging", "nodes[].address")),

@@ -17,7 +17,8 @@ pub(super) fn watchdog(known: &Known<'_>) -> Option<Question> {
 
 fn question(known: &Known<'_>, fix: Fix) -> Option<Question> {
     let note = format!("@fix:{}", fix.name());
-    let names: Vec<String> = (0..2).filter(|n| known.facts[*n].setup.needs(fix)).map(|n| known.name(n)).collect();
+    let names: Vec<String> =
+        (0..known.draft.machines()).filter(|n| known.facts[*n].setup.needs(fix)).map(|n| known.name(n)).collect();
     if names.is_empty() || known.draft.has(&note) {
         return None;
     }

@@ -115,6 +115,12 @@ impl Review {
     fn sides(&self, setup: &Setup) -> [Side; 2] {
         At::BOTH.map(|at| {
             let (node, facts) = (&setup.answers.nodes[at], &self.survey.facts[at]);
+            if node.later {
+                return Side {
+                    name: node.name.clone(),
+                    lines: ["joins later;", "until then nothing", "is redundant", ""].map(str::to_owned).into(),
+                };
+            }
             let size = facts.size(&node.device, setup.answers.storage.create);
             let size = size.map(|size| format!(", {}", bytes(size))).unwrap_or_default();
             let mut lines = vec![
@@ -201,7 +207,7 @@ impl Review {
 
     fn lost(&self, setup: &Setup) -> Vec<String> {
         let mut lost = Vec::new();
-        for (node, facts) in setup.answers.nodes.iter().zip(&self.survey.facts) {
+        for (node, facts) in setup.answers.nodes.iter().filter(|node| !node.later).zip(&self.survey.facts) {
             let (Some(erase), Some((disk, part))) = (&node.erase, facts.place(&node.device)) else { continue };
             let Some(what) = part.map_or(&disk.content, |part| &part.content).words() else { continue };
             // `erase` may be a by-id name; the serial is what is printed on the disk itself.

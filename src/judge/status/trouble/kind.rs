@@ -101,6 +101,7 @@ kinds! {
     NodeUnknown "node-unknown" [];
     NodeUnreachable "node-unreachable" [NodeAway];
     NotMounted "not-mounted" [NodeAway, Rejoin];
+    NotRedundant "not-redundant" [];
     NotUpToDate "not-up-to-date" [PeerAway, VmChange, Rejoin];
     PoolFilling "pool-filling" [SurvivesReboot, AllowsUpdate];
     PoolFull "pool-full" [SurvivesReboot, BlocksShutdown];

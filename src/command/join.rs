@@ -1,0 +1,58 @@
+//! What an install does when the second node joins one that has begun alone: it proves the fencing last, since the VMs have to move for it.
+
+use anyhow::{Result, ensure};
+
+use super::install::{self, Run};
+use super::operation::sequence::Sequence;
+use super::operation::{Operation, Options, Runner};
+use super::{prove, say};
+use crate::exit;
+use crate::judge::status::ClusterStatus;
+use crate::plan::operation::run_id;
+use crate::plan::step::Step;
+use crate::plan::{Plan, PlannedStep, single};
+use crate::run::failure::refused;
+use crate::run::session::Needs;
+use crate::run::setup::Setup;
+
+/// Returns the exit code.
+pub(super) fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
+    let (answers, [first, second]) = (&setup.answers, setup.answers.names());
+    let what = format!("a watchdog or a witness can't be set up on {first} while its guests have nowhere to go");
+    let next = "join with a BMC or another fence agent, and then run hapair witness add";
+    ensure!(answers.witness.is_none() && !answers.fencing.method.needs_watchdog(), refused(None, what, next));
+    let proves = !answers.fencing.skip_proof;
+    say(&format!("{second} joins {first}, and gets a copy of each disk. The guests keep running."));
+    if proves {
+        say("Each node is then switched off once, after its guests have moved to the other.");
+    }
+    let mut unproved = setup.edited(setup.text()?, None)?;
+    unproved.answers.fencing.skip_proof = true;
+    Sequence::run(setup, &run.command, &["install"], &run.options, |options| {
+        let mut code = exit::DONE;
+        if !prove::is_begun(setup, &ClusterStatus::look(answers, &setup.connect(false)?)) {
+            code =
+                install::run(&unproved, &Run { is_part_of_join: true, ..Run::whole(&run.command, options.clone()) })?;
+        }
+        if code == exit::DONE && !options.dry_run && proves {
+            code = prove::both_nodes(setup, options)?;
+        }
+        if code == exit::DONE && !options.dry_run {
+            code = note_end(setup, &run.command, options)?;
+        }
+        if code != exit::DONE || options.dry_run {
+            return Ok(code);
+        }
+        // For the limits that follow from what the proofs have measured.
+        install::run(setup, &Run::whole(&run.command, options.clone()))
+    })
+}
+
+fn note_end(setup: &Setup, command: &str, options: &Options<'_>) -> Result<u8> {
+    let (runner, [first, second]) = (Runner::begin(setup, command, options)?, setup.answers.names());
+    let session = runner.live(&Setup::connect_even_one, Needs::Both("a join is finished on both nodes"))?;
+    let step = Step { id: "join".to_owned(), title: format!("Finish the join of {second}"), ..Step::default() };
+    let plan =
+        Plan { steps: vec![PlannedStep { step, skipped: None, actions: vec![single::joined()] }], hash: run_id() };
+    runner.execute(&session, Operation::new(plan, Some(format!("{second} has joined {first}."))))
+}

@@ -1,0 +1,28 @@
+//! A first node whose peer has not joined yet.
+
+use super::CheckContext;
+use super::trouble::{Kind, Trouble};
+
+/// What to do with the second machine and the answers.
+pub const HOW_TO_JOIN: &str = "give it a fresh system, put its `ssh` in the place of `later`, add `fencing`";
+
+/// One trouble takes the place of all that only say that the peer is missing.
+pub(super) fn replace_troubles(seen: CheckContext<'_>, troubles: &mut Vec<Trouble>) {
+    const EXPECTED: [Kind; 6] = [
+        Kind::Disconnected,
+        Kind::LinkDown,
+        Kind::FencingOff,
+        Kind::CopyUnconfirmed,
+        Kind::DrbdFenceLeft,
+        Kind::VmNoFailover,
+    ];
+    if !seen.answers.is_single() {
+        return;
+    }
+    let [first, second] = seen.names;
+    troubles.retain(|it| it.node.as_deref() != Some(second) && !EXPECTED.contains(&it.kind));
+    let what =
+        format!("nothing is redundant: {second} has not joined yet, so the VMs and their data are lost with {first}");
+    let risk = "each node is switched off once, after its guests have moved";
+    troubles.push(Trouble::new(Kind::NotRedundant, None, what).safe(second, HOW_TO_JOIN).hapair("install", risk));
+}
