@@ -12,6 +12,7 @@ mod diagnose;
 mod fetch;
 mod files;
 mod guest;
+mod guestfish;
 mod host;
 mod import;
 mod job;

@@ -379,6 +379,10 @@ impl<T: Transport + ?Sized> Transport for Arc<T> {
     fn is_connected(&self) -> bool {
         T::is_connected(self)
     }
+
+    fn is_absent(&self) -> bool {
+        T::is_absent(self)
+    }
 }
 
 /// A machine that can't be reached, with the reason. For work that continues with the other node alone.

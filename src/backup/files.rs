@@ -3,7 +3,6 @@
 //! The answer is in lines, since it travels over SSH: `line TEXT` for a listing; `file` or `folder`, and then `data BASE64` for a file or a
 //! tar archive; at the end `done`, `missing TEXT` or `failed TEXT`.
 
-mod guestfish;
 mod images;
 
 use std::io::{Read, Write as _};
@@ -13,8 +12,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result, ensure};
 use base64::Engine as _;
 
-use self::guestfish::Guestfish;
 use self::images::{Image, Images};
+use super::guestfish::Guestfish;
 use super::host::{self, RUN};
 use super::restic::{self, Restic};
 use super::view::View;
@@ -96,8 +95,9 @@ fn serve(request: &Request) -> Result<()> {
         bytes: it.bytes,
     };
     let view = View::mount(Images(transfers.iter().map(image).collect()), Path::new(&disks))?;
-    let result = Guestfish::start(&(0..transfers.len()).map(|number| format!("{disks}/{number}")).collect::<Vec<_>>())
-        .and_then(|fish| answer(fish, request));
+    let result =
+        Guestfish::start("--ro", &(0..transfers.len()).map(|number| format!("{disks}/{number}")).collect::<Vec<_>>())
+            .and_then(|fish| answer(fish, request));
     if let Some(why) = view.failure() {
         anyhow::bail!(
             "a part of the backup can't be read: {why}; use another backup, and see `hapair-backup check --all` on a node"

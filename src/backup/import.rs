@@ -1,5 +1,6 @@
 //! The job that copies a guest of another host into its new mirror. It is a restore from another kind of source.
 
+mod card_names;
 pub(super) mod inventory;
 mod nbd;
 mod qemu;
@@ -40,6 +41,14 @@ pub(super) fn run(job: &Job<'_>) -> Result<String> {
     let mut remark = "copied".to_owned();
     if matches!(order.goal, Goal::CutOver) {
         replica.cut_over()?;
+        let disks: Vec<String> = order.targets[..guest.disks.len()].iter().map(|(_, device)| device.clone()).collect();
+        // The guest can still be reached through its console.
+        if !guest.card_names.is_empty()
+            && let Err(why) = card_names::bind(&disks, &guest.card_names)
+        {
+            remark = format!("warning: its cards may have other names now: {}", host::one_line(&format!("{why:#}")));
+        }
+        replica.complete()?;
         let _ = remove_trackers(&source, guest);
     } else {
         replica.update()?;

@@ -28,6 +28,9 @@ pub struct Candidate {
     pub disks: Vec<Disk>,
     /// Where its UEFI variables are, if they fit the nodes' firmware.
     pub uefi_variables: Option<String>,
+    /// The MAC address and the name in Linux of each card whose name the new hardware would change.
+    #[serde(default)]
+    pub card_names: Vec<(String, String)>,
     /// What will be different, each as a sentence.
     pub changes: Vec<String>,
     /// Why it can't be imported now.

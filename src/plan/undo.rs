@@ -111,6 +111,9 @@ fn commands(
         let begun = known.begun.contains(&Begun { step: step.step.id.clone(), title: instance.title(), node });
         instance.undo(at, &Undoing { begun, cluster_stays, known })
     });
+    if action.on(At::Second).is_none() {
+        return first.into_iter().map(|command| [Some(command), None]).collect();
+    }
     first
         .into_iter()
         .zip(second)

@@ -6,7 +6,7 @@ refused:
   - the pair has no KVM with a mirror for each VM, a node is down, or there is no room
   - the name is in use, or a removed VM of that name has left its disk
   - "`hapair vm import HOST` shows something in its way"
-example: { host: old, record: import-of-vm01, is_new: true, is_open: true, is_esxi: false }
+example: { host: old, record: import-of-vm01, is_new: true, is_open: true, is_esxi: false, binds_names: false }
 actions:
   - if: is_new
     script: { title: forget an earlier import, files: [unmark.sh], args: ["{{ record }}"] }
@@ -16,3 +16,7 @@ actions:
     if: is_esxi
     action:
       packages: { names: sshfs }
+  - on: "{{ node }}"
+    if: binds_names
+    action:
+      packages: { names: guestfish libguestfs-xfs }

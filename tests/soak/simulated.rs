@@ -147,6 +147,15 @@ fn each_case_has_its_log_and_each_operation_a_case() -> Result<()> {
 }
 
 #[test]
+fn one_server_works_alone_and_the_second_joins() -> Result<()> {
+    let answers = NamedTempFile::new()?;
+    std::fs::write(&answers, Job::new(CASE, "").answers()?)?;
+    let output = simulator::command(answers.path()).arg("tests/simulator/one-server").output()?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    Ok(())
+}
+
+#[test]
 #[ignore = "`make kills` runs it"]
 fn each_case_has_the_same_log_if_hapair_is_killed_before_each_order() -> Result<()> {
     run_all(

@@ -92,7 +92,11 @@ impl<'a> Replica<'a> {
             source.ask(&["disable", id])?;
         }
         self.copy_stopped()?;
-        self.copy_variables()?;
+        self.copy_variables()
+    }
+
+    /// From now on the guest may run here.
+    pub(super) fn complete(&mut self) -> Result<()> {
         self.record.is_complete = true;
         self.save()
     }

@@ -79,7 +79,7 @@ impl<'a> Stages<'a> {
         definition::require_current_agent(session, &whole)?;
         install::check(session, true, &[], &|text| runner.note(text))?;
         let is_esxi = guest.id.starts_with('/');
-        let variables = json!({"is_new": !has_disk, "is_open": !(self.is_complete && has_disk), "is_esxi": is_esxi});
+        let variables = json!({"is_new": !has_disk, "is_open": !(self.is_complete && has_disk), "is_esxi": is_esxi, "binds_names": !guest.card_names.is_empty()});
         let mut operation = self.load("vm-import-prepare", variables)?;
         operation.plan.steps.extend(definition::disks_and_files(&whole, name)?.steps);
         let disks = guest.disks.iter().map(|disk| format!("its disk {} has {}", disk.volume, bytes(disk.bytes)));
@@ -150,6 +150,11 @@ impl<'a> Stages<'a> {
 
     fn cut_over(&self, runner: &Runner<'_>, session: &Session<'_>) -> Result<Operation<'a>> {
         let mut operation = self.with_job("vm-import-cut-over", session, Goal::CutOver)?;
+        let (results, usual) = (results(&operation.plan), operation.summary);
+        operation.summary = Box::new(move |changed| {
+            let warnings = results().into_iter().map(|(_, _, remark, _)| remark).filter(|it| it.starts_with("warning"));
+            Ok(usual(changed)?.into_iter().chain(warnings).collect())
+        });
         let (whole, _) = runner.install_plan(session)?;
         operation
             .plan

@@ -22,7 +22,7 @@ pub(super) struct Card {
     pub(super) model: &'static str,
     pub(super) mac: Option<String>,
     pub(super) bridge: Option<String>,
-    /// On the first PCI bus. Linux names the card after it.
+    /// On the bus where Proxmox puts it. Linux names the card after it.
     pub(super) slot: Option<usize>,
 }
 
@@ -32,6 +32,17 @@ fn with(value: Option<&String>, element: impl FnOnce(&String) -> String) -> Stri
         .filter(|it| it.chars().all(|c| c.is_ascii_alphanumeric() || ":._-".contains(c)))
         .map(element)
         .unwrap_or_default()
+}
+
+/// The bridge that leads to this bus in Proxmox's q35. The firmware numbers them by their addresses, so they come before libvirt's own.
+fn bridge(bus: u8) -> String {
+    let (model, address) = match bus {
+        1 => ("pcie-root-port", "bus='0' slot='2' function='0' multifunction='on'".to_owned()),
+        2..=4 => ("pcie-root-port", format!("bus='0' slot='2' function='{}'", bus - 1)),
+        5 => ("dmi-to-pci-bridge", "bus='0' slot='2' function='4'".to_owned()),
+        _ => ("pci-bridge", "bus='5' slot='1'".to_owned()),
+    };
+    format!("<controller type='pci' index='{bus}' model='{model}'><address type='pci' {address}/></controller>")
 }
 
 impl Hardware {
@@ -73,10 +84,12 @@ impl Hardware {
             all.push(format!("<disk type='file' device='disk'><source file='/disk{number}'/>{target}{boot}</disk>"));
         }
         all.extend(self.scsi.map(|model| format!("<controller type='scsi' model='{model}'/>")));
+        let bus = if self.is_q35 && self.cards.iter().any(|card| card.slot.is_some()) { 6 } else { 0 };
+        all.extend((1..=bus).map(bridge));
         for Card { model, mac, bridge, slot } in &self.cards {
             let mac = with(mac.as_ref(), |mac| format!("<mac address='{mac}'/>"));
             let bridge = with(bridge.as_ref(), |bridge| format!("<source bridge='{bridge}'/>"));
-            let slot = slot.map(|slot| format!("<address type='pci' bus='0' slot='{slot}'/>")).unwrap_or_default();
+            let slot = slot.map(|slot| format!("<address type='pci' bus='{bus}' slot='{slot}'/>")).unwrap_or_default();
             all.push(format!("<interface type='bridge'>{mac}{bridge}<model type='{model}'/>{slot}</interface>"));
         }
         all.extend(self.tpm.then(|| "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>".to_owned()));

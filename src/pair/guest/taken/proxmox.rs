@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::hardware::{Card, Hardware};
 use crate::pair::import::{Candidate, Disk};
 
-/// The PCI slot of `net0` in the machine `pc`; five more follow.
+/// The PCI slot of `net0`; five more follow.
 const FIRST_CARD: usize = 18;
 
 type Settings<'a> = BTreeMap<&'a str, &'a str>;
@@ -47,7 +47,7 @@ pub fn describe(guest: &mut Candidate, config: &str) {
         let model = ["virtio", "e1000e", "vmxnet3", "rtl8139"].into_iter().find(|it| option(value, it).is_some());
         // A tagged card would land in the untagged network.
         let bridge = option(value, "bridge").filter(|_| option(value, "tag").is_none());
-        let slot = (number < 6 && !hardware.is_q35).then_some(FIRST_CARD + number);
+        let slot = (number < 6).then_some(FIRST_CARD + number);
         guest.changes.extend(slot.is_none().then(|| format!("its card net{number} may get another name in the guest")));
         let is_filtered = option(value, "firewall") == Some("1");
         guest.changes.extend(is_filtered.then(|| format!("Proxmox's firewall no longer guards net{number}")));

@@ -10,6 +10,8 @@ use crate::pair::import::{Candidate, Disk};
 /// In the order in which its firmware tries them.
 const BUSES: [&str; 4] = ["ide", "scsi", "sata", "nvme"];
 
+const OTHER_NAMES: &str = "its network cards may get other names in the guest";
+
 /// By the key in lower case. A value has `|22` for a quote, and so on.
 fn settings(text: &str) -> BTreeMap<String, String> {
     let decoded = |value: &str| {
@@ -35,7 +37,7 @@ pub fn is_one(text: &str) -> bool {
 /// When the guest is encrypted or suspended, or has no disk.
 pub fn describe(path: &str, text: &str) -> Result<Described, String> {
     let mut guest = read(path, text)?;
-    guest.changes.push("it gets a new UUID".to_owned());
+    guest.changes.extend([OTHER_NAMES, "it gets a new UUID"].map(str::to_owned));
     guest.changes.extend(guest.uefi.then(|| "its UEFI begins without boot entries".to_owned()));
     Ok(guest)
 }
@@ -73,7 +75,6 @@ fn read(path: &str, text: &str) -> Result<Described, String> {
         let generated = get(&format!("{card}.generatedaddress")).filter(|_| !is_static);
         guest.interfaces.push((None, generated.or_else(|| get(&format!("{card}.address")))));
     }
-    guest.changes.push("its network cards may get other names in the guest".to_owned());
     Ok(guest)
 }
 
@@ -82,7 +83,15 @@ fn read(path: &str, text: &str) -> Result<Described, String> {
 /// # Errors
 /// As [`describe`].
 pub fn describe_remote(guest: &mut Candidate, text: &str) -> Result<(), String> {
-    let own = read(&guest.id, text)?;
+    let mut own = read(&guest.id, text)?;
+    if !own.is_foreign_windows {
+        guest.card_names = card_names(&settings(text), &own);
+    }
+    let kept = guest
+        .card_names
+        .iter()
+        .map(|(_, name)| format!("a new file in its /etc/systemd/network keeps the name of {name}"));
+    own.changes.extend(kept.chain((guest.card_names.len() < own.interfaces.len()).then(|| OTHER_NAMES.to_owned())));
     let model = if own.is_foreign_windows { "e1000e" } else { "virtio" };
     let hardware = Hardware {
         uuid: settings(text).get("uuid.bios").and_then(|bytes| uuid(bytes)),
@@ -101,6 +110,17 @@ pub fn describe_remote(guest: &mut Candidate, text: &str) -> Result<(), String> 
         own.disks.into_iter().map(|volume| Disk { volume, format: "vmdk".to_owned(), ..Disk::default() }).collect();
     guest.changes = [own.changes, vec![format!("its disks become SATA disks, and its cards {model}")]].concat();
     Ok(())
+}
+
+/// Linux names a card after its slot. The bits above the tenth count the functions of that slot's bridge.
+fn card_names(all: &BTreeMap<String, String>, guest: &Described) -> Vec<(String, String)> {
+    let get = |number: usize, key: &str| all.get(&format!("ethernet{number}.{key}"));
+    let present = (0..10).filter(|number| get(*number, "present").is_some_and(|it| it.eq_ignore_ascii_case("true")));
+    let named = present.zip(&guest.interfaces).filter_map(|(number, (_, mac))| {
+        let slot: u16 = get(number, "pcislotnumber")?.parse().ok()?;
+        Some((mac.clone()?, format!("ens{}", slot % 1024 + slot / 1024)))
+    });
+    named.collect()
 }
 
 /// VMware puts these bytes into the firmware's table as they are, and QEMU turns the first three fields around.
@@ -152,5 +172,22 @@ mod tests {
         assert!(
             describe("a.vmx", &(text + "checkpoint.vmState = \"a.vmss\"")).is_err_and(|why| why.contains("suspended"))
         );
+    }
+
+    #[test]
+    fn a_linux_guests_cards_are_named_after_their_slots() {
+        let card = |n: u8, slot: i32| {
+            format!("ethernet{n}.present = TRUE\nethernet{n}.address = 0{n}\nethernet{n}.pciSlotNumber = {slot}\n")
+        };
+        let text =
+            ["sata0:0.present = TRUE\nsata0:0.fileName = a\n", &card(0, 192), &card(2, -1), &card(5, 1184)].concat();
+        let names = |text: &str| {
+            let mut guest = Candidate::default();
+            describe_remote(&mut guest, text).unwrap();
+            assert!(guest.changes.contains(&OTHER_NAMES.to_owned()));
+            guest.card_names.iter().map(|(mac, name)| format!("{mac} {name}")).collect::<Vec<_>>()
+        };
+        assert_eq!(names(&text), ["00 ens192", "05 ens161"]);
+        assert!(names(&(text + "guestOS = windows9srv-64")).is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! A dialogue with guestfish, which reads a guest's file systems in a small VM of its own.
+//! A dialogue with guestfish, which opens a guest's file systems in a small VM of its own.
 
 use std::io::{BufRead as _, Read, Write as _};
 
@@ -28,8 +28,9 @@ fn line(command: &str, arguments: &[&str]) -> String {
 }
 
 impl Guestfish {
-    pub(super) fn start(images: &[String]) -> Result<Self> {
-        let words = ["guestfish", "--ro", "--no-progress-bars", "--format=raw"]
+    /// `mode` is `--ro` or `--rw`.
+    pub(super) fn start(mode: &str, images: &[String]) -> Result<Self> {
+        let words = ["guestfish", mode, "--no-progress-bars", "--format=raw"]
             .into_iter()
             .chain(images.iter().flat_map(|image| ["--add", image]));
         let process =
