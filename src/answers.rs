@@ -36,6 +36,7 @@ pub mod tree;
 mod ups;
 mod user_data;
 mod vms;
+mod web;
 mod witness;
 pub mod written;
 
@@ -69,6 +70,7 @@ pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
 pub use timing::{Timeouts, Timing};
 pub use ups::{SNMP_DRIVER, Ups, UpsLink};
 pub use vms::{Disk, Firmware, Image, Interface, TextFile, Vm, VmSource};
+pub use web::Web;
 pub use witness::Witness;
 
 /// Shown in place of a secret, whatever its length.
@@ -154,6 +156,9 @@ pub struct Answers {
     /// What supplies the nodes in a power cut.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ups: Vec<Ups>,
+    /// The page that the nodes serve.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub web: Option<Web>,
     /// Set only in a rehearsal; an answers file can't set it.
     #[serde(skip)]
     pub lab: Option<LabProfile>,

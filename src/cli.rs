@@ -261,6 +261,20 @@ pub enum Command {
         #[command(flatten)]
         options: web::Options,
     },
+    /// Manage who may use the nodes' web page and API
+    ///
+    /// The page is set up by `install`, from the section `web` of the answers file. One node is enough for a change.
+    User {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// What to do
+        #[command(subcommand)]
+        command: crate::command::user::UserCommand,
+    },
+    /// On a node: serve the web page; hapair-web.service runs this
+    #[command(hide = true, subcommand)]
+    WebService(web::service::Part),
     /// Show, edit or export the answers that the pair keeps
     ///
     /// Both nodes keep them, with every earlier revision.

@@ -38,6 +38,7 @@ pub mod steps;
 pub mod undo;
 pub mod update;
 pub mod ups;
+pub mod user;
 pub mod vm;
 pub mod witness;
 

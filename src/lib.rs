@@ -20,5 +20,6 @@ pub mod plan;
 pub mod random;
 pub mod run;
 pub mod terminal;
+pub mod time;
 pub mod ui;
 pub mod web;

@@ -148,6 +148,11 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Web { answers, options } => {
             hapair::web::run(&needed(answers.answers, &places, "web")?, places, options, &cli::command())
         }
+        Command::WebService(part) => hapair::web::service::run(&part, places, &cli::command()).map(|()| exit::DONE),
+        Command::User { args, command } => {
+            let setup = load_live(&needed(args.answers, &places, "user")?, places, Vec::new(), &[])?;
+            command::user::run(&setup, &command, args.dry_run, args.format)
+        }
         Command::Config { args, order } => config(&args, places, order),
         Command::Vm { args, ignore, order } => vm(&args, places, ignore, order),
         Command::Node { args, ignore, order } => {
@@ -302,9 +307,13 @@ fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: c
         may_ignore(&ignore)?;
         anyhow::Ok(Setup { ignore: ignore.clone(), ..load(&source, places.clone())? })
     };
+    let on_vm = |setup: &Setup, vm: &str, confirm: Option<String>, run: &dyn Fn(&Options<'_>) -> anyhow::Result<u8>| {
+        command::consent::check_for_vm(confirm.as_deref(), vm, &setup.answers.cluster)?;
+        operate(&source, args, confirm, |how| run(&Options { vm: Some(vm.to_owned()), ..how.clone() }))
+    };
     let edit_device = |(vm, edit, confirm): cli::vm::devices::Parsed| {
         let setup = whole()?;
-        operate(&source, args, confirm, |how| command::vm::devices::run(&setup, &vm, &edit, how))
+        on_vm(&setup, &vm, confirm, &|how| command::vm::devices::run(&setup, &vm, &edit, how))
     };
     match order {
         cli::vm::Order::Disk(order) => return edit_device(order.into()),
@@ -321,7 +330,7 @@ fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: c
     }
     if let Some((vm, edit, confirm)) = order.described()? {
         let setup = whole()?;
-        return operate(&source, args, confirm, |how| command::vm::described::run(&setup, &vm, &edit, how));
+        return on_vm(&setup, &vm, confirm, &|how| command::vm::described::run(&setup, &vm, &edit, how));
     }
     let checks = [hapair::plan::vm::POOL_RESERVE];
     if matches!(order, cli::vm::Order::List) {
@@ -345,7 +354,7 @@ fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: c
         };
     }
     let (vm, request, confirm) = order.operation(&setup.answers)?.context("this is no operation")?;
-    operate(&source, args, confirm, |how| command::vm::run(&setup, &vm, &request, how))
+    on_vm(&setup, &vm, confirm, &|how| command::vm::run(&setup, &vm, &request, how))
 }
 
 fn backup(args: &OperationArgs, places: &GlobalOptions, ignore: &[String], order: BackupCommand) -> anyhow::Result<u8> {

@@ -19,3 +19,4 @@ pub mod network;
 pub mod refusal;
 pub mod unfit;
 pub mod ups;
+pub mod users;

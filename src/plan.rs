@@ -170,7 +170,21 @@ impl Plan {
     /// Only the part of the plan that concerns one VM.
     #[must_use]
     pub fn of_vm(&self, name: &str) -> Self {
-        self.only(|action| action.vm.as_deref() == Some(name) || matches!(action.any(), Some(Action::ThinVolumes(_))))
+        let mut plan = self
+            .only(|action| action.vm.as_deref() == Some(name) || matches!(action.any(), Some(Action::ThinVolumes(_))));
+        // The steps' own words are about the whole install.
+        for PlannedStep { step, .. } in &mut plan.steps {
+            (step.takes, step.warnings) = (None, Vec::new());
+            step.title = match step.id.as_str() {
+                "drbd-resource" => format!("Create the disks of {name}"),
+                "drbd-sync" => format!("Put the mirror of {name} to use"),
+                "boot" => format!("Check the settings of the mirror of {name}"),
+                "vms" => format!("Define {name}"),
+                "backups" => format!("Add {name} to the backups"),
+                _ => continue,
+            };
+        }
+        plan
     }
 
     /// The plan with just these actions, and without the steps that have none of them.
@@ -209,7 +223,7 @@ fn reason(step: &Step, choices: &Choices) -> String {
     if choices.get("nftables").is_some_and(|has| has == "false") && step.when.contains_key("nftables") {
         return "not rehearsed by this engine: its kernel has no nftables".to_owned();
     }
-    if let Some(section) = ["fix", "interfaces", "networks", "alerts", "backup", "ups"]
+    if let Some(section) = ["fix", "interfaces", "networks", "alerts", "backup", "ups", "web"]
         .into_iter()
         .find(|key| step.when.contains_key(*key))
     {

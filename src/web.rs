@@ -1,38 +1,45 @@
 //! `hapair web`: the pair in a browser. It shows what `status` has judged, and its buttons run hapair's own commands.
 
+mod api;
 mod app;
 mod assets;
+mod broker;
 mod buttons;
+mod call;
 mod console;
 mod forms;
+mod front;
 mod graphs;
 mod guard;
 mod history;
+mod login;
 mod operations;
 mod pages;
 mod poller;
+mod roles;
+mod routes;
 mod runs;
 mod server;
+pub mod service;
+mod throttle;
+mod uploads;
+mod user_file;
+mod websocket;
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
 
 use anyhow::Result;
-use axum::extract::DefaultBodyLimit;
-use axum::routing::{get, post};
-use axum::{Router, middleware};
 use tokio::signal::unix::{SignalKind, signal};
 
-use self::app::App;
+use self::app::{App, Door};
+use self::front::Front;
 use crate::command::{print, say};
 use crate::exit::{self, WrongUsage};
 use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
 
 const DEFAULT_PORT: u16 = 8642;
-
-/// The largest request body, in bytes.
-const BODY_LIMIT: usize = 16 << 10;
 
 /// The options of `hapair web`.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -51,7 +58,8 @@ pub struct Options {
 /// # Errors
 /// Invalid answers (3), a port that is in use (2).
 pub fn run(source: &Source, places: GlobalOptions, options: Options, cli: &clap::Command) -> Result<u8> {
-    let app = Arc::new(App::new(source, places, options.read_only, cli)?);
+    let door = Door::Address { token: crate::random::hex::<24>()?, read_only: options.read_only };
+    let app = Arc::new(App::new(source, places, door, cli)?);
     let listener = listen(options.port)?;
     let port = listener.local_addr()?.port();
     listener.set_nonblocking(true)?;
@@ -59,8 +67,9 @@ pub fn run(source: &Source, places: GlobalOptions, options: Options, cli: &clap:
     runtime.block_on(async {
         let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
         poller::Poller::start(&app.poller);
-        announce(&app, port)?;
-        let server = server::serve(tokio::net::TcpListener::from_std(listener)?, router(&app));
+        announce(&app, port, options.read_only)?;
+        let server =
+            server::serve(tokio::net::TcpListener::from_std(listener)?, routes::router(Front::Own(Arc::clone(&app))));
         tokio::select! {
             () = server => {}
             _ = interrupt.recv() => {}
@@ -70,6 +79,7 @@ pub fn run(source: &Source, places: GlobalOptions, options: Options, cli: &clap:
     })?;
     // Drops the consoles, and doesn't wait for a preview.
     runtime.shutdown_timeout(std::time::Duration::from_secs(1));
+    app.await_consoles();
     for run in app.runs.unfinished() {
         say(&format!("This goes on to its end in the background: {}", run.command));
     }
@@ -84,40 +94,14 @@ fn listen(port: Option<u16>) -> Result<TcpListener, WrongUsage> {
     })
 }
 
-fn announce(app: &App, port: u16) -> Result<()> {
-    let power = if app.read_only { "can see the state of the pair" } else { "is root on both nodes" };
+fn announce(app: &App, port: u16, read_only: bool) -> Result<()> {
+    let power = if read_only { "can see the state of the pair" } else { "is root on both nodes" };
     say(&format!("Open this address in a browser. Whoever has it {power}. Ctrl-C ends this."));
-    print(&format!("http://127.0.0.1:{port}/{}/\n", app.token))?;
+    print(&format!("http://127.0.0.1:{port}{}\n", app.root()))?;
     let user = std::env::var("SUDO_USER").or_else(|_| std::env::var("USER")).map(|user| user + "@").unwrap_or_default();
     let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
     say(&format!(
         "If the browser is on another machine, run there first:\n  ssh -N -L {port}:127.0.0.1:{port} {user}{host}"
     ));
     Ok(())
-}
-
-fn router(app: &Arc<App>) -> Router {
-    let routes = [
-        ("", get(pages::overview)),
-        ("vm/{name}", get(pages::vm)),
-        ("node/{name}", get(pages::node)),
-        ("history", get(pages::history)),
-        ("report", get(pages::report)),
-        ("runs/{id}", get(pages::run)),
-        ("form/{operation}", post(operations::form)),
-        ("preview/{operation}", post(operations::preview)),
-        ("run/{operation}", post(operations::run)),
-        ("vm/{name}/serial", get(console::serial)),
-        ("vm/{name}/screen", get(console::screen)),
-        ("assets/{name}", get(assets::own)),
-        ("xterm/{name}", get(assets::xterm)),
-        ("novnc/{*path}", get(assets::novnc)),
-    ];
-    let add = |router: Router<_>, (path, handler)| router.route(&format!("/{}/{path}", app.token), handler);
-    routes
-        .into_iter()
-        .fold(Router::new(), add)
-        .layer(DefaultBodyLimit::max(BODY_LIMIT))
-        .layer(middleware::from_fn_with_state(Arc::clone(app), guard::check))
-        .with_state(Arc::clone(app))
 }

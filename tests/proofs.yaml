@@ -198,12 +198,12 @@ proofs:
     inputs: [NETWORK, src/command/readdress, steps/operations]
     minutes: 10
   - name: import
-    claim: running guests move in from libvirt and from a stand-in for Proxmox, and lose no record although the link breaks and hapair is
-      killed; a guest with a snapshot moves in from a stand-in for ESXi
-    pair: saved
+    claim: hapair begins on one machine; guests move in from the other's libvirt, and from stand-ins for Proxmox and ESXi; that one is
+      reinstalled, joins and takes over. No record is lost, although the link breaks and hapair is killed
+    pair: fresh
     command: tests/lab/run import
-    inputs: [src/backup, src/pair/import, src/pair/guest, src/command/vm, steps/operations, tests/lab/sources]
-    minutes: 25
+    inputs: [src/backup, src/pair/import, src/pair/guest, src/command/vm, src/command/join, src/plan/single, steps/operations]
+    minutes: 45
   - name: bond-managers
     claim: "under ifupdown, systemd-networkd and netplan: LACP and active-backup bonds, below a new and an existing bridge, outlast a cable"
     pair: saved
@@ -323,6 +323,23 @@ proofs:
     command: tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::machines
     inputs: [src/web, STATUS, VMS, tests/program/web]
     minutes: 30
+  - name: web-team
+    claim: "in Chromium, over the nodes' own HTTPS: each role logs in; both consoles work, also at the other node after a power cut"
+    pair: saved
+    command: |
+      tests/lab/packages web nginx,node-xterm,novnc
+      tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::team_machines
+    inputs: [src/web, src/command/user, src/pair/users, src/time.rs, steps/17i*, templates/web, tests/program/web]
+    minutes: 20
+  - name: web-api
+    claim: schemathesis finds nothing against the OpenAPI description, on the simulated pair; only an operator starts runs
+    pair: none
+    command: |
+      python3 -m venv target/tools/schemathesis
+      target/tools/schemathesis/bin/pip -q install 'schemathesis==4.*'
+      cargo test --offline --test program -- --ignored --nocapture the_api_keeps
+    inputs: [src/web, src/cli, tests/program/web]
+    minutes: 20
   - name: web-daily
     claim: "in Chromium: devices, restarts, clones, CDs, the History and the report"
     pair: saved

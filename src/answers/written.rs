@@ -32,6 +32,7 @@ pub fn text(answers: &Answers) -> Result<String> {
         alerts,
         backup,
         ups,
+        web,
         lab: _,
     } = answers;
     let mut file = File::default();
@@ -74,6 +75,7 @@ pub fn text(answers: &Answers) -> Result<String> {
     for (index, ups) in ups.iter().enumerate() {
         ups.write(&mut file, &format!("ups[{index}]"), nodes)?;
     }
+    web.iter().try_for_each(|web| web.write(&mut file))?;
     let entries: Vec<_> = file.0.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     Ok(lines(&entries).into_iter().map(|line| line + "\n").collect())
 }

@@ -10,7 +10,7 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Inspect", &["check", "plan", "render", "steps", "explain"]),
     ("Try out", &["rehearse"]),
     ("Operate", &["status", "events", "web", "vm", "node", "recover", "drill"]),
-    (BY_NAME, &["config", "backup", "update", "pool", "shutdown", "startup", "alerts", "witness", "report"]),
+    (BY_NAME, &["config", "backup", "update", "pool", "shutdown", "startup", "alerts", "witness", "report", "user"]),
     ("Remove", &["undo"]),
 ];
 

@@ -84,8 +84,8 @@ pub enum Order {
         /// Which, and how far.
         #[command(flatten)]
         request: import::Request,
-        /// Confirm without a prompt: the name of the cluster
-        #[arg(long, value_name = "CLUSTER")]
+        /// Confirm without a prompt: the name of the VM or of the cluster
+        #[arg(long, value_name = "NAME")]
         confirm: Option<String>,
     },
     /// Remove a VM from the pair and the answers file; its disk stays
@@ -95,8 +95,8 @@ pub enum Order {
         /// Also delete its disk, on both nodes
         #[arg(long)]
         delete_disk: bool,
-        /// Confirm without a prompt: the name of the cluster
-        #[arg(long, value_name = "CLUSTER")]
+        /// Confirm without a prompt: the name of the VM or of the cluster
+        #[arg(long, value_name = "NAME")]
         confirm: Option<String>,
     },
     /// Start a VM
@@ -154,8 +154,8 @@ pub enum Order {
         name: String,
         /// Name of the snapshot
         label: String,
-        /// Confirm without a prompt: the name of the cluster
-        #[arg(long, value_name = "CLUSTER")]
+        /// Confirm without a prompt: the name of the VM or of the cluster
+        #[arg(long, value_name = "NAME")]
         confirm: Option<String>,
     },
     /// Enlarge its disk, while it runs

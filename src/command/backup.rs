@@ -17,7 +17,6 @@ use super::steps::columns;
 use super::{print, print_json, say, vm};
 use crate::answers::{Schedule, Vm};
 use crate::exit;
-use crate::judge::status::backup::local_time;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::backup::catalog::{Saved, consistency};
 use crate::pair::backup::{Job, PROGRAM, Which};
@@ -27,6 +26,7 @@ use crate::plan::{Plan, PlannedAction};
 use crate::run::failure::{Failure, refused};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
+use crate::time;
 use crate::ui::report::Format;
 
 fn configured(setup: &Setup) -> Result<(), Failure> {
@@ -58,7 +58,7 @@ fn describe(saved: &Saved) -> String {
     let Saved { id, vm, cluster, .. } = saved;
     format!(
         "Backup {id}: {vm} of {cluster}, {}, {}, {}.",
-        local_time(saved.time),
+        time::show(saved.time),
         bytes(saved.bytes),
         consistency(&saved.guest)
     )
@@ -77,7 +77,7 @@ pub fn list(setup: &Setup, vm: Option<&str>, which: Which, format: Format) -> Re
             it.id.clone(),
             it.vm.clone(),
             if owner.is_namesake(it) { with_install(it) } else { it.cluster.clone() },
-            local_time(it.time),
+            time::show(it.time),
             bytes(it.bytes),
             consistency(&it.guest).to_owned(),
         ]

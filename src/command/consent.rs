@@ -4,6 +4,7 @@ use anyhow::{Context as _, Result};
 use console::Term;
 use dialoguer::Input;
 
+use crate::exit::WrongUsage;
 use crate::ui::report::style::Style;
 use crate::ui::theme::Theme;
 
@@ -20,17 +21,27 @@ pub fn without_proof(cluster: &str) -> Result<bool> {
         "Without the proof, it is unknown whether a lost node of {cluster} can be switched off. If it can't, its VMs may run \
          twice, or not at all. `hapair status` will keep reporting this."
     ));
-    by_name("this cluster", cluster, None, "Type the cluster's name again to go on without the proof")
+    by_name("this cluster", cluster, None, None, "Type the cluster's name again to go on without the proof")
+}
+
+/// Refuses an option for a VM that can't give consent, before the nodes are surveyed.
+///
+/// # Errors
+/// When it is neither of these names.
+pub fn check_for_vm(confirm: Option<&str>, vm: &str, cluster: &str) -> Result<(), WrongUsage> {
+    confirm.filter(|word| ![vm, cluster].contains(word)).map_or(Ok(()), |word| {
+        Err(WrongUsage(format!("--confirm {word}: the name of the VM is {vm}, and the name of this cluster is {cluster}; nothing was changed")))
+    })
 }
 
 /// Whether the user consents to something by the `name` of what `whose` describes: `confirm` if it was given as an option; on a terminal
-/// it is typed. `question` names the consequences. A refusal is reported on stderr.
+/// it is typed. The `other` name does too. `question` names the consequences. A refusal is reported on stderr.
 ///
 /// # Errors
 /// When the terminal can't be read.
-pub fn by_name(whose: &str, name: &str, confirm: Option<&str>, question: &str) -> Result<bool> {
+pub fn by_name(whose: &str, name: &str, other: Option<&str>, confirm: Option<&str>, question: &str) -> Result<bool> {
     if let Some(word) = confirm {
-        if word == name {
+        if word == name || Some(word) == other {
             return Ok(true);
         }
         super::say(&format!("hapair: --confirm {word}: the name of {whose} is {name}; nothing was changed"));
@@ -48,7 +59,7 @@ pub fn by_name(whose: &str, name: &str, confirm: Option<&str>, question: &str) -
         .allow_empty(true)
         .interact_on(&Term::stderr())
         .context("reading the answer")?;
-    if word.trim() == name {
+    if word.trim() == name || Some(word.trim()) == other {
         return Ok(true);
     }
     super::say(&format!("That is not the name of {whose}; nothing was changed."));

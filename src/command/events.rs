@@ -1,7 +1,7 @@
 //! `hapair events`: what has happened to the nodes and the VMs.
 
 use anyhow::Result;
-use jiff::{SignedDuration, Timestamp, tz::TimeZone};
+use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::{print, print_json, say};
@@ -77,7 +77,7 @@ pub fn query(setup: &Setup) -> Result<(Vec<Event>, Vec<&str>)> {
 
 /// Its time and its sentence.
 pub fn describe(event: &Event) -> [String; 2] {
-    let time = event.time.to_zoned(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S %Z");
+    let time = crate::time::show(event.time);
     let outage = event.outage.map(|Outage { cause, seconds }| {
         let length = words::seconds(seconds);
         match cause {
@@ -89,5 +89,5 @@ pub fn describe(event: &Event) -> [String; 2] {
             Cause::NodeDown => format!(", at most {length} after its node went down"),
         }
     });
-    [time.to_string(), format!("{}{}", event.text, outage.unwrap_or_default())]
+    [time, format!("{}{}", event.text, outage.unwrap_or_default())]
 }

@@ -360,6 +360,10 @@ fn summary(setup: &Setup, messaging: &str, changed: usize, single: bool) -> Vec<
         format!("  {}", setup.command("status")),
         "  crm_mon -1".to_owned(),
     ];
+    if let Some(web) = &setup.answers.web {
+        lines.push(format!("The web page is on port {} of both, over HTTPS. To let somebody in:", web.port));
+        lines.push(format!("  {}", setup.command("user add NAME --role administrator")));
+    }
     // A drill must run on a third machine.
     if setup.local().is_none() && messaging == "corosync" {
         lines.push("Before you rely on it, test how it handles failures:".to_owned());

@@ -18,6 +18,7 @@ use crate::answers::Answers;
 use crate::exit::{self, WrongUsage};
 use crate::node::{At, Cmd, Pair};
 use crate::pair::facts::Depth;
+use crate::plan::action::Action;
 use crate::plan::operation::{Invocation, Library};
 use crate::plan::secrets::Secrets;
 use crate::plan::{Plan, PlannedAction};
@@ -26,6 +27,7 @@ use crate::run::engine::{Ended, Engine};
 use crate::run::event::Event;
 use crate::run::failure::Failure;
 use crate::run::journal::{Journal, Line};
+use crate::run::lock;
 use crate::run::log::Log;
 use crate::run::record::Install;
 use crate::run::session::{Needs, Session};
@@ -39,6 +41,8 @@ pub struct Options<'a> {
     pub dry_run: bool,
     /// The name that gives consent without a prompt.
     pub confirm: Option<String>,
+    /// The one VM that is worked on. Its name gives consent wherever the cluster's would.
+    pub vm: Option<String>,
     /// Output format.
     pub format: Format,
     /// Ctrl-C.
@@ -54,7 +58,16 @@ pub struct Options<'a> {
 impl<'a> Options<'a> {
     /// For a real run, which asks for consent and shows text.
     pub fn new(cancel: &'a Cancel, resume: String) -> Self {
-        Self { dry_run: false, confirm: None, format: Format::Text, cancel, resume, retry: None, sequence: None }
+        Self {
+            dry_run: false,
+            confirm: None,
+            vm: None,
+            format: Format::Text,
+            cancel,
+            resume,
+            retry: None,
+            sequence: None,
+        }
     }
 }
 
@@ -237,7 +250,8 @@ impl<'a> Runner<'a> {
 
     /// Whether the user consents: by the option, or at a prompt. A refusal has been reported by then.
     pub(super) fn confirm(&self, consent: &Consent<'_>) -> Result<bool> {
-        consent::by_name(consent.whose, consent.name, self.options.confirm.as_deref(), &consent.question)
+        let vm = self.options.vm.as_deref().filter(|_| consent.name == self.setup.answers.cluster);
+        consent::by_name(consent.whose, consent.name, vm, self.options.confirm.as_deref(), &consent.question)
     }
 
     /// The engine for this run.
@@ -280,6 +294,13 @@ impl<'a> Runner<'a> {
             began = Instant::now();
             if let Some(replan) = consent.replan.filter(|_| confirm.is_none()) {
                 operation.plan = replan()?;
+            }
+        }
+        for action in
+            operation.plan.steps.iter_mut().flat_map(|step| &mut step.actions).flat_map(|it| &mut it.instances)
+        {
+            if let Some(Action::BackupJob(job)) = action {
+                job.who = lock::who(&log.command);
             }
         }
         self.show();

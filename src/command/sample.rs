@@ -60,6 +60,28 @@ pub fn run() -> Result<()> {
     replace(READINGS, &serde_json::to_string(&(node, guests))?)?;
     replace(LATEST, &serde_json::to_string(&sample)?)?;
     forget_removed_vms();
+    note_agents(sample.time)
+}
+
+/// Notes which guests have an agent, and since when one has not been connected. libvirt's own files tell, so no guest is asked.
+fn note_agents(now: i64) -> Result<()> {
+    for path in fs::read_dir("/run/libvirt/qemu").into_iter().flatten().flatten().map(|it| it.path()) {
+        let Some(vm) =
+            path.file_name().and_then(|it| it.to_str()?.strip_suffix(".xml")).filter(|it| !it.starts_with('_'))
+        else {
+            continue;
+        };
+        let (known, silent) = (format!("/var/lib/hapair/has-agent-{vm}"), format!("/run/hapair/agent-silent-{vm}"));
+        let is_connected =
+            fs::read_to_string(&path).is_ok_and(|text| text.contains("org.qemu.guest_agent.0' state='connected'"));
+        if is_connected {
+            let _ = fs::remove_file(&silent);
+        }
+        let note = if is_connected { known } else { silent };
+        if !Path::new(&note).exists() {
+            replace(&note, &now.to_string())?;
+        }
+    }
     Ok(())
 }
 

@@ -63,7 +63,7 @@ impl Shown<'_> {
     fn code(&self) -> u8 {
         if self.status.unreachable() {
             exit::UNREACHABLE
-        } else if self.status.troubles.is_empty() && self.drift.is_none() {
+        } else if self.status.troubles.is_empty() && !self.status.is_busy() && self.drift.is_none() {
             exit::DONE
         } else {
             exit::STEP_FAILED
@@ -100,16 +100,26 @@ pub fn run(setup: &Setup, options: Options) -> Result<u8> {
 
 fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>> {
     let mut status = ClusterStatus::look(&setup.answers, pair);
+    status.excuse_passing_states();
     complete_advice(setup, &mut status, options.format == Format::Json);
     // Drift needs both nodes, and with one of them down there is something more urgent.
     let drift = if options.health_only {
         Drift::NotLooked("--health".to_owned())
+    } else if status.under_way.iter().any(|run| !run.passing.is_empty()) {
+        Drift::NotLooked("a change is under way".to_owned())
     } else if status.nodes[..pair.present().len()].iter().all(Result::is_ok) {
         Drift::look(setup, pair)
     } else {
         Drift::NotLooked("a node can't be reached".to_owned())
     };
     Ok(Shown { setup, status, drift, checkpoints: checkpoints::all(setup)? })
+}
+
+/// As `status --health --format json` prints it, without the checkpoints.
+pub fn as_json(setup: &Setup, mut status: ClusterStatus) -> serde_json::Value {
+    status.excuse_passing_states();
+    complete_advice(setup, &mut status, true);
+    json::render(&Shown { setup, status, drift: Drift::NotLooked("--health".to_owned()), checkpoints: Vec::new() })
 }
 
 /// Makes hapair's own commands runnable as they stand. A person is asked for the confirmation; a program has no terminal for that.

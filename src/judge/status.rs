@@ -25,8 +25,10 @@ pub mod single;
 mod split_brain;
 pub mod stability;
 pub mod trouble;
+pub mod under_way;
 pub mod ups;
 pub mod vm;
+mod web;
 pub mod witness;
 
 use serde::Serialize;
@@ -68,6 +70,8 @@ pub struct ClusterStatus {
     pub backups: Vec<backup::BackupStatus>,
     /// Their second repository, if the answers have one.
     pub backup_copy: Option<backup::CopyStatus>,
+    /// What people and timers are doing to it.
+    pub under_way: Vec<under_way::Activity>,
     /// Everything that is wrong.
     pub troubles: Vec<Trouble>,
 }
@@ -234,6 +238,7 @@ impl ClusterStatus {
         troubles.extend(left::troubles(seen));
         troubles.extend(sbd::troubles(seen));
         troubles.extend(witness::troubles(seen));
+        troubles.extend(web::troubles(seen));
         ups::add_troubles(seen, &mut troubles);
         let witness = witness::status(seen);
         for (name, node) in seen.reached() {
@@ -253,7 +258,21 @@ impl ClusterStatus {
         single::replace_troubles(seen, &mut troubles);
         follows::mark(seen, &mut troubles);
         name_the_working_node(seen, &mut troubles);
-        Self { nodes, view, vms, mirrors, fencing, move_proof, witness, losses, backups, backup_copy, troubles }
+        let under_way = under_way::all(seen);
+        Self {
+            nodes,
+            view,
+            vms,
+            mirrors,
+            fencing,
+            move_proof,
+            witness,
+            losses,
+            backups,
+            backup_copy,
+            under_way,
+            troubles,
+        }
     }
 
     /// The troubles that are not caused by another one.

@@ -167,12 +167,14 @@ impl Timeline<'_> {
             Sign::Ups(state) => {
                 self.add(time, "ups", Some(at), None, format!("the UPS of {name} is {state}"));
             }
-            Sign::Run { host, command } => {
+            Sign::Web(text) => self.add(time, "web", Some(at), None, format!("on the page of {name}: {text}")),
+            Sign::Run { host, command, author } => {
                 // `recover` continues a takeover, and may be run again after it has confirmed the fencing.
                 if !command.starts_with("hapair recover") {
                     self.fenced = [None; 2];
                 }
-                self.add(time, "run", None, None, format!("run on {host}: {command}"));
+                let by = author.map(|author| format!(", by {author}")).unwrap_or_default();
+                self.add(time, "run", None, None, format!("run on {host}: {command}{by}"));
             }
             Sign::Result { operation, resource, failure } => self.result(time, at, &operation, resource, failure),
         }

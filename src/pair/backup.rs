@@ -45,6 +45,9 @@ pub fn read_install() -> Cmd {
     Cmd::read(["sh", "-c", r#""$0" install_id 2>/dev/null; exit 0"#, PROGRAM])
 }
 
+/// The variable that tells a job which run has started it.
+pub const WHO: &str = "HAPAIR_RUN";
+
 /// The last job for a VM on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Job {

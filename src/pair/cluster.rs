@@ -205,7 +205,14 @@ pub struct FencingView {
 impl FencingView {
     /// The event as text.
     pub fn words(&self) -> String {
-        format!("{} of {} by {}: {}, {}", self.action, self.target, self.delegate, self.status, self.completed)
+        format!(
+            "{} of {} by {}: {}, {}",
+            self.action,
+            self.target,
+            self.delegate,
+            self.status,
+            crate::time::reword(&self.completed)
+        )
     }
 }
 

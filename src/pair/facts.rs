@@ -39,6 +39,8 @@ use crate::node::{Cmd, Output};
 use crate::pair::device::split;
 use crate::pair::guest_check;
 
+const WEB_UNIT: &str = "/etc/systemd/system/hapair-web.service";
+
 /// Files whose first lines are read by one process; missing files are skipped.
 const FILES: &[&str] = &[
     "/etc/os-release",
@@ -66,6 +68,7 @@ const FILES: &[&str] = &[
     cpu::RECORD,
     guest_check::TABLE,
     super::ups::SETTINGS,
+    WEB_UNIT,
     super::backup::PROGRAM,
     WITNESS_UNIT,
     WATCHDOG_TEST,
@@ -118,6 +121,8 @@ pub struct Facts {
     pub has_checks: bool,
     /// It watches a UPS.
     pub has_ups: bool,
+    /// An install has set up the web page.
+    pub has_web: bool,
     /// An install has set up the backups.
     pub has_backup: bool,
     /// It is set up for a witness.
@@ -344,6 +349,7 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         volumes: blocks.volumes,
         has_alerts: !file(ALERTS_TIMER).is_empty(),
         has_ups: !file(super::ups::SETTINGS).is_empty(),
+        has_web: !file(WEB_UNIT).is_empty(),
         has_checks: !file(guest_check::TABLE).is_empty(),
         has_witness: !file(WITNESS_UNIT).is_empty(),
         has_watchdog: !file(WATCHDOG_TEST).is_empty(),

@@ -113,7 +113,13 @@ impl Proof {
             _ => String::new(),
         };
         let cut = if self.cut { ", with the cluster link cut" } else { "" };
-        format!("{} by {} on {}, method {}{cut}{took}", self.victim, self.by, self.date, self.method)
+        format!(
+            "{} by {} on {}, method {}{cut}{took}",
+            self.victim,
+            self.by,
+            crate::time::reword(&self.date),
+            self.method
+        )
     }
 }
 

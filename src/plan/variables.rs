@@ -68,6 +68,8 @@ pub struct Found {
     pub has_checks: bool,
     /// An earlier install has set up a UPS.
     pub has_ups: bool,
+    /// An earlier install has set up the web page.
+    pub has_web: bool,
     /// An earlier install has set up the backups.
     pub has_backup: bool,
     /// An earlier install has set up a witness.
@@ -149,6 +151,7 @@ impl Source<'_> {
             "alerts": alerts::variables(answers, at),
             "backup": backup::variables(answers),
             "ups": ups::variables(answers, at),
+            "web": answers.web.as_ref().map(given),
             "platform": self.platform,
             "secrets": self.secrets,
         })
@@ -313,6 +316,7 @@ impl Source<'_> {
                 ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),
                 ("backup", presence(answers.backup.is_some(), self.found.has_backup)),
                 ("ups", presence(!answers.ups.is_empty(), self.found.has_ups)),
+                ("web", presence(answers.web.is_some(), self.found.has_web)),
                 ("ups_driver", presence(ups::has_driver(answers), false)),
                 ("backup_files", presence(answers.backup.as_ref().is_some_and(|it| it.files), false)),
                 ("witness", presence(answers.witness.is_some(), self.found.has_witness)),

@@ -89,10 +89,52 @@ fn ended(owner: &str) -> bool {
         && pid.is_some_and(|pid| test_kill_process(pid) == Err(rustix::io::Errno::SRCH))
 }
 
-/// Describes this run: process, host, start time and command.
+/// Names the person for whom a node's web page runs a command.
+pub const AUTHOR: &str = "HAPAIR_AUTHOR";
+
+/// Who runs this, and where. On a node all are root, so it also says where they have come from.
+pub fn author() -> String {
+    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+    if let Some(named) = variable(AUTHOR) {
+        return named;
+    }
+    let user = ["SUDO_USER", "USER", "LOGNAME"].into_iter().find_map(variable);
+    let user = user.unwrap_or_else(|| format!("uid {}", rustix::process::getuid().as_raw()));
+    let from = variable("SSH_CONNECTION").and_then(|words| Some(format!(" (from {})", words.split(' ').next()?)));
+    format!("{user}@{}{}", rustix::system::uname().nodename().to_string_lossy(), from.unwrap_or_default())
+}
+
+/// The parts of [`who`].
+#[derive(Debug, Clone, Copy)]
+pub struct Who<'a> {
+    /// Its id.
+    pub process: u32,
+    /// Where it runs.
+    pub host: &'a str,
+    /// When it began.
+    pub since: jiff::Timestamp,
+    /// Earlier releases name none.
+    pub author: Option<&'a str>,
+    /// The words after `hapair`.
+    pub command: &'a str,
+}
+
+impl<'a> Who<'a> {
+    /// `None` for any other text.
+    pub fn parse(text: &'a str) -> Option<Self> {
+        let (head, command) = text.strip_prefix("process ")?.split_once(": hapair ")?;
+        let (head, author) = head.split_once(", by ").map_or((head, None), |(head, author)| (head, Some(author)));
+        let (process, rest) = head.split_once(" on ")?;
+        let (host, since) = rest.split_once(", since ")?;
+        Some(Self { process: process.parse().ok()?, host, since: since.parse().ok()?, author, command })
+    }
+}
+
+/// Describes this run, in one line.
 pub fn who(command: &str) -> String {
-    let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    format!("process {} on {host}, since {}: hapair {command}", std::process::id(), jiff::Timestamp::now())
+    let (host, now) = (rustix::system::uname().nodename().to_string_lossy().into_owned(), jiff::Timestamp::now());
+    format!("process {} on {host}, since {now}, by {}: hapair {command}", std::process::id(), author())
+        .replace('\n', " ")
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The events of a run: each one is in the journal before it is shown.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use anyhow::Result;
 
@@ -26,6 +26,7 @@ struct Sinks {
     screen: Option<Box<dyn Sink>>,
     /// `None` if a sequence holds it, too.
     lock: Option<Lock>,
+    doing: Arc<Mutex<String>>,
 }
 
 impl Sinks {
@@ -36,6 +37,18 @@ impl Sinks {
 
 impl Sink for Sinks {
     fn event(&mut self, event: &Event) -> Result<()> {
+        let doing = match event {
+            Event::ActionStarting { title, .. } => Some(format!("- {title}")),
+            Event::Waiting { what, progress, .. } => {
+                let percent =
+                    progress.as_ref().and_then(|it| it.percent).map_or("-".to_owned(), |it| format!("{it:.0}"));
+                Some(format!("{percent} waiting for {what}"))
+            }
+            _ => None,
+        };
+        if let (Some(text), Ok(mut kept)) = (doing, self.doing.lock()) {
+            *kept = text.replace(char::is_control, " ");
+        }
         let kept = self.keep(event);
         if let Some(screen) = &mut self.screen {
             screen.event(event)?;
@@ -126,6 +139,11 @@ impl Log {
     /// When it can't be written.
     pub fn keep_note(&self, text: String) -> Result<()> {
         self.sinks().keep(&Event::Note { text })
+    }
+
+    /// Always what the run is doing, as a [`Claim`](super::record::Claim) takes it.
+    pub fn doing(&self) -> Arc<Mutex<String>> {
+        Arc::clone(&self.sinks().doing)
     }
 
     /// The sink for the engine.

@@ -194,7 +194,9 @@ impl<S> Session<'_, S> {
         // A run that works beside the one that has the state folder must not pass for it.
         let place = if log.has_journal() { self.setup.state.clone() } else { self.setup.state.join("beside") };
         let owner = self.install.owner(&place);
-        Claim::new(&self.pair, &self.setup.answers, &self.install, owner, &lock::who(&log.command)).without(self.absent)
+        let mut claim = Claim::new(&self.pair, &self.setup.answers, &self.install, owner, &lock::who(&log.command));
+        claim.doing = log.doing();
+        claim.without(self.absent)
     }
 
     /// Refuses work on the disks of a VM that a restore is writing.

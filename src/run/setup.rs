@@ -363,6 +363,7 @@ impl Setup {
             moment: crate::plan::operation::run_id(),
             has_alerts: facts.iter().any(|facts| facts.has_alerts),
             has_ups: facts.iter().any(|facts| facts.has_ups),
+            has_web: facts.iter().any(|facts| facts.has_web),
             has_checks: facts.iter().any(|facts| facts.has_checks),
             has_backup: facts.iter().any(|facts| facts.has_backup),
             has_witness: facts.iter().any(|facts| facts.has_witness),

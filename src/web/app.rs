@@ -1,19 +1,21 @@
 //! What all requests share.
 
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
 use axum::http::StatusCode;
-use axum::response::{Html, IntoResponse, Response};
 use include_dir::{Dir, include_dir};
 use serde_json::{Value, json};
 use tera::{Context, Tera};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::call::{Answer, Client, Refusal, Reply};
 use super::forms::Form;
+use super::login::{self, Logins};
 use super::poller::Poller;
+use super::roles::Person;
 use super::runs::Runs;
-use crate::random;
 use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
 
@@ -23,71 +25,91 @@ static PAGES: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/src/web/html");
 /// How many previews, runs and consoles may be open at once. Each has its own connections to the nodes.
 const SLOTS: usize = 16;
 
+/// How somebody gets in.
+pub(super) enum Door {
+    /// By knowing the first part of every path.
+    Address {
+        token: String,
+        read_only: bool,
+    },
+    Login(Box<Logins>),
+}
+
 pub(super) struct App {
-    /// The first part of every path.
-    pub(super) token: String,
-    pub(super) read_only: bool,
+    pub(super) door: Door,
     pub(super) poller: Arc<Poller>,
     pub(super) runs: Runs,
     pub(super) forms: Vec<Form>,
     /// The options with which a command finds this pair.
     pub(super) pair_options: Vec<String>,
-    slots: Arc<Semaphore>,
+    /// The second are the administrators', so that no operator can use those up.
+    slots: [Arc<Semaphore>; 2],
     tera: Tera,
 }
 
-/// A request that gets an error status, with plain text that says why.
-#[derive(Debug)]
-pub(super) struct Refusal(pub(super) StatusCode, pub(super) String);
-
-pub(super) type Reply<T = Html<String>> = Result<T, Refusal>;
-
-impl Refusal {
-    pub(super) fn not_found(what: impl Into<String>) -> Self {
-        Self(StatusCode::NOT_FOUND, what.into())
-    }
-}
-
-impl<E: Into<anyhow::Error>> From<E> for Refusal {
-    fn from(error: E) -> Self {
-        Self(StatusCode::INTERNAL_SERVER_ERROR, format!("{:#}", error.into()))
-    }
-}
-
-impl IntoResponse for Refusal {
-    fn into_response(self) -> Response {
-        (self.0, self.1).into_response()
-    }
-}
-
 impl App {
-    pub(super) fn new(source: &Source, places: GlobalOptions, read_only: bool, cli: &clap::Command) -> Result<Self> {
+    pub(super) fn new(source: &Source, places: GlobalOptions, door: Door, cli: &clap::Command) -> Result<Self> {
         let mut tera = Tera::new();
         tera.autoescape_on(vec![".html"]);
         let pages = PAGES.files().filter_map(|file| Some((file.path().to_str()?, file.contents_utf8()?)));
         tera.add_raw_templates(pages).map_err(|error| anyhow!("a page can't be read: {error}"))?;
+        let is_service = matches!(door, Door::Login(_));
         Ok(Self {
-            token: random::hex::<24>()?,
-            read_only,
+            door,
             pair_options: places.options(source),
-            poller: Arc::new(Poller::new(source, places)?),
-            runs: Runs::default(),
+            poller: Arc::new(Poller::new(source, places, is_service)?),
+            // After a restart, a program must not take another job for its own.
+            runs: Runs::after(if is_service { jiff::Timestamp::now().as_millisecond().try_into()? } else { 0 }),
             forms: Form::all(cli),
-            slots: Arc::new(Semaphore::new(SLOTS)),
+            slots: [(); 2].map(|()| Arc::new(Semaphore::new(SLOTS))),
             tera,
         })
     }
 
-    /// Renders a template with the fields of `values`.
-    pub(super) fn render(&self, name: &str, mut values: Value) -> Reply {
-        values["root"] = json!(format!("/{}/", self.token));
-        values["read_only"] = json!(self.read_only);
-        Ok(Html(self.tera.render(name, &Context::from_serialize(&values)?)?))
+    /// How every path begins.
+    pub(super) fn root(&self) -> String {
+        if let Door::Address { token, .. } = &self.door { format!("/{token}/") } else { "/".to_owned() }
     }
 
+    /// Renders a template with the fields of `values`.
+    pub(super) fn render(&self, name: &str, mut values: Value) -> Reply {
+        values["root"] = json!(self.root());
+        let page = self.tera.render(name, &Context::from_serialize(&values)?)?;
+        Ok(Answer::new(StatusCode::OK, "text/html; charset=utf-8", page))
+    }
+
+    /// Gives the consoles, whose connections are closed, a moment to end their processes.
+    pub(super) fn await_consoles(&self) {
+        let began = Instant::now();
+        while self.slots[1].available_permits() + self.runs.unfinished().len() < SLOTS && began.elapsed().as_secs() < 2
+        {
+            std::thread::sleep(Duration::from_millis(20));
+        }
+    }
+}
+
+/// One request of somebody who has got in.
+pub(super) struct Visit<'a> {
+    pub(super) app: &'a App,
+    pub(super) person: Person,
+    pub(super) client: &'a Client,
+}
+
+impl Visit<'_> {
     /// The permission to start a process that talks to the nodes.
     pub(super) fn slot(&self) -> Reply<OwnedSemaphorePermit> {
         let busy = || format!("{SLOTS} previews, runs and consoles are open already: close one, or wait");
-        Arc::clone(&self.slots).try_acquire_owned().map_err(|_| Refusal(StatusCode::TOO_MANY_REQUESTS, busy()))
+        let slots = &self.app.slots[usize::from(self.person.is_administrator())];
+        Arc::clone(slots).try_acquire_owned().map_err(|_| Refusal(StatusCode::TOO_MANY_REQUESTS, busy()))
+    }
+
+    /// `anna (from 192.0.2.7)`; `None` for whoever has started `hapair web`.
+    pub(super) fn author(&self) -> Option<String> {
+        self.person.name.as_ref().map(|name| login::author(name, self.client))
+    }
+
+    /// Adds a line to the History.
+    pub(super) fn audit(&self, what: &str) {
+        self.person.name.iter().for_each(|name| login::audit(name, self.client, what));
     }
 }

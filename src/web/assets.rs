@@ -7,7 +7,7 @@ use axum::http::header::{self, HeaderName};
 use include_dir::{Dir, include_dir};
 use serde_json::{Value, json};
 
-use super::app::{Refusal, Reply};
+use super::call::{Refusal, Reply};
 
 static OWN: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/src/web/assets");
 

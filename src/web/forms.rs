@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 
 use clap::{Arg, Command};
 use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::buttons::{BUTTONS, Button};
 
 pub(super) type Values = BTreeMap<String, String>;
+
+const CONFIRM: (&str, Kind, bool) = ("confirm", Kind::Option, false);
 
 /// The server sets these, or asks for them in the preview. A check is only waived on the command line.
 const NO_FIELDS: [&str; 5] = ["answers", "format", "dry-run", "confirm", "ignore"];
@@ -16,6 +19,8 @@ const NO_FIELDS: [&str; 5] = ["answers", "format", "dry-run", "confirm", "ignore
 pub(super) struct Form {
     pub(super) id: &'static str,
     verb: &'static str,
+    /// The command's help, in one line.
+    pub(super) about: String,
     #[serde(skip)]
     command: Vec<&'static str>,
     #[serde(skip)]
@@ -99,7 +104,8 @@ impl Form {
         let left_out: Vec<&str> = button.left_out.split(' ').chain(NO_FIELDS).chain(fixed).collect();
         fields.retain(|field| !left_out.contains(&field.name.as_str()));
         fields.sort_by_key(|field| button.usual.split(' ').position(|name| name == field.name));
-        Some(Self { id: button.id, verb: button.verb, command: words, given: button.given, fields })
+        let about = format!("hapair {}: {}", button.command, command.get_about()?);
+        Some(Self { id: button.id, verb: button.verb, about, command: words, given: button.given, fields })
     }
 
     /// `Move: web`
@@ -118,9 +124,52 @@ impl Form {
         given.chain(self.fields.iter().map(|field| (field.name.as_str(), field.kind, field.required)))
     }
 
+    /// The JSON Schema of what [`Self::typed`] accepts.
+    pub(super) fn schema(&self) -> Value {
+        let property = |(name, kind, _): (&str, Kind, bool)| {
+            let field = self.fields.iter().find(|field| field.name == name);
+            let mut schema = match field {
+                _ if kind == Kind::Flag => json!({"type": "boolean"}),
+                Some(field) if !field.choices.is_empty() => json!({"enum": field.choices}),
+                _ => json!({"type": "string", "pattern": r"^[!-,.-~][^\x00-\x1f\x7f-\x9f]*$"}),
+            };
+            schema["description"] = json!(field.map_or(name, |field| &field.help));
+            (name.to_owned(), schema)
+        };
+        let properties: Value = self.parts().chain([CONFIRM]).map(property).collect();
+        let required: Value = self.parts().filter_map(|(name, _, is_required)| is_required.then_some(name)).collect();
+        json!({"type": "object", "properties": properties, "required": required, "additionalProperties": false})
+    }
+
+    /// The values of the API, each of which is JSON, as a form would have them.
+    pub(super) fn typed(&self, given: &Values) -> Result<Values, String> {
+        let one = |(name, text): (&String, &String)| {
+            let field = self.fields.iter().find(|field| field.name == *name);
+            let (is_flag, choices) = field.map_or((false, &[][..]), |field| (field.kind == Kind::Flag, &field.choices));
+            let value = match serde_json::from_str(text).unwrap_or_default() {
+                Value::Bool(is_set) if is_flag => if is_set { "on" } else { "" }.to_owned(),
+                _ if is_flag => return Err(format!("{name} is true or false")),
+                Value::String(text) if choices.contains(&text) => text,
+                _ if !choices.is_empty() => return Err(format!("{name} is one of {choices:?}")),
+                Value::String(text)
+                    if text.starts_with(|c: char| c.is_ascii_graphic()) && !text.contains(char::is_control) =>
+                {
+                    text
+                }
+                _ => {
+                    return Err(format!(
+                        "{name} is a string of one line, which begins with a visible character of ASCII"
+                    ));
+                }
+            };
+            Ok((name.clone(), value))
+        };
+        given.iter().map(one).collect()
+    }
+
     /// The words after `hapair`. Whether the values make sense is for that command to say.
     pub(super) fn arguments(&self, values: &Values) -> Result<Vec<String>, String> {
-        let all: Vec<_> = self.parts().chain([("confirm", Kind::Option, false)]).collect();
+        let all: Vec<_> = self.parts().chain([CONFIRM]).collect();
         if let Some(name) = values.keys().find(|name| !all.iter().any(|(known, ..)| known == name)) {
             return Err(format!("{} has no field {name:?}", self.id));
         }

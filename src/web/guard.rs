@@ -1,9 +1,7 @@
 //! What every request has to pass, and the headers of every response.
 //!
-//! The token is the first part of the path. Unlike a cookie it is not sent to other ports of the same machine, and unlike a header it is
+//! The token of `hapair web` is the first part of the path. Unlike a cookie it is not sent to other ports of the same machine, and unlike a header it is
 //! also sent for scripts, links and WebSockets.
-
-use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use axum::http::header::{self, HeaderName};
@@ -12,22 +10,30 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use subtle::ConstantTimeEq as _;
 
-use super::app::{App, Refusal, Reply};
+use super::app::Door;
+use super::call::{self, Client, Refusal, Reply};
+use super::front::{Caller, Front};
+use super::login::COOKIE;
+use super::roles::{FORGED, READ_ONLY};
 use crate::random;
-
-/// Lets xterm.js add its style sheets; new for each response.
-#[derive(Debug, Clone)]
-pub(super) struct Nonce(pub(super) String);
 
 const LONGEST_PATH: usize = 1024;
 
-pub(super) async fn check(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Reply<Response> {
+pub(super) async fn check(State(front): State<Front>, mut request: Request, next: Next) -> Reply<Response> {
     let nonce = random::hex::<16>()?;
-    request.extensions_mut().insert(Nonce(nonce.clone()));
-    let mut response = match admit(&app, &request) {
-        Ok(()) => next.run(request).await,
-        // Or a stranger could hold all of the server's connections.
-        Err(refusal) => ([(header::CONNECTION, "close")], refusal).into_response(),
+    let caller = Caller { front, client: client(&request, nonce.clone()) };
+    let mut response = match admit(&caller, &request) {
+        Ok(()) => {
+            request.extensions_mut().insert(caller);
+            next.run(request).await
+        }
+        Err(refusal) => {
+            if refusal.1 == FORGED {
+                caller.ask(call::Request::Forged).await?;
+            }
+            // Or a stranger could hold all of the server's connections.
+            ([(header::CONNECTION, "close")], refusal).into_response()
+        }
     };
     // noVNC decodes pictures and cursors through data: URLs.
     let policy = format!(
@@ -47,29 +53,45 @@ pub(super) async fn check(State(app): State<Arc<App>>, mut request: Request, nex
     Ok(response)
 }
 
-fn admit(app: &App, request: &Request) -> Reply<()> {
-    let forbid = |why: &str| Err(Refusal(StatusCode::FORBIDDEN, why.to_owned()));
-    let value = |name: HeaderName| request.headers().get(name).map(|value| value.to_str().unwrap_or_default());
-    let host = value(header::HOST).unwrap_or_default();
-    if !is_loopback(host) {
-        return forbid("Open this page as 127.0.0.1 or localhost.");
+fn value<'a>(request: &'a Request, name: &str) -> Option<&'a str> {
+    request.headers().get(name).map(|value| value.to_str().unwrap_or_default())
+}
+
+fn client(request: &Request, nonce: String) -> Client {
+    let mut cookies = value(request, "cookie").unwrap_or_default().split(';');
+    Client {
+        address: value(request, "x-real-ip").and_then(|text| text.parse().ok()),
+        cookie: cookies.find_map(|it| it.trim().strip_prefix(COOKIE)).map(str::to_owned),
+        token: value(request, "authorization").map(|text| text.strip_prefix("Bearer ").unwrap_or_default().to_owned()),
+        nonce,
     }
-    let path = request.uri().path();
+}
+
+fn admit(Caller { front, client }: &Caller, request: &Request) -> Reply<()> {
+    let forbid = |why: &str| Err(Refusal(StatusCode::FORBIDDEN, why.to_owned()));
+    let (host, path) = (value(request, "host").unwrap_or_default(), request.uri().path());
     if path.len() > LONGEST_PATH {
         return Err(Refusal(StatusCode::URI_TOO_LONG, "This address is too long.".to_owned()));
     }
-    if !bool::from(path.split('/').nth(1).unwrap_or_default().as_bytes().ct_eq(app.token.as_bytes())) {
-        return forbid(
-            "The token is missing or wrong. Open the address that `hapair web` has printed; each start makes a new one.",
-        );
+    let acts = ![Method::GET, Method::HEAD].contains(request.method()) || value(request, "upgrade").is_some();
+    // Browsers name the origin of all such requests. A program has no cookie that another site could make use of.
+    let (mut scheme, mut needs_origin) = ("https://", acts && client.cookie.is_some());
+    if let Front::Own(app) = front
+        && let Door::Address { token, read_only } = &app.door
+    {
+        if !is_loopback(host) {
+            return forbid("Open this page as 127.0.0.1 or localhost.");
+        } else if !bool::from(path.split('/').nth(1).unwrap_or_default().as_bytes().ct_eq(token.as_bytes())) {
+            return forbid(
+                "The token is missing or wrong. Open the address that `hapair web` has printed; each start makes a new one.",
+            );
+        } else if acts && *read_only {
+            return forbid(READ_ONLY);
+        }
+        (scheme, needs_origin) = ("http://", acts);
     }
-    let acts = ![Method::GET, Method::HEAD].contains(request.method()) || value(header::UPGRADE).is_some();
-    // Browsers name the origin of all such requests.
-    if value(header::ORIGIN).map_or(acts, |origin| origin.strip_prefix("http://") != Some(host)) {
-        return forbid("This request does not come from hapair's own page.");
-    }
-    if acts && app.read_only {
-        return forbid("This page was started with --read-only.");
+    if value(request, "origin").map_or(needs_origin, |origin| origin.strip_prefix(scheme) != Some(host)) {
+        return forbid(FORGED);
     }
     Ok(())
 }

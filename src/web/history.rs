@@ -1,7 +1,6 @@
 //! The journal as a page shows it: the install's steps, the last runs, and the last drill.
 
 use anyhow::Result;
-use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -11,6 +10,7 @@ use crate::run::event::Event;
 use crate::run::journal::{Journal, Line, RUNS};
 use crate::run::outcome::{Outcome, Verdict};
 use crate::run::setup::Setup;
+use crate::time;
 use crate::ui::report::words::duration;
 
 #[derive(Debug, Serialize)]
@@ -31,19 +31,18 @@ pub(super) fn read(setup: &Setup) -> Result<Value> {
             Some("begun,") => Grade::Warning,
             _ => Grade::Idle,
         };
-        json!({"id": step.id, "title": step.title, "state": grade.with(checkpoint.state)})
+        json!({"id": step.id, "title": step.title, "state": grade.with(checkpoint.words())})
     });
     let drill = lines.iter().rev().find_map(|line| match &line.event {
         Event::DrillDone { parts, .. } => {
-            Some(json!({"ended": local(line.time), "parts": parts.iter().map(drill_part).collect::<Vec<_>>()}))
+            Some(json!({"ended": time::show(line.time), "parts": parts.iter().map(drill_part).collect::<Vec<_>>()}))
         }
         _ => None,
     });
-    Ok(json!({"steps": steps.collect::<Vec<_>>(), "runs": runs(&lines), "drill": drill}))
-}
-
-fn local(time: Timestamp) -> String {
-    time.to_zoned(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M %Z").to_string()
+    let is_unfinished = checkpoints::of_journal(setup, &lines).iter().any(checkpoints::Checkpoint::is_unfinished);
+    Ok(
+        json!({"is_unfinished": is_unfinished, "steps": steps.collect::<Vec<_>>(), "runs": runs(&lines), "drill": drill}),
+    )
 }
 
 /// The latest first. Of earlier ones the journal has only pieces.
@@ -53,7 +52,7 @@ fn runs(lines: &[Line]) -> Vec<PastRun> {
         if let Event::RunStarted { command, steps, .. } = &line.event {
             let title = if let [only] = &steps[..] { only.title.clone() } else { format!("hapair {command}") };
             let result = Grade::Warning.with("not finished");
-            runs.push(PastRun { began: local(line.time), title, result, changes: Vec::new() });
+            runs.push(PastRun { began: time::show(line.time), title, result, changes: Vec::new() });
         }
         let Some(run) = runs.last_mut() else { continue };
         match &line.event {

@@ -2,33 +2,48 @@
 
 use std::sync::Arc;
 
-use axum::extract::{Form as Posted, Path, State};
 use axum::http::StatusCode;
 use serde_json::{Value, json};
 
-use super::app::{App, Refusal, Reply};
+use super::app::{App, Visit};
+use super::call::{Answer, Refusal, Reply, Stage};
 use super::forms::{Form, Values};
+use super::runs::Run;
 use crate::node::{child, quote};
+use crate::run::lock::AUTHOR;
 
-fn find<'a>(app: &'a App, id: &str) -> Reply<&'a Form> {
+pub(super) fn find<'a>(app: &'a App, id: &str) -> Reply<&'a Form> {
     app.forms.iter().find(|form| form.id == id).ok_or_else(|| Refusal::not_found("There is no such operation."))
 }
 
 /// The words after `hapair`, and the whole line as it would be typed.
 fn command(app: &App, form: &Form, values: &Values) -> Reply<(Vec<String>, String)> {
-    let mut words = form.arguments(values).map_err(|why| Refusal(StatusCode::UNPROCESSABLE_ENTITY, why))?;
+    let mut words = form.arguments(values).map_err(Refusal::invalid)?;
     words.extend(app.pair_options.iter().cloned());
     let line = format!("hapair {}", quote::line(&words));
     words.extend(["--format", "json"].map(str::to_owned));
     Ok((words, line))
 }
 
-/// Goes straight to the preview if there is nothing to fill in.
-pub(super) async fn form(State(app): State<Arc<App>>, Path(id): Path<String>, Posted(values): Posted<Values>) -> Reply {
-    let form = find(&app, &id)?;
-    if form.fields.is_empty() {
-        return preview(State(Arc::clone(&app)), Path(id), Posted(values)).await;
+pub(super) fn serve(visit: &Visit<'_>, stage: Stage, id: &str, values: &Values) -> Reply {
+    let (app, form) = (visit.app, find(visit.app, id)?);
+    match stage {
+        Stage::Form if !form.fields.is_empty() => fields(app, form, values),
+        Stage::Form | Stage::Preview => {
+            let mut page = preview(visit, form, values)?;
+            (page["form"], page["title"]) = (json!(form), json!(form.title(values)));
+            page["hidden"] = json!(values.iter().collect::<Vec<_>>());
+            app.render("preview.html", page)
+        }
+        Stage::DryRun => Ok(Answer::json(StatusCode::OK, &preview(visit, form, values)?)),
+        Stage::Run => {
+            Ok(Answer::text(StatusCode::CREATED, format!("{}runs/{}", app.root(), start(visit, form, values)?.id)))
+        }
+        Stage::Job => Ok(Answer::json(StatusCode::ACCEPTED, &json!(start(visit, form, values)?))),
     }
+}
+
+fn fields(app: &App, form: &Form, values: &Values) -> Reply {
     let field = |field| {
         let mut field = json!(field);
         field["value"] = json!(field["name"].as_str().and_then(|name| values.get(name)).cloned().unwrap_or_default());
@@ -38,46 +53,31 @@ pub(super) async fn form(State(app): State<Arc<App>>, Path(id): Path<String>, Po
         form.fields.iter().map(field).partition(|field| field["is_usual"] == true);
     app.render(
         "form.html",
-        json!({"form": form, "title": form.title(&values), "hidden": form.given(&values), "fields": fields, "more": more}),
+        json!({"form": form, "title": form.title(values), "hidden": form.given(values), "fields": fields, "more": more}),
     )
 }
 
-pub(super) async fn preview(
-    State(app): State<Arc<App>>,
-    Path(id): Path<String>,
-    Posted(values): Posted<Values>,
-) -> Reply {
-    let (form, slot) = (find(&app, &id)?, app.slot()?);
-    let (mut words, line) = command(&app, form, &values)?;
+fn preview(visit: &Visit<'_>, form: &Form, values: &Values) -> Reply<Value> {
+    let ((mut words, line), _slot) = (command(visit.app, form, values)?, visit.slot()?);
     words.push("--dry-run".to_owned());
-    let output = tokio::task::spawn_blocking(move || (child::output(&words), slot).0).await??;
+    let output = child::output(&words)?;
     let plan: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-    let page = json!({
-        "form": form,
-        "title": form.title(&values),
-        "hidden": values.iter().collect::<Vec<_>>(),
+    Ok(json!({
         "command": line,
         "possible": output.ok(),
         "messages": output.errors().trim(),
         "plan": plan["text"].as_str().map(str::trim),
         "updates": plan["updates"],
         "question": plan["question"],
-    });
-    app.render("preview.html", page)
+    }))
 }
 
-/// Starts it, and returns the address of its page.
-pub(super) async fn run(
-    State(app): State<Arc<App>>,
-    Path(id): Path<String>,
-    Posted(values): Posted<Values>,
-) -> Reply<(StatusCode, String)> {
-    let (form, slot) = (find(&app, &id)?, app.slot()?);
-    let (words, line) = command(&app, form, &values)?;
-    let poller = Arc::clone(&app.poller);
-    let id = app.runs.start(form.title(&values), line, &words, move || {
+fn start(visit: &Visit<'_>, form: &Form, values: &Values) -> Reply<Run> {
+    let ((words, line), slot) = (command(visit.app, form, values)?, visit.slot()?);
+    let (poller, process) =
+        (Arc::clone(&visit.app.poller), child::start(&words, visit.author().map(|it| (AUTHOR, it)))?);
+    Ok(visit.app.runs.follow(Run::new(form.title(values), line, &visit.person), process, move || {
         poller.refresh();
         drop(slot);
-    })?;
-    Ok((StatusCode::CREATED, format!("/{}/runs/{id}", app.token)))
+    }))
 }

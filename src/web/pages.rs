@@ -1,19 +1,15 @@
 //! The pages. Each is made from the poller's last result; the browser fetches it again and again, and applies what has changed.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Form as Query, Path, State};
 use axum::http::StatusCode;
-use axum::http::header::{CONTENT_DISPOSITION, HeaderName};
+use axum::http::header::CONTENT_DISPOSITION;
 use serde_json::{Value, json};
 
-use super::app::{App, Refusal, Reply};
+use super::app::{App, Visit};
+use super::call::{Answer, Refusal, Reply};
 use super::forms::Values;
 use super::graphs::Subject;
-use super::guard::Nonce;
 use super::poller::Detail;
-use super::{assets, history};
+use super::{assets, history, uploads};
 use crate::command::report;
 use crate::command::vm::label;
 use crate::node::quote;
@@ -25,8 +21,8 @@ const STALE: u64 = 30;
 const COLUMNS: [&str; 7] = ["Name", "State", "Node", "Processor", "Memory", "Disks", "Network"];
 
 /// The values that every page has. `pair` is null until the nodes have answered for the first time.
-fn frame(app: &App, nonce: &Nonce) -> Value {
-    let latest = app.poller.latest();
+fn frame(Visit { app, person, client }: &Visit<'_>) -> Value {
+    let (latest, running) = (app.poller.watch(), app.runs.unfinished_of(person));
     let age = latest.overview.as_ref().map(|(_, made)| made.elapsed().as_secs());
     json!({
         "cluster": latest.setup.answers.cluster,
@@ -35,8 +31,12 @@ fn frame(app: &App, nonce: &Nonce) -> Value {
         "age": age,
         "stale": age >= Some(STALE),
         "answers_error": latest.answers_error,
-        "running": app.runs.unfinished(),
-        "nonce": nonce.0,
+        "own_processes": running.iter().map(|run| run.process).collect::<Vec<_>>(),
+        "running": running,
+        "nonce": client.nonce,
+        "user": person.name,
+        "role": person.user.role,
+        "read_only": !person.is_administrator(),
     })
 }
 
@@ -45,12 +45,9 @@ fn named(list: &Value, name: &str) -> Value {
     list.as_array().and_then(|list| list.iter().find(|entry| entry["name"] == name)).cloned().unwrap_or_default()
 }
 
-pub(super) async fn overview(
-    State(app): State<Arc<App>>,
-    Extension(nonce): Extension<Nonce>,
-    Query(query): Query<Values>,
-) -> Reply {
-    let mut page = frame(&app, &nonce);
+pub(super) fn overview(visit: &Visit<'_>, query: &Values) -> Reply {
+    let app = visit.app;
+    let mut page = frame(visit);
     let column = COLUMNS.iter().position(|name| query.get("sort").is_some_and(|sort| sort == name)).unwrap_or(0);
     let mut rows = page["pair"]["vms"].as_array().cloned().unwrap_or_default();
     let text = |vm: &Value, key: &str| vm.pointer(key).and_then(Value::as_str).map(str::to_owned);
@@ -64,8 +61,10 @@ pub(super) async fn overview(
     (page["rows"], page["columns"], page["sort"]) = (json!(rows), json!(COLUMNS), json!(COLUMNS[column]));
     let problems = page.pointer_mut("/pair/problems").and_then(Value::as_array_mut).into_iter().flatten();
     for mend in problems.filter_map(|problem| problem["cause"]["mend"].as_array_mut()).flatten() {
-        mend["button"] = button(&app, mend["command"].as_str().unwrap_or_default());
+        mend["button"] = button(app, mend["command"].as_str().unwrap_or_default());
     }
+    page["uploads"] =
+        json!((visit.person.name.is_some() && visit.person.is_administrator()).then(|| uploads::list(app)));
     app.render("overview.html", page)
 }
 
@@ -81,67 +80,52 @@ fn add_graphs(app: &App, page: &mut Value, subject: Subject, query: &Values) {
     (page["graphs"], page["span"]) = (named(&app.poller.detail(Detail::Graphs(subject)), span), json!(span));
 }
 
-pub(super) async fn vm(
-    State(app): State<Arc<App>>,
-    Extension(nonce): Extension<Nonce>,
-    Path(name): Path<String>,
-    Query(query): Query<Values>,
-) -> Reply {
-    let mut page = frame(&app, &nonce);
-    page["vm"] = named(&page["pair"]["vms"], &name);
-    page["listed"] = named(&app.poller.detail(Detail::Listing)["vms"], &name);
+pub(super) fn vm(visit: &Visit<'_>, name: &str, query: &Values) -> Reply {
+    let app = visit.app;
+    let mut page = frame(visit);
+    page["vm"] = named(&page["pair"]["vms"], name);
+    page["listed"] = named(&app.poller.detail(Detail::Listing)["vms"], name);
     if !page["vm"].is_null() {
-        add_graphs(&app, &mut page, Subject::Vm(name.clone()), &query);
+        add_graphs(app, &mut page, Subject::Vm(name.to_owned()), query);
     }
     page["name"] = json!(name);
+    page["operates"] = json!(visit.person.operates(name));
     page["label"] = json!(label());
     page["missing"] = assets::missing();
     app.render("vm.html", page)
 }
 
-pub(super) async fn node(
-    State(app): State<Arc<App>>,
-    Extension(nonce): Extension<Nonce>,
-    Path(name): Path<String>,
-    Query(query): Query<Values>,
-) -> Reply {
+pub(super) fn node(visit: &Visit<'_>, name: &str, query: &Values) -> Reply {
+    let app = visit.app;
     let number = app.poller.latest().setup.answers.names().iter().position(|node| *node == name);
     let subject = Subject::Node(number.ok_or_else(|| Refusal::not_found("This pair has no such node."))?);
-    let mut page = frame(&app, &nonce);
-    add_graphs(&app, &mut page, subject, &query);
-    page["node"] = named(&page["pair"]["nodes"], &name);
+    let mut page = frame(visit);
+    add_graphs(app, &mut page, subject, query);
+    page["node"] = named(&page["pair"]["nodes"], name);
     page["name"] = json!(name);
     app.render("node.html", page)
 }
 
-pub(super) async fn history(State(app): State<Arc<App>>, Extension(nonce): Extension<Nonce>) -> Reply {
+pub(super) fn history(visit: &Visit<'_>) -> Reply {
+    let app = visit.app;
     let setup = app.poller.latest().setup;
-    let mut page = frame(&app, &nonce);
-    page["journal"] = tokio::task::spawn_blocking(move || history::read(&setup)).await??;
+    let mut page = frame(visit);
+    page["journal"] = history::read(&setup)?;
     page["events"] = json!(*app.poller.detail(Detail::Events));
-    page["started_here"] = json!(app.runs.all());
+    page["started_here"] = json!(app.runs.all(&visit.person));
     app.render("history.html", page)
 }
 
 /// A download.
-pub(super) async fn report(State(app): State<Arc<App>>) -> Reply<([(HeaderName, String); 1], String)> {
-    // It has the whole configuration, which no page shows.
-    if app.read_only {
-        return Err(Refusal(StatusCode::FORBIDDEN, "This page was started with --read-only.".to_owned()));
-    }
-    let (setup, slot) = (app.poller.latest().setup, app.slot()?);
+pub(super) fn report(visit: &Visit<'_>) -> Reply {
+    let (setup, _slot) = (visit.app.poller.latest().setup, visit.slot()?);
     let file = format!("attachment; filename=\"{}\"", report::file_name(&setup));
-    let text = tokio::task::spawn_blocking(move || (report::text(&setup, report::DAYS), slot).0).await??;
-    Ok(([(CONTENT_DISPOSITION, file)], text))
+    Ok(Answer::text(StatusCode::OK, report::text(&setup, report::DAYS)?).with(&CONTENT_DISPOSITION, &file))
 }
 
-pub(super) async fn run(
-    State(app): State<Arc<App>>,
-    Extension(nonce): Extension<Nonce>,
-    Path(id): Path<usize>,
-) -> Reply {
-    let mut page = frame(&app, &nonce);
-    page["run"] =
-        json!(app.runs.get(id).ok_or_else(|| Refusal::not_found("This run is no longer kept; see the history."))?);
+pub(super) fn run(visit: &Visit<'_>, id: usize) -> Reply {
+    let app = visit.app;
+    let mut page = frame(visit);
+    page["run"] = json!(app.runs.get(id, &visit.person)?);
     app.render("run.html", page)
 }

@@ -1,7 +1,7 @@
 //! Asks the nodes in the background. All tabs get the last result, so no request waits for a node.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
@@ -27,12 +27,17 @@ const DETAIL_INTERVAL: Duration = Duration::from_secs(60);
 const MOST_DETAILS: usize = 200;
 /// On the history's page.
 const MOST_EVENTS: usize = 300;
+/// A node's own page asks nothing once nobody has looked for this long.
+const UNWATCHED: Duration = Duration::from_secs(20);
 const TICK: Duration = Duration::from_millis(200);
 
 pub(super) struct Poller {
     source: Source,
     places: GlobalOptions,
+    may_sleep: bool,
     latest: Mutex<Latest>,
+    /// Somebody looks.
+    news: Condvar,
     details: Mutex<BTreeMap<Detail, Kept>>,
 }
 
@@ -60,18 +65,30 @@ pub(super) struct Latest {
     pub(super) answers_error: Option<String>,
     /// An [`Overview`], and when it was made; `None` before the first.
     pub(super) overview: Option<(Arc<Value>, Instant)>,
+    /// The same as the JSON of `status`.
+    status: Arc<Value>,
+    watched: Option<Instant>,
     is_outdated: bool,
 }
 
 impl Poller {
-    pub(super) fn new(source: &Source, places: GlobalOptions) -> Result<Self> {
+    pub(super) fn new(source: &Source, places: GlobalOptions, may_sleep: bool) -> Result<Self> {
         let latest = Latest {
             setup: load(source, &places, Purpose::Offline)?,
             answers_error: None,
             overview: None,
+            status: Arc::default(),
+            watched: None,
             is_outdated: false,
         };
-        Ok(Self { source: source.clone(), places, latest: Mutex::new(latest), details: Mutex::default() })
+        Ok(Self {
+            source: source.clone(),
+            places,
+            may_sleep,
+            news: Condvar::new(),
+            latest: Mutex::new(latest),
+            details: Mutex::default(),
+        })
     }
 
     pub(super) fn start(poller: &Arc<Self>) {
@@ -83,6 +100,32 @@ impl Poller {
 
     pub(super) fn latest(&self) -> Latest {
         self.lock().clone()
+    }
+
+    /// The same for a page that shows it.
+    pub(super) fn watch(&self) -> Latest {
+        self.lock().watched = Some(Instant::now());
+        self.news.notify_all();
+        self.latest()
+    }
+
+    /// Waits for the first result.
+    pub(super) fn status(&self) -> Value {
+        loop {
+            let latest = self.watch();
+            if latest.overview.is_some() {
+                return json!(*latest.status);
+            }
+            std::thread::sleep(TICK);
+        }
+    }
+
+    fn is_unwatched(&self, latest: &Latest) -> bool {
+        self.may_sleep && latest.watched.is_none_or(|time| time.elapsed() > UNWATCHED)
+    }
+
+    fn await_watcher(&self) {
+        drop(self.news.wait_while(self.lock(), |latest| self.is_unwatched(latest)));
     }
 
     /// The last result, or null; and has it read if that is old.
@@ -116,6 +159,11 @@ impl Poller {
         // The text of the file, and the last revision that a node has reported.
         let (mut monitor, mut loaded, mut revision) = (Monitor::new(Arc::clone(&setup)), None, None);
         loop {
+            if self.is_unwatched(&self.latest()) {
+                // That closes its connections.
+                (monitor, self.lock().overview) = (Monitor::new(Arc::clone(&setup)), None);
+                self.await_watcher();
+            }
             let began = Instant::now();
             let now = Some((read_file(), revision.clone()));
             if now != loaded {
@@ -152,13 +200,16 @@ impl Poller {
     }
 
     fn publish(&self, setup: &Arc<Setup>, status: ClusterStatus, looked: Instant) {
+        let plain = Arc::new(crate::command::status::as_json(setup, status.clone()));
         let overview = Arc::new(json!(Overview::new(setup, status)));
         let mut latest = self.lock();
+        latest.status = plain;
         (latest.setup, latest.overview) = (Arc::clone(setup), Some((overview, looked)));
     }
 
     fn poll_details(&self) {
         loop {
+            self.await_watcher();
             std::thread::sleep(TICK);
             let is_due = |(detail, kept): (&Detail, &mut Kept)| {
                 let is_due =
@@ -186,7 +237,11 @@ impl Detail {
             Self::Graphs(subject) => graphs::read(&setup.connect_what_answers()?, subject),
             Self::Events => {
                 let (all, away) = events::query(setup)?;
-                json!({"lines": all.iter().rev().take(MOST_EVENTS).map(events::describe).collect::<Vec<_>>(), "away": away})
+                let last = |is_by_people: bool| -> Vec<_> {
+                    let events = all.iter().rev().filter(|it| ["run", "web"].contains(&it.kind) == is_by_people);
+                    events.take(MOST_EVENTS).map(events::describe).collect()
+                };
+                json!({"lines": last(false), "people": last(true), "away": away})
             }
         })
     }

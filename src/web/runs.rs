@@ -2,23 +2,29 @@
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead as _, BufReader, PipeReader, Write};
+use std::process::Child;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use serde::Serialize;
 
-use crate::node::child;
+use super::call::{Refusal, Reply};
+use super::roles::Person;
 use crate::run::event::{Event, Sink as _};
 use crate::ui::report::plain::Plain;
 use crate::ui::report::words;
 
 /// How many finished runs are kept; the journal has the rest.
-const KEPT: usize = 20;
+const KEPT: usize = 50;
 /// How many lines of each.
 const LINES: usize = 1000;
 
 #[derive(Debug, Clone, Default, Serialize)]
 pub(super) struct Run {
-    id: usize,
+    pub(super) id: usize,
+    /// Who has started it, if people log in here.
+    user: Option<String>,
+    /// By this, `status` knows it.
+    pub(super) process: u32,
     title: String,
     pub(super) command: String,
     output: VecDeque<String>,
@@ -32,23 +38,37 @@ pub(super) struct Run {
 #[derive(Clone)]
 struct Shared(Arc<Mutex<Run>>);
 
-#[derive(Default)]
-pub(super) struct Runs(Mutex<Vec<Shared>>);
+impl Run {
+    pub(super) fn new(title: String, command: String, person: &Person) -> Self {
+        Self { title, command, user: person.name.clone(), ..Self::default() }
+    }
+
+    /// Its output may show files of the nodes.
+    fn is_for(&self, person: &Person) -> bool {
+        person.is_administrator() || self.user == person.name
+    }
+}
+
+/// With the number before the first.
+pub(super) struct Runs(Mutex<Vec<Shared>>, usize);
 
 impl Runs {
-    /// Starts hapair with these arguments, and returns the number of the run. `then` is called at its end.
-    pub(super) fn start(
+    pub(super) fn after(number: usize) -> Self {
+        Self(Mutex::default(), number)
+    }
+
+    /// Numbers a run that has been started, and collects its output. `then` is called at its end.
+    pub(super) fn follow(
         &self,
-        title: String,
-        command: String,
-        args: &[String],
+        run: Run,
+        (mut process, output): (Child, PipeReader),
         then: impl FnOnce() + Send + 'static,
-    ) -> io::Result<usize> {
-        let (mut process, output) = child::start(args)?;
+    ) -> Run {
         let mut runs = self.lock();
-        let id = runs.last().map_or(1, |last| last.lock().id + 1);
+        let id = runs.last().map_or(self.1, |last| last.lock().id) + 1;
         runs.retain(|run| run.lock().id + KEPT > id || run.is_unfinished());
-        let run = Shared(Arc::new(Mutex::new(Run { id, title, command, ..Run::default() })));
+        let begun = Run { id, process: process.id(), ..run };
+        let run = Shared(Arc::new(Mutex::new(begun.clone())));
         runs.push(run.clone());
         std::thread::spawn(move || {
             run.clone().follow(output);
@@ -56,21 +76,27 @@ impl Runs {
             then();
             run.lock().exit_code = Some(code.unwrap_or(1));
         });
-        Ok(id)
+        begun
     }
 
-    pub(super) fn get(&self, id: usize) -> Option<Run> {
-        self.lock().iter().find(|run| run.lock().id == id).map(|run| run.lock().clone())
+    pub(super) fn get(&self, id: usize, person: &Person) -> Reply<Run> {
+        let run = self.lock().iter().find(|run| run.lock().id == id).map(|run| run.lock().clone());
+        run.filter(|run| run.is_for(person))
+            .ok_or_else(|| Refusal::not_found("This run is no longer kept, or not yours; see the history."))
     }
 
-    /// The latest first, without their output.
-    pub(super) fn all(&self) -> Vec<Run> {
+    /// Those that this person may see: the latest first, without their output.
+    pub(super) fn all(&self, person: &Person) -> Vec<Run> {
         let brief = |run: &Shared| Run { output: VecDeque::new(), ..run.lock().clone() };
-        self.lock().iter().rev().map(brief).collect()
+        self.lock().iter().rev().map(brief).filter(|run| run.is_for(person)).collect()
     }
 
     pub(super) fn unfinished(&self) -> Vec<Run> {
-        self.all().into_iter().filter(|run| run.exit_code.is_none()).collect()
+        self.unfinished_of(&Person::with_address(false))
+    }
+
+    pub(super) fn unfinished_of(&self, person: &Person) -> Vec<Run> {
+        self.all(person).into_iter().filter(|run| run.exit_code.is_none()).collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Shared>> {

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use axum::serve::Listener;
 use hyper::server::conn::http1::Builder;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
 /// Far below the usual limit of 1024 open files, of which the connections to the nodes need some.
@@ -17,13 +17,10 @@ const MOST_CONNECTIONS: usize = 100;
 const HEADERS_WITHIN: Duration = Duration::from_secs(5);
 
 /// Never returns.
-pub(super) async fn serve(listener: TcpListener, router: Router) {
+pub(super) async fn serve(mut listener: impl Listener, router: Router) {
     let slots = Arc::new(Semaphore::new(MOST_CONNECTIONS));
     while let Ok(slot) = Arc::clone(&slots).acquire_owned().await {
-        let Ok((stream, _)) = listener.accept().await else {
-            tokio::time::sleep(Duration::from_millis(200)).await;
-            continue;
-        };
+        let (stream, _) = listener.accept().await;
         let service = TowerToHyperService::new(router.clone());
         tokio::spawn(async move {
             let mut http = Builder::new();

@@ -34,7 +34,7 @@ install_cloud_guest() {
 	answer 'A free address for web' 198.18.77.50/24
 	answer 'Gateway of web' 198.18.77.254
 	for question in 'Name server of web' 'Where should web run' 'Another virtual machine' 'When does a silent' 'have a UPS' 'told of problems' \
-		'be backed up' 'In which file' 'Install now?'; do answer "$question" ''; done
+		'be backed up' 'a web page' 'In which file' 'Install now?'; do answer "$question" ''; done
 	within 3600 "the install" shows 'ended with'
 	shows 'ended with 0' || fail "the wizard has failed: $(screen)"
 	screen | sed -n 's/^ *ssh //p' >"$work/login"

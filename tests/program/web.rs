@@ -13,3 +13,6 @@ mod refusals;
 mod screenshots;
 mod server;
 pub(crate) mod simulated;
+mod site;
+mod team;
+mod team_machines;

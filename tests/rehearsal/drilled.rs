@@ -59,6 +59,7 @@ pub(super) fn run(only: &[Part], report: Option<PathBuf>, format: Format, stage:
     );
     let hand = RefCell::new(AtTheMachines { lab: &mut **lab, setup });
     let run = operation::Options {
+        vm: None,
         dry_run: false,
         confirm: Some(setup.answers.cluster.clone()),
         format,

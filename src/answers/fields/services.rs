@@ -1,4 +1,4 @@
-//! The keys of alerts, backups and the UPS.
+//! The keys of alerts, backups, the UPS and the web page.
 
 use super::Need::{self, Default, Optional, When};
 use super::field::{Field, Kind, field, secret, text};
@@ -109,4 +109,18 @@ pub(super) static FIELDS: &[Field] = &[
     secret("ups[].community", Optional, "For `snmp-ups`; without it, `public`."),
     field("ups[].options", Kind::Texts(&form::UPS_OPTION), Optional, "More settings of the driver, as in ups.conf(5)."),
     text("ups[].server", &form::UPS_SERVER, Optional, "Instead of a driver: the UPS on another NUT server."),
+    field(
+        "web",
+        Kind::Section,
+        Optional,
+        "Both nodes serve the page and the API over HTTPS, to those of `hapair user`.",
+    ),
+    text("web.port", &form::PORT, Default("443"), "Its port, on all addresses of the nodes."),
+    text(
+        "web.certificate",
+        &form::CONFIG,
+        When("`web.key`"),
+        "Your certificate with its chain: a PEM file on each node. Without it, each makes its own.",
+    ),
+    text("web.key", &form::CONFIG, When("`web.certificate`"), "Its key, without a passphrase."),
 ];

@@ -63,6 +63,7 @@ impl Reader<'_> {
         let vms = self.vms(&file, hypervisor.as_ref().is_some_and(|it| it.kind == HypervisorKind::Xen));
         let alerts = self.alerts(&file);
         let backup = self.backup(&file);
+        let web = self.web(&file);
         let ups = self.ups_list(&file, storage.as_ref().map(|it| it.layout));
         if let (Some(platform), Some(hypervisor), Some(fencing)) = (&platform, &hypervisor, &fencing) {
             for (section, key, message) in unsupported(platform, hypervisor.kind, &fencing.method) {
@@ -99,6 +100,7 @@ impl Reader<'_> {
             alerts,
             backup,
             ups,
+            web,
         };
         let of_vms = [provisioning::conflicts, devices::conflicts, disk_policy::conflicts];
         for (path, message) in of_vms.into_iter().flat_map(|conflicts| conflicts(&answers)) {

@@ -1,39 +1,12 @@
 //! The troubles that wake nobody, because somebody has asked for them. They are reported if they outlast that work.
 
 use crate::judge::status::ClusterStatus;
-use crate::judge::status::proof::State;
 use crate::judge::status::trouble::{Kind, Property, Trouble};
+use crate::judge::status::under_way::is_caused_by;
 use crate::run::record::{DEAD_AFTER, Held};
 
 /// Seconds after which a node that is still drained counts as forgotten.
 const FORGOTTEN: i64 = 4 * 3600;
-
-/// Whether the command that holds the nodes' lock brings this about. A node's absence is planned only where the command takes that very
-/// node down, so a command that is not listed hides nothing.
-fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) -> bool {
-    let has = |property| trouble.kind.has(property);
-    let is_away = |node: &str| has(Property::NodeAway) && trouble.node.as_deref() == Some(node);
-    match command.split(' ').collect::<Vec<_>>()[..] {
-        ["shutdown" | "startup" | "undo" | "drill"] => {
-            [Property::NodeAway, Property::PeerAway, Property::VmChange, Property::PairRestart].into_iter().any(has)
-        }
-        ["vm", "remove", vm] if trouble.kind == Kind::VmForcedStop => trouble.resource.as_deref() == Some(vm),
-        ["vm", .., vm] => has(Property::VmChange) && trouble.resource.as_deref() == Some(vm),
-        ["backup", "restore", ..] => has(Property::VmChange),
-        ["node", _, node] | ["update" | "upgrade" | "watchdog" | "prove", node] => {
-            is_away(node) || has(Property::PeerAway) || has(Property::VmChange)
-        }
-        ["install" | "step" | "witness" | "update", ..] | ["config", "edit"] => {
-            // To prove its fencing, each node is switched off once.
-            let mut open =
-                status.fencing.proved.iter().filter(|it| !matches!(it.state, State::Proved | State::Skipped));
-            has(Property::VmChange)
-                || has(Property::Install)
-                || open.any(|it| is_away(&it.node) || has(Property::PeerAway))
-        }
-        _ => false,
-    }
-}
 
 /// Whether it comes from work on a node that hapair has drained a short while ago.
 fn is_maintenance(status: &ClusterStatus, trouble: &Trouble) -> bool {
@@ -56,6 +29,7 @@ pub(super) fn is_planned(status: &ClusterStatus, locks: &[Held], trouble: &Troub
     trouble.kind == Kind::VmStopped
         || (trouble.kind == Kind::RestoreUnfinished && trouble.resource.as_ref().is_some_and(has_job))
         || is_maintenance(status, trouble)
+        || status.under_way.iter().any(|run| is_caused_by(&run.command, status, trouble))
         || commands.any(|(_, command)| is_caused_by(command, status, trouble))
 }
 
@@ -63,6 +37,7 @@ pub(super) fn is_planned(status: &ClusterStatus, locks: &[Held], trouble: &Troub
 mod tests {
     use super::*;
     use crate::judge::status::node::NodeStatus;
+    use crate::judge::status::proof::State;
     use crate::judge::status::tests::{CIB, answers, node_with, view};
     use crate::pair::cluster::ClusterView;
 

@@ -54,6 +54,7 @@ fn recover_alone(nodes: &[Arc<Scripted>; 2], name: &str, confirm: &str) -> Resul
     let options = Options {
         dry_run: false,
         confirm: Some(confirm.into()),
+        vm: None,
         format: report::Format::Text,
         cancel: &Cancel::default(),
         resume: String::new(),

@@ -22,6 +22,20 @@ pub struct Checkpoint {
     pub open: bool,
 }
 
+const NOT_RUN: &str = "not run from here";
+
+impl Checkpoint {
+    /// Whether a run from here has left it half done, or has taken it back.
+    pub fn is_unfinished(&self) -> bool {
+        self.open && self.state != NOT_RUN
+    }
+
+    /// Its state for people.
+    pub fn words(&self) -> String {
+        self.state.split(' ').map(crate::time::reword).collect::<Vec<_>>().join(" ")
+    }
+}
+
 /// All steps.
 pub(super) fn all(setup: &Setup) -> Result<Vec<Checkpoint>> {
     let lines = Journal::read(&setup.state, &setup.answers.cluster)?;
@@ -49,7 +63,7 @@ pub fn of_journal(setup: &Setup, lines: &[Line]) -> Vec<Checkpoint> {
         last.insert(step, (state, open));
     }
     let checkpoint = |step: &Step| {
-        let (state, open) = last.remove(step.id.as_str()).unwrap_or_else(|| ("not run from here".to_owned(), true));
+        let (state, open) = last.remove(step.id.as_str()).unwrap_or_else(|| (NOT_RUN.to_owned(), true));
         Checkpoint { step: step.id.clone(), state, open }
     };
     setup.catalog.steps.iter().map(checkpoint).collect()

@@ -30,6 +30,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
         "backups": status.backups,
         "backup_copy": status.backup_copy,
         "drift": shown.drift,
+        "under_way": status.under_way,
         "troubles": status.troubles,
         "checkpoints": shown.checkpoints,
     })

@@ -9,6 +9,7 @@ use crate::judge::status::guest::GuestState;
 use crate::judge::status::node::NodeStatus;
 use crate::judge::status::proof::{Proved, State};
 use crate::judge::status::trouble::Trouble;
+use crate::judge::status::under_way::Activity;
 use crate::judge::status::vm::VmStatus;
 use crate::node::At;
 use crate::pair::cluster::NodeView;
@@ -83,6 +84,7 @@ pub struct Overview {
     per_vm: bool,
     has_backup: bool,
     has_alerts: bool,
+    under_way: Vec<Activity>,
     problems: Vec<Problem>,
     nodes: [NodeOverview; 2],
     links: Vec<Graded>,
@@ -148,10 +150,13 @@ pub(in crate::command) struct VmOverview {
 impl Overview {
     /// With the verdict of `hapair status --health`.
     pub fn new(setup: &Setup, mut status: ClusterStatus) -> Self {
+        status.excuse_passing_states();
         complete_advice(setup, &mut status, false);
         let shown = Shown { setup, status, drift: Drift::NotLooked(String::new()), checkpoints: Vec::new() };
         let (status, answers) = (&shown.status, &setup.answers);
-        let grade = if status.nodes.iter().zip(&answers.nodes).any(|(it, node)| it.is_err() && !node.later)
+        let grade = if status.is_busy() && status.troubles.is_empty() {
+            Grade::Warning
+        } else if status.nodes.iter().zip(&answers.nodes).any(|(it, node)| it.is_err() && !node.later)
             || status.view.is_none()
         {
             Grade::Bad
@@ -174,6 +179,7 @@ impl Overview {
             per_vm: answers.storage.layout == Layout::DrbdPerVm,
             has_backup: answers.backup.is_some(),
             has_alerts: answers.alerts.is_some(),
+            under_way: status.under_way.clone(),
             problems: status.causes().map(problem).collect(),
             nodes,
             links: links(status),
@@ -352,7 +358,7 @@ pub(in crate::command) fn of_vm(
         state,
         node: vm.node.clone(),
         peer: host.map(|at| names[at.peer()].to_owned()),
-        since: vm.since.clone(),
+        since: vm.started.clone(),
         mobility: match &vm.bound {
             None => Grade::Good.with("can move"),
             Some(why) => if host.is_some() { Grade::Warning } else { Grade::Idle }.with(format!("can't move: {why}")),

@@ -21,6 +21,12 @@ const DIFFERENCES: usize = 6;
 pub(super) fn render(shown: &Shown<'_>) -> String {
     let status = &shown.status;
     let mut text = format!("{}\n\n", headline(shown));
+    for run in &status.under_way {
+        let percent = run.percent.map(|percent| format!(", {percent:.0} %")).unwrap_or_default();
+        let _ = writeln!(text, "under way: {}", run.headline);
+        text.extend((!run.doing.is_empty()).then(|| format!("    {}{percent}\n", run.doing)));
+        text.push('\n');
+    }
     text.push_str(&table(shown));
     if !status.vms.is_empty() {
         text.push_str("\nVMs\n");
@@ -78,6 +84,7 @@ pub(super) fn headline(shown: &Shown<'_>) -> String {
     let status = &shown.status;
     match status.causes().count() {
         _ if status.unreachable() => format!("{cluster}: neither node can be reached"),
+        0 if status.is_busy() => format!("{cluster}: being worked on"),
         0 if shown.drift.is_none() => format!("{cluster}: healthy"),
         0 => format!("{cluster}: works, but differs from the answers"),
         1 if shown.setup.answers.is_single() => format!("{cluster}: works on one node; nothing is redundant"),
@@ -192,7 +199,7 @@ pub(super) fn of_sync(sync: &Sync) -> String {
 
 fn of_vm(vm: &VmStatus) -> String {
     let Some(node) = &vm.node else { return vm.role.to_lowercase() };
-    let since = vm.since.as_ref().map(|since| format!(" since {since}")).unwrap_or_default();
+    let since = vm.started.as_ref().map(|since| format!(" since {since}")).unwrap_or_default();
     let moves = match &vm.bound {
         None => "can move".to_owned(),
         Some(why) => format!("can't move: {why}"),
@@ -281,24 +288,17 @@ fn drift(drift: &Drift) -> String {
     }
 }
 
-/// The steps that were not completed, or that all were.
+/// The steps that were begun from here, and not completed. Whether the pair is complete is told by its differences.
 fn checkpoints(shown: &Shown<'_>) -> String {
-    let open: Vec<_> = shown.checkpoints.iter().filter(|checkpoint| checkpoint.open).collect();
-    if open.len() == shown.checkpoints.len() {
-        return "checkpoints: no step was run from here\n".to_owned();
-    }
-    if open.is_empty() {
-        let last = shown.checkpoints.last().map(|checkpoint| checkpoint.state.clone()).unwrap_or_default();
-        return format!("checkpoints: all steps are complete ({last})\n");
-    }
-    let list: Vec<String> = open.iter().map(|checkpoint| format!("{} {}", checkpoint.step, checkpoint.state)).collect();
-    format!("checkpoints: {}\n", list.join("; "))
+    let open = shown.checkpoints.iter().filter(|checkpoint| checkpoint.is_unfinished());
+    let list: Vec<String> = open.map(|checkpoint| format!("{} {}", checkpoint.step, checkpoint.words())).collect();
+    if list.is_empty() { String::new() } else { format!("checkpoints: {}\n", list.join("; ")) }
 }
 
 fn of_trouble(number: usize, trouble: &Trouble) -> String {
     let mut text = format!("{number}. {} [{}]\n", trouble.what, trouble.kind);
     for mend in &trouble.mend {
-        let _ = writeln!(text, "     on {}: {}", mend.on, mend.command);
+        let _ = writeln!(text, "     {}{}: {}", if mend.on == "here" { "" } else { "on " }, mend.on, mend.command);
         let _ = writeln!(text, "         risk: {}", mend.risk);
     }
     text

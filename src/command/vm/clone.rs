@@ -49,7 +49,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
         return Err(refused(None, "only KVM with `layout: drbd-per-vm` can clone a VM".to_owned(), &next).into());
     }
     let refusal = |refusal: Refusal| refused(None, refusal.what, &refusal.next);
-    let (command, snapshot) = (format!("vm clone {name}"), snapshot.as_deref());
+    let (command, snapshot) = (format!("vm clone {name} {new}"), snapshot.as_deref());
     let sizes = {
         let runner = Runner::begin(setup, &command, options)?;
         let session = runner.live(&Setup::connect, Needs::Both("a clone needs both nodes"))?;

@@ -115,7 +115,10 @@ pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<P
         "health",
         "ups",
     ]);
-    ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect()
+    let mut steps: Vec<_> =
+        ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect();
+    steps.iter_mut().for_each(|it| it.step.takes = None);
+    steps
 }
 
 /// The agent of an earlier release knows neither installers nor the TPM. Only an install replaces it, together with what it relies on.

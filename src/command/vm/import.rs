@@ -95,6 +95,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
             before.edited(&text, Some(&beside)).with_context(|| format!("{name} would not be valid here"))?;
         refuse_other_file(before, name, Some(&beside))?;
         next.measure()?;
+        let options = &Options { vm: (request.guests.len() == 1).then(|| name.clone()), ..options.clone() };
         let is_complete = record.is_some_and(|it| it.is_complete);
         let code = Stages { before, next: &next, name, import, is_complete, request, options }.run()?;
         if code != exit::DONE {

@@ -38,7 +38,7 @@ pub fn run(setup: &Setup, name: &str, port: Option<u16>) -> Result<u8> {
     std::thread::scope(|scope| {
         loop {
             let (viewer, _) = listener.accept().context("waiting for a viewer")?;
-            scope.spawn(|| match serve(setup, name, viewer.into()) {
+            scope.spawn(|| match locate(setup, name).and_then(|place| relay(setup, &place, viewer.into())) {
                 Ok(()) => say(&format!("A viewer has left {name}. If the VM has moved, connect again.")),
                 Err(error) => say(&format!("{error:#}")),
             });
@@ -58,7 +58,10 @@ fn listen(port: Option<u16>) -> Result<TcpListener, WrongUsage> {
 }
 
 /// The node that runs the guest, and where its screen is there.
-fn locate(setup: &Setup, name: &str) -> Result<(At, String)> {
+///
+/// # Errors
+/// A VM that is not running or has no screen (4), a node that can't be reached (5).
+pub fn locate(setup: &Setup, name: &str) -> Result<(At, String)> {
     let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
     let listing = list::query(answers, &pair)?;
     let (state, node) = listing.state_of(name);
@@ -76,12 +79,11 @@ fn locate(setup: &Setup, name: &str) -> Result<(At, String)> {
     Ok((at, address))
 }
 
-/// Connects a viewer's socket to the screen, until either side ends.
+/// Connects a viewer's socket to the screen at this place, until either side ends.
 ///
 /// # Errors
-/// A VM that is not running or has no screen (4), a node that can't be reached (5).
-pub fn serve(setup: &Setup, name: &str, viewer: OwnedFd) -> Result<()> {
-    let (at, address) = locate(setup, name)?;
-    let relay = ["perl", "-e", RELAY, &address].map(str::to_owned);
-    interactive::relay(setup.target(&setup.answers.nodes[at]).as_ref(), &relay, viewer)
+/// When the connection fails.
+pub fn relay(setup: &Setup, (at, address): &(At, String), viewer: OwnedFd) -> Result<()> {
+    let relay = ["perl", "-e", RELAY, address].map(str::to_owned);
+    interactive::relay(setup.target(&setup.answers.nodes[*at]).as_ref(), &relay, viewer)
 }

@@ -48,7 +48,7 @@ impl CopyStatus {
     pub fn words(&self) -> String {
         let complete = self
             .complete
-            .map_or_else(|| "not made yet".to_owned(), |time| format!("complete as of {}", local_time(time)));
+            .map_or_else(|| "not made yet".to_owned(), |time| format!("complete as of {}", crate::time::show(time)));
         self.failed.as_ref().map_or(complete.clone(), |why| format!("{complete}; the last attempt has failed: {why}"))
     }
 }
@@ -58,7 +58,7 @@ impl BackupStatus {
     pub fn words(&self) -> String {
         let last = match self.last {
             _ if !self.possible => return "not possible, since it has a configuration of your own".to_owned(),
-            Some(time) => local_time(time),
+            Some(time) => crate::time::show(time),
             None if self.excluded => "none; it is excluded".to_owned(),
             None => "none yet".to_owned(),
         };
@@ -68,18 +68,16 @@ impl BackupStatus {
     /// How many there are, and how they were tested; `None` if there is none.
     pub fn history(&self) -> Option<String> {
         self.last?;
-        let kept =
-            self.count.zip(self.oldest).map(|(count, oldest)| format!("{count} kept since {}; ", local_time(oldest)));
-        let booted = self
-            .booted
-            .map_or_else(|| "none test-booted yet".to_owned(), |time| format!("one booted on {}", local_time(time)));
+        let kept = self
+            .count
+            .zip(self.oldest)
+            .map(|(count, oldest)| format!("{count} kept since {}; ", crate::time::show(oldest)));
+        let booted = self.booted.map_or_else(
+            || "none test-booted yet".to_owned(),
+            |time| format!("one booted on {}", crate::time::show(time)),
+        );
         Some(format!("{}{booted}", kept.unwrap_or_default()))
     }
-}
-
-/// By the clock of this machine.
-pub fn local_time(time: Timestamp) -> String {
-    time.to_zoned(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M").to_string()
 }
 
 /// The newest of both nodes' notes with this name: its time, and the rest.

@@ -179,7 +179,8 @@ fn check_fencing(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Tro
         // The latest comes first: a later success outweighs an older failure.
         if targets.insert(&event.target) && event.status == "failed" {
             let target = &event.target;
-            let what = format!("fencing of {target} failed ({}, {})", event.action, event.completed);
+            let what =
+                format!("fencing of {target} failed ({}, {})", event.action, crate::time::reword(&event.completed));
             let mut trouble = Trouble::new(Kind::FencingFailed, Some(target), what)
                 .look("either node", format!("stonith_admin --history {target} --verbose"));
             // A node that has come back may be running VMs again.

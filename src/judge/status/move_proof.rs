@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::CheckContext;
 use super::trouble::{Kind, Trouble};
+use crate::time;
 
 /// The state of the proof, the best first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -44,10 +45,12 @@ impl MoveProof {
     /// As text, after "live move:".
     pub fn words(&self) -> String {
         match self {
-            Self::Proved { date, seconds } => format!("proved on {date}, there and back in {seconds} s"),
+            Self::Proved { date, seconds } => {
+                format!("proved on {}, there and back in {seconds} s", time::reword(date))
+            }
             Self::Never => "NOT PROVED: it was never tried".to_owned(),
             Self::Void => "NOT PROVED: a node's mainboard or its UUID for libvirt has changed since".to_owned(),
-            Self::Failed { date, why } => format!("FAILED on {date}: {why}"),
+            Self::Failed { date, why } => format!("FAILED on {}: {why}", time::reword(date)),
         }
     }
 

@@ -114,6 +114,9 @@ impl NodeStatus {
         // After the guests: a backup notes that it pauses one before it does.
         all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
         let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
+        for operation in node.cluster.iter_mut().flat_map(|view| &mut view.operations) {
+            operation.offset = node.notes.get("offset").cloned().unwrap_or_default();
+        }
         if answers.hypervisor.tcg() {
             node.hypervisor = "qemu".to_owned();
         }

@@ -2,7 +2,7 @@
 # What the VMs' agent, the backups and unfinished commands have noted on this node: each file's name and first line.
 for file in /run/hapair/forced-stop-* /run/hapair/backup-paused-* /run/hapair/hung-* /run/hapair/metrics /var/lib/hapair/crashed-* \
 	/var/lib/hapair/split-brain-* /var/lib/hapair/backup-* /var/lib/hapair/restore-* /var/lib/hapair/turn-* /var/lib/hapair/replacing-* \
-	/var/lib/hapair/copies-*; do
+	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-*; do
 	[ -r "$file" ] || continue
 	read -r line <"$file"
 	printf '%s %s\n' "${file##*/}" "$line"
@@ -12,10 +12,23 @@ for file in /etc/hapair/config/[0-9]*.json; do :; done
 [ ! -e "$file" ] || echo "revision ${file##*/}"
 # The jobs of backups and restores that run.
 for file in /run/systemd/units/invocation:hapair-backup-job-*.service; do
-	[ ! -L "$file" ] || { file=${file%.service} && echo "job-${file##*:hapair-backup-job-} runs"; }
+	[ -L "$file" ] || continue
+	vm=${file##*:hapair-backup-job-}
+	vm=${vm%.service}
+	echo "job-$vm runs"
+	for part in who progress; do ! read -r line 2>/dev/null <"/run/hapair-backup/$vm/$part" || printf '%s %s\n' "$part-of-$vm" "$line"; done
 done
+# The run that has locked this node.
+[ ! -r /var/lib/hapair/lock ] || while IFS='=' read -r key value; do printf '%s %s\n' "lock-$key" "$value"; done </var/lib/hapair/lock
+read -r line </proc/sys/kernel/random/boot_id && echo "boot $line"
+read -r line </proc/uptime && echo "uptime ${line%%.*}"
+find /run/libvirt/qemu -maxdepth 1 -name '*.pid' -printf 'qemu-%f %Ts\n' 2>/dev/null
+if [ -e /etc/hapair/web/started ]; then
+	openssl x509 -noout -enddate -dateopt iso_8601 -in /etc/hapair/web/certificate.pem | sed 's/.*=/certificate-expires /'
+	for unit in broker web nginx; do systemctl -q is-active hapair-$unit || echo "web-down hapair-$unit"; done
+fi
 [ ! -x /usr/local/sbin/hapair-prove-move ] || { printf 'move-proof ' && /usr/local/sbin/hapair-prove-move state; }
-date '+now %s'
+date '+now %s%noffset %z'
 # Since when each VM is to be backed up, and since when these repositories are used.
 [ -d /etc/hapair/backup/vms ] || exit 0
 find /etc/hapair/backup -type f '(' -path '*/vms/*' -printf 'backup-since-%f %Ts\n' -o -name settings -printf 'backup-connected %Ts\n' ')'

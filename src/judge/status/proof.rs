@@ -46,7 +46,7 @@ impl Proved {
             (State::Proved, Some(proof)) => format!("proved: {}", proof.words()),
             (State::Skipped, _) => format!(
                 "NOT PROVED that {node} can be switched off: the proof was skipped on request on {}",
-                self.skipped.as_deref().unwrap_or("?")
+                crate::time::reword(self.skipped.as_deref().unwrap_or("?"))
             ),
             (State::Untold, Some(proof)) => {
                 format!("it is unknown whether the last proof is still valid ({}): {why}", proof.words())

@@ -40,9 +40,35 @@ fn hung(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Trouble> {
     Some(trouble.hapair(&format!("vm console {name}"), "none: read-only, unless you type something"))
 }
 
+/// For a guest without a check: its agent has run before, on either node, and has been gone for longer than a boot takes.
+fn lost_agent(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Trouble> {
+    const BOOT: i64 = 600;
+    let (name, at) = (&vm.name, seen.host(vm)?);
+    let node = seen.node(at).filter(|_| seen.answers.vm(name).is_some_and(|it| it.check.is_none()))?;
+    let age = |note: String| node.seconds_since(node.notes.get(&note)?);
+    let seconds = age(format!("agent-silent-{name}")).min(age(format!("qemu-{name}.pid"))).filter(|it| *it > BOOT)?;
+    let mut knowing =
+        seen.reached().filter(|(_, node)| node.notes.contains_key(&format!("has-agent-{name}"))).peekable();
+    knowing.peek()?;
+    let what = format!(
+        "{name} runs on {}, but its guest agent, which used to answer, has been gone for {} minutes",
+        seen.names[at],
+        seconds / 60
+    );
+    let trouble = Trouble::new(Kind::VmHung, None, what).about(name);
+    let trouble = trouble.hapair(&format!("vm console {name}"), "none: read-only, unless you type something");
+    Some(knowing.fold(trouble, |trouble, (node, _)| {
+        trouble.mend(
+            node,
+            format!("rm /var/lib/hapair/has-agent-{name}"),
+            "none: it dismisses this, for an agent that was removed",
+        )
+    }))
+}
+
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let wanted = seen.vms.iter().filter(|vm| !vm.to_stop);
-    wanted.flat_map(|vm| [unstable(seen, &vm.name), hung(seen, vm)]).flatten().collect()
+    wanted.flat_map(|vm| [unstable(seen, &vm.name), hung(seen, vm), lost_agent(seen, vm)]).flatten().collect()
 }
 
 #[cfg(test)]

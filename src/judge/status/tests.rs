@@ -416,6 +416,7 @@ fn the_last_monitor_of_a_device_is_the_one_where_it_runs() {
         task: "monitor".into(),
         result: result.into(),
         interval_ms,
+        offset: String::new(),
         changed: "Sun Nov 22 17:52:30 2026".into(),
     };
     let status = with_view(|view| {

@@ -20,6 +20,9 @@ pub struct VmStatus {
     pub node: Option<String>,
     /// Since when it has been running there, by Pacemaker's clock.
     pub since: Option<String>,
+    /// The same for people, and by its QEMU where there is one: Pacemaker also counts a changed definition as a start.
+    #[serde(skip)]
+    pub started: Option<String>,
     /// Memory in MiB that it needs; `None` if the user wrote its configuration, or the answers lack it.
     pub memory_mib: Option<u64>,
     /// Why it can't move now; `None` if it can.
@@ -49,15 +52,16 @@ pub(super) fn all(
         .map(|vm| {
             let resource = view.and_then(|view| view.resources.iter().find(|resource| resource.id == vm));
             let node = resource.and_then(|resource| resource.nodes.first().cloned());
-            let since = node.as_ref().and_then(|node| {
-                view?.operation(vm, Some(node), &["start", "migrate_from"]).map(|operation| operation.changed.clone())
-            });
+            let start = node.as_ref().and_then(|node| view?.operation(vm, Some(node), &["start", "migrate_from"]));
             let host = answers.names().into_iter().zip(nodes).find(|(name, _)| node.as_deref() == Some(name));
             let host = host
                 .filter(|_| resource.is_some_and(|resource| resource.role == "Started"))
                 .and_then(|(_, host)| host.as_ref().ok());
             let guest = host.and_then(|host| host.guests.as_ref()?.as_ref().ok()?.get(vm).copied());
             let pending = host.and_then(|host| Some(pending::changes(answers, answers.vm(vm)?, host.domains.get(vm)?)));
+            let qemu = host.and_then(|host| {
+                jiff::Timestamp::from_second(host.notes.get(&format!("qemu-{vm}.pid"))?.parse().ok()?).ok()
+            });
             VmStatus {
                 name: vm.to_owned(),
                 role: match (view, resource) {
@@ -67,7 +71,8 @@ pub(super) fn all(
                 },
                 to_stop: resource.is_some_and(ResourceView::is_to_stop),
                 node,
-                since,
+                since: start.map(|it| it.changed.clone()),
+                started: qemu.map(crate::time::show).or(start.map(crate::pair::cluster::OperationView::time)),
                 memory_mib: answers.vm(vm).and_then(Vm::memory_mib),
                 bound: None,
                 guest,

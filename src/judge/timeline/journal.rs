@@ -9,7 +9,7 @@ use crate::node::{Cmd, Output};
 /// The most lines that are read from a node: the latest.
 const MOST_LINES: &str = "20000";
 const WANTED: &str = "Result of (start|stop|migrate_to|migrate_from) operation|Result of monitor operation .*: (?!ok|OK|Cancelled)|\
-    Node .* state is now (lost|member)|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'|^the UPS is: ";
+    Node .* state is now (lost|member)|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'|^the UPS is: |^on the page: ";
 /// A boot whose journal ends this many microseconds after `Journal stopped`, or sooner, was shut down.
 const LAST_WORDS: i64 = 10_000_000;
 
@@ -44,7 +44,10 @@ pub(super) enum Sign {
     Run {
         host: String,
         command: String,
+        author: Option<String>,
     },
+    /// What somebody has done on its web page.
+    Web(String),
 }
 
 #[derive(Deserialize)]
@@ -119,6 +122,10 @@ pub(super) fn signs(outputs: &Outputs) -> Vec<(i64, Sign)> {
 }
 
 fn sign(message: &str) -> Option<Sign> {
+    // First: it may quote what a stranger has typed.
+    if let Some(text) = message.strip_prefix("on the page: ") {
+        return Some(Sign::Web(text.to_owned()));
+    }
     let message = message.split(" | ").next()?.trim();
     // Pacemaker begins with the level.
     let message = message.split_once(": ").filter(|(level, _)| !level.contains(' ')).map_or(message, |(_, rest)| rest);
@@ -138,9 +145,11 @@ fn sign(message: &str) -> Option<Sign> {
             Sign::Rebooted(vm.trim_matches('\'').to_owned())
         }
         ["the", "UPS", "is"] => Sign::Ups(tail.to_owned()),
-        ["process", _, "on", host, ..] => {
-            Sign::Run { host: host.trim_end_matches(',').to_owned(), command: tail.to_owned() }
-        }
+        ["process", _, "on", host, ..] => Sign::Run {
+            host: host.trim_end_matches(',').to_owned(),
+            command: tail.to_owned(),
+            author: head.split_once(", by ").map(|(_, it)| it.to_owned()),
+        },
         _ => return None,
     })
 }

@@ -19,17 +19,24 @@ pub struct OperationView {
     pub interval_ms: u64,
     /// Since when it has had this result, in Pacemaker's format.
     pub changed: String,
+    /// The offset of that time, such as `+0100`, if it is known.
+    pub offset: String,
 }
 
 impl OperationView {
-    /// `ok since Sun Nov 22 17:52:30 2026, every 60 s`.
+    /// `ok since 2026-11-22 17:52:30 CET, every 60 s`.
     #[must_use]
     pub fn words(&self) -> String {
         let every = match self.interval_ms / 1000 {
             0 => String::new(),
             seconds => format!(", every {seconds} s"),
         };
-        format!("{} since {}{every}", self.result, self.changed)
+        format!("{} since {}{every}", self.result, self.time())
+    }
+
+    /// [`Self::changed`] for people.
+    pub fn time(&self) -> String {
+        crate::time::reword(format!("{} {}", self.changed, self.offset).trim_end())
     }
 }
 
@@ -53,6 +60,7 @@ pub(super) fn all(history: Node<'_, '_>) -> Vec<OperationView> {
                 result: text(operation, "rc_text"),
                 interval_ms: text(operation, "interval").trim_end_matches("ms").parse().unwrap_or_default(),
                 changed: text(operation, "last-rc-change"),
+                offset: String::new(),
             }
         })
         .collect()

@@ -34,6 +34,9 @@ pub struct BackupJob {
     /// The node has just been seen without a running job for the VM, so it is not asked again before the start.
     #[serde(default, deserialize_with = "flag")]
     pub is_new: bool,
+    /// The run that it belongs to, for colleagues to see; empty in a preview.
+    #[serde(skip)]
+    pub who: String,
     /// The job, once it was seen to have succeeded. On the node, the next job for the VM replaces its record.
     #[serde(skip)]
     pub finished: Arc<OnceLock<Job>>,
@@ -90,6 +93,9 @@ impl Act for BackupJob {
             .request(&["start", &self.kind, &self.vm, &self.token])
             .into_iter()
             .chain(self.args.iter().map(String::as_str));
+        // In the environment, which the program of an earlier release ignores.
+        let who = format!("{}={}", crate::pair::backup::WHO, self.who);
+        let words = ["env", &who].into_iter().filter(|_| !self.who.is_empty()).chain(words);
         Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])
     }
 

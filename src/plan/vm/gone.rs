@@ -23,6 +23,8 @@ const NOTES: &[&str] = &[
     "/var/lib/hapair/repaired-vm-",
     "/var/lib/hapair/crashed-",
     "/var/lib/hapair/fenced-",
+    "/var/lib/hapair/has-agent-",
+    "/run/hapair/agent-silent-",
     "/var/lib/hapair/import-of-",
     "/var/lib/hapair/importing-",
     "/var/lib/hapair/restore-",

@@ -158,7 +158,7 @@ impl Revision {
     /// Which one it is, who made it, when and how.
     pub fn describe(&self) -> String {
         let Content { time, author, command, .. } = &self.content;
-        let time = time.to_zoned(jiff::tz::TimeZone::system()).strftime("%Y-%m-%d %H:%M");
+        let time = crate::time::show(*time);
         format!("revision {}, {time}, by {author}: hapair {command}", self.number())
     }
 }

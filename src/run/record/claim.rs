@@ -1,7 +1,7 @@
 //! The lock on each node, which allows one run at a time. It is renewed as long as the run lasts.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::{DEAD_AFTER, FORMAT, Install, locked};
@@ -21,6 +21,8 @@ pub const EVERY: Duration = Duration::from_secs(30);
 pub struct Claim {
     /// The nodes.
     pub pair: Pair,
+    /// For colleagues: the percentage or `-`, and the current action. Each renewal takes it to the nodes.
+    pub doing: Arc<Mutex<String>>,
     /// Which state folder, on which machine: see [`Install::owner`].
     owner: String,
     /// Process, host, start time and command of the run.
@@ -54,6 +56,7 @@ impl Claim {
             owner,
             who: who.replace('\n', " ").trim().to_owned(),
             records: At::BOTH.map(record),
+            doing: Arc::default(),
             gone: None,
             taken: AtomicBool::new(false),
             lost: AtomicBool::new(false),
@@ -69,8 +72,9 @@ impl Claim {
 
     /// The command for one node; `what`: `claim`, `seize`, `renew` or `release`. Exit code 7: another run holds the lock.
     pub fn order(&self, what: &str, at: At) -> Cmd {
-        let dead = DEAD_AFTER.to_string();
-        Cmd::write_sh(CLAIM, [what, &self.owner, &self.who, &dead, &self.records[at]]).timeout(Duration::from_secs(60))
+        let (dead, doing) = (DEAD_AFTER.to_string(), self.doing.lock().map(|text| text.clone()).unwrap_or_default());
+        Cmd::write_sh(CLAIM, [what, &self.owner, &self.who, &dead, &self.records[at], &doing])
+            .timeout(Duration::from_secs(60))
     }
 
     /// Takes the locks from whichever run has them; that run ends when it next renews them. A node that can't be locked is no obstacle.

@@ -1,5 +1,6 @@
 # $1 claim|seize|renew|release, $2 owner, $3 who, $4 seconds after which an owner counts as dead; with claim: $5 the text of the record,
-# written if there is none. Exit code 7: another run has the lock or, with renew, it is no longer ours; then "AGE WHO" is printed.
+# written if there is none; $6 what the run is doing.
+# Exit code 7: another run has the lock or, with renew, it is no longer ours; then "AGE WHO" is printed.
 kept=/var/lib/hapair
 umask 077
 mkdir -p $kept || exit 1
@@ -29,7 +30,7 @@ if [ "$owner" != "$2" ] && [ "$1" != seize ]; then
 	fi
 fi
 # Sync: after a power cut of this node, the run that is waiting for it must find its lock again.
-printf 'owner=%s\nwho=%s\nboot=%s\nuptime=%s\n' "$2" "$3" "$boot" "$uptime" >$kept/lock.new && sync $kept/lock.new &&
+printf 'owner=%s\nwho=%s\nboot=%s\nuptime=%s\ndoing=%s\n' "$2" "$3" "$boot" "$uptime" "$6" >$kept/lock.new && sync $kept/lock.new &&
 	mv -f $kept/lock.new $kept/lock && sync $kept || exit 1
 # For `hapair events`.
 [ "$1" = renew ] || logger -t hapair -- "$3" 2>/dev/null

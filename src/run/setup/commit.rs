@@ -126,7 +126,7 @@ impl Setup {
             cluster: self.answers.cluster.clone(),
             parent: head.as_ref().map(|head| head.name.clone()),
             time: jiff::Timestamp::now(),
-            author: author(),
+            author: crate::run::lock::author(),
             command: command.to_owned(),
             file,
             answers: document.text.clone(),
@@ -202,13 +202,4 @@ impl Config {
 
 fn adds_a_size(change: &Change<'_>) -> bool {
     change.old.is_none() && matches!(change.key.rsplit('.').next(), Some("disk" | "size"))
-}
-
-/// Who runs this, and where. On a node all are root, so it also says where they have come from.
-fn author() -> String {
-    let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-    let user = ["SUDO_USER", "USER", "LOGNAME"].into_iter().find_map(variable);
-    let user = user.unwrap_or_else(|| format!("uid {}", rustix::process::getuid().as_raw()));
-    let from = variable("SSH_CONNECTION").and_then(|words| Some(format!(" (from {})", words.split(' ').next()?)));
-    format!("{user}@{}{}", rustix::system::uname().nodename().to_string_lossy(), from.unwrap_or_default())
 }

@@ -40,6 +40,18 @@ const HINTS: &[(&str, &str)] = &[
     ("vms[].vcpus", "You can change this later; it takes a restart of the VM."),
     ("vms[].disk", "Both machines keep a copy of it. It can grow later, but never shrink."),
     ("vms[].bridge", "Without a bridge, the VM has no network card."),
+    (
+        "vms[].sha256",
+        "The publisher lists it beside the image, often in SHA256SUMS; a damaged download is then refused.",
+    ),
+    (
+        "vms[].cloud_init.ssh_keys",
+        "A cloud image has no password: you log in with the key whose .pub file you name here.",
+    ),
+    ("vms[].cloud_init.address", "Without one, the VM asks the DHCP server of your network."),
+    ("vms[].cloud_init.gateway", "Your router's address, through which the VM reaches other networks."),
+    ("vms[].cloud_init.dns", "The server that looks up names for the VM; often your router too."),
+    ("web", "Colleagues then see the pair, and work with their VMs, in a browser and without being root."),
     ("vms[].prefer", "The VM runs there whenever it can, and on the other machine meanwhile."),
 ];
 

@@ -1,4 +1,4 @@
-//! Questions about alerts and backups.
+//! Questions about alerts, backups and the web page.
 
 use super::Known;
 use super::question::{Choice, Kind, Question};
@@ -9,7 +9,7 @@ const PART: &str = "Alerts and backups";
 
 /// Only a new pair is asked.
 pub(super) fn services(known: &Known<'_>) -> Option<Question> {
-    known.new.then(|| alerts(known).or_else(|| backup(known))).flatten()
+    known.new.then(|| alerts(known).or_else(|| backup(known)).or_else(|| web(known))).flatten()
 }
 
 /// The last choice is the default.
@@ -96,4 +96,14 @@ fn backup(known: &Known<'_>) -> Option<Question> {
     let password = ("backup.password", "A password to encrypt the backups with");
     let (key, text) = keys.iter().chain([&password]).find(|(key, _)| !draft.has(key))?;
     Some(secret(known, key, text, &[]))
+}
+
+fn web(known: &Known<'_>) -> Option<Question> {
+    let choices = vec![
+        Choice::value("no, or not for now", "@web", "none"),
+        Choice::value("yes, over HTTPS, with logins", "web.port", "443"),
+    ];
+    let question =
+        Question::choose("@web", "Web page", "Should both machines serve a web page for your team?", choices);
+    (!known.draft.has("@web") && !known.draft.has("web.port")).then(|| question.because(known.step("web", "web")))
 }

@@ -24,7 +24,7 @@ let current = new AbortController();
  */
 function connect(kind, signal, attach, retries) {
   if (signal.aborted) return;
-  const socket = new WebSocket(`ws://${location.host}${location.pathname}/${kind}`);
+  const socket = new WebSocket(`${location.origin.replace("http", "ws")}${location.pathname}/${kind}`);
   socket.binaryType = "arraybuffer";
   signal.addEventListener("abort", () => socket.close());
   socket.addEventListener("close", ({ reason }) => {

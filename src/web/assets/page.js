@@ -1,7 +1,8 @@
 // @ts-check
 // Keeps the page up to date, and shows forms, previews and runs in a dialog. All HTML comes from the server, which escapes it.
 
-const INTERVAL_MS = 500;
+// A node's own page shares its processors with the guests.
+const INTERVAL_MS = document.getElementById("user") ? 2000 : 500;
 const TIMEOUT_MS = 10000;
 
 const dialog = /** @type {HTMLDialogElement} */ (document.querySelector("dialog"));
@@ -39,6 +40,8 @@ const sleep = (milliseconds) => new Promise((resolve) => setTimeout(resolve, mil
 /** @param {string} address */
 async function load(address) {
   const response = await fetch(address, { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  // The login has ended.
+  if (response.redirected) location.assign(response.url);
   const text = await response.text();
   if (!response.ok) throw new Error(text);
   return parse(text);
@@ -115,11 +118,39 @@ document.addEventListener("submit", async (event) => {
     const text = await response.text();
     if (!dialog.open || number !== dialogNumber) return;
     if (response.status === 201) await followRun(text);
+    else if (response.status === 202) location.assign(text);
     else if (response.ok) show(...parse(text).body.childNodes);
     else showText(text);
   } catch {
     showText("hapair web does not answer. If you have just started something, the history tells whether it ran.");
   }
+});
+
+/**
+ * Not with `fetch`, which tells no progress. Closing the dialog gives it up.
+ * @param {File} file
+ */
+function upload(file) {
+  const [request, bar] = [new XMLHttpRequest(), /** @type {HTMLProgressElement} */ (element("progress", { ariaLabel: "Progress" }))];
+  show(element("p", { id: "dialog-title", textContent: `Sending ${file.name}… Closing this cancels it.` }), bar, closeButton());
+  dialog.addEventListener("close", () => request.abort(), { once: true });
+  request.upload.onprogress = ({ loaded, total }) => (bar.value = loaded / total);
+  request.onload = () => (request.status === 201 ? dialog.close() : showText(request.responseText));
+  request.onerror = () => showText("The connection has broken; nothing was kept.");
+  request.open("PUT", `/api/uploads/${file.name.replace(/[^\w.+-]+/g, "_")}`);
+  request.send(file);
+}
+
+document.addEventListener("change", ({ target }) => {
+  if (!(target instanceof HTMLInputElement && target.files?.length)) return;
+  upload(target.files[0]);
+  target.value = "";
+});
+
+document.addEventListener("click", async ({ target }) => {
+  if (!(target instanceof HTMLElement && target.dataset.delete)) return;
+  const response = await fetch(`/api/uploads/${target.dataset.delete}`, { method: "DELETE" });
+  if (!response.ok) showText(await response.text());
 });
 
 dialog.addEventListener("click", (event) => {
@@ -130,4 +161,4 @@ for (const link of document.querySelectorAll("nav a")) {
   if (link.getAttribute("href") === location.pathname) link.setAttribute("aria-current", "page");
 }
 
-keepUpToDate();
+if (offline) keepUpToDate();

@@ -61,6 +61,7 @@ fn child_that_drills() {
         only: if resumed { &[Part::Power] } else { &[Part::BothLinks, Part::Standby] },
         report: None,
         run: hapair::command::operation::Options {
+            vm: None,
             dry_run: scene == "dry run",
             confirm,
             format: Format::Json,

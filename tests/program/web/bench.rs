@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::server::Server;
 use super::simulated::Cluster;
+use super::site::{Site, add_users};
 use crate::sshd::until;
 
 fn timed(work: impl FnOnce()) -> Duration {
@@ -32,4 +33,34 @@ fn overview() {
     println!("50 VMs on simulated nodes, medians of {rounds} rounds");
     println!("hapair status --health      {status:9.1?}");
     println!("the overview of hapair web  {page:9.1?}  {:.3} x", page.div_duration_f64(status));
+}
+
+/// The nodes' work is the programs that they start. The page's own part is the processor time of its broker.
+#[test]
+#[ignore = "a benchmark: make bench"]
+fn open_pages() {
+    let cluster = Cluster::new();
+    let [viewer, ..] = &add_users(|script| cluster.on(1, script), "web");
+    let site = Site::start(&cluster, 1);
+    cluster.switch("pause-ms 1000");
+    let script =
+        r#"date +%s; cut -d ' ' -f 14-15 "$(dirname "$(grep -lsxz broker /proc/[0-9]*/cmdline | head -n 1)")/stat""#;
+    let counters = || {
+        let numbers: Vec<usize> = cluster.on(1, script).split_whitespace().map(|word| word.parse().unwrap()).collect();
+        [numbers[0], cluster.calls("virsh domstats"), 10 * (numbers[1] + numbers[2])]
+    };
+    for pages in [0, 1, 10] {
+        let (before, began) = (counters(), Instant::now());
+        while began.elapsed().as_secs() < 40 {
+            let took = timed(|| (0..pages).for_each(|_| assert_eq!(site.ask("GET /", &[viewer], "").0, 200)));
+            std::thread::sleep(Duration::from_secs(2).saturating_sub(took));
+        }
+        let [seconds, looks, milliseconds] = [0, 1, 2].map({
+            let after = counters();
+            move |index| after[index] - before[index]
+        });
+        println!(
+            "{pages:2} open pages, in {seconds} s of the nodes: {looks} looks at them, and {milliseconds} ms in the broker"
+        );
+    }
 }

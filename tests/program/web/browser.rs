@@ -39,7 +39,7 @@ impl Browser {
                      --disable-background-networking --disable-component-update --disable-sync --window-size=1280,900";
         let mut args: Vec<&str> = quiet.split_whitespace().collect();
         // Whatever else it would call at home.
-        args.push("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1");
+        args.push("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE 198.18.77.*");
         args.extend(getuid().is_root().then_some("--no-sandbox"));
         let agent = ureq::Agent::config_builder().proxy(None).http_status_as_error(false).build().into();
         let mut browser = Self {
@@ -49,7 +49,7 @@ impl Browser {
             patience: PATIENCE,
             _profile: profile,
         };
-        let wanted = json!({"goog:chromeOptions": {"args": args}, "goog:loggingPrefs": {"browser": "ALL"}});
+        let wanted = json!({"acceptInsecureCerts": true, "goog:chromeOptions": {"args": args}, "goog:loggingPrefs": {"browser": "ALL"}});
         let session = browser.call("", &json!({"capabilities": {"alwaysMatch": wanted}}));
         browser.session = format!("{}/{}", browser.session, session["sessionId"].as_str().unwrap());
         browser
@@ -136,6 +136,13 @@ impl Browser {
         self.wait_until("!!document.querySelector('#run .state:not(.idle)')");
         assert_eq!(self.text("#run .state"), "done", "{}", self.text("#run"));
         self.click("Close");
+    }
+
+    /// Chooses a file in the page's field for one.
+    pub(super) fn upload(&self, file: &std::path::Path) {
+        let field = self.call("/element", &json!({"using": "css selector", "value": "[type=file]"}));
+        let id = field.as_object().unwrap().values().next().unwrap().as_str().unwrap();
+        self.call(&format!("/element/{id}/value"), &json!({"text": file}));
     }
 
     /// To whatever has the focus. Shift and Control stay down until the end.

@@ -14,7 +14,7 @@ use crate::sshd::until;
 const VM: &str = VMS[0].name;
 
 /// True once noVNC's canvas has more than one colour.
-const HAS_PICTURE: &str = "[...document.querySelectorAll('#console canvas')].some((it) => it.width > 0 && \
+pub(super) const HAS_PICTURE: &str = "[...document.querySelectorAll('#console canvas')].some((it) => it.width > 0 && \
                            new Set(new Uint32Array(it.getContext('2d').getImageData(0, 0, it.width, it.height).data.buffer)).size > 1)";
 
 /// The text of the serial console, without the blanks, which each version of xterm.js draws in its own way.

@@ -80,7 +80,7 @@ impl Cluster {
         crate::pair::run(self.command(words))
     }
 
-    fn ssh(&self, node: usize, script: &str) -> duct::Expression {
+    pub(super) fn ssh(&self, node: usize, script: &str) -> duct::Expression {
         duct::cmd!(self.folder.join("bin/ssh"), format!("198.18.77.{node}"), script)
             .env("SIMULATOR", self.folder.join("shared"))
     }

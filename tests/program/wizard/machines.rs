@@ -24,7 +24,7 @@ struct Asked {
 fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
     let [one, two] = bmcs else { panic!("two BMCs: {bmcs:?}") };
     let typed = |text: &str| format!("{text}\r");
-    let lines: [(&str, &str, &str, &str); 35] = [
+    let lines: [(&str, &str, &str, &str); 36] = [
         ("How should hapair log in to the first machine?", "node1", "has no user", FIRST),
         ("Is this the host key of root@198.18.77.1", "zz", NOTHING, "y"),
         ("How should hapair log in to the second machine?", FIRST, "same machine as the first", SECOND),
@@ -59,6 +59,7 @@ fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
         ("Do the machines have a UPS", "zz", NOTHING, ""),
         ("How do you want to be told of problems", "zz", NOTHING, ""),
         ("Where should the VMs be backed up", "zz", NOTHING, ""),
+        ("Should both machines serve a web page", "zz", NOTHING, ""),
         ("In which file should the answers be saved", "/no/such/folder/x", "there is no folder", ""),
     ];
     let asked = |(question, wrong, told, right): (&str, &str, _, &str)| Asked {

@@ -47,6 +47,7 @@ pub(crate) const QUESTIONS: &[Asked] = &[
     ("Do the machines have a UPS", ZZ, NOTHING, "\r"),
     ("How do you want to be told of problems", ZZ, NOTHING, "\r"),
     ("Where should the VMs be backed up", ZZ, NOTHING, "\r"),
+    ("Should both machines serve a web page", ZZ, NOTHING, "\r"),
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];
 
@@ -85,6 +86,7 @@ pub(crate) const ODD_QUESTIONS: &[Asked] = &[
     ("Do the machines have a UPS", ZZ, NOTHING, "\r"),
     ("How do you want to be told of problems", ZZ, NOTHING, "\r"),
     ("Where should the VMs be backed up", ZZ, NOTHING, "\r"),
+    ("Should both machines serve a web page", ZZ, NOTHING, "\r"),
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];
 

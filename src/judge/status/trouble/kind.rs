@@ -68,6 +68,7 @@ kinds! {
     BanLeft "ban-left" [VmChange, Transient, History];
     BondDegraded "bond-degraded" [PeerAway, Install, Rejoin];
     BridgeMissing "bridge-missing" [NodeAway, Install, Rejoin];
+    CertificateExpiring "certificate-expiring" [SurvivesReboot, AllowsUpdate];
     ClusterDown "cluster-down" [PairRestart];
     CopiesDiffer "copies-differ" [];
     CopyUnconfirmed "copy-unconfirmed" [];
@@ -135,6 +136,7 @@ kinds! {
     VmPaused "vm-paused" [];
     VmStopped "vm-stopped" [AllowsUpdate];
     VmUnstable "vm-unstable" [];
+    WebDown "web-down" [NodeAway, Install, Transient, AllowsUpdate];
     WitnessLost "witness-lost" [NodeAway, Install];
     WitnessStopped "witness-stopped" [NodeAway, Install, Rejoin];
 }

@@ -1,0 +1,122 @@
+//! What somebody is doing to the pair now, and which troubles are only its passing states.
+
+use serde::Serialize;
+
+use super::node::NodeStatus;
+use super::proof::State;
+use super::trouble::{Kind, Property, Trouble};
+use super::{CheckContext, ClusterStatus};
+use crate::pair::metrics::real;
+use crate::run::lock::Who;
+use crate::run::record::RENEWED_EVERY;
+use crate::time;
+
+/// A run that has locked the nodes, or a job there.
+#[derive(Debug, Clone, Serialize)]
+pub struct Activity {
+    /// The words after `hapair`.
+    pub command: String,
+    /// Who has started it; an earlier release names only its machine.
+    pub by: String,
+    /// When it began to change the pair.
+    pub since: jiff::Timestamp,
+    /// Of its hapair, on the machine where that runs.
+    pub process: u32,
+    /// Those in one sentence.
+    pub headline: String,
+    /// Its current action, if known.
+    pub doing: String,
+    /// How far that is.
+    pub percent: Option<f64>,
+    /// What would be wrong without it: see [`ClusterStatus::excuse_passing_states`].
+    pub passing: Vec<Trouble>,
+}
+
+impl Activity {
+    fn new(who: &str, doing: String, percent: Option<f64>) -> Option<Self> {
+        let Who { process, host, since, author, command } = Who::parse(who)?;
+        let (by, command) = (author.unwrap_or(host).to_owned(), command.to_owned());
+        let headline = format!("hapair {command}, started by {by} at {}", time::show(since));
+        Some(Self { command, by, since, process, headline, doing, percent, passing: Vec::new() })
+    }
+
+    /// Unless it has missed a renewal: then it was killed, and what it has left is a problem.
+    fn of_lock(node: &NodeStatus) -> Option<Self> {
+        let number = |name: &str| node.notes.get(name)?.parse::<u64>().ok();
+        let is_alive = node.notes.get("lock-boot") == node.notes.get("boot")
+            && number("uptime")? < number("lock-uptime")? + 2 * RENEWED_EVERY.as_secs();
+        let (percent, doing) = node.notes.get("lock-doing").and_then(|text| text.split_once(' ')).unwrap_or_default();
+        Self::new(node.notes.get("lock-who").filter(|_| is_alive)?, doing.to_owned(), percent.parse().ok())
+    }
+
+    fn of_job(node: &NodeStatus, vm: &str, who: &str) -> Option<Self> {
+        let progress = node.notes.get(&format!("progress-of-{vm}")).into_iter().flat_map(|text| text.split(' '));
+        let mut numbers = progress.filter_map(|word| word.parse::<u64>().ok());
+        let percent =
+            numbers.next().zip(numbers.next()).and_then(|(done, all)| done.saturating_mul(100).checked_div(all));
+        Self::new(who, format!("copying the disks of {vm}"), percent.map(real))
+    }
+
+    /// Whether the pair's other VMs are as safe as without it.
+    pub fn is_about_one_vm(&self) -> bool {
+        matches!(self.command.split(' ').next(), Some("vm" | "backup"))
+    }
+}
+
+/// Each run once; its job knows the progress best.
+pub(super) fn all(seen: CheckContext<'_>) -> Vec<Activity> {
+    let nodes = || seen.reached().map(|(_, node)| node);
+    let jobs = nodes().flat_map(|node| {
+        node.notes.iter().filter_map(|(name, who)| Activity::of_job(node, name.strip_prefix("who-of-")?, who))
+    });
+    let mut all: Vec<Activity> = jobs.chain(nodes().filter_map(Activity::of_lock)).collect();
+    all.sort_by_key(|run| run.process);
+    all.dedup_by_key(|run| (run.process, run.by.clone()));
+    all
+}
+
+impl ClusterStatus {
+    /// For people: moves the troubles that are part of what is under way to that. Preconditions have to see them all.
+    pub fn excuse_passing_states(&mut self) {
+        for index in 0..self.under_way.len() {
+            let causes = self.causes().filter(|it| is_caused_by(&self.under_way[index].command, self, it));
+            let causes: Vec<_> = causes.map(Trouble::as_cause).collect();
+            let passing =
+                self.troubles.extract_if(.., |it| causes.contains(it.because.as_ref().unwrap_or(&it.as_cause())));
+            self.under_way[index].passing = passing.map(|it| Trouble { mend: Vec::new(), ..it }).collect();
+        }
+    }
+
+    /// Whether work on the nodes leaves the VMs less safe for a while.
+    pub fn is_busy(&self) -> bool {
+        self.under_way.iter().any(|run| !run.passing.is_empty() && !run.is_about_one_vm())
+    }
+}
+
+/// Whether the command that holds the nodes' lock brings this about. A node's absence is planned only where the command takes that very
+/// node down, so a command that is not listed hides nothing.
+pub fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) -> bool {
+    let has = |property| trouble.kind.has(property);
+    let is_away = |node: &str| has(Property::NodeAway) && trouble.node.as_deref() == Some(node);
+    match command.split(' ').collect::<Vec<_>>()[..] {
+        ["shutdown" | "startup" | "undo" | "drill"] => {
+            [Property::NodeAway, Property::PeerAway, Property::VmChange, Property::PairRestart].into_iter().any(has)
+        }
+        ["vm", "remove", vm] if trouble.kind == Kind::VmForcedStop => trouble.resource.as_deref() == Some(vm),
+        ["vm", _, ref vms @ ..] | ["backup", "restore", ref vms @ ..] => {
+            has(Property::VmChange) && trouble.resource.as_deref().is_some_and(|it| vms.contains(&it))
+        }
+        ["node", _, node] | ["update" | "upgrade" | "watchdog" | "prove", node] => {
+            is_away(node) || has(Property::PeerAway) || has(Property::VmChange)
+        }
+        ["install" | "step" | "witness" | "update", ..] | ["config", "edit"] => {
+            // To prove its fencing, each node is switched off once.
+            let mut open =
+                status.fencing.proved.iter().filter(|it| !matches!(it.state, State::Proved | State::Skipped));
+            has(Property::VmChange)
+                || has(Property::Install)
+                || open.any(|it| is_away(&it.node) || has(Property::PeerAway))
+        }
+        _ => false,
+    }
+}

@@ -1,0 +1,121 @@
+//! The people and programs that may use the nodes' web page; docs/node-record.md has the format.
+//!
+//! They are not part of the answers, which change only while both nodes are up. Each node has the list, and of two entries for one
+//! name the later counts.
+
+pub mod secrets;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::{Context as _, Result, ensure};
+use serde::{Deserialize, Serialize};
+
+/// On each node.
+pub const FILE: &str = "/etc/hapair/users.json";
+/// Adds the list on its input to a node's, and prints the result.
+pub const EXCHANGE: [&str; 3] = ["hapair", "web-service", "exchange"];
+const FORMAT: u32 = 1;
+
+/// What a user may do; `src/web/roles.rs` has the lists.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
+#[serde(rename_all = "lowercase")]
+pub enum Role {
+    /// Sees the pair, and changes nothing
+    #[default]
+    Viewer,
+    /// Also starts, stops, moves, snapshots and backs up the named VMs, and uses their consoles
+    Operator,
+    /// May do everything, and so is root on both nodes
+    Administrator,
+}
+
+/// One entry.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct User {
+    /// In microseconds since 1970. A login lasts only while this stays the same.
+    pub changed: i64,
+    /// The entry stays, so that a node that was away does not bring the user back.
+    pub is_removed: bool,
+    /// Neither the password nor a token is accepted.
+    pub is_locked: bool,
+    /// What it may do.
+    pub role: Role,
+    /// Those of an operator.
+    pub vms: BTreeSet<String>,
+    /// Its Argon2 hash; a program has none.
+    pub password: Option<String>,
+    /// The key of the second factor, in Base32.
+    pub totp: Option<String>,
+    /// By their labels.
+    pub tokens: BTreeMap<String, Token>,
+}
+
+/// A program's credential.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Token {
+    /// See [`secrets::digest`].
+    pub digest: String,
+    /// From then on it is refused.
+    pub expires: jiff::Timestamp,
+}
+
+/// The whole list.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Users {
+    format: u32,
+    users: BTreeMap<String, User>,
+}
+
+impl Users {
+    /// An empty text is an empty list.
+    ///
+    /// # Errors
+    /// When it is damaged, or of a later release.
+    pub fn parse(bytes: &[u8]) -> Result<Self> {
+        if bytes.is_empty() {
+            return Ok(Self { format: FORMAT, users: BTreeMap::new() });
+        }
+        let damaged = || format!("{FILE} is damaged; delete it, and the node takes its peer's");
+        let users: Self = serde_json::from_slice(bytes).ok().with_context(damaged)?;
+        ensure!(users.format == FORMAT, "{FILE} has format {}; use the newer hapair", users.format);
+        Ok(users)
+    }
+
+    /// Those that have not been removed.
+    pub fn all(&self) -> impl Iterator<Item = (&String, &User)> {
+        self.users.iter().filter(|(_, user)| !user.is_removed)
+    }
+
+    /// One of those.
+    pub fn get(&self, name: &str) -> Option<&User> {
+        self.users.get(name).filter(|user| !user.is_removed)
+    }
+
+    /// It is later than the entry before it, whatever the clock says.
+    pub fn set(&mut self, name: &str, user: User) {
+        let earliest = self.users.get(name).map_or(0, |old| old.changed + 1);
+        self.users
+            .insert(name.to_owned(), User { changed: jiff::Timestamp::now().as_microsecond().max(earliest), ..user });
+    }
+
+    /// Takes the entries that are later in another list.
+    pub fn merge(&mut self, other: Self) {
+        for (name, user) in other.users {
+            let own = self.users.entry(name).or_default();
+            *own = user.max(own.clone());
+        }
+    }
+}
+
+#[test]
+fn a_node_that_was_away_brings_nobody_back_whatever_its_clock_said() {
+    let mut stale = Users::parse(b"").unwrap();
+    stale.users.insert("a".to_owned(), User { changed: i64::MAX / 2, ..User::default() });
+    let mut current = stale.clone();
+    current.set("a", User { is_removed: true, ..User::default() });
+    stale.set("b", User::default());
+    for (mut own, other) in [(stale.clone(), current.clone()), (current, stale)] {
+        own.merge(other);
+        assert!(own.all().map(|(name, _)| name).eq(["b"]));
+    }
+}

@@ -1,0 +1,93 @@
+//! Answers the front: finds out who asks, whether their role allows it, and only then does it.
+
+use std::io::{BufRead as _, BufReader, Read as _};
+use std::net::Shutdown;
+use std::os::unix::net::UnixStream;
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use axum::http::header::LOCATION;
+use serde_json::json;
+
+use super::app::{App, Door, Visit};
+use super::call::{Answer, Client, Refusal, Reply, Request, Stage};
+use super::roles::Person;
+use super::{api, console, operations, pages, uploads};
+use crate::run::ticker;
+
+const LONGEST_CALL: u64 = 256 << 10;
+/// How soon a console or an upload notices that its user was locked out.
+const RECHECK: Duration = Duration::from_millis(500);
+
+/// One connection, to its end.
+pub(super) fn serve(app: &App, stream: &UnixStream) {
+    let answer = read(stream).and_then(|(client, request)| admit(app, &client, request, stream));
+    if let Some(answer) = answer.unwrap_or_else(|Refusal(status, why)| Some(Answer::text(status, why))) {
+        // The browser may have gone.
+        let _ = answer.send(stream);
+    }
+}
+
+fn read(stream: &UnixStream) -> Reply<(Client, Request)> {
+    let mut line = String::new();
+    BufReader::new(stream.take(LONGEST_CALL)).read_line(&mut line)?;
+    Ok(serde_json::from_str(&line)?)
+}
+
+/// `None` if it has been answered.
+fn admit(app: &App, client: &Client, mut request: Request, stream: &UnixStream) -> Reply<Option<Answer>> {
+    let identify = || match &app.door {
+        Door::Address { read_only, .. } => Ok(Person::with_address(*read_only)),
+        Door::Login(logins) => logins.identify(client),
+    };
+    let is_page = matches!(
+        request,
+        Request::Overview(_) | Request::Vm(..) | Request::Node(..) | Request::History | Request::Run(_)
+    );
+    let person = match (&app.door, &request) {
+        (Door::Login(_), Request::LoginPage) => return app.render("login.html", json!({})).map(Some),
+        (Door::Login(logins), Request::Login(values)) => return logins.begin(client, values).map(Some),
+        (Door::Login(logins), Request::Logout) => return Ok(Some(logins.end(client))),
+        _ => match identify() {
+            Err(Refusal(StatusCode::UNAUTHORIZED, why)) if is_page => {
+                return Ok(Some(Answer::text(StatusCode::SEE_OTHER, why).with(&LOCATION, "/login")));
+            }
+            other => other?,
+        },
+    };
+    let visit = Visit { app, person, client };
+    if let Request::Operation(Stage::DryRun | Stage::Job, id, values) = &mut request {
+        *values = operations::find(app, id)?.typed(values).map_err(Refusal::invalid)?;
+    }
+    visit.person.permit(&request).inspect_err(|Refusal(_, why)| visit.audit(&format!("was refused: {why}")))?;
+    let recheck = |_| {
+        if !identify().is_ok_and(|person| person == visit.person) {
+            let _ = stream.shutdown(Shutdown::Both);
+        }
+    };
+    ticker::during(RECHECK, recheck, || answer(&visit, request, stream))
+}
+
+fn answer(visit: &Visit<'_>, request: Request, stream: &UnixStream) -> Reply<Option<Answer>> {
+    let found = |value: serde_json::Value| Answer::json(StatusCode::OK, &value);
+    Ok(Some(match request {
+        Request::Overview(query) => pages::overview(visit, &query)?,
+        Request::Vm(name, query) => pages::vm(visit, &name, &query)?,
+        Request::Node(name, query) => pages::node(visit, &name, &query)?,
+        Request::History => pages::history(visit)?,
+        Request::Report => pages::report(visit)?,
+        Request::Run(id) => pages::run(visit, id)?,
+        Request::Operation(stage, id, values) => operations::serve(visit, stage, &id, &values)?,
+        Request::Console(kind, vm) => return console::serve(visit, kind, &vm, stream).map(|()| None),
+        Request::Uploads => found(json!(uploads::list(visit.app))),
+        Request::Upload(name, bytes) => uploads::receive(visit, &name, bytes, stream)?,
+        Request::RemoveUpload(name) => uploads::remove(visit, &name)?,
+        Request::Status => found(visit.app.poller.status()),
+        Request::Jobs => found(json!(visit.app.runs.all(&visit.person))),
+        Request::Job(id) => found(json!(visit.app.runs.get(id, &visit.person)?)),
+        Request::OpenApi => found(api::description(&visit.app.forms)),
+        Request::LoginPage | Request::Login(_) | Request::Logout | Request::Forged => {
+            return Err(Refusal::not_found("There is no such page."));
+        }
+    }))
+}

@@ -1,0 +1,139 @@
+//! What the front, which reads HTTP, asks of the broker, which has the power. Each is one line of JSON on a connection of its own.
+//!
+//! On a node they are two processes, and the broker trusts nothing that the front says but the client's address.
+
+use std::os::unix::net::UnixStream;
+
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{HeaderName, StatusCode};
+use axum::response::{AppendHeaders, IntoResponse, Response};
+use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncBufReadExt as _, BufReader};
+
+use super::forms::Values;
+
+/// Everything that can be asked.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Request {
+    LoginPage,
+    Login(Values),
+    Logout,
+    /// Something that another site has made a browser send.
+    Forged,
+    Overview(Values),
+    Vm(String, Values),
+    Node(String, Values),
+    History,
+    Report,
+    Run(usize),
+    Operation(Stage, String, Values),
+    /// After the answer, the connection carries the console.
+    Console(Console, String),
+    Uploads,
+    /// The name and the size. After the answer 100 the connection carries the file, and then a second answer.
+    Upload(String, u64),
+    RemoveUpload(String),
+    Status,
+    Jobs,
+    Job(usize),
+    OpenApi,
+}
+
+/// The first three are those of a button, the others those of the API.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) enum Stage {
+    Form,
+    Preview,
+    Run,
+    DryRun,
+    Job,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Console {
+    Serial,
+    Screen,
+}
+
+/// Who asks.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct Client {
+    pub(super) address: Option<std::net::IpAddr>,
+    pub(super) cookie: Option<String>,
+    pub(super) token: Option<String>,
+    /// Lets xterm.js add its style sheets; new for each response.
+    pub(super) nonce: String,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Answer {
+    pub(super) status: u16,
+    headers: Vec<(String, String)>,
+    pub(super) body: String,
+}
+
+/// A request that gets an error status, with plain text that says why.
+#[derive(Debug)]
+pub(super) struct Refusal(pub(super) StatusCode, pub(super) String);
+
+pub(super) type Reply<T = Answer> = Result<T, Refusal>;
+
+impl Answer {
+    pub(super) fn new(status: StatusCode, kind: &str, body: String) -> Self {
+        Self { status: status.as_u16(), headers: Vec::new(), body }.with(&CONTENT_TYPE, kind)
+    }
+
+    pub(super) fn text(status: StatusCode, body: impl Into<String>) -> Self {
+        Self::new(status, "text/plain; charset=utf-8", body.into())
+    }
+
+    pub(super) fn json(status: StatusCode, body: &serde_json::Value) -> Self {
+        Self::new(status, "application/json", body.to_string())
+    }
+
+    pub(super) fn with(mut self, name: &HeaderName, value: &str) -> Self {
+        self.headers.push((name.to_string(), value.to_owned()));
+        self
+    }
+
+    pub(super) fn send(&self, mut stream: &UnixStream) -> std::io::Result<()> {
+        std::io::Write::write_all(&mut stream, (serde_json::to_string(self)? + "\n").as_bytes())
+    }
+
+    pub(super) async fn receive(connection: &mut Connection) -> Reply<Self> {
+        let mut line = String::new();
+        connection.read_line(&mut line).await?;
+        Ok(serde_json::from_str(&line)?)
+    }
+}
+
+impl IntoResponse for Answer {
+    fn into_response(self) -> Response {
+        let status = StatusCode::from_u16(self.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        (status, AppendHeaders(self.headers), axum::body::Body::from(self.body)).into_response()
+    }
+}
+
+impl Refusal {
+    pub(super) fn not_found(what: impl Into<String>) -> Self {
+        Self(StatusCode::NOT_FOUND, what.into())
+    }
+
+    pub(super) fn invalid(what: impl Into<String>) -> Self {
+        Self(StatusCode::UNPROCESSABLE_ENTITY, what.into())
+    }
+}
+
+impl<E: Into<anyhow::Error>> From<E> for Refusal {
+    fn from(error: E) -> Self {
+        Self(StatusCode::INTERNAL_SERVER_ERROR, format!("{:#}", error.into()))
+    }
+}
+
+impl IntoResponse for Refusal {
+    fn into_response(self) -> Response {
+        (self.0, self.1).into_response()
+    }
+}
+
+pub(super) type Connection = BufReader<tokio::net::UnixStream>;

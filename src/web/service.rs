@@ -1,0 +1,87 @@
+//! The page that a node always serves. nginx does TLS, an unprivileged front reads the requests, and a broker has root's power.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::net::UnixListener;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{Context as _, Result};
+
+use super::app::{App, Door};
+use super::front::Front;
+use super::login::Logins;
+use super::poller::Poller;
+use super::{broker, routes, server, uploads, user_file};
+use crate::command::print_json;
+use crate::node::process::Process;
+use crate::run::config::Source;
+use crate::run::setup::GlobalOptions;
+
+/// Which part to be.
+#[derive(Debug, clap::Subcommand)]
+pub enum Part {
+    /// Read the requests that nginx passes on
+    Front {
+        /// Where to listen
+        socket: PathBuf,
+        /// Where the broker listens
+        broker: PathBuf,
+    },
+    /// Check who asks, and do it
+    Broker {
+        /// Where to listen
+        socket: PathBuf,
+    },
+    /// Add the users on standard input to this node's, and print them all
+    Exchange {
+        /// For the journal: the run that has changed them
+        run: Option<String>,
+    },
+}
+
+/// Returns only after an exchange.
+///
+/// # Errors
+/// When it can't start.
+pub fn run(part: &Part, places: GlobalOptions, cli: &clap::Command) -> Result<()> {
+    match part {
+        Part::Front { socket, broker } => {
+            tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
+                let listener = listen(socket)?;
+                listener.set_nonblocking(true)?;
+                server::serve(
+                    tokio::net::UnixListener::from_std(listener)?,
+                    routes::router(Front::OnNode(broker.clone())),
+                )
+                .await;
+                Ok(())
+            })
+        }
+        Part::Broker { socket } => {
+            let app = Arc::new(App::new(&Source::ThisNode, places, Door::Login(Box::new(Logins::new())), cli)?);
+            uploads::tidy()?;
+            Poller::start(&app.poller);
+            listen(socket)?.incoming().try_for_each(|stream| {
+                let (app, stream) = (Arc::clone(&app), stream?);
+                std::thread::spawn(move || broker::serve(&app, &stream));
+                Ok(())
+            })
+        }
+        Part::Exchange { run } => {
+            let users = user_file::merge(std::io::read_to_string(std::io::stdin())?.as_bytes())?;
+            if let Some(run) = run {
+                Process::new(["logger", "-t", "hapair", "--", run]).output();
+            }
+            print_json(&serde_json::to_string(&users)?)
+        }
+    }
+}
+
+/// Its folder decides who gets there.
+fn listen(socket: &Path) -> Result<UnixListener> {
+    let _ = fs::remove_file(socket);
+    let listener = UnixListener::bind(socket).with_context(|| format!("listening on {}", socket.display()))?;
+    fs::set_permissions(socket, Permissions::from_mode(0o666))?;
+    Ok(listener)
+}

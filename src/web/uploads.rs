@@ -1,0 +1,88 @@
+//! ISOs and images that an administrator sends to this node, for the forms that take a file.
+
+use std::fs;
+use std::io::{self, Read as _};
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+
+use axum::http::StatusCode;
+use rustix::fs::{FallocateFlags, fallocate, statvfs};
+use serde_json::{Value, json};
+
+use super::app::{App, Visit};
+use super::call::{Answer, Refusal, Reply};
+use crate::pair::device::bytes;
+
+const FOLDER: &str = "/var/lib/hapair-uploads";
+const LARGEST: u64 = 256 << 30;
+/// What the node keeps free for its own work.
+const RESERVE: u64 = 1 << 30;
+/// For the API's description.
+pub(super) const NAME: &str = "^[A-Za-z0-9][A-Za-z0-9._+-]{0,127}$";
+
+fn path(name: &str) -> Reply<PathBuf> {
+    let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || "._+-".contains(c));
+    if !is_plain || name.len() > 128 || !name.starts_with(char::is_alphanumeric) {
+        return Err(Refusal::invalid(
+            "A file's name has up to 128 letters, digits and ._+-, and begins with none of those signs.",
+        ));
+    }
+    Ok(Path::new(FOLDER).join(name))
+}
+
+/// `path` is what a form takes.
+fn entry(app: &App, name: &str, size: u64) -> Value {
+    let setup = app.poller.latest().setup;
+    let node = setup.local().map_or("", |at| setup.answers.names()[at]);
+    json!({"name": name, "bytes": size, "size": bytes(size), "path": format!("{node}:{FOLDER}/{name}")})
+}
+
+pub(super) fn list(app: &App) -> Vec<Value> {
+    let files = fs::read_dir(FOLDER).into_iter().flatten().flatten();
+    let mut files: Vec<_> =
+        files.filter_map(|it| Some((it.file_name().into_string().ok()?, it.metadata().ok()?.len()))).collect();
+    files.sort();
+    files.iter().filter(|(name, _)| path(name).is_ok()).map(|(name, size)| entry(app, name, *size)).collect()
+}
+
+/// At the start: deletes the parts that a power cut has left.
+pub(super) fn tidy() -> io::Result<()> {
+    fs::create_dir_all(FOLDER)?;
+    let mut parts = fs::read_dir(FOLDER)?.flatten().filter(|it| it.file_name().to_string_lossy().starts_with(".tmp"));
+    parts.try_for_each(|part| fs::remove_file(part.path()))
+}
+
+pub(super) fn receive(visit: &Visit<'_>, name: &str, size: u64, stream: &UnixStream) -> Reply {
+    let (path, _slot) = (path(name)?, visit.slot()?);
+    let exists =
+        || Refusal(StatusCode::CONFLICT, format!("There is already a file {name}; delete it, or rename yours."));
+    let free = statvfs(FOLDER).map(|it| it.f_bavail * it.f_frsize)?.saturating_sub(RESERVE);
+    let too_large =
+        |limit: String| Refusal(StatusCode::PAYLOAD_TOO_LARGE, format!("{name} has {}, and {limit}.", bytes(size)));
+    let no_room = || too_large(format!("this node can spare {} in {FOLDER}; delete something there", bytes(free)));
+    match size {
+        _ if path.exists() => return Err(exists()),
+        0 => return Err(Refusal::invalid("The file is empty, or the request has no Content-Length.")),
+        _ if size > LARGEST => return Err(too_large(format!("the limit is {}; copy it with scp", bytes(LARGEST)))),
+        _ if size > free => return Err(no_room()),
+        _ => {}
+    }
+    let mut file = tempfile::NamedTempFile::new_in(FOLDER)?;
+    // So that the next upload finds this room taken. Not every file system can do it.
+    let _ = fallocate(&file, FallocateFlags::KEEP_SIZE, 0, size);
+    Answer::text(StatusCode::CONTINUE, "").send(stream)?;
+    match io::copy(&mut stream.take(size), &mut file) {
+        Ok(count) if count == size => file.as_file().sync_all()?,
+        Err(error) if error.kind() == io::ErrorKind::StorageFull => return Err(no_room()),
+        _ => return Err(Refusal::invalid(format!("{name} has not arrived whole; send it again."))),
+    }
+    file.persist_noclobber(path).map_err(|_| exists())?;
+    visit.audit(&format!("has uploaded {name}"));
+    Ok(Answer::json(StatusCode::CREATED, &entry(visit.app, name, size)))
+}
+
+pub(super) fn remove(visit: &Visit<'_>, name: &str) -> Reply {
+    fs::remove_file(path(name)?).map_err(|why| Refusal::not_found(format!("{name}: {why}")))?;
+    visit.audit(&format!("has deleted the upload {name}"));
+    Ok(Answer::json(StatusCode::OK, &json!(list(visit.app))))
+}

@@ -1,0 +1,111 @@
+//! The page of a simulated node. Its broker runs there; the front and the real nginx run outside, where a browser reaches them.
+
+use std::fs;
+use std::path::Path;
+
+use super::browser::{Browser, ENTER, TAB};
+use super::simulated::Cluster;
+use crate::simulator;
+use crate::sshd::{free_port, until};
+
+pub(super) const PASSWORD: &str = "correct horse";
+
+pub(super) struct Site {
+    processes: Vec<duct::Handle>,
+    /// `https://127.0.0.1:PORT`
+    pub(super) origin: String,
+    pub(super) folder: tempfile::TempDir,
+}
+
+impl Site {
+    pub(super) fn start(cluster: &Cluster, node: usize) -> Self {
+        let (folder, port) = (tempfile::tempdir().unwrap(), free_port());
+        let (place, tools) = (folder.path(), Path::new(env!("CARGO_MANIFEST_DIR")).join("target/tools/web/usr"));
+        fs::write(place.join("answers.yaml"), format!("{}\nweb: {{ port: {port} }}\n", simulator::ANSWERS)).unwrap();
+        duct::cmd!(simulator::hapair(), "render", "--answers", "answers.yaml", "--out", "files")
+            .dir(place)
+            .stderr_null()
+            .run()
+            .unwrap();
+        let files = place.join(format!("files/node{node}/etc/hapair/web"));
+        duct::cmd!("sh", files.join("setup"), "certify", "", "").stderr_null().run().unwrap();
+        let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"]
+            .map(|kind| format!("{kind}_temp_path {kind};"))
+            .concat();
+        let config = fs::read_to_string(files.join("nginx.conf"))
+            .unwrap()
+            .replace("user www-data;", "daemon off; master_process off;")
+            .replace("http {", &format!("http {{ {temporary}"))
+            .replace("listen ", "listen 127.0.0.1:")
+            .replace("/etc/hapair/web", files.to_str().unwrap())
+            .replace("/run/hapair-web", "/run")
+            .replace("/run", place.to_str().unwrap());
+        fs::write(place.join("nginx.conf"), config).unwrap();
+        let broker = cluster.place().with_file_name(format!("shared/broker-{port}"));
+        let commands = [
+            cluster.ssh(node, &format!("hapair web-service broker /simulator/broker-{port}")),
+            duct::cmd!(simulator::hapair(), "web-service", "front", place.join("socket"), broker)
+                .env("XDG_DATA_DIRS", tools.join("share")),
+            duct::cmd!(tools.join("sbin/nginx"), "-p", place, "-c", "nginx.conf"),
+        ];
+        let processes = commands.iter().map(|it| it.stdin_null().unchecked().start().unwrap()).collect();
+        let site = Self { processes, origin: format!("https://127.0.0.1:{port}"), folder };
+        until("the page answers", || site.ask("GET /login", &[], "").0 == 200);
+        site
+    }
+
+    /// The status, and the text with the headers. An accepted WebSocket is closed at once.
+    pub(super) fn ask(&self, request: &str, headers: &[&str], body: &str) -> (u16, String) {
+        let (method, path) = request.split_once(' ').unwrap();
+        let url = format!("{}{path}", self.origin);
+        let mut words = vec!["-sik", "--noproxy", "*", "--path-as-is", "--no-buffer", "-X", method, &url];
+        words.extend(headers.iter().flat_map(|header| ["-H", header]));
+        words.extend(["--data-raw", body].into_iter().filter(|_| method != "GET"));
+        let is_console = path.ends_with("/serial") || path.ends_with("/screen");
+        let upgrade = [
+            "Upgrade: websocket",
+            "Connection: upgrade",
+            "Sec-WebSocket-Version: 13",
+            "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==",
+        ];
+        words.extend(upgrade.iter().filter(|_| is_console).flat_map(|header| ["-H", header]));
+        let curl = duct::cmd("curl", words).unchecked().reader().unwrap();
+        let text = std::io::read_to_string(std::io::Read::take(&curl, if is_console { 13 } else { u64::MAX })).unwrap();
+        curl.kill().unwrap();
+        crate::pair::assert_no_secret(&text);
+        (text.split(' ').nth(1).map_or(0, |status| status.parse().unwrap()), text)
+    }
+
+    /// The header for further requests.
+    pub(super) fn cookie(&self, name: &str) -> String {
+        let (_, text) = self.ask("POST /login", &[], &format!("name={name}&password={PASSWORD}"));
+        format!("Cookie: {}", text.split("set-cookie: ").nth(1).expect(&text).split(';').next().unwrap())
+    }
+}
+
+impl Drop for Site {
+    fn drop(&mut self) {
+        for process in &self.processes {
+            let _ = (process.kill(), process.wait());
+        }
+    }
+}
+
+/// A viewer, an operator of this VM and an administrator, named after their roles. Returns the header with each one's token.
+pub(super) fn add_users(on_node: impl Fn(&str) -> String, vm: &str) -> [String; 3] {
+    ["viewer", "operator", "administrator"].map(|role| {
+        let vms = if role == "operator" { format!("--vms {vm}") } else { String::new() };
+        let token = on_node(&format!(
+            "echo {PASSWORD} | hapair user add {role} --role {role} {vms} --password --token script 2>/dev/null"
+        ));
+        format!("Authorization: Bearer {}", token.trim())
+    })
+}
+
+pub(super) fn log_in(browser: &Browser, origin: &str, name: &str) {
+    browser.open(origin);
+    browser.wait_until("document.activeElement.name === 'name'");
+    browser.type_keys(&format!("{name}{TAB}{PASSWORD}{ENTER}"));
+    browser.wait_for("#user", name);
+    browser.wait_for("#content", "node1");
+}

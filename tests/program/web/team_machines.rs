@@ -1,0 +1,43 @@
+//! The page that `install` sets up on a pair of the lab, with a real guest. `tests/lab/run` starts it in the pair's network.
+
+use hapair::node::At;
+
+use super::browser::Browser;
+use super::lab::{Lab, NODES};
+use super::machines::HAS_PICTURE;
+use super::site::{add_users, log_in};
+
+#[test]
+#[ignore = "needs two machines: make prove NAME=web-team"]
+fn each_role_logs_in_and_goes_on_at_the_other_node() {
+    let install = ". tests/lab/lib.sh; offer 1 web & offer 2 web; wait; section web '{}'; hapair install; hapair install; said 'Nothing to do'";
+    duct::cmd!("sh", "-c", install).run().unwrap();
+    let (lab, browser) = (Lab::attach().unwrap(), Browser::start());
+    add_users(|script| lab.ssh(At::First, script).unwrap(), "vm01");
+    let owner = lab.ssh(At::First, "stat -c %U /proc/$(systemctl show -P MainPID hapair-web)").unwrap();
+    assert_eq!(owner.trim(), "www-data");
+    let host = if lab.status().unwrap()["vms"][0]["node"] == NODES[0] { At::First } else { At::Second };
+    let work = |at: At, role: &str| {
+        let origin = format!("https://198.18.77.{}", at.index() + 1);
+        log_in(&browser, &origin, role);
+        browser.open(&format!("{origin}/vm/vm01"));
+        browser.wait_for("#content", &format!("runs on {}", NODES[at]));
+        assert_eq!(browser.text("#content").contains("Change…"), role == "administrator");
+        if role == "viewer" {
+            assert_eq!(browser.text("#consoles"), "");
+        } else {
+            browser.click("Screen");
+            browser.wait_until(HAS_PICTURE);
+            browser.click("Serial console");
+            browser.wait_for("#console", "demo guest: tick");
+        }
+        browser.click("Log out");
+        browser.wait_for("h1", "Log in");
+        println!("proof: the {role} has worked on the page of {}", NODES[at]);
+    };
+    for role in ["viewer", "administrator"] {
+        work(host, role);
+    }
+    lab.machine("power-off", host).unwrap();
+    work(host.peer(), "operator");
+}
