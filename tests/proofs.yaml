@@ -204,6 +204,14 @@ proofs:
     command: tests/lab/run import
     inputs: [src/backup, src/pair/import, src/pair/guest, src/command/vm, src/command/join, src/plan/single, steps/operations]
     minutes: 45
+  - name: vmx
+    claim: virt-v2v finds the same disks, memory, CPUs, firmware and MAC addresses in three `.vmx` files that were written for the test
+    pair: none
+    command: |
+      tests/tools vmx
+      cargo test --offline --test files -- --ignored virt_v2v
+    inputs: [src/pair/guest/taken/vmx.rs, tests/files/vmx.rs]
+    minutes: 5
   - name: bond-managers
     claim: "under ifupdown, systemd-networkd and netplan: LACP and active-backup bonds, below a new and an existing bridge, outlast a cable"
     pair: saved

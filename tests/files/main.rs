@@ -16,4 +16,5 @@ mod recover;
 mod rejoin;
 mod released;
 mod render;
+mod vmx;
 mod walk_through;
