@@ -359,7 +359,7 @@ fn pacemakers_tools_know_the_orders_that_are_told() {
     const TOOLS: [&str; 4] = ["crm_resource ", "crm_standby ", "crm_attribute ", "stonith_admin "];
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let steps = fs::read_dir(root.join("steps")).unwrap().map(|entry| entry.unwrap().path());
-    let texts = steps.chain([root.join("docs/recovery.md"), root.join("docs/drill.md")]).filter(|path| path.is_file());
+    let texts = steps.chain([root.join("docs/troubles.md"), root.join("docs/drill.md")]).filter(|path| path.is_file());
     let mut told = std::collections::BTreeSet::new();
     for path in texts {
         let text = fs::read_to_string(path).unwrap().replace("```", "");

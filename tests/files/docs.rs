@@ -105,19 +105,11 @@ fn the_page_of_the_checks_is_current() {
 #[test]
 fn the_manual_tells_of_each_trouble_that_status_names() {
     let known: BTreeSet<String> = Kind::ALL.iter().map(Kind::to_string).collect();
-    let read = |name: &str| std::fs::read_to_string(root().join(name)).unwrap();
-    let page = read("docs/operate.md");
-    let table = page.split("\n| trouble | asks for |").nth(1).unwrap();
-    let rows = table.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
+    let page = std::fs::read_to_string(root().join("docs/troubles.md")).unwrap();
+    let (_, tables) = page.split_once("\n| trouble | asks for |").unwrap();
+    let rows = tables.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
     let listed = rows.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(str::to_owned);
-    assert_eq!(listed.collect::<BTreeSet<_>>(), known, "docs/operate.md lists them all");
-    let page = read("docs/recovery.md");
-    let part = page.split("## A running pair").nth(1).unwrap().split("\n## ").next().unwrap();
-    for line in part.lines().filter_map(|line| line.strip_prefix("- **")) {
-        for name in line.split("**").next().unwrap().split(", ") {
-            assert!(known.contains(name), "docs/recovery.md: hapair status knows no trouble {name}");
-        }
-    }
+    assert_eq!(listed.collect::<BTreeSet<_>>(), known, "docs/troubles.md lists them all");
 }
 
 /// What a rehearsal calls is named in one line for apt, and suggested by the package.

@@ -34,7 +34,7 @@ pub enum Property {
 
 macro_rules! kinds {
     ($($kind:ident $name:literal [$($property:ident),*];)*) => {
-        /// What kind of thing is wrong. `docs/operate.md` says what each one asks for.
+        /// What kind of thing is wrong. `docs/troubles.md` says what each one asks for.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Kind {
             $(#[doc = $name] $kind,)*
