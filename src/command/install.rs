@@ -91,7 +91,9 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
     let may_prepare = run.steps.is_none() && !run.options.dry_run;
     match attempt(setup, run, may_prepare)? {
         Pass::Prepared => Ok(attempt(setup, run, false)?.exit()),
-        Pass::Joins => super::join::run(setup, run),
+        Pass::Joins => super::join::run(setup, &run.command, &run.options, &|setup, options, is_part_of_join| {
+            self::run(setup, &Run { is_part_of_join, ..Run::whole(&run.command, options.clone()) })
+        }),
         Pass::Ended(code) => Ok(code),
     }
 }

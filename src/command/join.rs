@@ -2,7 +2,6 @@
 
 use anyhow::{Result, ensure};
 
-use super::install::{self, Run};
 use super::operation::sequence::Sequence;
 use super::operation::{Operation, Options, Runner};
 use super::{prove, say};
@@ -15,11 +14,14 @@ use crate::run::failure::refused;
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
+/// Runs all steps of an install; the flag says that the join is still under way.
+type Install<'a> = &'a dyn Fn(&Setup, &Options<'_>, bool) -> Result<u8>;
+
 /// Returns the exit code.
-pub(super) fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
+pub(super) fn run(setup: &Setup, command: &str, options: &Options<'_>, install: Install<'_>) -> Result<u8> {
     let (answers, [first, second]) = (&setup.answers, setup.answers.names());
     let what = format!("a watchdog or a witness can't be set up on {first} while its guests have nowhere to go");
-    let next = "join with a BMC or another fence agent, and then run hapair witness add";
+    let next = "join with a BMC or another fence agent, and change the fencing afterwards";
     ensure!(answers.witness.is_none() && !answers.fencing.method.needs_watchdog(), refused(None, what, next));
     let proves = !answers.fencing.skip_proof;
     say(&format!("{second} joins {first}, and gets a copy of each disk. The guests keep running."));
@@ -28,23 +30,22 @@ pub(super) fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
     }
     let mut unproved = setup.edited(setup.text()?, None)?;
     unproved.answers.fencing.skip_proof = true;
-    Sequence::run(setup, &run.command, &["install"], &run.options, |options| {
+    Sequence::run(setup, command, &["install"], options, |options| {
         let mut code = exit::DONE;
         if !prove::is_begun(setup, &ClusterStatus::look(answers, &setup.connect(false)?)) {
-            code =
-                install::run(&unproved, &Run { is_part_of_join: true, ..Run::whole(&run.command, options.clone()) })?;
+            code = install(&unproved, options, true)?;
         }
         if code == exit::DONE && !options.dry_run && proves {
             code = prove::both_nodes(setup, options)?;
         }
         if code == exit::DONE && !options.dry_run {
-            code = note_end(setup, &run.command, options)?;
+            code = note_end(setup, command, options)?;
         }
         if code != exit::DONE || options.dry_run {
             return Ok(code);
         }
         // For the limits that follow from what the proofs have measured.
-        install::run(setup, &Run::whole(&run.command, options.clone()))
+        install(setup, options, false)
     })
 }
 

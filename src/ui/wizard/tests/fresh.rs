@@ -124,7 +124,7 @@ fn a_second_cable_is_offered_as_a_bond_and_each_machine_may_have_its_ups() {
 fn a_second_machine_that_comes_later_needs_only_its_name_and_address() {
     let own =
         [("nodes[0].ssh", Say("root@10.1.0.1")), ("nodes[1].ssh", Say("later")), ("nodes[1].address", Say("10.1.0.2"))];
-    let mut person = script(&[&own]);
+    let mut person = script(&[&own, &[("vms[0].image", Say("demo guest"))]]);
     let draft = run("", &mut toys(), &mut person).unwrap();
     assert!(draft.resolved().unwrap().answers.is_single() && !draft.has("fencing") && !draft.has("nodes[1].device"));
 
