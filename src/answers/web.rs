@@ -10,7 +10,7 @@ use super::written::File;
 /// How it is reached.
 #[derive(Debug, Clone, Serialize)]
 pub struct Web {
-    /// For HTTPS, on all addresses.
+    /// For HTTPS, on all IPv4 addresses.
     pub port: u16,
     /// Its path on each node; `None`: each node makes its own.
     pub certificate: Option<String>,

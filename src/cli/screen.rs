@@ -35,20 +35,20 @@ fn commands(cli: &Command, short: bool) -> String {
     let mut text = format!("{}\nUsage: hapair [COMMAND] [OPTIONS]      without a command: the wizard\n", about(cli));
     for (group, names) in GROUPS {
         if short && *group == BY_NAME {
-            let _ = writeln!(text, "{group:13} {}", names.join(" "));
+            let _ = writeln!(text, "{group:9} {}", names.join(" "));
             continue;
         }
         let commands = names.iter().filter_map(|name| cli.find_subcommand(name));
         for (index, command) in commands.enumerate() {
             let group = if index == 0 { group } else { "" };
-            let _ = writeln!(text, "{group:13} {:9} {}", command.get_name(), about(command));
+            let _ = writeln!(text, "{group:9} {:9} {}", command.get_name(), about(command));
         }
     }
     // The line about usage has said the first one already.
     for (index, (command, what)) in EXAMPLES.iter().skip(usize::from(short)).enumerate() {
-        let _ = writeln!(text, "{:13} {command:36}  {what}", if index == 0 { "Examples" } else { "" });
+        let _ = writeln!(text, "{:9} {command:36}  {what}", if index == 0 { "Examples" } else { "" });
     }
-    let _ = writeln!(text, "{:13} {:36}  options of a command", "", "hapair COMMAND --help");
+    let _ = writeln!(text, "{:9} {:36}  options of a command", "", "hapair COMMAND --help");
     text
 }
 

@@ -192,14 +192,24 @@ mod tests {
             let page = page(setup(), &step.id).expect("a page");
             assert!(!page.contains("{{") && !page.contains("{%"), "{page}");
             // The tutorial's pair has no bridge, witness, alerts, backups, KVM or UPS.
-            let what =
-                if ["prepare", "addresses", "network", "watchdog", "witness", "alerts", "backups", "move-proof", "ups"]
-                    .contains(&step.id.as_str())
-                {
-                    "Skipped for this pair"
-                } else {
-                    "What it ensures on node1 and node2"
-                };
+            let what = if [
+                "prepare",
+                "addresses",
+                "network",
+                "watchdog",
+                "witness",
+                "alerts",
+                "backups",
+                "move-proof",
+                "ups",
+                "web",
+            ]
+            .contains(&step.id.as_str())
+            {
+                "Skipped for this pair"
+            } else {
+                "What it ensures on node1 and node2"
+            };
             assert!(page.contains(what) && page.contains("\nTakes: "), "{page}");
         }
         let page = page(setup(), "drbd-resource").expect("a page");

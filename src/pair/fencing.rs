@@ -236,7 +236,10 @@ mod tests {
         assert_eq!(kept.proofs["node2"], proof);
         assert_eq!(kept.attempts["node1"]["old-boot"], "cc");
         assert_eq!(kept.skipped, Some(Skipped { date: "d".to_owned(), configuration: "c".to_owned() }));
-        assert_eq!(proof.words(), "node2 by node1 on 2026-11-23T00:40:00Z, method ipmi, 24 s");
+        assert_eq!(
+            proof.words(),
+            format!("node2 by node1 on {}, method ipmi, 24 s", crate::time::reword("2026-11-23T00:40:00Z"))
+        );
     }
 
     /// Runs the real scripts on this machine, in their own directory.

@@ -190,6 +190,7 @@ mod tests {
                 "copies",
                 "move-proof",
                 "ups",
+                "web",
                 "verify"
             ]
         );

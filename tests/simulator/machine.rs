@@ -21,7 +21,7 @@ pub(crate) const WITNESS: usize = 2;
 /// From the power to the first process.
 const FIRMWARE: Time = 15 * SECOND;
 
-const MOUNT: &str = r#"mkdir -p disk/root disk/work dev/shm dev/hapair dev/volumes root run sys
+const MOUNT: &str = r#"mkdir -p disk/root disk/work dev/shm dev/pts dev/hapair dev/volumes root run sys
     mount -t overlay overlay -o "userxattr,lowerdir=$1,upperdir=$PWD/disk/root,workdir=$PWD/disk/work" root
     for folder in dev run sys; do echo "$PWD/$folder $PWD/root/$folder none bind"; done >fstab
     for device in null zero urandom fuse; do
@@ -29,6 +29,7 @@ const MOUNT: &str = r#"mkdir -p disk/root disk/work dev/shm dev/hapair dev/volum
     done >>fstab
     : >dev/watchdog; echo "/dev/null $PWD/root/dev/watchdog none bind" >>fstab
     echo "${PWD%/*/*}/shared $PWD/root/simulator none rbind" >>fstab
+    ln -sfn pts/ptmx dev/ptmx; echo "devpts $PWD/root/dev/pts devpts newinstance,ptmxmode=600" >>fstab
     mount --all --fstab fstab"#;
 const FRESH: &str = r#"echo "$1" >root/etc/hostname; printf '127.0.0.1\tlocalhost\n127.0.1.1\t%s\n' "$1" >root/etc/hosts
     tr -d - </proc/sys/kernel/random/uuid >root/etc/machine-id; ln -sfn /proc/self/fd dev/fd; ln -sfn fd/0 dev/stdin

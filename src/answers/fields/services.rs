@@ -115,7 +115,7 @@ pub(super) static FIELDS: &[Field] = &[
         Optional,
         "Both nodes serve the page and the API over HTTPS, to those of `hapair user`.",
     ),
-    text("web.port", &form::PORT, Default("443"), "Its port, on all addresses of the nodes."),
+    text("web.port", &form::PORT, Default("443"), "Its port, on all IPv4 addresses of the nodes."),
     text(
         "web.certificate",
         &form::CONFIG,

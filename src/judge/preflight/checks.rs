@@ -192,7 +192,7 @@ pub static CHECKS: &[Check] = &[
         "address",
         Error,
         "The addresses in the answers file, and those of the interfaces.",
-        "DRBD and the cluster bind to these addresses; hapair does not configure interfaces.",
+        "DRBD and the cluster bind to these addresses.",
     ),
     check("link-down", Error, "The carrier of the interfaces with the cluster's addresses.", "No cable, no cluster."),
     check(

@@ -353,11 +353,10 @@ fn fencing_that_is_not_proved_in_its_current_configuration_is_a_trouble() {
         status([node(), node()])
     };
     let sound = with(&|_| {});
-    assert!(
-        sound.fencing.proved[1]
-            .words()
-            .starts_with("proved: node2 by node1 on 2026-11-20T00:00:00Z, method ipmi, 24 s")
-    );
+    assert!(sound.fencing.proved[1].words().starts_with(&format!(
+        "proved: node2 by node1 on {}, method ipmi, 24 s",
+        crate::time::reword("2026-11-20T00:00:00Z")
+    )));
     let changed = with(&|node| node.fencing_configuration = Some("another".to_owned()));
     assert_eq!(names(&changed), ["fencing-not-proved", "fencing-not-proved"]);
     let words = changed.fencing.proved[0].words();

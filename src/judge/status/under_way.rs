@@ -103,7 +103,7 @@ pub fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) ->
             [Property::NodeAway, Property::PeerAway, Property::VmChange, Property::PairRestart].into_iter().any(has)
         }
         ["vm", "remove", vm] if trouble.kind == Kind::VmForcedStop => trouble.resource.as_deref() == Some(vm),
-        ["vm", _, ref vms @ ..] | ["backup", "restore", ref vms @ ..] => {
+        ["vm", ref vms @ ..] | ["backup", "restore", ref vms @ ..] => {
             has(Property::VmChange) && trouble.resource.as_deref().is_some_and(|it| vms.contains(&it))
         }
         ["node", _, node] | ["update" | "upgrade" | "watchdog" | "prove", node] => {

@@ -277,7 +277,7 @@ fn few_questions_lead_to_answers_that_the_loader_accepts() {
     let FencingMethod::Ipmi { nodes } = draft.resolved().unwrap().answers.fencing.method else { panic!() };
     assert_eq!(nodes[0].password.reveal(), "geheim");
     assert_eq!(answers.storage.layout, Layout::DrbdPerVm);
-    assert_eq!((answers.timing, person.asked.len()), (Timing::Fast, 32), "{:?}", person.asked);
+    assert_eq!((answers.timing, person.asked.len()), (Timing::Fast, 33), "{:?}", person.asked);
 }
 
 #[test]

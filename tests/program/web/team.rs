@@ -190,7 +190,8 @@ fn a_team_works_in_the_browser_and_a_lock_out_needs_one_node() {
     let (code, status) = cluster.hapair(&["status"]);
     assert!(code == 0 && status.contains("under way: hapair vm add new"), "{status}");
     cluster.switch("mend drbdadm new-current-uuid");
-    assert!(!String::from_utf8_lossy(&add.wait().unwrap().stdout).contains("fencing"));
+    let said = String::from_utf8_lossy(&add.wait().unwrap().stdout);
+    assert!(said.contains("Define new") && !said.contains("prove fencing") && !said.contains("terabyte"), "{said}");
     browser.click("History");
     browser.wait_for("#people", "administrator (from 127.0.0.1) has uploaded my_disk.iso");
     picture("history");
