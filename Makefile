@@ -21,7 +21,8 @@
 # make bench-add     one of those: `vm add` of a blank disk beside the bare commands, on a saved pair (minutes for each round)
 # make bench-resync  one of those: a guest's synced write during one resync and during twelve, on a saved pair (minutes)
 # make bench-scattered  one of those: writes all over 8 GiB, by QEMU's kind of I/O and the size of DRBD's activity log (minutes)
-# make bench-bond bench-import    one of those: a guest's slowest synced write while a member of its bond fails, on a saved pair (minutes)
+# make bench-import  one of those: an import beside `qemu-img convert`, and its cut-over beside `vm start`, on a saved pair (minutes)
+# make bench-bond    one of those: a guest's slowest synced write while a member of its bond fails, on a saved pair (minutes)
 # make bench-install one of those: a first install beside the script that `plan --format sh` prints (two installs for each round)
 # make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
 # make bench-dozen   one of those: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
@@ -171,6 +172,7 @@ bench: test-programs
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/resync
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/scattered
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/bond
+	tests/lab/packages sources syslinux,mtools,sshfs
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/import
 	$(BENCH_INSTALL)
 	$(BENCH_BACKUP)
@@ -196,6 +198,7 @@ bench-install:
 
 bench-list bench-sample bench-add bench-resync bench-scattered bench-bond bench-import: bench-%:
 	tests/tools soak
+	[ $* != import ] || tests/lab/packages sources syslinux,mtools,sshfs
 	$(CARGO) build --release
 	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/$*
 

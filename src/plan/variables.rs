@@ -130,7 +130,7 @@ impl Source<'_> {
                 "machine_version": self.platform.machine_version(),
                 "common_cpu": self.found.common_cpu.clone().unwrap_or_default(),
             },
-            "fencing_packages": self.platform.fencing_packages(&answers.fencing.method),
+            "fencing_packages": if answers.is_single() { "" } else { self.platform.fencing_packages(&answers.fencing.method) },
             "fencing_programs": crate::plan::platform::programs::packages(&answers.fencing.method, self.platform),
             "packages": given(&answers.packages),
             "fencing": fencing::variables(answers),

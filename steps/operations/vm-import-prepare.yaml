@@ -6,7 +6,7 @@ refused:
   - the pair has no KVM with a mirror for each VM, a node is down, or there is no room
   - the name is in use, or a removed VM of that name has left its disk
   - "`hapair vm import HOST` shows something in its way"
-example: { host: old, record: import-of-vm01, is_new: true, is_open: true, is_esxi: false, binds_names: false }
+example: { host: old, record: import-of-vm01, is_new: true, is_open: true, is_esxi: true, binds_names: true, packages: { mirror: "" } }
 actions:
   - if: is_new
     script: { title: forget an earlier import, files: [unmark.sh], args: ["{{ record }}"] }

@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2016,SC2154
 # For scenarios that begin on one server.
 
-comes_later() { sed -i 's/^  - name: node2$/&\n    later: true/; s/{ name: node2,/& later: true,/' "$answers"; }
+comes_later() { is_here && sed -i 's/^  - name: node2$/&\n    later: true/; s/{ name: node2,/& later: true,/' "$answers"; }
 is_here() { sed -i '/^    later: true$/d; s/ later: true,//' "$answers"; }
 
 # Its only problem is that it is alone, and it is as the answers say.

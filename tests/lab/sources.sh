@@ -4,6 +4,7 @@ old=198.18.77.2
 
 # The answers still have vm01.
 fit_old_host() {
+	offer 1 sources && offer 2 sources
 	hapair render --out "$work/rendered"
 	tar -C tests/lab -c sources | on 2 'tar -C /srv -x'
 	on 2 'cat >/srv/sources/demo-guest.sh; systemctl start libvirtd' <"$work/rendered/node1/etc/hapair/vms/vm01/demo-guest.sh"

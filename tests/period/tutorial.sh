@@ -2332,6 +2332,10 @@ wait_for both 600 'sh /root/cluster/ready.sh vm vm01'
 # skipped: only with `ups` in the answers
 
 
+# === web: Serve the web page on both nodes
+# skipped: only with `web` in the answers
+
+
 # === verify: Check the whole stack
 #
 # Each step has checked its own part. This one checks the current state of the whole, from both nodes: DRBD Primary and

@@ -45,8 +45,11 @@ fn a_step_alone_is_done_and_told_by_steps_and_status() {
     let (code, said) = pair.hapair(&["status"]);
     assert_eq!(code, 1, "{said}");
     assert!(said.contains("web: degraded") && said.contains("Pacemaker is not installed"), "{said}");
-    // Of the steps only those are named that are left.
-    assert!(said.contains("partition not run from here") && !said.contains("hosts not run"), "{said}");
+    // What is left is told by the nodes, not by this machine's journal.
+    assert!(
+        said.contains("partition, node1: ") && !said.contains("hosts, node1") && !said.contains("checkpoints"),
+        "{said}"
+    );
     assert!(pair.content() == done, "status or steps have written something");
 }
 

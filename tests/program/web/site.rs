@@ -41,6 +41,11 @@ impl Site {
             .replace("/run/hapair-web", "/run")
             .replace("/run", place.to_str().unwrap());
         fs::write(place.join("nginx.conf"), config).unwrap();
+        // The broker only looks whether they are installed.
+        cluster.on(
+            node,
+            "for file in novnc/core/rfb.js nodejs/xterm/lib/xterm.js; do install -D /dev/null /usr/share/$file; done",
+        );
         let broker = cluster.place().with_file_name(format!("shared/broker-{port}"));
         let commands = [
             cluster.ssh(node, &format!("hapair web-service broker /simulator/broker-{port}")),

@@ -79,7 +79,8 @@ impl<'a> Stages<'a> {
         definition::require_current_agent(session, &whole)?;
         install::check(session, true, &[], &|text| runner.note(text))?;
         let is_esxi = guest.id.starts_with('/');
-        let variables = json!({"is_new": !has_disk, "is_open": !(self.is_complete && has_disk), "is_esxi": is_esxi, "binds_names": !guest.card_names.is_empty()});
+        let variables = json!({"is_new": !has_disk, "is_open": !(self.is_complete && has_disk), "is_esxi": is_esxi,
+            "packages": {"mirror": self.next.answers.packages.mirror.as_deref().unwrap_or_default()}, "binds_names": !guest.card_names.is_empty()});
         let mut operation = self.load("vm-import-prepare", variables)?;
         operation.plan.steps.extend(definition::disks_and_files(&whole, name)?.steps);
         let disks = guest.disks.iter().map(|disk| format!("its disk {} has {}", disk.volume, bytes(disk.bytes)));
