@@ -70,11 +70,11 @@ impl Host {
 
     /// This program on the peer. The code is 255 if that does not answer.
     pub(super) fn ask_peer(&self, words: &[&str]) -> Output {
+        // Two at a time would both log in.
+        static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
         if is_single() {
             return Output { code: 255, ..Output::default() };
         }
-        // Two at a time would both log in.
-        static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
         let _turn = ONE_AT_A_TIME.lock();
         let line = quote::line(&[PROGRAM].iter().chain(words).map(|word| (*word).to_owned()).collect::<Vec<_>>());
         let socket = format!("ControlPath={}", self.connection.as_deref().unwrap_or("none"));

@@ -30,8 +30,12 @@ pub(super) fn run(job: &Job<'_>) -> Result<String> {
         let left = source.and_then(|source| release(&source, guest)).inspect_err(|why| host::log(&format!("{why:#}")));
         return Ok(format!("0 {}", if left.is_ok() { "released" } else { "not released" }));
     }
-    let source = source?;
-    let mut replica = Replica::open(job, &source, &order);
+    let mut source = source?;
+    copy(job, &source, &order).map_err(|error| source.explain(error))
+}
+
+fn copy(job: &Job<'_>, source: &Source, order: &Order) -> Result<String> {
+    let (mut replica, guest) = (Replica::open(job, source, order), &order.import.guest);
     // The guest may have run here since.
     if replica.is_complete() {
         return Ok("0 copied".to_owned());
@@ -49,12 +53,12 @@ pub(super) fn run(job: &Job<'_>) -> Result<String> {
             remark = format!("warning: its cards may have other names now: {}", host::one_line(&format!("{why:#}")));
         }
         replica.complete()?;
-        let _ = remove_trackers(&source, guest);
+        let _ = remove_trackers(source, guest);
     } else {
         replica.update()?;
     }
     if let Goal::Test(definition) = &order.goal {
-        remark = test(job, &order, definition)?;
+        remark = test(job, order, definition)?;
     }
     restore::demote(job)?;
     Ok(format!("{} {remark}", job.done.load(Ordering::Relaxed)))

@@ -24,7 +24,7 @@ pub(super) fn leave_peer_out(plan: &mut Plan) {
                 (step.skipped, step.actions) = (Some(format!("{ONLY_WITH} a second node")), Vec::new());
             }
             "drbd-sync" => {
-                (step.step.title, step.step.takes) = ("Put the mirrors to use with one side".to_owned(), None)
+                (step.step.title, step.step.takes) = ("Put the mirrors to use with one side".to_owned(), None);
             }
             "boot" => (step.step.title, step.step.takes) = ("Bring up the storage at each boot".to_owned(), None),
             _ => {}

@@ -1,4 +1,5 @@
 //! ESXi can't run in the lab, so virt-v2v is asked whether a `.vmx` means what hapair takes it to mean.
+#![allow(clippy::disallowed_methods)]
 
 use hapair::pair::guest::taken::vmx;
 

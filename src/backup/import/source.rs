@@ -68,8 +68,18 @@ impl Source {
         Ok(source)
     }
 
+    /// Programs that use the connection know only its sockets on this node, and blame those.
+    pub(super) fn explain(&mut self, error: anyhow::Error) -> anyhow::Error {
+        if !self.connection.has_ended() {
+            return error;
+        }
+        error.context(format!("the connection to {} has broken, and the same command continues", self.name))
+    }
+
+    /// Without the connection ssh would open one of its own. Only the sockets would then fail, which looks like a lost bitmap, and
+    /// all would be read again while the guest is off.
     fn ssh(&self, options: &[&str]) -> Vec<String> {
-        ssh(&self.name, self.sockets.path(), options)
+        ssh(&self.name, self.sockets.path(), &[&["-o", "ProxyCommand=false"], options].concat())
     }
 
     /// The words that run a function of this host's scripts there.

@@ -117,7 +117,9 @@ pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<P
     ]);
     let mut steps: Vec<_> =
         ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect();
-    steps.iter_mut().for_each(|it| it.step.takes = None);
+    for it in &mut steps {
+        it.step.takes = None;
+    }
     steps
 }
 
