@@ -132,7 +132,9 @@ fn bad_input_gets_its_cause() {
         site.ask(&format!("PUT /api/uploads/{name}"), &[administrator, &format!("Content-Length: {size}")], "data")
     };
     assert_refused(upload("a.iso", 1 << 40), 413, "the limit is");
-    assert_refused(upload("a.iso", 255 << 30), 413, "can spare");
+    // On a larger disk the limit comes first.
+    let free: u64 = cluster.on(1, "df -B 1 --output=avail /var/lib | tail -n 1").trim().parse().unwrap();
+    assert_refused(upload("a.iso", 2 * free), 413, if 2 * free > 256 << 30 { "the limit is" } else { "can spare" });
     assert_refused(upload("a%2Fb.iso", 4), 422, "letters, digits");
     assert_eq!([upload("a.iso", 4).0, upload("a.iso", 4).0], [201, 409]);
     assert_eq!(cluster.on(1, "ls -A /var/lib/hapair-uploads"), "a.iso");
