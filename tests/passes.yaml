@@ -1,14 +1,14 @@
 # Written by `make prove` when a proof passes. Do not edit.
 install-everyday:
-  commit: 3e057843
-  date: 2027-01-01T02:05:25Z
-  seconds: 3402
-  inputs: 666de29f8c698ede
+  commit: d55c0592
+  date: 2027-01-01T13:31:00Z
+  seconds: 1215
+  inputs: 46abb99ec13e3e1a
 install-ocfs2:
-  commit: 3e057843
-  date: 2027-01-01T02:18:38Z
-  seconds: 792
-  inputs: 167333fb1454858f
+  commit: d55c0592
+  date: 2027-01-01T13:40:10Z
+  seconds: 550
+  inputs: ba803524d7f079db
 large-pool:
   commit: 670f93b4
   date: 2027-01-01T10:41:06Z
