@@ -1,7 +1,7 @@
 //! The people and programs that may use the nodes' web page; docs/node-record.md has the format.
 //!
 //! They are not part of the answers, which change only while both nodes are up. Each node has the list, and of two entries for one
-//! name the later counts.
+//! name the later counts, if it was made from the other.
 
 pub mod secrets;
 
@@ -34,6 +34,9 @@ pub enum Role {
 pub struct User {
     /// In microseconds since 1970. A login lasts only while this stays the same.
     pub changed: i64,
+    /// That time of each entry that this one was made from.
+    #[serde(default)]
+    pub ancestors: BTreeSet<i64>,
     /// The entry stays, so that a node that was away does not bring the user back.
     pub is_removed: bool,
     /// Neither the password nor a token is accepted.
@@ -48,6 +51,28 @@ pub struct User {
     pub totp: Option<String>,
     /// By their labels.
     pub tokens: BTreeMap<String, Token>,
+}
+
+impl User {
+    fn lineage(&self) -> impl Iterator<Item = i64> {
+        self.ancestors.iter().copied().chain([self.changed])
+    }
+
+    /// If each node has changed the user without knowing of the other, either change may have been a lock-out. So a person has to look.
+    fn merged(self, other: Self) -> Self {
+        let (earlier, mut later) = if self < other { (self, other) } else { (other, self) };
+        if later.lineage().any(|time| time == earlier.changed) {
+            return later;
+        }
+        later.tokens.retain(|label, token| earlier.tokens.get(label) == Some(token));
+        Self {
+            changed: later.changed + 1,
+            ancestors: later.lineage().chain(earlier.lineage()).collect(),
+            is_removed: later.is_removed || earlier.is_removed,
+            is_locked: true,
+            ..later
+        }
+    }
 }
 
 /// A program's credential.
@@ -93,16 +118,17 @@ impl Users {
 
     /// It is later than the entry before it, whatever the clock says.
     pub fn set(&mut self, name: &str, user: User) {
-        let earliest = self.users.get(name).map_or(0, |old| old.changed + 1);
-        self.users
-            .insert(name.to_owned(), User { changed: jiff::Timestamp::now().as_microsecond().max(earliest), ..user });
+        let old = self.users.get(name);
+        let changed = jiff::Timestamp::now().as_microsecond().max(old.map_or(0, |old| old.changed + 1));
+        let ancestors = old.into_iter().flat_map(User::lineage).collect();
+        self.users.insert(name.to_owned(), User { changed, ancestors, ..user });
     }
 
     /// Takes the entries that are later in another list.
     pub fn merge(&mut self, other: Self) {
         for (name, user) in other.users {
-            let own = self.users.entry(name).or_default();
-            *own = user.max(own.clone());
+            let user = self.users.remove(&name).into_iter().fold(user, User::merged);
+            self.users.insert(name, user);
         }
     }
 }
@@ -117,5 +143,32 @@ fn a_node_that_was_away_brings_nobody_back_whatever_its_clock_said() {
     for (mut own, other) in [(stale.clone(), current.clone()), (current, stale)] {
         own.merge(other);
         assert!(own.all().map(|(name, _)| name).eq(["b"]));
+    }
+}
+
+#[test]
+fn a_change_on_a_node_that_has_missed_a_lock_out_does_not_undo_it() {
+    let token = Token { digest: String::new(), expires: jiff::Timestamp::MAX };
+    let user = User { role: Role::Administrator, tokens: [("ci".to_owned(), token)].into(), ..User::default() };
+    for lock_out in [
+        User { is_locked: true, ..user.clone() },
+        User { is_removed: true, ..User::default() },
+        User { role: Role::Viewer, ..user.clone() },
+        User { tokens: BTreeMap::new(), ..user.clone() },
+    ] {
+        let mut stale = Users::parse(b"").unwrap();
+        stale.set("a", user.clone());
+        let mut current = stale.clone();
+        current.set("a", lock_out.clone());
+        std::thread::sleep(std::time::Duration::from_millis(1));
+        stale.set("a", user.clone());
+        let mut both = current.clone();
+        both.merge(stale.clone());
+        stale.merge(current.clone());
+        assert!(both == stale && both.get("a").is_none() == lock_out.is_removed);
+        assert!(both.get("a").is_none_or(|it| it.is_locked && it.tokens == lock_out.tokens));
+        both.set("a", user.clone());
+        current.merge(both);
+        assert!(!current.get("a").unwrap().is_locked);
     }
 }
