@@ -61,10 +61,10 @@ fn with_cookie(value: &str, seconds: u64) -> Answer {
 }
 
 impl Logins {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(users: UserFile) -> Self {
         let [by_address, by_name, tokens] = [900, 30, 900].map(Throttle::up_to);
         let attempts = Mutex::new(Attempts { by_address, by_name, tokens, last_period: BTreeMap::new() });
-        Self { users: UserFile::default(), open: Mutex::default(), attempts }
+        Self { users, open: Mutex::default(), attempts }
     }
 
     pub(super) fn begin(&self, client: &Client, values: &Values) -> Reply {

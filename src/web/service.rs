@@ -32,6 +32,8 @@ pub enum Part {
     Broker {
         /// Where to listen
         socket: PathBuf,
+        /// The peer's address on the second link
+        second_address: Option<std::net::IpAddr>,
     },
     /// Add the users on standard input to this node's, and print them all
     Exchange {
@@ -58,8 +60,9 @@ pub fn run(part: &Part, places: GlobalOptions, cli: &clap::Command) -> Result<()
                 Ok(())
             })
         }
-        Part::Broker { socket } => {
-            let app = Arc::new(App::new(&Source::ThisNode, places, Door::Login(Box::new(Logins::new())), cli)?);
+        Part::Broker { socket, second_address } => {
+            let logins = Logins::new(user_file::UserFile::new(*second_address));
+            let app = Arc::new(App::new(&Source::ThisNode, places, Door::Login(Box::new(logins)), cli)?);
             uploads::tidy()?;
             Poller::start(&app.poller);
             listen(socket)?.incoming().try_for_each(|stream| {

@@ -1,6 +1,7 @@
 //! This node's list of users, and how it follows its peer's.
 
 use std::fs::{self, File};
+use std::net::IpAddr;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -32,32 +33,42 @@ pub(super) fn merge(other: &[u8]) -> Result<Users> {
     Ok(all)
 }
 
-#[derive(Default)]
 pub(super) struct UserFile {
     asked: Mutex<Option<Instant>>,
+    second_address: Option<IpAddr>,
 }
 
 impl UserFile {
+    pub(super) fn new(second_address: Option<IpAddr>) -> Self {
+        Self { asked: Mutex::default(), second_address }
+    }
+
     /// A node that was away or idle asks its peer before it lets anybody in. While it is in use, nobody waits for that.
     pub(super) fn current(&self) -> Result<Users> {
         let mut asked = self.asked.lock().unwrap_or_else(PoisonError::into_inner);
+        let second_address = self.second_address;
         match asked.map(|time| time.elapsed()) {
             Some(age) if age < ASKED_EVERY => return read(),
-            Some(age) if age < ASKED_EVERY + Duration::from_secs(5) => drop(std::thread::spawn(ask_peer)),
-            _ => ask_peer()?,
+            Some(age) if age < ASKED_EVERY + Duration::from_secs(5) => {
+                drop(std::thread::spawn(move || ask_peer(second_address)))
+            }
+            _ => ask_peer(second_address)?,
         }
         *asked = Some(Instant::now());
         read()
     }
 }
 
-fn ask_peer() -> Result<()> {
+fn ask_peer(second_address: Option<IpAddr>) -> Result<()> {
     let record = fs::read_to_string("/var/lib/hapair/record")?;
     let peer =
         record.lines().find_map(|line| line.strip_prefix("peer=")).filter(|_| !record.contains("\nsingle=alone"));
-    let Some(login) = peer.map(|name| format!("root@{name}")) else { return Ok(()) };
-    let ssh = ["timeout", "20", "ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=4", &login, &EXCHANGE.join(" ")];
-    let output = Process::new(ssh).output_with(&serde_json::to_vec(&read()?)?);
+    let (Some(peer), own) = (peer, serde_json::to_vec(&read()?)?) else { return Ok(()) };
+    let ask = |host: String| {
+        let options = format!("-oBatchMode=yes -oConnectTimeout=3 -oHostName={host} -oHostKeyAlias={peer} root@{peer}");
+        Process::new(["timeout", "20", "ssh"].into_iter().chain(options.split(' ')).chain(EXCHANGE)).output_with(&own)
+    };
+    let links = [peer.to_owned()].into_iter().chain(second_address.map(|it| it.to_string()));
     // The page is needed most when the peer is down.
-    if output.ok() { merge(&output.stdout).map(drop) } else { Ok(()) }
+    links.map(ask).find(|output| output.ok()).map_or(Ok(()), |output| merge(&output.stdout).map(drop))
 }

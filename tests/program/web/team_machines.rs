@@ -38,6 +38,16 @@ fn each_role_logs_in_and_goes_on_at_the_other_node() {
     for role in ["viewer", "administrator"] {
         work(host, role);
     }
+    // Only the second link can tell the peer who the users are.
+    let forget = "rm /etc/hapair/users.json; printf 'Match host node?\\nPort 1\\n' >/root/.ssh/config; systemctl restart hapair-broker";
+    lab.ssh(
+        host.peer(),
+        &format!("{forget}; until [ -n \"$(ss -Hlx src /run/hapair-broker/socket)\" ]; do sleep 1; done"),
+    )
+    .unwrap();
+    log_in(&browser, &format!("https://198.18.77.{}", host.peer().index() + 1), "viewer");
+    browser.click("Log out");
+    lab.ssh(host.peer(), "rm /root/.ssh/config").unwrap();
     lab.machine("power-off", host).unwrap();
     work(host.peer(), "operator");
 }
