@@ -267,3 +267,32 @@ fn a_node_that_leaves_and_a_vm_that_moves_need_no_command() {
     let status = look(&answers(), [WHOLE; 2].map(|state| Some(Machine::new(state))), &view);
     assert_eq!((names(&status), advice(&status)), (vec!["node-offline", "resource-down"], Vec::new()));
 }
+
+/// The troubles of a whole pair with a web page, whose nodes have these notes.
+fn noted(notes: [&'static str; 2]) -> Vec<String> {
+    let answers = Answers { web: Some(crate::answers::Web { port: 443, certificate: None, key: None }), ..answers() };
+    let status = look(&answers, notes.map(|notes| Some(Machine { notes, ..Machine::new(WHOLE) })), &view());
+    status.troubles.into_iter().map(|trouble| trouble.what).collect()
+}
+
+#[test]
+fn an_agent_is_missed_only_if_it_has_answered_before_and_the_boot_is_over() {
+    let (known, silent) = ("has-agent-vm01 1", "now 2000\nagent-silent-vm01 1100\nqemu-vm01.pid 1000");
+    let missed = "vm01 runs on node1, but its guest agent, which used to answer, has been gone for 15 minutes";
+    assert_eq!(noted([silent, known]), [missed]);
+    let (restarted, connected) = ("now 2000\nagent-silent-vm01 1\nqemu-vm01.pid 1900", "now 2000\nqemu-vm01.pid 1");
+    for notes in [[silent, ""], [restarted, known], [connected, known], [known, silent]] {
+        assert_eq!(noted(notes), [""; 0], "{notes:?}");
+    }
+}
+
+#[test]
+fn a_certificate_is_reported_from_three_weeks_before_its_end() {
+    let valid = "now 86400\ncertificate-expires 1970-01-24 00:00:00Z";
+    for ending in
+        ["now 86400\ncertificate-expires 1970-01-22 00:00:00Z", "now 86400\ncertificate-expires 1970-01-01 00:00:00Z"]
+    {
+        let troubles = noted([valid, ending]);
+        assert!(troubles.len() == 1 && troubles[0].contains("on node2 is valid only until"), "{troubles:?}");
+    }
+}
