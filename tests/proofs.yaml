@@ -204,6 +204,13 @@ proofs:
     command: tests/lab/run import
     inputs: [src/backup, src/pair/import, src/pair/guest, src/command/vm, src/command/join, src/plan/single, steps/operations]
     minutes: 45
+  - name: import-identity
+    claim: from libvirt and both stand-ins, a guest keeps its UUID, and its card the address and the name that udev gives it; from the first
+      two also its UEFI variables
+    pair: saved
+    command: tests/lab/run import-identity
+    inputs: [src/backup, src/pair/import, src/pair/guest, src/command/vm]
+    minutes: 25
   - name: vmx
     claim: virt-v2v finds the same disks, memory, CPUs, firmware and MAC addresses in three `.vmx` files that were written for the test
     pair: none
