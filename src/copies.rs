@@ -4,7 +4,6 @@
 //! with the other, whichever is right.
 
 mod compare;
-mod disk;
 mod mirror;
 mod record;
 mod repair;

@@ -8,6 +8,7 @@ pub mod change;
 pub mod cli;
 pub mod command;
 pub mod copies;
+mod disk;
 pub mod drill;
 pub mod encoding;
 pub mod exit;

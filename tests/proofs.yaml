@@ -18,7 +18,8 @@ groups:
   ENGINE: [src/node, src/run, src/change.rs, src/folder.rs, src/random.rs]
   INSTALL: [steps/0*, steps/1*, steps/platform, src/plan, src/command/install, src/pair/device, src/pair/facts, src/pair/lvm]
   FENCING: [src/pair/fencing, src/plan/action/fencing*, src/command/prove, templates/cib/fencing*, templates/corosync, steps/15*, steps/16*]
-  PER_VM: [src/copies, src/pair/copies, templates/vm, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
+  PER_VM: [src/copies, src/disk.rs, src/pair/copies, templates/vm, templates/drbd, templates/kvm, templates/boot, templates/cib,
+    templates/corosync]
   OCFS2: [templates/ocfs2, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
   STATUS: [src/judge/status, src/command/status, src/pair/cluster, src/pair/drbd, src/pair/health, src/pair/unfit,
     src/pair/crashes]
@@ -202,7 +203,7 @@ proofs:
       reinstalled, joins and takes over. No record is lost, although the link breaks and hapair is killed
     pair: fresh
     command: tests/lab/run import
-    inputs: [src/backup, src/pair/import, src/pair/guest, src/command/vm, src/command/join, src/plan/single, steps/operations]
+    inputs: [src/backup, src/disk.rs, src/pair/import, src/pair/guest, src/command/vm, src/command/join, src/plan/single, steps/operations]
     minutes: 45
   - name: import-identity
     claim: from libvirt and both stand-ins, a guest keeps its UUID, and its card the address and the name that udev gives it; from the first

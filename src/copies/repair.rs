@@ -8,10 +8,10 @@ use clap::{Args, ValueEnum};
 use rustix::fs::OFlags;
 
 use super::compare;
-use super::disk::Disk;
 use super::mirror::{self, Mirror};
 use super::record::{self, Block, Versions};
 use super::side::{self, Request, Sides};
+use crate::disk::Disk;
 use crate::node::At;
 use crate::node::process::run as output_of;
 use crate::pair::drbd::Role;

@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use super::disk::Disk;
 use super::mirror::{self, Mirror};
+use crate::disk::Disk;
 use crate::node::At;
 use crate::node::process::{Process, Running, one_line, run};
 use crate::pair::copies::{BLOCK, PROGRAM};

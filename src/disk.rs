@@ -8,35 +8,35 @@ use anyhow::{Context as _, Result};
 use rustix::fs::{Mode, OFlags};
 
 /// Direct I/O needs memory that begins at a multiple of the sector size.
-const ALIGNMENT: usize = 4096;
+pub(crate) const ALIGNMENT: usize = 4096;
 
-/// An open device. LVM can't remove it meanwhile, so it is kept for one request only.
-pub(super) struct Disk {
+/// An open device. LVM can't remove it meanwhile.
+pub(crate) struct Disk {
     file: File,
     memory: Vec<u8>,
 }
 
 impl Disk {
-    pub(super) fn open(path: &str, access: OFlags) -> Result<Self> {
+    pub(crate) fn open(path: &str, access: OFlags) -> Result<Self> {
         let is_device = std::fs::metadata(path).is_ok_and(|it| it.file_type().is_block_device());
         let flags = access | OFlags::CLOEXEC | if is_device { OFlags::DIRECT } else { OFlags::empty() };
         let file = rustix::fs::open(path, flags, Mode::empty()).with_context(|| format!("{path} can't be opened"))?;
         Ok(Self { file: file.into(), memory: Vec::new() })
     }
 
-    pub(super) fn read(&mut self, offset: u64, length: u64) -> io::Result<&[u8]> {
+    pub(crate) fn read(&mut self, offset: u64, length: u64) -> io::Result<&[u8]> {
         let buffer = aligned(&mut self.memory, usize::try_from(length).map_err(io::Error::other)?);
         self.file.read_exact_at(buffer, offset)?;
         Ok(buffer)
     }
 
-    pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    pub(crate) fn write(&mut self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let buffer = aligned(&mut self.memory, bytes.len());
         buffer.copy_from_slice(bytes);
         self.file.write_all_at(buffer, offset)
     }
 
-    pub(super) fn sync(self) -> io::Result<()> {
+    pub(crate) fn sync(&self) -> io::Result<()> {
         self.file.sync_data()
     }
 }
