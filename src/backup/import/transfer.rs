@@ -1,15 +1,15 @@
 //! Copies parts of a disk to a mirror, so that it stays thin.
 
-use std::fs::File;
-use std::num::NonZeroU64;
 use std::ops::Range;
-use std::os::unix::fs::FileExt as _;
+use std::sync::mpsc;
+use std::{io, thread};
 
 use anyhow::{Context as _, Result};
-use rustix::fs::{Advice, fadvise};
+use rustix::fs::OFlags;
 
 use super::nbd::Reader;
-use crate::backup::pieces::PIECE;
+use crate::backup::pieces::{PIECE, index};
+use crate::disk::{ALIGNMENT, Disk};
 
 /// The smallest block of a thin pool.
 const BLOCK: usize = 64 << 10;
@@ -40,40 +40,61 @@ pub(super) fn run(
     count: impl Fn(u64),
     mut safe: impl FnMut(u64) -> Result<()>,
 ) -> Result<()> {
-    let unwritable = || format!("{target} can't be written");
-    let file = File::options().read(true).write(true).open(target).with_context(unwritable)?;
+    // Through the page cache, DRBD would get a request for every 4 KiB.
+    let mut disk = Disk::open(target, OFlags::RDWR)?;
     for batch in parts.chunks(BATCH) {
-        reader.read(batch, |start, data| {
-            count(data.len() as u64);
-            put(&file, start, data).with_context(unwritable)
+        let (queue, arrived) = mpsc::sync_channel::<(u64, Vec<u8>)>(8);
+        thread::scope(|scope| {
+            let writer = scope.spawn(|| {
+                arrived.into_iter().try_for_each(|(start, data)| put(&mut disk, start, data))?;
+                disk.sync()
+            });
+            let read = reader.read(batch, |start, data| {
+                count(data.len() as u64);
+                Ok(queue.send((start, data))?)
+            });
+            drop(queue);
+            writer
+                .join()
+                .ok()
+                .context("the writer has crashed")?
+                .with_context(|| format!("{target} can't be written"))?;
+            read
         })?;
-        file.sync_data().with_context(unwritable)?;
-        let _ = fadvise(&file, 0, None, Advice::DontNeed);
         safe(batch[batch.len() - 1].end)?;
     }
     Ok(())
 }
 
-fn put(file: &File, start: u64, data: &[u8]) -> std::io::Result<()> {
-    let mut old = Vec::new();
-    for (at, new) in (start..).step_by(BLOCK).zip(data.chunks(BLOCK)) {
-        if ZEROS.starts_with(new) {
-            old.resize(new.len(), 0);
-            file.read_exact_at(&mut old, at)?;
-            if old == new {
-                continue;
-            }
-        }
-        file.write_all_at(new, at)?;
+/// Zeros are written only over something else.
+fn put(disk: &mut Disk, start: u64, mut data: Vec<u8>) -> io::Result<()> {
+    // The mirror's sectors may be larger than the source's.
+    let lead = index(start % ALIGNMENT as u64);
+    let (mut at, length) = (start - lead as u64, (lead + data.len()).next_multiple_of(ALIGNMENT));
+    if length != data.len() {
+        let old = disk.read(at, length as u64)?;
+        data = [&old[..lead], &data, &old[lead + data.len()..]].concat();
     }
-    // That starts the writing, while the next part arrives.
-    let _ = fadvise(file, start, NonZeroU64::new(data.len() as u64), Advice::DontNeed);
+    let are_empty: Vec<bool> = data.chunks(BLOCK).map(|block| ZEROS.starts_with(block)).collect();
+    let mut rest = &data[..];
+    for run in are_empty.chunk_by(PartialEq::eq) {
+        let (new, later) = rest.split_at(rest.len().min(run.len() * BLOCK));
+        if run[0] {
+            let old = disk.read(at, new.len() as u64)?.to_vec();
+            let mut used = (at..).step_by(BLOCK).zip(old.chunks(BLOCK)).filter(|(_, old)| !ZEROS.starts_with(old));
+            used.try_for_each(|(at, old)| disk.write(at, &ZEROS[..old.len()]))?;
+        } else {
+            disk.write(at, new)?;
+        }
+        (at, rest) = (at + new.len() as u64, later);
+    }
     Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::MetadataExt as _;
+    use std::fs::File;
+    use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 
     use super::*;
     use crate::backup::import::nbd::Export;
@@ -90,7 +111,7 @@ mod tests {
     fn a_copy_is_equal_and_thin_and_a_lost_server_is_an_error() -> Result<()> {
         let (folder, bytes) = (tempfile::tempdir()?, 8 * PIECE + 512);
         let [from, to, socket] = ["from", "to", "socket"].map(|name| format!("{}/{name}", folder.path().display()));
-        for (path, places) in [(&from, [7, bytes - 4]), (&to, [3 * PIECE, 5])] {
+        for (path, bytes, places) in [(&from, bytes, [7, bytes - 4]), (&to, 9 * PIECE, [3 * PIECE, 5])] {
             let file = File::create(path)?;
             file.set_len(bytes)?;
             places.into_iter().try_for_each(|at| file.write_all_at(b"data", at))?;
@@ -102,10 +123,23 @@ mod tests {
         ranges.push(PIECE..6 * PIECE);
         let (parts, mut reader) = (parts(ranges, &(0..bytes)), export.open(bytes)?);
         run(&mut reader, &parts, &to, drop, |_| Ok(()))?;
-        assert!(std::fs::read(&from)? == std::fs::read(&to)?);
+        assert!(std::fs::read(&to)?.starts_with(&std::fs::read(&from)?));
         assert!(std::fs::metadata(&to)?.blocks() * 512 < PIECE);
         drop(server);
         assert!(run(&mut reader, &parts, &to, drop, |_| panic!("it counts as safe")).is_err());
+        Ok(())
+    }
+
+    #[test]
+    fn a_part_of_a_sector_leaves_its_neighbours_alone() -> Result<()> {
+        let (file, mut expected) = (tempfile::NamedTempFile::new()?, vec![1; 4 * BLOCK]);
+        std::fs::write(&file, &expected)?;
+        let mut disk = Disk::open(&file.path().to_string_lossy(), OFlags::RDWR)?;
+        for (range, byte) in [(512..1024, 2), (3584..7680, 3), (8704..3 * BLOCK + 512, 0), (BLOCK..BLOCK + 512, 4)] {
+            put(&mut disk, range.start as u64, vec![byte; range.len()])?;
+            expected[range].fill(byte);
+            assert!(std::fs::read(&file)? == expected);
+        }
         Ok(())
     }
 }
