@@ -1,4 +1,19 @@
 # Written by `make prove` when a proof passes. Do not edit.
+backup-s3:
+  commit: 26426c58
+  date: 2027-01-01T15:40:33Z
+  seconds: 84
+  inputs: 24dbc4f601f7e28a
+command-line:
+  commit: 26426c58
+  date: 2027-01-01T15:26:18Z
+  seconds: 13
+  inputs: a1c88a7dbb8331b9
+figures:
+  commit: 26426c58
+  date: 2027-01-01T15:29:11Z
+  seconds: 111
+  inputs: b73685706e3c6c88
 install-everyday:
   commit: d55c0592
   date: 2027-01-01T13:31:00Z
@@ -14,6 +29,11 @@ large-pool:
   date: 2027-01-01T10:41:06Z
   seconds: 592
   inputs: e893ff7572097146
+redfish:
+  commit: 26426c58
+  date: 2027-01-01T15:27:19Z
+  seconds: 25
+  inputs: e25e25a3b2fae28c
 soak-power:
   commit: 670f93b4
   date: 2027-01-01T09:50:59Z
@@ -34,3 +54,8 @@ upgrade-75a30890:
   date: 2027-01-01T06:14:08Z
   seconds: 1419
   inputs: e9a6369290b0e9cb
+vmx:
+  commit: 26426c58
+  date: 2027-01-01T15:37:08Z
+  seconds: 6
+  inputs: a27040167fb73a2f
