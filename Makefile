@@ -173,7 +173,7 @@ bench: test-programs
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/scattered
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/bond
 	tests/lab/packages sources syslinux,mtools,sshfs
-	LAYOUT=drbd-per-vm $(BENCH) tests/bench/import
+	LAYOUT=drbd-per-vm SPARE_GIB=30 $(BENCH) tests/bench/import
 	$(BENCH_INSTALL)
 	$(BENCH_BACKUP)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
@@ -200,7 +200,7 @@ bench-list bench-sample bench-add bench-resync bench-scattered bench-bond bench-
 	tests/tools soak
 	[ $* != import ] || tests/lab/packages sources syslinux,mtools,sshfs
 	$(CARGO) build --release
-	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/$*
+	LAYOUT=$(LAYOUT) $(if $(filter import,$*),SPARE_GIB=30) $(BENCH) tests/bench/$*
 
 screenshots: test-programs
 	$(CARGO) test --quiet --test program -- --ignored --nocapture web::screenshots

@@ -77,7 +77,7 @@ impl Reader {
     }
 
     /// Asks for all these parts at once, so that the link never waits. They arrive in any order.
-    pub(super) fn read(&mut self, parts: &[Range<u64>], mut put: impl FnMut(u64, Vec<u8>) -> Result<()>) -> Result<()> {
+    pub(super) fn read(&mut self, parts: &[Range<u64>], mut put: impl FnMut(u64, &[u8]) -> Result<()>) -> Result<()> {
         let mut requests = Vec::new();
         for (handle, part) in (0_u64..).zip(parts) {
             let length = u32::try_from(part.end - part.start)?.to_be_bytes();
@@ -87,7 +87,7 @@ impl Reader {
             );
         }
         self.0.write_all(&requests).ok().context(BROKEN)?;
-        let mut open: Vec<_> = parts.iter().map(Some).collect();
+        let (mut open, mut data) = (parts.iter().map(Some).collect::<Vec<_>>(), Vec::new());
         for _ in parts {
             let mut head = || io::Result::Ok((self.take()?, self.take()?, self.take()?));
             let (magic, error, handle) = head().ok().context(BROKEN)?;
@@ -95,9 +95,9 @@ impl Reader {
             let part =
                 part.filter(|_| magic == REPLY.to_be_bytes()).context("the source has sent what nobody asked for")?;
             ensure!(error == [0; 4], "the source can't read its disk at byte {}; see its kernel's log", part.start);
-            let mut data = vec![0; index(part.end - part.start)];
+            data.resize(index(part.end - part.start), 0);
             self.0.read_exact(&mut data).ok().context(BROKEN)?;
-            put(part.start, data)?;
+            put(part.start, &data)?;
         }
         Ok(())
     }

@@ -16,8 +16,15 @@ use crate::random;
 /// Where hapair keeps files on the source.
 pub(super) const FOLDER: &str = "/var/lib/hapair-import";
 const LONGEST_REPLY: u64 = 4 << 20;
-const OPTIONS: [&str; 5] =
-    ["BatchMode=yes", "ForwardAgent=no", "ConnectTimeout=10", "ServerAliveInterval=5", "ServerAliveCountMax=6"];
+const OPTIONS: [&str; 6] = [
+    "BatchMode=yes",
+    "ForwardAgent=no",
+    "ConnectTimeout=10",
+    "ServerAliveInterval=5",
+    "ServerAliveCountMax=6",
+    // Servers do it in hardware, unlike the usual first choice.
+    "Ciphers=^aes128-gcm@openssh.com",
+];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {

@@ -1,8 +1,7 @@
 //! Copies parts of a disk to a mirror, so that it stays thin.
 
+use std::io;
 use std::ops::Range;
-use std::sync::mpsc;
-use std::{io, thread};
 
 use anyhow::{Context as _, Result};
 use rustix::fs::OFlags;
@@ -42,41 +41,31 @@ pub(super) fn run(
 ) -> Result<()> {
     // Through the page cache, DRBD would get a request for every 4 KiB.
     let mut disk = Disk::open(target, OFlags::RDWR)?;
+    let unwritable = || format!("{target} can't be written");
     for batch in parts.chunks(BATCH) {
-        let (queue, arrived) = mpsc::sync_channel::<(u64, Vec<u8>)>(8);
-        thread::scope(|scope| {
-            let writer = scope.spawn(|| {
-                arrived.into_iter().try_for_each(|(start, data)| put(&mut disk, start, data))?;
-                disk.sync()
-            });
-            let read = reader.read(batch, |start, data| {
-                count(data.len() as u64);
-                Ok(queue.send((start, data))?)
-            });
-            drop(queue);
-            writer
-                .join()
-                .ok()
-                .context("the writer has crashed")?
-                .with_context(|| format!("{target} can't be written"))?;
-            read
+        // Meanwhile ssh receives the next parts.
+        reader.read(batch, |start, data| {
+            count(data.len() as u64);
+            put(&mut disk, start, data).with_context(unwritable)
         })?;
+        disk.sync().with_context(unwritable)?;
         safe(batch[batch.len() - 1].end)?;
     }
     Ok(())
 }
 
 /// Zeros are written only over something else.
-fn put(disk: &mut Disk, start: u64, mut data: Vec<u8>) -> io::Result<()> {
+fn put(disk: &mut Disk, start: u64, data: &[u8]) -> io::Result<()> {
     // The mirror's sectors may be larger than the source's.
     let lead = index(start % ALIGNMENT as u64);
     let (mut at, length) = (start - lead as u64, (lead + data.len()).next_multiple_of(ALIGNMENT));
     if length != data.len() {
         let old = disk.read(at, length as u64)?;
-        data = [&old[..lead], &data, &old[lead + data.len()..]].concat();
+        let whole = [&old[..lead], data, &old[lead + data.len()..]].concat();
+        return put(disk, at, &whole);
     }
     let are_empty: Vec<bool> = data.chunks(BLOCK).map(|block| ZEROS.starts_with(block)).collect();
-    let mut rest = &data[..];
+    let mut rest = data;
     for run in are_empty.chunk_by(PartialEq::eq) {
         let (new, later) = rest.split_at(rest.len().min(run.len() * BLOCK));
         if run[0] {
@@ -136,7 +125,7 @@ mod tests {
         std::fs::write(&file, &expected)?;
         let mut disk = Disk::open(&file.path().to_string_lossy(), OFlags::RDWR)?;
         for (range, byte) in [(512..1024, 2), (3584..7680, 3), (8704..3 * BLOCK + 512, 0), (BLOCK..BLOCK + 512, 4)] {
-            put(&mut disk, range.start as u64, vec![byte; range.len()])?;
+            put(&mut disk, range.start as u64, &vec![byte; range.len()])?;
             expected[range].fill(byte);
             assert!(std::fs::read(&file)? == expected);
         }
