@@ -157,6 +157,8 @@ drill:
 
 BENCH = PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/lab/run --command
 BENCH_BACKUP = FRESH="--engine uml --answers tests/bench/backup.yaml --spare-gib 1450" $(BENCH) tests/bench/backup
+BENCH_IMPORT = tests/lab/packages sources syslinux,mtools,sshfs && \
+	FRESH="--engine uml --answers tests/lab/ipmi.yaml --spare-gib 30" $(BENCH) tests/bench/import
 BENCH_INSTALL = PROGRAM=$(BUILT)/release/hapair ROUNDS=$(ROUNDS) tests/bench/install
 BENCH_DOZEN = FRESH="--engine uml --answers tests/bench/dozen.yaml" $(BENCH) tests/bench/dozen
 
@@ -172,8 +174,7 @@ bench: test-programs
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/resync
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/scattered
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/bond
-	tests/lab/packages sources syslinux,mtools,sshfs
-	LAYOUT=drbd-per-vm SPARE_GIB=30 $(BENCH) tests/bench/import
+	$(BENCH_IMPORT)
 	$(BENCH_INSTALL)
 	$(BENCH_BACKUP)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
@@ -191,16 +192,20 @@ bench-backup:
 	$(CARGO) build --release
 	$(BENCH_BACKUP)
 
+bench-import:
+	tests/tools soak
+	$(CARGO) build --release
+	$(BENCH_IMPORT)
+
 bench-install:
 	tests/tools soak
 	$(CARGO) build --release
 	$(BENCH_INSTALL)
 
-bench-list bench-sample bench-add bench-resync bench-scattered bench-bond bench-import: bench-%:
+bench-list bench-sample bench-add bench-resync bench-scattered bench-bond: bench-%:
 	tests/tools soak
-	[ $* != import ] || tests/lab/packages sources syslinux,mtools,sshfs
 	$(CARGO) build --release
-	LAYOUT=$(LAYOUT) $(if $(filter import,$*),SPARE_GIB=30) $(BENCH) tests/bench/$*
+	LAYOUT=$(LAYOUT) $(BENCH) tests/bench/$*
 
 screenshots: test-programs
 	$(CARGO) test --quiet --test program -- --ignored --nocapture web::screenshots
