@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context as _, Result};
 use rustix::fs::{FlockOperation, flock};
 
+use crate::node::Output;
 use crate::node::process::Process;
 use crate::pair::users::{EXCHANGE, FILE, Users};
 use crate::run::atomic;
@@ -70,5 +71,5 @@ fn ask_peer(second_address: Option<IpAddr>) -> Result<()> {
     };
     let links = [peer.to_owned()].into_iter().chain(second_address.map(|it| it.to_string()));
     // The page is needed most when the peer is down.
-    links.map(ask).find(|output| output.ok()).map_or(Ok(()), |output| merge(&output.stdout).map(drop))
+    links.map(ask).find(Output::ok).map_or(Ok(()), |output| merge(&output.stdout).map(drop))
 }
