@@ -51,7 +51,7 @@ impl UserFile {
         match asked.map(|time| time.elapsed()) {
             Some(age) if age < ASKED_EVERY => return read(),
             Some(age) if age < ASKED_EVERY + Duration::from_secs(5) => {
-                drop(std::thread::spawn(move || ask_peer(second_address)))
+                drop(std::thread::spawn(move || ask_peer(second_address)));
             }
             _ => ask_peer(second_address)?,
         }
