@@ -216,7 +216,8 @@ fn a_team_works_in_the_browser_and_a_lock_out_needs_one_node() {
     browser.open(&site.origin);
     browser.wait_for("h1", "Log in");
     cluster.switch("power-on 2");
-    until("node2 is back", || cluster.ssh(2, "true").stdin_null().stderr_null().run().is_ok());
+    // Until then it may still be fenced.
+    until("node2 has joined", || cluster.command(&["status", "--health"]).output().unwrap().status.success());
     assert_refused(Site::start(&cluster, 2).ask("GET /api/status", &[token], ""), 401, "is locked");
 }
 
