@@ -14,6 +14,11 @@ figures:
   date: 2027-01-01T15:29:11Z
   seconds: 111
   inputs: b73685706e3c6c88
+import:
+  commit: 6f38a218
+  date: 2027-01-01T16:33:10Z
+  seconds: 1792
+  inputs: 93064c6924b287db
 install-everyday:
   commit: d55c0592
   date: 2027-01-01T13:31:00Z
@@ -59,3 +64,8 @@ vmx:
   date: 2027-01-01T15:37:08Z
   seconds: 6
   inputs: a27040167fb73a2f
+web-api:
+  commit: 2863f431
+  date: 2027-01-01T16:35:58Z
+  seconds: 139
+  inputs: 3ac3b2f2c6e5cc6e
