@@ -19,6 +19,11 @@ import:
   date: 2027-01-01T16:33:10Z
   seconds: 1792
   inputs: 93064c6924b287db
+import-identity:
+  commit: a2095fa1
+  date: 2027-01-01T17:08:55Z
+  seconds: 1043
+  inputs: 629f2a0532d38e04
 install-everyday:
   commit: d55c0592
   date: 2027-01-01T13:31:00Z
@@ -69,3 +74,8 @@ web-api:
   date: 2027-01-01T16:35:58Z
   seconds: 139
   inputs: 3ac3b2f2c6e5cc6e
+web-team:
+  commit: a2095fa1
+  date: 2027-01-01T17:17:56Z
+  seconds: 540
+  inputs: 5a826e154899d940

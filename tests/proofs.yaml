@@ -823,7 +823,6 @@ proofs:
 by_hand:
   - With `HARDWARE=server`, a busy guest moves with a pause of 0.8 s.
   - The scenario `bond-managers`, without the soak's rules.
-  - "The stages of `import`, in several runs on the same machines, and the test of `vmx`."
   - On Debian 12, libguestfs reads a file from a backup while its QEMU runs as an unprivileged user.
   - With SSH blocked on the first link, the nodes reach each other over the second, whose cut makes one alert (OCFS2, Debian 13).
   - "A pair of 8546e3b gets `timing: fast` and a witness while its guest runs, and survives a power cut."
@@ -837,8 +836,8 @@ not_proved:
     of the witness or of a BMC; a new password over Redfish."
   - Hyper-V's timers in a Windows guest; a backup one of whose programs is killed for memory.
   - A real UPS, and one over SNMP or on a foreign NUT server; a bond of real cards, or with a real switch.
-  - "`vm import`: Proxmox VE and ESXi themselves, UEFI, Windows, the names of cards from Proxmox and ESXi, a source with AppArmor or
-    SELinux, and its speed."
+  - "`vm import`: Proxmox VE and ESXi themselves, Windows, a source with AppArmor or
+    SELinux."
   - "Hardware: a real server, BMC, watchdog or other fence device; SMART of a real disk; an alert to a chat
     service."
   - "OCFS2: `node replace`, a restore, `vm show`, `vm restart`, `vm stop --force` and `events`; the manual's steps for a larger disk."
