@@ -43,8 +43,7 @@ fn open_pages() {
     let [viewer, ..] = &add_users(|script| cluster.on(1, script), "web");
     let site = Site::start(&cluster, 1);
     cluster.switch("pause-ms 1000");
-    let script =
-        r#"date +%s; cut -d ' ' -f 14-15 "$(dirname "$(grep -lsxz broker /proc/[0-9]*/cmdline | head -n 1)")/stat""#;
+    let script = r#"date +%s; cut -d ' ' -f 14-15 "$(dirname "$(grep -lsxz '[b]roker' /proc/[0-9]*/cmdline | head -n 1)")/stat""#;
     let counters = || {
         let numbers: Vec<usize> = cluster.on(1, script).split_whitespace().map(|word| word.parse().unwrap()).collect();
         [numbers[0], cluster.calls("virsh domstats"), 10 * (numbers[1] + numbers[2])]
