@@ -16,15 +16,8 @@ use crate::random;
 /// Where hapair keeps files on the source.
 pub(super) const FOLDER: &str = "/var/lib/hapair-import";
 const LONGEST_REPLY: u64 = 4 << 20;
-const OPTIONS: [&str; 6] = [
-    "BatchMode=yes",
-    "ForwardAgent=no",
-    "ConnectTimeout=10",
-    "ServerAliveInterval=5",
-    "ServerAliveCountMax=6",
-    // Servers do it in hardware, unlike the usual first choice.
-    "Ciphers=^aes128-gcm@openssh.com",
-];
+const OPTIONS: [&str; 5] =
+    ["BatchMode=yes", "ForwardAgent=no", "ConnectTimeout=10", "ServerAliveInterval=5", "ServerAliveCountMax=6"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -57,7 +50,9 @@ impl Drop for Server {
 impl Source {
     pub(super) fn connect(name: &str) -> Result<Self> {
         let sockets = tempfile::Builder::new().prefix("hapair-import-").tempdir_in("/run")?;
-        let connection = Process::new(ssh(name, sockets.path(), &["-M", "-N", "-o", "ControlPersist=no"])).start()?;
+        let ciphers = fastest_ciphers_first(&Process::new(ssh(name, sockets.path(), &["-G"])).output().text());
+        let options: Vec<_> = ["-M", "-N", "-oControlPersist=no"].into_iter().chain(ciphers.as_deref()).collect();
+        let connection = Process::new(ssh(name, sockets.path(), &options)).start()?;
         let mut source = Self { name: name.to_owned(), kind: Kind::Libvirt, connection, sockets };
         while !source.sockets.path().join("ssh").exists() {
             if source.connection.has_ended() {
@@ -174,6 +169,26 @@ fn ssh(name: &str, sockets: &Path, options: &[&str]) -> Vec<String> {
     owned(&[&["ssh", "-S", &socket], OPTIONS.map(|option| ["-o", option]).as_flattened(), options, &[&login]].concat())
 }
 
+/// An option that reorders the ciphers in the output of `ssh -G`. Servers do AES-GCM in hardware, unlike the usual first choice.
+/// `Ciphers=^…` would replace the owner's list with OpenSSH's own.
+fn fastest_ciphers_first(settings: &str) -> Option<String> {
+    let mut ciphers: Vec<_> = settings.lines().find_map(|line| line.strip_prefix("ciphers "))?.split(',').collect();
+    ciphers.sort_by_key(|cipher| !cipher.contains("-gcm@"));
+    Some(format!("-oCiphers={}", ciphers.join(",")))
+}
+
 fn owned(words: &[&str]) -> Vec<String> {
     words.iter().map(|word| (*word).to_owned()).collect()
+}
+
+#[test]
+fn only_the_owners_ciphers_are_offered() {
+    let offered = |owners: &str| {
+        let settings = Process::new(["ssh", "-G", "-F", "none", "-c", owners, "localhost"]).output();
+        fastest_ciphers_first(&settings.text())
+    };
+    assert_eq!(offered("aes256-ctr,aes256-gcm@openssh.com").unwrap(), "-oCiphers=aes256-gcm@openssh.com,aes256-ctr");
+    assert_eq!(offered("aes256-cbc,aes128-cbc").unwrap(), "-oCiphers=aes256-cbc,aes128-cbc");
+    assert!(offered("-aes128-ctr").unwrap().starts_with("-oCiphers=aes128-gcm@openssh.com,"));
+    assert_eq!(offered("unknown"), None);
 }
