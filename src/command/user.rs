@@ -165,6 +165,7 @@ impl Settings {
     fn apply(&self, setup: &Setup, mut user: User, asks: bool) -> Result<(User, Vec<(&'static str, String)>)> {
         let (name, cluster, mut made) = (&self.name, &setup.answers.cluster, Vec::new());
         (user.role, user.is_locked) = (self.role.unwrap_or(user.role), self.locked.unwrap_or(user.is_locked));
+        user.is_in_conflict &= self.locked.is_none();
         if let Some(vm) = self.vms.iter().find(|vm| setup.answers.vm(vm).is_none()) {
             return Err(super::vm::unknown(setup, vm).into());
         } else if !self.vms.is_empty() || user.role != Role::Operator {
@@ -216,12 +217,18 @@ fn list(users: &Users, format: Format) -> Result<u8> {
             let tokens: Vec<_> =
                 it.tokens.iter().map(|(label, it)| json!({"label": label, "expires": it.expires})).collect();
             json!({
-                "name": name, "role": it.role, "vms": it.vms, "locked": it.is_locked,
+                "name": name, "role": it.role, "vms": it.vms, "locked": it.is_locked, "conflict": it.is_in_conflict,
                 "password": it.password.is_some(), "totp": it.totp.is_some(), "tokens": tokens,
             })
         };
         print_json(&format!("{:#}\n", json!({"users": users.all().map(entry).collect::<Vec<_>>()})))?;
         return Ok(exit::DONE);
+    }
+    for (name, _) in users.all().filter(|(_, it)| it.is_in_conflict) {
+        say(&format!(
+            "warning: {name} is locked, because each node has changed that user while the other was away; check the role and \
+             tokens, then: hapair user change {name} --locked=false"
+        ));
     }
     let row = |(name, it): (&String, &User)| {
         let login = match (it.is_locked, &it.password, &it.totp) {

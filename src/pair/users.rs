@@ -41,6 +41,9 @@ pub struct User {
     pub is_removed: bool,
     /// Neither the password nor a token is accepted.
     pub is_locked: bool,
+    /// Nobody asked for that lock: each node has changed the user without knowing of the other.
+    #[serde(default)]
+    pub is_in_conflict: bool,
     /// What it may do.
     pub role: Role,
     /// Those of an operator.
@@ -70,6 +73,7 @@ impl User {
             ancestors: later.lineage().chain(earlier.lineage()).collect(),
             is_removed: later.is_removed || earlier.is_removed,
             is_locked: true,
+            is_in_conflict: true,
             ..later
         }
     }
@@ -166,7 +170,7 @@ fn a_change_on_a_node_that_has_missed_a_lock_out_does_not_undo_it() {
         both.merge(stale.clone());
         stale.merge(current.clone());
         assert!(both == stale && both.get("a").is_none() == lock_out.is_removed);
-        assert!(both.get("a").is_none_or(|it| it.is_locked && it.tokens == lock_out.tokens));
+        assert!(both.get("a").is_none_or(|it| it.is_locked && it.is_in_conflict && it.tokens == lock_out.tokens));
         both.set("a", user.clone());
         current.merge(both);
         assert!(!current.get("a").unwrap().is_locked);
