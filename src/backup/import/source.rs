@@ -184,7 +184,7 @@ fn owned(words: &[&str]) -> Vec<String> {
 #[test]
 fn only_the_owners_ciphers_are_offered() {
     let offered = |owners: &str| {
-        let settings = Process::new(["ssh", "-G", "-F", "none", "-c", owners, "localhost"]).output();
+        let settings = Process::new(["ssh", "-G", "-F", "none", &format!("-oCiphers={owners}"), "localhost"]).output();
         fastest_ciphers_first(&settings.text())
     };
     assert_eq!(offered("aes256-ctr,aes256-gcm@openssh.com").unwrap(), "-oCiphers=aes256-gcm@openssh.com,aes256-ctr");
