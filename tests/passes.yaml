@@ -4,6 +4,11 @@ backup-s3:
   date: 2027-01-01T15:40:33Z
   seconds: 84
   inputs: 24dbc4f601f7e28a
+bad-block:
+  commit: 6cada13c
+  date: 2027-01-01T19:21:14Z
+  seconds: 322
+  inputs: 822e4a262408e28a
 command-line:
   commit: 26426c58
   date: 2027-01-01T15:26:18Z
@@ -14,6 +19,11 @@ figures:
   date: 2027-01-01T15:29:11Z
   seconds: 111
   inputs: b73685706e3c6c88
+histories-1:
+  commit: 6cada13c
+  date: 2027-01-01T19:36:37Z
+  seconds: 2125
+  inputs: a0c8f90511454fbb
 import:
   commit: 6f38a218
   date: 2027-01-01T16:33:10Z
@@ -39,6 +49,21 @@ large-pool:
   date: 2027-01-01T10:41:06Z
   seconds: 592
   inputs: e893ff7572097146
+login:
+  commit: 6cada13c
+  date: 2027-01-01T19:15:51Z
+  seconds: 168
+  inputs: 03ebdac1fa43aa97
+new-login:
+  commit: 6cada13c
+  date: 2027-01-01T19:13:02Z
+  seconds: 432
+  inputs: 0b4c26d625156f78
+real-servers:
+  commit: 6cada13c
+  date: 2027-01-01T19:05:50Z
+  seconds: 278
+  inputs: d3dae04a75e8db20
 redfish:
   commit: 26426c58
   date: 2027-01-01T15:27:19Z
@@ -59,11 +84,21 @@ test:
   date: 2027-01-01T02:03:50Z
   seconds: 3307
   inputs: 0f7cf0a6cba73843
+try-deb:
+  commit: 6cada13c
+  date: 2027-01-01T19:47:45Z
+  seconds: 666
+  inputs: e73760577bff5cdb
 upgrade-75a30890:
   commit: 5f846a8e
   date: 2027-01-01T06:14:08Z
   seconds: 1419
   inputs: e9a6369290b0e9cb
+upgrade-9818e2a:
+  commit: 6cada13c
+  date: 2027-01-01T19:40:27Z
+  seconds: 1152
+  inputs: d2f5f33acc66a592
 vmx:
   commit: 26426c58
   date: 2027-01-01T15:37:08Z
