@@ -1,7 +1,10 @@
 # Keeps everything stopped by a standby of the nodes "$@" that ends with their reboot. stop-all-resources would outlast it, and no VM
 # would start by itself when the power is back.
 in_standby() {
+	state=$(crm_mon -1 --output-as=xml) || return 1
 	for node; do
+		# One that has left since hapair looked can start nothing, and the cluster keeps no such standby for it.
+		printf '%s\n' "$state" | grep -F "<node name=\"$node\" " | grep -q ' online="false"' && continue
 		[ "$(crm_attribute --node "$node" --name standby --lifetime reboot --query --quiet 2>/dev/null)" = on ] || return 1
 	done
 }
