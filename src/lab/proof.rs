@@ -281,7 +281,7 @@ pub(super) fn prove_move(stage: &Stage<'_>, vm: &str) -> Result<()> {
     let mut seen = Vec::new();
     for target in [at.peer(), at] {
         let name = pair.at(target).name.clone();
-        let before = next_tick(stage, vm, None)?;
+        let before = next_tick(stage, vm)?;
         let began = Instant::now();
         // To the other node as a user would do it, and back as the manual describes it for a node without hapair.
         let from = pair.at(target.peer()).name.clone();
@@ -302,7 +302,7 @@ pub(super) fn prove_move(stage: &Stage<'_>, vm: &str) -> Result<()> {
         if target == at {
             exec(pair, target, &Cmd::write(["crm_resource", "--clear", "--resource", vm]))?;
         }
-        let after = next_tick(stage, vm, Some(&before))?;
+        let after = next_tick(stage, vm)?;
         if live && before.boot_id != after.boot_id {
             bail!("{vm} was rebooted on {name} instead of being migrated live ({before:?}, {after:?})");
         }
@@ -354,8 +354,7 @@ pub(super) fn prove_power_cut(stage: &mut Stage<'_>) -> Result<()> {
     prove_mirror(setup, pair)?;
     prove_mount(setup, pair)?;
     if let Some(vm) = setup.answers.vms.first() {
-        let before = next_tick(stage, &vm.name, None)?;
-        next_tick(stage, &vm.name, Some(&before))?;
+        next_tick(stage, &vm.name)?;
     }
     report(
         "after the power of both was cut, the pair and its VMs came back by themselves",
@@ -414,13 +413,15 @@ pub(super) fn last_tick(setup: &Setup, pair: &Pair, at: At, vm: &str, limit: Dur
     }
 }
 
-/// Waits until the guest has written a later tick, or its first one: the cluster calls it started when it begins to boot.
-pub fn next_tick(stage: &Stage<'_>, vm: &str, before: Option<&Tick>) -> Result<Tick> {
+/// Waits for a tick that the guest writes from now on. The one on its disk proves nothing: it may be from before a move, and the cluster
+/// calls a guest started when it begins to boot.
+pub fn next_tick(stage: &Stage<'_>, vm: &str) -> Result<Tick> {
     let mut wait = Wait::new(stage.cancel, format!("a tick of {vm}"), SILENCE, Duration::from_secs(1));
+    let mut found = None;
     loop {
         match ticks(stage.setup, stage.pair, At::First, vm) {
-            Ok(now) if before != Some(&now) => return Ok(now),
-            Ok(_) => wait.again(&format!("the last was {before:?}"))?,
+            Ok(now) if found.as_ref().is_some_and(|found| *found != now) => return Ok(now),
+            Ok(now) => wait.again(&format!("the last was {:?}", found.insert(now)))?,
             Err(error) => wait.again(&format!("{error:#}"))?,
         }
     }

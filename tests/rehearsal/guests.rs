@@ -19,7 +19,7 @@ pub(super) fn prove(stage: &Stage<'_>) -> Result<()> {
         hapair.run_ok(&words.split(' ').collect::<Vec<_>>(), stage.cancel)?;
         answers()
     };
-    let tick = || proof::next_tick(stage, NAME, None);
+    let tick = || proof::next_tick(stage, NAME);
 
     let [first, second] = &stage.setup.answers.nodes;
     run(&format!("vm add {NAME} --memory 128M --disk 32M --prefer {}", second.name))?;
