@@ -117,14 +117,16 @@ fn update(world: &mut World, node: usize, words: &[&str], input: &str) -> Result
 
 fn clean_up(world: &mut World, call: &Call) -> Result<Reply> {
     let options = call.options("--cleanup --refresh -r|--resource= -N|--node=")?;
-    let resource = options.require("-r")?;
     for member in members(world, call.boot().node)
         .into_iter()
         .filter(|it| options.get("-N").is_none_or(|name| name == NAMES[*it]))
     {
         let own = of(world, member).unwrap();
-        if options.has("--refresh") || executor::has_failed(own, resource) {
-            executor::forget(own, resource);
+        let all = || own.status.history.keys().cloned().collect();
+        for resource in options.get("-r").map_or_else(all, |name| vec![name.to_owned()]) {
+            if options.has("--refresh") || executor::has_failed(own, &resource) {
+                executor::forget(own, &resource);
+            }
         }
     }
     Ok(Reply::OK)
