@@ -69,6 +69,11 @@ redfish:
   date: 2027-01-01T15:27:19Z
   seconds: 25
   inputs: e25e25a3b2fae28c
+rehearse-xen:
+  commit: 6cada13c
+  date: 2027-01-01T20:44:00Z
+  seconds: 3133
+  inputs: 6296d86de58e135d
 soak-power:
   commit: 670f93b4
   date: 2027-01-01T09:50:59Z
@@ -94,6 +99,11 @@ upgrade-75a30890:
   date: 2027-01-01T06:14:08Z
   seconds: 1419
   inputs: e9a6369290b0e9cb
+upgrade-8546e3b:
+  commit: 6cada13c
+  date: 2027-01-01T19:51:46Z
+  seconds: 679
+  inputs: 5e4a70c68e3c7a6a
 upgrade-9818e2a:
   commit: 6cada13c
   date: 2027-01-01T19:40:27Z
