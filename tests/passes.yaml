@@ -44,6 +44,11 @@ install-ocfs2:
   date: 2027-01-01T13:40:10Z
   seconds: 550
   inputs: ba803524d7f079db
+kills:
+  commit: a3210173
+  date: 2027-01-01T21:13:16Z
+  seconds: 1929
+  inputs: 478331751222b1a1
 large-pool:
   commit: 670f93b4
   date: 2027-01-01T10:41:06Z
@@ -124,3 +129,8 @@ web-team:
   date: 2027-01-01T17:17:56Z
   seconds: 540
   inputs: 5a826e154899d940
+wizard:
+  commit: 0fe67fe6
+  date: 2027-01-01T20:55:36Z
+  seconds: 627
+  inputs: bd779847376b6884
