@@ -9,6 +9,16 @@ bad-block:
   date: 2027-01-01T19:21:14Z
   seconds: 322
   inputs: 822e4a262408e28a
+bond-managers:
+  commit: 0fe67fe6
+  date: 2027-01-01T21:47:13Z
+  seconds: 693
+  inputs: b98afff27fbc5796
+by-hand:
+  commit: 0fe67fe6
+  date: 2027-01-01T21:23:16Z
+  seconds: 1659
+  inputs: d9a5d4e2fb5da0f2
 command-line:
   commit: 26426c58
   date: 2027-01-01T15:26:18Z
@@ -19,6 +29,16 @@ figures:
   date: 2027-01-01T15:29:11Z
   seconds: 111
   inputs: b73685706e3c6c88
+guards:
+  commit: 0fe67fe6
+  date: 2027-01-01T21:57:07Z
+  seconds: 527
+  inputs: 5c69b045bf7199a1
+heartbeat:
+  commit: 0fe67fe6
+  date: 2027-01-01T21:48:19Z
+  seconds: 66
+  inputs: 94f02946ddbe0d17
 histories-1:
   commit: 6cada13c
   date: 2027-01-01T19:36:37Z
@@ -74,6 +94,11 @@ redfish:
   date: 2027-01-01T15:27:19Z
   seconds: 25
   inputs: e25e25a3b2fae28c
+rehearse:
+  commit: 0fe67fe6
+  date: 2027-01-01T21:35:39Z
+  seconds: 742
+  inputs: 927e4dff74e3f8de
 rehearse-xen:
   commit: 6cada13c
   date: 2027-01-01T20:44:00Z
@@ -90,10 +115,10 @@ soak-servers:
   seconds: 2413
   inputs: ad43b5108b0dc639
 test:
-  commit: 3e057843
-  date: 2027-01-01T02:03:50Z
-  seconds: 3307
-  inputs: 0f7cf0a6cba73843
+  commit: 0fe67fe6
+  date: 2027-01-01T21:35:24Z
+  seconds: 1327
+  inputs: 5f0de8477304f20d
 try-deb:
   commit: 6cada13c
   date: 2027-01-01T19:47:45Z
