@@ -32,8 +32,7 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::urgent(setup, "shutdown", options);
     let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
     let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
-    // Without quorum the cluster runs nothing, and would not carry out a stop either.
-    let cluster = status.cluster().filter(|(_, view)| view.quorum);
+    let cluster = status.cluster_to_stop();
     let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
     // The cluster may stop them one after the other.
     let timeouts = || timeouts(answers, &status);

@@ -137,11 +137,7 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     if let Some(what) = power::obstacle(&status).or(unhealthy).filter(|_| has_guests) {
         return Err(refused(None, what, "`hapair status` says what to do; then change the addresses").into());
     }
-    // After an interrupted run the nodes may be leaving the cluster, and soon none can be asked.
-    let cluster = status.cluster().filter(|(_, view)| {
-        let is_held = !has_guests && !view.stop_all && view.nodes.iter().all(|node| node.standby || !node.online);
-        stops && view.quorum && !is_held
-    });
+    let cluster = status.cluster_to_stop().filter(|_| stops);
     let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
     let variables = json!({
         "changes": changes.iter().map(|change| change.word(answers)).collect::<Vec<_>>(),

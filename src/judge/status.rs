@@ -211,6 +211,19 @@ impl ClusterStatus {
         best_view(&self.nodes)
     }
 
+    /// [`ClusterStatus::cluster`], if it still has to be told to stop everything and keep it stopped.
+    ///
+    /// Without quorum it runs nothing, and would carry out no stop. If an interrupted run has told it already, the nodes may
+    /// be leaving it, and soon none can be asked.
+    pub fn cluster_to_stop(&self) -> Option<(At, &ClusterView)> {
+        self.cluster().filter(|(_, view)| {
+            let is_idle =
+                view.resources.iter().all(|it| it.nodes.is_empty()) && self.vms.iter().all(|vm| vm.node.is_none());
+            let is_held = is_idle && !view.stop_all && view.nodes.iter().all(|node| node.standby || !node.online);
+            view.quorum && !is_held
+        })
+    }
+
     /// Works out the state from what the nodes reported.
     #[must_use]
     pub fn judge(answers: &Answers, nodes: [Result<NodeStatus, Lost>; 2]) -> Self {

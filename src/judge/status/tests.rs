@@ -114,6 +114,24 @@ fn a_healthy_pair_has_no_troubles_and_its_vm_can_move() {
 }
 
 #[test]
+fn a_cluster_that_is_held_in_standby_is_not_stopped_again() {
+    let needs_stop = |change: fn(&mut ClusterView)| {
+        let status = with_view(|view| {
+            view.resources.iter_mut().for_each(|resource| resource.nodes.clear());
+            view.nodes.iter_mut().for_each(|node| node.standby = true);
+            change(view);
+        });
+        status.cluster_to_stop().is_some()
+    };
+    assert!(!needs_stop(|_| ()));
+    assert!(!needs_stop(|view| (view.nodes[1].standby, view.nodes[1].online) = (false, false)));
+    assert!(!needs_stop(|view| (view.nodes[1].standby, view.quorum) = (false, false)));
+    assert!(needs_stop(|view| view.nodes[1].standby = false));
+    assert!(needs_stop(|view| view.stop_all = true));
+    assert!(needs_stop(|view| view.resources[1].nodes.push("node2".into())));
+}
+
+#[test]
 fn every_drbd_state_has_its_own_name_and_its_own_remedy() {
     for (state, name, command) in [
         ("cs:StandAlone ro:Primary/Unknown ds:UpToDate/DUnknown", "standalone", "drbdadm connect"),
