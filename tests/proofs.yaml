@@ -822,7 +822,6 @@ proofs:
 
 by_hand:
   - With `HARDWARE=server`, a busy guest moves with a pause of 0.8 s.
-  - The scenario `bond-managers`, without the soak's rules.
   - On Debian 12, libguestfs reads a file from a backup while its QEMU runs as an unprivileged user.
   - With SSH blocked on the first link, the nodes reach each other over the second, whose cut makes one alert (OCFS2, Debian 13).
   - "A pair of 8546e3b gets `timing: fast` and a witness while its guest runs, and survives a power cut."
