@@ -127,6 +127,7 @@ impl Timeline<'_> {
             }
             Sign::Ended { is_clean } => {
                 self.is_down[at] = true;
+                self.forget_departure_if_back(at.peer());
                 self.lose(at, time, Cause::NodeDown);
                 let (kind, text) = if is_clean {
                     ("node-shut-down", format!("{name} has shut down"))
@@ -148,6 +149,9 @@ impl Timeline<'_> {
             }
             Sign::Fenced { victim, failure: None } => {
                 if let Some(lost) = named(&victim) {
+                    if self.left[lost].is_some_and(|left| time - left > TAKEOVER) {
+                        self.forget_departure_if_back(lost);
+                    }
                     let since = self.left[lost].take().unwrap_or(time);
                     self.fenced[lost] = Some((since, time));
                     self.absent[lost].get_or_insert(since);
@@ -177,6 +181,13 @@ impl Timeline<'_> {
                 self.add(time, "run", None, None, format!("run on {host}: {command}{by}"));
             }
             Sign::Result { operation, resource, failure } => self.result(time, at, &operation, resource, failure),
+        }
+    }
+
+    /// A node that has rejoined may still be fenced for having left, but only soon, and by the peer that saw it leave.
+    fn forget_departure_if_back(&mut self, at: At) {
+        if self.absent[at].is_none() {
+            self.left[at] = None;
         }
     }
 

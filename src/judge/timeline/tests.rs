@@ -166,3 +166,21 @@ fn a_guest_that_arrives_after_the_last_line_of_a_node_goes_down_with_it() {
         assert!(told.ends_with(&format!("vm-started({expected})")), "{told}");
     }
 }
+
+#[test]
+fn an_outage_does_not_count_from_a_departure_that_is_over() {
+    let (left, back) = ((10, "Node b state is now lost"), (30, "Node b state is now member"));
+    let blackout = &[(0, 200), (250, 9000)][..];
+    for (boots, earlier, fenced, expected) in [
+        (blackout, &[left, back, (100, "stop ok")][..], 300, "NodeLost 5"),
+        (blackout, &[left, back], 300, "NodeLost 5"),
+        (blackout, &[left], 300, "NodeLost 295"),
+        (&[], &[left, back], 5000, "NodeLost 5"),
+        (&[], &[left], 5000, "NodeLost 4995"),
+        (&[], &[left, back], 40, "NodeLost 35"),
+    ] {
+        let lines = [earlier, &[(fenced, FENCED), (fenced + 5, "start ok")]].concat();
+        let told = told(&journal(9000, boots, &lines), None);
+        assert!(told.ends_with(&format!("vm-started({expected})")), "{lines:?}: {told}");
+    }
+}
