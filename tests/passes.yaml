@@ -44,6 +44,11 @@ histories-1:
   date: 2027-01-01T19:36:37Z
   seconds: 2125
   inputs: a0c8f90511454fbb
+histories-2:
+  commit: 83dcfe5f
+  date: 2027-01-01T23:07:17Z
+  seconds: 1457
+  inputs: 86c5dafe7bc52a98
 import:
   commit: 6f38a218
   date: 2027-01-01T16:33:10Z
@@ -104,6 +109,16 @@ rehearse-xen:
   date: 2027-01-01T20:44:00Z
   seconds: 3133
   inputs: 6296d86de58e135d
+replay:
+  commit: 83dcfe5f
+  date: 2027-01-01T23:12:47Z
+  seconds: 681
+  inputs: 822cdbc7da914b42
+shutdown:
+  commit: 83dcfe5f
+  date: 2027-01-01T23:01:26Z
+  seconds: 1146
+  inputs: 120cc976a246525a
 soak-power:
   commit: 670f93b4
   date: 2027-01-01T09:50:59Z
