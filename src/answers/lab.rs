@@ -8,6 +8,9 @@ use super::{Accelerator, Answers, HypervisorKind};
 /// The file that tells a rehearsal's machine from a real server.
 pub const MARKER: &str = "/etc/hapair-lab";
 
+/// Seconds that pass on an emulated machine in each second of the host.
+pub const EMULATED_CLOCK_RATE: f64 = 0.4;
+
 /// The kind of throw-away machines, by what runs their VMs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]

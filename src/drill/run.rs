@@ -223,7 +223,7 @@ impl Drill<'_> {
         limit: f64,
         mut done: impl FnMut(&Now) -> Option<T>,
     ) -> Result<Option<T>, Stop> {
-        let began = Instant::now();
+        let (began, deadline) = (Instant::now(), self.watch.time() + limit);
         let mut spoken = Instant::now();
         loop {
             let now = self.watch.now();
@@ -233,14 +233,20 @@ impl Drill<'_> {
             if self.cancel.requested() {
                 return Err(Stop::Interrupted);
             }
-            if began.elapsed().as_secs_f64() > limit {
+            if now.at > deadline {
                 return Ok(None);
             }
             self.hand.borrow_mut().meanwhile()?;
             if spoken.elapsed() >= SPEAK {
                 spoken = Instant::now();
                 let missing = now.troubles();
-                let missing = missing.first().map(|first| format!(" ({first})")).unwrap_or_default();
+                let silent = (!now.serves()).then_some("the counter is not writing");
+                let missing = missing
+                    .first()
+                    .map(String::as_str)
+                    .or(silent)
+                    .map(|first| format!(" ({first})"))
+                    .unwrap_or_default();
                 (self.emit)(&Event::Waiting {
                     step: step.to_owned(),
                     node: None,

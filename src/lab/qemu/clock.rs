@@ -7,8 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use jiff::Timestamp;
 
-/// Seconds that pass on a machine in each second of the host.
-const RATE: f64 = 0.4;
+use crate::answers::lab::EMULATED_CLOCK_RATE as RATE;
 
 /// Preloaded into the emulator, it answers every question about the time.
 const LIBRARY: &str = "faketime/libfaketimeMT.so.1";
