@@ -49,6 +49,16 @@ histories-2:
   date: 2027-01-01T23:07:17Z
   seconds: 1457
   inputs: 86c5dafe7bc52a98
+histories-3:
+  commit: 70bfa63f
+  date: 2027-01-02T00:01:13Z
+  seconds: 1571
+  inputs: 15bc536daf1f579e
+histories-4:
+  commit: 70bfa63f
+  date: 2027-01-02T00:27:59Z
+  seconds: 1605
+  inputs: 6b829c8f35220bc4
 import:
   commit: 6f38a218
   date: 2027-01-01T16:33:10Z
@@ -139,6 +149,11 @@ try-deb:
   date: 2027-01-01T19:47:45Z
   seconds: 666
   inputs: e73760577bff5cdb
+update:
+  commit: 83dcfe5f
+  date: 2027-01-01T23:25:22Z
+  seconds: 754
+  inputs: df90490f72e1114a
 upgrade-75a30890:
   commit: 5f846a8e
   date: 2027-01-01T06:14:08Z
