@@ -7,6 +7,7 @@ mod model;
 
 use std::sync::Arc;
 
+use hapair::answers::lab::LabProfile;
 use hapair::drill::run::Stop;
 use hapair::drill::unfinished::Unfinished;
 use hapair::run::event::Event;
@@ -36,6 +37,14 @@ fn a_standby_is_measured_and_taken_back_and_what_can_not_be_done_is_skipped() {
     let expected = [["node1: timer", "node1: standby"].as_slice(), &back].concat();
     assert_eq!(written[from + 1..], expected, "{written:?}");
     assert_eq!(Unfinished::load(&stage.setup.state).unwrap().unwrap().running, None);
+}
+
+#[test]
+fn the_slow_clock_of_emulated_machines_is_no_outage() {
+    let stage = Stage::with(|answers| answers.rehearse_on(LabProfile::Emulated));
+    let mut kept = Unfinished::new();
+    stage.drill(|drill| drill.all(&[Part::Standby], &mut kept)).unwrap();
+    assert_eq!(kept.outcomes[0].verdict, Verdict::Passed, "{:?}", kept.outcomes[0]);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use hapair::answers::Answers;
+use hapair::answers::lab::EMULATED_CLOCK_RATE;
 use hapair::answers::load::{Secrets, text};
 use hapair::drill::capabilities::Capabilities;
 use hapair::drill::injector::{FaultInjector, Nobody, Plug};
@@ -42,6 +43,8 @@ struct Ack {
 #[derive(Default)]
 pub struct Model {
     began: Option<Instant>,
+    /// The nodes' seconds in each of ours.
+    clock_rate: f64,
     pub counter: bool,
     pub standby: Option<usize>,
     pub banned: Option<usize>,
@@ -82,7 +85,7 @@ pub struct Model {
 
 impl Model {
     fn time(&self) -> f64 {
-        self.began.map_or(0.0, |began| began.elapsed().as_secs_f64())
+        self.began.map_or(0.0, |began| began.elapsed().as_secs_f64() * self.clock_rate)
     }
 
     fn vm_up(&mut self, node: usize, task: &'static str) {
@@ -404,7 +407,8 @@ impl Stage {
         let places = GlobalOptions { state_dir: Some(folder.path().into()), ..GlobalOptions::default() };
         let setup = Setup::new(answers, places).unwrap();
         std::fs::create_dir_all(&setup.state).unwrap();
-        let mut model = Model { began: Some(Instant::now()), ..Model::default() };
+        let clock_rate = if setup.answers.emulated() { EMULATED_CLOCK_RATE } else { 1.0 };
+        let mut model = Model { began: Some(Instant::now()), clock_rate, ..Model::default() };
         model.vm_up(1, "start");
         let model = Arc::new(Mutex::new(model));
         let node = |number: usize| {
