@@ -140,10 +140,10 @@ soak-servers:
   seconds: 2413
   inputs: ad43b5108b0dc639
 test:
-  commit: 0fe67fe6
-  date: 2027-01-01T21:35:24Z
-  seconds: 1327
-  inputs: 5f0de8477304f20d
+  commit: 21c194fc
+  date: 2027-01-02T00:51:01Z
+  seconds: 1362
+  inputs: 8763bbc29d6dee64
 try-deb:
   commit: 6cada13c
   date: 2027-01-01T19:47:45Z
