@@ -136,7 +136,7 @@ impl Act for FencingDevice {
             Ok(views) => views,
             Err(state) => return state,
         };
-        if view.nodes.iter().all(|node| node.standby)
+        if view.nodes.iter().all(|node| node.standby && !node.pending)
             && let Some(refusal) = no_standby::refusal(&view, "no fencing device can run")
         {
             return refusal;

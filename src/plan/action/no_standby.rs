@@ -2,11 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Act, ProbeOutputs, State};
+use super::wait::waiting;
+use super::{Act, ProbeOutputs, Settle, State};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView};
 
-/// Refuses a pair with a node in standby. Changes nothing: somebody may be working on that node.
+const JOINING: &str = "any node that is joining the cluster";
+
+/// Refuses a pair with a node in standby, and waits for one that is joining. Changes nothing: somebody may be working on that node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NoStandby {
@@ -16,12 +19,9 @@ pub struct NoStandby {
 
 /// Names the nodes in standby, if there are any.
 pub(super) fn refusal(view: &ClusterView, reason: &str) -> Option<State> {
-    // Pacemaker shows it as in standby until then, whether or not somebody has put it there.
-    if let Some(node) = view.nodes.iter().find(|node| node.standby && node.pending) {
-        let what = format!("{} is still joining the cluster, so {reason}", node.name);
-        return Some(State::preflight(what, "run this again when it has joined, as `hapair status` shows".to_owned()));
-    }
-    let names: Vec<&str> = view.nodes.iter().filter(|node| node.standby).map(|node| node.name.as_str()).collect();
+    // Pacemaker shows a node as in standby until it has joined, whether or not somebody has put it there.
+    let names: Vec<&str> =
+        view.nodes.iter().filter(|node| node.standby && !node.pending).map(|node| node.name.as_str()).collect();
     let commands: Vec<String> = names.iter().map(|name| format!("crm_standby --node {name} --delete")).collect();
     let verb = if names.len() == 1 { "is" } else { "are" };
     (!names.is_empty()).then(|| {
@@ -30,6 +30,12 @@ pub(super) fn refusal(view: &ClusterView, reason: &str) -> Option<State> {
             format!("end the standby, on a node where the cluster runs: {}", commands.join("; ")),
         )
     })
+}
+
+/// An install that goes on by itself after a reboot may find its own node joining, and nobody is there to run it again.
+fn joining(view: &ClusterView) -> Option<State> {
+    let node = view.nodes.iter().find(|node| node.standby && node.pending)?;
+    Some(waiting(&format!("wait for {JOINING}"), &[format!("{} has not joined yet", node.name)]))
 }
 
 /// Leaves out the fencing devices that are stopped because the only node that may run them is in standby.
@@ -55,13 +61,18 @@ impl Act for NoStandby {
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let mut views = At::BOTH.into_iter().filter_map(|at| ClusterView::parse(&seen.only(at).text()).ok());
-        views.find_map(|view| refusal(&view, &self.reason)).unwrap_or(State::Satisfied)
+        views.find_map(|view| refusal(&view, &self.reason).or_else(|| joining(&view))).unwrap_or(State::Satisfied)
+    }
+
+    fn settle(&self) -> Option<Settle> {
+        Some(Settle::within(300, JOINING, r#"! crm_mon -1 --output-as=xml 2>/dev/null | grep -q ' pending="true"'"#))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::node::Output;
     use crate::pair::cluster::{BanView, NodeView, ResourceView};
 
     fn view(standby: bool) -> ClusterView {
@@ -92,10 +103,19 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_joins_is_not_told_to_end_its_standby() {
-        let mut view = view(true);
-        view.nodes[1].pending = true;
-        let Some(State::Refused(refused)) = refusal(&view, "DRBD is down") else { panic!("not refused") };
-        assert_eq!(refused.what, "b is still joining the cluster, so DRBD is down");
+    fn a_node_that_joins_is_waited_for() {
+        let check = NoStandby { reason: "DRBD is down".to_owned() };
+        let judge = |set: &[&str]| {
+            let mut xml = include_str!("../../../tests/crm_mon/online.xml").to_owned();
+            for name in set {
+                xml = xml.replacen(&format!(" {name}=\"false\""), &format!(" {name}=\"true\""), 1);
+            }
+            let (booting, peer) = ([Output::default()], [Output { stdout: xml.into(), ..Output::default() }]);
+            check.judge(At::First, &ProbeOutputs { outputs: [&booting, &peer], ..ProbeOutputs::NOTHING })
+        };
+        assert!(matches!(judge(&["standby", "pending"]), State::Drift(_)) && check.settle().is_some());
+        assert_eq!(judge(&[]), State::Satisfied);
+        assert!(matches!(judge(&["standby"]), State::Refused(_)));
+        assert!(matches!(judge(&["standby", "standby", "pending"]), State::Refused(_)));
     }
 }
