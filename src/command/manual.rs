@@ -130,10 +130,13 @@ pub fn ordered(action: &Action, order: Order) -> Item {
     Item { who: Who::One(order.at), what }
 }
 
-/// The wait after an action's commands. Actions that are complete when their commands return need none, and nobody cuts the link
-/// by hand.
+/// The wait after an action's commands. Actions that are complete when their commands return need none, nobody cuts the link
+/// by hand, and a pair that is built by hand has no cluster yet when it is checked for a standby.
 pub fn waited(action: &Action, at: At) -> Option<Item> {
-    if matches!(action, Action::Service(_) | Action::DrbdRole(_) | Action::Mount(_) | Action::FencingCut(_)) {
+    if matches!(
+        action,
+        Action::Service(_) | Action::DrbdRole(_) | Action::Mount(_) | Action::FencingCut(_) | Action::NoStandby(_)
+    ) {
         return None;
     }
     let settle = action.settle()?;

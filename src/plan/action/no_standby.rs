@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::wait::waiting;
 use super::{Act, ProbeOutputs, Settle, State};
 use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, ClusterView};
@@ -35,7 +34,7 @@ pub(super) fn refusal(view: &ClusterView, reason: &str) -> Option<State> {
 /// An install that goes on by itself after a reboot may find its own node joining, and nobody is there to run it again.
 fn joining(view: &ClusterView) -> Option<State> {
     let node = view.nodes.iter().find(|node| node.standby && node.pending)?;
-    Some(waiting(&format!("wait for {JOINING}"), &[format!("{} has not joined yet", node.name)]))
+    Some(State::drift(format!("wait for {} to join the cluster", node.name)))
 }
 
 /// Leaves out the fencing devices that are stopped because the only node that may run them is in standby.
