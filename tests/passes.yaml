@@ -184,6 +184,11 @@ web-team:
   date: 2027-01-01T17:17:56Z
   seconds: 540
   inputs: 5a826e154899d940
+witness-added:
+  commit: '85380112'
+  date: 2027-01-02T01:12:04Z
+  seconds: 1409
+  inputs: 1261e21910a8a0a2
 wizard:
   commit: 0fe67fe6
   date: 2027-01-01T20:55:36Z
