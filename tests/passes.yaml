@@ -99,6 +99,11 @@ new-login:
   date: 2027-01-01T19:13:02Z
   seconds: 432
   inputs: 0b4c26d625156f78
+on-node:
+  commit: dd8e26b0
+  date: 2027-01-02T01:32:33Z
+  seconds: 1177
+  inputs: 1ab199f9cd25d6c0
 real-servers:
   commit: 6cada13c
   date: 2027-01-01T19:05:50Z
@@ -140,10 +145,10 @@ soak-servers:
   seconds: 2413
   inputs: ad43b5108b0dc639
 test:
-  commit: 21c194fc
-  date: 2027-01-02T00:51:01Z
-  seconds: 1362
-  inputs: 8763bbc29d6dee64
+  commit: 63178fe4
+  date: 2027-01-02T01:31:27Z
+  seconds: 1496
+  inputs: 32ec65b0c886a065
 try-deb:
   commit: 6cada13c
   date: 2027-01-01T19:47:45Z
