@@ -219,7 +219,9 @@ impl ClusterStatus {
         self.cluster().filter(|(_, view)| {
             let is_idle =
                 view.resources.iter().all(|it| it.nodes.is_empty()) && self.vms.iter().all(|vm| vm.node.is_none());
-            let is_held = is_idle && !view.stop_all && view.nodes.iter().all(|node| node.standby || !node.online);
+            // A node that is joining only seems to be in standby, and is about to start its VMs.
+            let stays_idle = view.nodes.iter().all(|node| !node.pending && (node.standby || !node.online));
+            let is_held = is_idle && stays_idle && !view.stop_all;
             view.quorum && !is_held
         })
     }

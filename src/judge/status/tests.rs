@@ -127,6 +127,7 @@ fn a_cluster_that_is_held_in_standby_is_not_stopped_again() {
     assert!(!needs_stop(|view| (view.nodes[1].standby, view.nodes[1].online) = (false, false)));
     assert!(!needs_stop(|view| (view.nodes[1].standby, view.quorum) = (false, false)));
     assert!(needs_stop(|view| view.nodes[1].standby = false));
+    assert!(needs_stop(|view| view.nodes[1].pending = true));
     assert!(needs_stop(|view| view.stop_all = true));
     assert!(needs_stop(|view| view.resources[1].nodes.push("node2".into())));
 }
