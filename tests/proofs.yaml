@@ -322,7 +322,7 @@ proofs:
     inputs: [OCFS2, ENGINE, OPERATIONS, src/command/config, src/command/update]
     minutes: 60
   - name: shutdown-ocfs2
-    claim: "with OCFS2: `shutdown` during a backup, in maintenance mode and with an unfenced peer"
+    claim: "with OCFS2: `shutdown` during a backup, in maintenance mode, and with an unfenced peer, also one lost half way"
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run shutdown-during-backup shutdown-direct
     inputs: [OCFS2, OPERATIONS, BACKUP, src/command/power*]

@@ -21,14 +21,37 @@ use crate::run::setup::Setup;
 /// Servers take minutes to boot.
 const LIMIT: Duration = Duration::from_secs(1200);
 const BETWEEN: Duration = Duration::from_secs(3);
+/// How often a shutdown that has failed begins again.
+const RETRIES: usize = 2;
+/// Lets the cluster notice and fence a lost node first: until then, the guests' disks are frozen.
+const RETRY_PAUSE: Duration = Duration::from_secs(30);
 
 /// Shuts the VMs down and powers the nodes off. Returns the exit code once they no longer answer.
 ///
 /// # Errors
 /// No node that answers (5).
 pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
-    let (answers, names) = (&setup.answers, setup.answers.names());
     refuse_single(setup)?;
+    // A node may be lost half way, when its battery is empty and nobody is there to repeat the command.
+    for _ in 0..RETRIES {
+        let code = try_shutdown(setup, options)?;
+        if options.dry_run || !matches!(code, exit::STEP_FAILED | exit::UNREACHABLE) {
+            return Ok(code);
+        }
+        say(&format!("hapair tries again in {} seconds, with the nodes that answer then.", RETRY_PAUSE.as_secs()));
+        let began = Instant::now();
+        while began.elapsed() < RETRY_PAUSE {
+            std::thread::sleep(BETWEEN);
+            if options.cancel.requested() {
+                return Ok(exit::INTERRUPTED);
+            }
+        }
+    }
+    try_shutdown(setup, options)
+}
+
+fn try_shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+    let (answers, names) = (&setup.answers, setup.answers.names());
     let runner = Runner::urgent(setup, "shutdown", options);
     let session = runner.live(&Setup::connect_even_one, Needs::Either)?;
     let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
@@ -53,7 +76,9 @@ pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         None => Invocation::new("shutdown", variables),
         Some(what) => {
             let obstacle = format!("The cluster can't stop the VMs: {what}");
-            Invocation::new("shutdown-direct", json!({"obstacle": obstacle, "limit": timeouts().max().unwrap_or(0)}))
+            let limit = timeouts().max().unwrap_or(0);
+            let stop_all = status.view.as_ref().is_some_and(|view| view.stop_all);
+            Invocation::new("shutdown-direct", json!({"obstacle": obstacle, "limit": limit, "stop_all": stop_all}))
         }
     };
     let code = runner.execute(&session, Operation::load(setup, &invocation)?.without(session.absent))?;

@@ -9,7 +9,7 @@ why: |
 consent: "{{ obstacle }}. So the guests are shut down directly, and the nodes cut their own power."
 refused:
   - no node answers
-example: { limit: 300, obstacle: "The cluster is in maintenance mode" }
+example: { limit: 300, stop_all: true, obstacle: "The cluster is in maintenance mode" }
 actions:
   - script: { title: keep the cluster from starting guests again, files: [hands_off.sh] }
   - script:
@@ -17,5 +17,7 @@ actions:
       files: [shut_guests.sh]
       args: ["{{ limit }}"]
       timeout: 86400
+  - if: stop_all
+    script: { title: let the VMs start after the next boot, files: [lift_stop_all.sh] }
   - script: { title: power off, files: [poweroff.sh], args: [--force, --force] }
 summary: The nodes are powering off. `hapair startup` switches them on again.

@@ -3,8 +3,18 @@ apply() {
 	crm_attribute --name stop-all-resources --update true
 }
 
+give_up() {
+	echo "$1" >&2
+	exit 121
+}
+
 check() {
-	state=$(crm_mon -1 --output-as=xml) || exit 1
+	if ! state=$(crm_mon -1 --output-as=xml 2>/dev/null); then
+		systemctl is-active --quiet pacemaker || give_up "it has left the cluster"
+		exit 1
+	fi
+	# Nothing stops before the fencing, which may never succeed.
+	case $state in *' unclean="true"'*) give_up "the cluster has lost a node" ;; esac
 	case $state in *' active="true"'* | *' pending="S'* | *' pending="M'*) exit 1 ;; esac
 	case $state in *' stop-all-resources="true"'*) exit 0 ;; esac
 	# Or hold.sh has taken over.

@@ -13,9 +13,12 @@ use super::{Act, Order, ProbeOutputs, Scope, Settle, State};
 use crate::change::Progress;
 use crate::node::{At, Cmd, quote};
 use crate::pair::device::bytes;
+use crate::pair::refusal::RefusalKind;
 
 /// Exit code of a check that can't see what it checks for; the reason is on stderr. What can't be seen does not count as absent.
 pub const UNSEEN: i32 = 112;
+/// Exit code of a check whose end state will not come by waiting; the reason is on stderr.
+const GIVEN_UP: i32 = 121;
 
 /// A command that runs unless another one succeeds. Arguments are passed one by one: no shell splits them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,6 +136,7 @@ impl Act for Command {
             // The check itself can't run yet: an earlier step installs its program.
             126 | 127 => State::Unknown(format!("{} is not installed yet", self.unless[0])),
             UNSEEN => State::Unknown(output.errors().trim().to_owned()),
+            GIVEN_UP => State::refused(RefusalKind::Failed, output.errors().trim(), "see `hapair status`"),
             _ => State::drift(self.title()),
         }
     }

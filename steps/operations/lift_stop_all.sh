@@ -1,0 +1,12 @@
+# shellcheck shell=sh
+# Takes back stop_all.sh of an earlier attempt, or no VM would start when the power is back. It must not hold up the shutdown.
+done=/run/hapair-stop-lifted
+
+apply() {
+	timeout 20 crm_attribute --name stop-all-resources --delete || :
+	: >$done
+}
+
+check() {
+	[ -e $done ]
+}
