@@ -10,13 +10,15 @@ END
 
 # The messages of GRUB, the kernel and Xen go to the serial port: that is the console that is kept. Measures against
 # curious neighbours on the same processor cost time, and there are none here.
+# Without eager-fpu, Xen restores a domain's vector registers when their first use traps. QEMU 10.0 runs SHA instructions
+# without that trap, so dom0 would now and then compute a wrong checksum while a guest runs.
 cat > "$tree/etc/default/grub" <<'END'
 GRUB_DEFAULT=0
 GRUB_TIMEOUT=1
 GRUB_DISTRIBUTOR=Debian
 GRUB_CMDLINE_LINUX_DEFAULT=""
 GRUB_CMDLINE_LINUX="console=tty0 console=ttyS0,115200 mitigations=off"
-GRUB_CMDLINE_XEN="console=com1 com1=115200,8n1 spec-ctrl=no"
+GRUB_CMDLINE_XEN="console=com1 com1=115200,8n1 spec-ctrl=no,eager-fpu"
 GRUB_CMDLINE_LINUX_XEN_REPLACE="console=hvc0"
 GRUB_TERMINAL="console serial"
 GRUB_SERIAL_COMMAND="serial --speed=115200"
