@@ -9,6 +9,11 @@ bad-block:
   date: 2027-01-01T19:21:14Z
   seconds: 322
   inputs: 822e4a262408e28a
+bad-shared-block:
+  commit: e3ec5fee
+  date: 2027-01-02T03:37:55Z
+  seconds: 787
+  inputs: 2d81d8cec6e72045
 bond-managers:
   commit: 0fe67fe6
   date: 2027-01-01T21:47:13Z
