@@ -55,6 +55,11 @@ impl Answers {
         matches!(self.lab, Some(LabProfile::Emulated | LabProfile::EmulatedPv))
     }
 
+    /// Seconds that pass on the nodes in each second of the host.
+    pub fn clock_rate(&self) -> f64 {
+        if self.emulated() { EMULATED_CLOCK_RATE } else { 1.0 }
+    }
+
     /// Factor for the timeouts and intervals of the cluster and of O2CB. On emulated machines the cluster monitors its
     /// resources less often and with longer timeouts, since starting the agents would otherwise take all the processor's time.
     pub fn pace(&self) -> u64 {

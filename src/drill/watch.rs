@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 
 use super::guest;
 use super::ledger::Ledger;
-use crate::answers::lab::EMULATED_CLOCK_RATE;
 use crate::answers::{Answers, Layout};
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::node::{self, NodeStatus};
@@ -152,8 +151,7 @@ impl<'a> Watch<'a> {
     /// Seconds since the watcher was created, as they pass on the nodes: the counter dates its writes by their clock.
     #[must_use]
     pub fn time(&self) -> f64 {
-        let rate = if self.answers.emulated() { EMULATED_CLOCK_RATE } else { 1.0 };
-        self.began.elapsed().as_secs_f64() * rate
+        self.began.elapsed().as_secs_f64() * self.answers.clock_rate()
     }
 
     fn seen(&self) -> MutexGuard<'_, Observations> {

@@ -17,8 +17,6 @@ use crate::node::{At, Cmd};
 
 /// How long the pair may take to be healthy again once the node can come back.
 const RETURN: Duration = Duration::from_secs(2700);
-/// How long the VM may take to run again: fencing, and then the two and a half minutes until OCFS2 considers the lost node dead.
-const TAKEOVER: Duration = Duration::from_secs(600);
 /// Time limit for reading the VM's state once: while the mirror is suspended, the read never returns.
 const LOOK: Duration = Duration::from_secs(15);
 
@@ -49,6 +47,12 @@ pub fn wanted(losses: &[Loss], answers: &Answers, seconds: Option<u64>) -> Vec<A
     let usual = [if answers.fencing.method.uses_ssh() { Loss::Halt } else { Loss::Power }];
     let losses = if losses.is_empty() { &usual } else { losses };
     losses.iter().map(|loss| Absence { loss: *loss, time: Duration::from_secs(seconds) }).collect()
+}
+
+/// How long the VM may take to run again, by the host's clock: fencing, and then the time until OCFS2 considers the lost node dead.
+/// That is two and a half minutes, but five times as long on emulated machines.
+fn takeover_limit(answers: &Answers) -> Duration {
+    Duration::from_secs(600 * answers.pace()).div_f64(answers.clock_rate())
 }
 
 /// What is watched if there is no VM: the rehearsal itself writes to the shared mount.
@@ -194,8 +198,8 @@ impl Absence {
         let nodes = self.candidates(lost);
         let name = vm.unwrap_or(NOBODY);
         let (mut wrote, mut silence) = (Duration::ZERO, Duration::ZERO);
-        let mut wait =
-            Wait::new(stage.cancel, format!("{name} on the other node"), self.time + TAKEOVER, Duration::from_secs(2));
+        let limit = self.time + takeover_limit(&stage.setup.answers);
+        let mut wait = Wait::new(stage.cancel, format!("{name} on the other node"), limit, Duration::from_secs(2));
         loop {
             let tick = nodes.iter().find_map(|at| last_write(stage, *at, vm).ok());
             let writes = tick.as_ref().is_some_and(|now| *now != latest);
