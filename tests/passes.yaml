@@ -139,6 +139,11 @@ shutdown:
   date: 2027-01-01T23:01:26Z
   seconds: 1146
   inputs: 120cc976a246525a
+slow-stop-ocfs2:
+  commit: 7b4cfb7e
+  date: 2027-01-02T05:13:52Z
+  seconds: 248
+  inputs: ecb81b86370da6a1
 soak-power:
   commit: 670f93b4
   date: 2027-01-01T09:50:59Z
