@@ -139,6 +139,11 @@ shutdown:
   date: 2027-01-01T23:01:26Z
   seconds: 1146
   inputs: 120cc976a246525a
+shutdown-ocfs2:
+  commit: 6c12c2a0
+  date: 2027-01-02T05:35:41Z
+  seconds: 1278
+  inputs: ec1ba95d172c948d
 slow-stop-ocfs2:
   commit: 7b4cfb7e
   date: 2027-01-02T05:13:52Z
