@@ -3,7 +3,9 @@
 done=/run/hapair-stop-lifted
 
 apply() {
-	timeout 20 crm_attribute --name stop-all-resources --delete || :
+	# That of ups_hold.sh stays until the battery has been charged.
+	timeout 20 cibadmin -Q --xpath "//nvpair[@id='hapair-ups-hold']" >/dev/null 2>&1 ||
+		timeout 20 crm_attribute --name stop-all-resources --delete || :
 	: >$done
 }
 

@@ -115,7 +115,7 @@ fn until_done(stage: &Stage<'_>, scratch: &Path) -> Result<usize> {
         let missing = match node.exec(&Cmd::read_sh(READ_JOURNAL, [journal.as_str()])) {
             Ok(output) if output.ok() => {
                 write_private(&scratch.join("journal.jsonl"), &output.text())?;
-                // The file goes with the machines.
+                // Shown, because the file is removed with the machines.
                 let lines = Journal::read(scratch, &setup.answers.cluster).with_context(|| {
                     format!("the journal ends with:\n{}\n", command::last_lines(&output.text(), 60))
                 })?;
