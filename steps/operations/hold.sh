@@ -9,6 +9,11 @@ in_standby() {
 	done
 }
 
+# The stop-all-resources of ups_hold.sh stays until the battery has been charged.
+waits_for_battery() {
+	cibadmin -Q --xpath "//nvpair[@id='hapair-ups-hold']" >/dev/null 2>&1
+}
+
 apply() {
 	for node; do crm_attribute --node "$node" --name standby --lifetime reboot --update on || exit 1; done
 	tries=0
@@ -17,9 +22,10 @@ apply() {
 		[ $tries -le 60 ] || { echo "the cluster has not recorded the standby" >&2; exit 1; }
 		sleep 1
 	done
-	crm_attribute --name stop-all-resources --delete
+	waits_for_battery || crm_attribute --name stop-all-resources --delete
 }
 
 check() {
-	in_standby "$@" && [ "$(crm_attribute --name stop-all-resources --query --quiet --default false)" = false ]
+	in_standby "$@" || return 1
+	waits_for_battery || [ "$(crm_attribute --name stop-all-resources --query --quiet --default false)" = false ]
 }
