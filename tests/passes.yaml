@@ -214,3 +214,8 @@ wizard:
   date: 2027-01-01T20:55:36Z
   seconds: 627
   inputs: bd779847376b6884
+xen-on-node:
+  commit: 20cdad08
+  date: 2027-01-02T08:56:25Z
+  seconds: 7276
+  inputs: a471fe62ba70ad88
