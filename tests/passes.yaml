@@ -149,6 +149,11 @@ slow-stop-ocfs2:
   date: 2027-01-02T05:13:52Z
   seconds: 248
   inputs: ecb81b86370da6a1
+soak-7:
+  commit: 4818cb79
+  date: 2027-01-02T09:13:55Z
+  seconds: 1021
+  inputs: 8fefa1154dde9ba9
 soak-power:
   commit: 670f93b4
   date: 2027-01-01T09:50:59Z
