@@ -199,6 +199,11 @@ vmx:
   date: 2027-01-01T15:37:08Z
   seconds: 6
   inputs: a27040167fb73a2f
+web:
+  commit: 4818cb79
+  date: 2027-01-02T09:24:47Z
+  seconds: 651
+  inputs: 055538892e14d6d1
 web-api:
   commit: 2863f431
   date: 2027-01-01T16:35:58Z
