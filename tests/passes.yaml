@@ -99,6 +99,11 @@ login:
   date: 2027-01-01T19:15:51Z
   seconds: 168
   inputs: 03ebdac1fa43aa97
+mixed-up-bmcs:
+  commit: bde65558
+  date: 2027-01-02T11:37:28Z
+  seconds: 1435
+  inputs: 3907dddf5a6e607f
 new-login:
   commit: 6cada13c
   date: 2027-01-01T19:13:02Z
