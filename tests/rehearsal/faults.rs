@@ -40,7 +40,7 @@ pub(crate) enum Fault {
     LongSilence,
 }
 
-/// How long one run of the installer may take.
+/// How long one run of the installer may take, by the nodes' clocks.
 const LIMIT: Duration = Duration::from_secs(3600);
 
 /// How long the first machine that loses power in a place stays off at most. An installer that hears nothing from it
@@ -73,6 +73,7 @@ pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: 
     let [first, second] = &stage.setup.answers.nodes;
     let names = [first.name.as_str(), second.name.as_str()];
     let mut tally = Tally::new(fault, steps, names);
+    let limit = LIMIT.div_f64(stage.setup.answers.clock_rate());
     let mut count = 0;
     let mut away = 0;
     'runs: loop {
@@ -104,9 +105,13 @@ pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: 
                     let why = watch.failure.as_deref().unwrap_or("it gave no reason");
                     bail!("the installer ended {code} although no fault was injected into this run: {why}");
                 }
-                (None, _) if stage.cancel.requested() || began.elapsed() > LIMIT => {
+                (None, _) if stage.cancel.requested() => {
                     end(&child)?;
                     bail!(Interrupted);
+                }
+                (None, _) if began.elapsed() > limit => {
+                    end(&child)?;
+                    bail!("the installer was still running after {} s", limit.as_secs());
                 }
                 (None, pending) => cut = pending,
             }
