@@ -229,6 +229,11 @@ wizard:
   date: 2027-01-01T20:55:36Z
   seconds: 627
   inputs: bd779847376b6884
+xen-by-hand:
+  commit: bde65558
+  date: 2027-01-02T14:14:36Z
+  seconds: 9426
+  inputs: df58cf586e1ffb85
 xen-on-node:
   commit: 20cdad08
   date: 2027-01-02T08:56:25Z
