@@ -81,7 +81,8 @@ impl Hardware {
             // Each machine reads what the other has written, because both go through the host's page cache. Either may
             // open it (`share-rw`).
             add("-drive", format!("file={},if=none,id=shared,format=raw,cache=writeback", path(shared)));
-            add("-device", format!("scsi-hd,drive=shared,bus=scsi.0,share-rw=on,serial={SHARED}"));
+            // Not SCSI: Linux probes SCSI disks in parallel, so on some boots this one would be /dev/sda.
+            add("-device", format!("virtio-blk-pci,drive=shared,addr=0xa,share-rw=on,serial={SHARED}"));
         }
         // `restrict`: the machine can't reach this host or anything beyond it, except for the packages.
         let relay = crate::node::quote::line(&[
@@ -150,7 +151,7 @@ fn cable(link: Link) -> &'static str {
 /// Serial number of the shared disk, the same on both machines.
 const SHARED: &str = "S1";
 /// The name that udev gives it.
-pub(super) const SHARED_DISK: &str = "/dev/disk/by-id/scsi-0QEMU_QEMU_HARDDISK_S1";
+pub(super) const SHARED_DISK: &str = "/dev/disk/by-id/virtio-S1";
 /// The machine's only watchdog.
 pub(super) const WATCHDOG: &str = "/dev/watchdog";
 
@@ -212,6 +213,7 @@ mod tests {
         assert!(first.contains("addr=0x4") && first.contains("addr=0x6"), "{first}");
         assert!(first.contains("local.path=/s/management-1,remote.type=unix,remote.path=/s/far-end-1"), "{first}");
         assert!(first.contains("file=/s/d,if=none,id=shared") && first.contains("share-rw=on,serial=S1"), "{first}");
+        assert_eq!(first.matches("scsi-hd").count(), 1, "only one disk may become /dev/sda: {first}");
         assert!(!second.contains("shared"), "{second}");
         assert!(first.contains("-device i6300esb,addr=0x8"), "{first}");
     }
