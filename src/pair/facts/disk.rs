@@ -125,12 +125,26 @@ impl Disk {
         format!("/dev/{}{p}{number}", self.name)
     }
 
+    /// The [`stable_path`] of a partition, also of one that is yet to be created.
+    pub fn stable_partition_path(&self, number: u32) -> String {
+        if self.by_id.is_empty() {
+            return self.partition_path(number);
+        }
+        format!("{}-part{number}", stable_path(&self.path(), &self.by_id))
+    }
+
     /// The number that a new partition would get.
     pub fn next_number(&self) -> u32 {
         let numbers = self.parts.iter().map(|part| part.number);
         let first = if self.table == "dos" { numbers.filter(|number| *number < 5).max() } else { numbers.max() };
         first.unwrap_or(0) + 1
     }
+}
+
+/// The device's name under /dev/disk/by-id, which means the same disk whatever the kernel calls it after the next boot.
+pub fn stable_path(path: &str, by_id: &[String]) -> String {
+    let best = by_id.iter().find(|name| !name.starts_with("wwn-") && !name.starts_with("nvme-eui"));
+    best.or_else(|| by_id.first()).map_or_else(|| path.to_owned(), |name| format!("/dev/disk/by-id/{name}"))
 }
 
 fn is_one_of(device: &str, by_id: &[String]) -> bool {

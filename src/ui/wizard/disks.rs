@@ -5,7 +5,7 @@ use super::question::{Choice, Question, Take, Values};
 use crate::answers::Create;
 use crate::pair::device::{SMALLEST, bytes, names_one_disk};
 use crate::pair::drbd::dialect;
-use crate::pair::facts::disk::{Content, Disk};
+use crate::pair::facts::disk::{Content, Disk, stable_path};
 use crate::pair::lvm::GROUP;
 
 const PART: &str = "Storage";
@@ -94,12 +94,6 @@ fn words(disk: &Disk) -> String {
     words
 }
 
-/// The device's name under /dev/disk/by-id, which means the same disk whatever the kernel calls it after the next boot.
-fn stable(path: &str, by_id: &[String]) -> String {
-    let best = by_id.iter().find(|name| !name.starts_with("wwn-") && !name.starts_with("nvme-eui"));
-    best.or_else(|| by_id.first()).map_or_else(|| path.to_owned(), |name| format!("/dev/disk/by-id/{name}"))
-}
-
 /// Why a device can't be used at all, if so.
 fn obstacle(disk: &Disk, size: u64, uses: &[String]) -> Option<String> {
     if let Some(first) = uses.first() {
@@ -142,7 +136,7 @@ fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
         if disk.table.is_empty() {
             offer(
                 format!("{}: the whole disk", words(disk)),
-                stable(&disk.path(), &disk.by_id),
+                stable_path(&disk.path(), &disk.by_id),
                 disk.bytes,
                 &disk.content,
                 &disk.uses,
@@ -152,17 +146,13 @@ fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
         for part in disk.parts.iter().filter(|part| !part.extended) {
             let name = part.path.trim_start_matches("/dev/");
             let label = format!("{name}, {} on {}", bytes(part.bytes), words(disk));
-            offer(label, stable(&part.path, &part.by_id), part.bytes, &part.content, &part.uses);
+            offer(label, stable_path(&part.path, &part.by_id), part.bytes, &part.content, &part.uses);
         }
         let number = disk.next_number();
         let logical = disk.table == "dos" && number > 4;
         if disk.room() >= SMALLEST && !logical && !disk.read_only {
             let path = disk.partition_path(number);
-            // The disk's by-id name also gives the name of the new partition.
-            let device = match stable(&disk.path(), &disk.by_id) {
-                disk if disk.starts_with("/dev/disk/by-id/") => format!("{disk}-part{number}"),
-                _ => path.clone(),
-            };
+            let device = disk.stable_partition_path(number);
             let label = format!(
                 "{}: free space, {}; {} will be created",
                 words(disk),
