@@ -14,7 +14,7 @@ tutorial: |
   somebody else's DRBD metadata, or just bytes that are not zero) is refused until the answers name it by its serial
   number or by-id name (`erase`). A node with a `volume_group` gets the logical volume `hapair` there instead.
 warnings:
-  - Disk names can change. A name under /dev/disk/by-id always means the same disk; /dev/sda3 may mean another one after a disk was added.
+  - Disk names can change. A name under /dev/disk/by-id always means the same disk; /dev/sda3 may mean another one after any boot of a node with several disks.
 trouble:
   - "The two sizes differ: DRBD uses the smaller one, and refuses a peer that becomes smaller later. With `create: rest` both become equal."
   - "`Re-reading the partition table failed`: the disk is in use, and the kernel keeps the old table; reboot that node, then continue."

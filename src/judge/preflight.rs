@@ -209,7 +209,7 @@ pub fn without_asking<'a>(
 
 /// All findings, in the order of the groups of checks.
 pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
-    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 24] = [
+    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 25] = [
         layout::layout,
         machine::identity,
         machine::release,
@@ -233,6 +233,7 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
         storage::sector_sizes,
         storage::lvm_filter,
         storage::raid_controller,
+        storage::device_names,
         belongings::fencing,
     ];
     let mut found = Vec::new();

@@ -198,7 +198,9 @@ impl Lvm {
                 format!(
                     "there is already a volume group {GROUP} on {other}: hapair needs that name for its own group on {name}"
                 ),
-                format!("if it is used for something else, rename it: `vgrename {GROUP} NAME`"),
+                format!(
+                    "if that is this pair's pool, use the by-id name of {other} as this node's `device`; if it is used for something else, rename it: `vgrename {GROUP} NAME`"
+                ),
             );
         }
         match &self.here {

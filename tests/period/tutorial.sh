@@ -1440,7 +1440,7 @@ on 2 sh -c '[ ! -d "${1%/*}" ] || echo '\''manage_etc_hosts: false'\'' >"$1"' sh
 # keep, and have the same usable size: DRBD uses only the size of the smaller one, and refuses a peer that becomes
 # smaller later. This step never writes to the partition itself, and changes no existing entry of a partition table.
 #
-# Warning: Disk names can change. A name under /dev/disk/by-id always means the same disk; /dev/sda3 may mean another one after a disk was added.
+# Warning: Disk names can change. A name under /dev/disk/by-id always means the same disk; /dev/sda3 may mean another one after any boot of a node with several disks.
 
 # install util-linux
 give both sh -c "$(program packages)" sh '' 'corosync pacemaker heartbeat' util-linux <"$work/program-packages-input"

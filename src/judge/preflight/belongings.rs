@@ -50,11 +50,27 @@ pub(super) fn drbd(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             found.push(Finding::error("drbd-in-use", Some(name), what, next));
         }
     }
+    // `drbdadm adjust` compares names, not devices.
+    let is_renamed = |at: At| {
+        let device = &e.answers.nodes[at].device;
+        let mut ours = e.facts[at].presence.drbd_disks.iter().filter(|it| it.resource == e.answers.storage.resource);
+        ours.any(|drbd| drbd.disk != *device && same_device(e, at, device, &drbd.disk))
+    };
+    if At::BOTH.into_iter().all(is_renamed) {
+        let what =
+            "the backing device has a new name on both nodes, so DRBD would detach both disks at once".to_owned();
+        let next = "change the `device` of one node and run the install; then do the same for the other";
+        found.push(Finding::error("device-name", None, what, next));
+    }
 }
 
 fn same_device(e: &Evidence<'_>, at: At, one: &str, other: &str) -> bool {
-    let path = |device: &str| e.facts[at].partition(device).map(|(_, part)| part.path.as_str());
-    one == other || path(one).is_some_and(|one| path(other) == Some(one))
+    let both = |is: &dyn Fn(&str) -> bool| is(one) && is(other);
+    one == other
+        || e.facts[at]
+            .disks
+            .iter()
+            .any(|disk| both(&|it| disk.is(it)) || disk.parts.iter().any(|part| both(&|it| part.is(it))))
 }
 
 /// Sizes and types of the backing devices. The step itself checks whether they may be used.
@@ -261,6 +277,23 @@ mod tests {
         ] {
             sample.facts[1].presence.drbd_disks = disks.clone();
             assert_eq!(sample.names(), names, "{disks:?}");
+        }
+    }
+
+    #[test]
+    fn a_running_mirror_gets_new_device_names_one_node_at_a_time() {
+        for (old, new) in [("/dev/sda3", "/dev/disk/by-id/ata-A-part3"), ("/dev/sda", "/dev/disk/by-id/ata-A")] {
+            let mut sample = Sample::default();
+            for (facts, node) in sample.facts.iter_mut().zip(&mut sample.answers.nodes) {
+                facts.disks[0].by_id = words("ata-A");
+                facts.disks[0].parts[0].by_id = words("ata-A-part3");
+                facts.presence.drbd_disks = vec![DrbdDisk { resource: "r0".to_owned(), disk: old.to_owned() }];
+                node.device = new.to_owned();
+            }
+            assert_eq!(sample.names(), ["device-name"]);
+            assert!(sample.find()[0].error);
+            sample.answers.nodes[1].device = old.to_owned();
+            assert!(sample.names().is_empty(), "{old}: {:?}", sample.names());
         }
     }
 

@@ -374,6 +374,12 @@ pub static CHECKS: &[Check] = &[
         "It hides a failed member of its arrays from `status` and the alerts.",
     ),
     check(
+        "device-name",
+        Either,
+        "Whether the name of a backing device always means the same disk, and whether a running mirror can take a new name.",
+        "Linux names disks in the order in which they answer. DRBD detaches a disk to give it another name.",
+    ),
+    check(
         "device-removable",
         Warning,
         "Whether a backing device can be unplugged.",

@@ -2,6 +2,9 @@
 
 use super::{Evidence, Finding, is_a_pair};
 use crate::node::At;
+use crate::pair::device::split;
+use crate::pair::facts::Facts;
+use crate::pair::facts::disk::stable_path;
 
 /// DRBD takes each side's sector size from its own disk, and never compares the two.
 pub(super) fn sector_sizes(e: &Evidence<'_>, found: &mut Vec<Finding>) {
@@ -20,6 +23,27 @@ pub(super) fn sector_sizes(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         let next = "an image that was partitioned for 512 bytes does not boot: use disks with 512-byte sectors, or KVM";
         found.push(Finding::warning("sector-size", None, what, next));
     }
+}
+
+pub(super) fn device_names(e: &Evidence<'_>, found: &mut Vec<Finding>) {
+    for at in At::BOTH {
+        let device = &e.answers.nodes[at].device;
+        let Some(stable) = better_name(&e.facts[at], device) else { continue };
+        let what = format!("after the next boot, {device} may be another one of its disks");
+        // The disks may have changed their names already.
+        let next = format!("at the moment it is {stable}; if that is the right disk, use it as this node's `device`");
+        found.push(Finding::warning("device-name", Some(e.name(at)), what, &next));
+    }
+}
+
+/// The by-id name of a device whose kernel name can go to another disk: Linux probes disks of these kinds in parallel.
+fn better_name(facts: &Facts, device: &str) -> Option<String> {
+    let kind = ["/dev/sd", "/dev/nvme"].into_iter().find(|kind| device.starts_with(kind))?;
+    let (disk, _) = facts.place(device)?;
+    if disk.by_id.is_empty() || facts.disks.iter().filter(|it| it.path().starts_with(kind)).count() < 2 {
+        return None;
+    }
+    Some(if disk.is(device) { stable_path(device, &disk.by_id) } else { disk.stable_partition_path(split(device)?.1) })
 }
 
 /// The install sets a filter only where there is none.
@@ -58,6 +82,30 @@ mod tests {
         assert_eq!(errors([512, 4096]), [true]);
         assert_eq!(errors([4096, 4096]), [false]);
         assert!(errors([512, 512]).is_empty() && errors([512, 0]).is_empty());
+    }
+
+    #[test]
+    fn a_kernel_name_that_another_disk_could_get_has_a_warning() {
+        for (disks, device, advised) in [
+            ("sda sdb", "/dev/sdb", Some("of-sdb")),
+            ("sda sdb", "/dev/sda3", Some("of-sda-part3")),
+            ("nvme0n1 nvme1n1", "/dev/nvme1n1", Some("of-nvme1n1")),
+            ("nvme0n1 nvme1n1", "/dev/nvme0n1p4", Some("of-nvme0n1-part4")),
+            ("sda nvme0n1", "/dev/sda3", None),
+            ("vda vdb", "/dev/vdb", None),
+            ("sda sdb", "/dev/disk/by-id/of-sdb", None),
+            ("sda sdb", "/dev/sdc", None),
+        ] {
+            let mut sample = Sample::default();
+            let disk =
+                |name: &str| Disk { name: name.to_owned(), by_id: vec![format!("of-{name}")], ..Disk::default() };
+            sample.facts[1].disks = disks.split(' ').map(disk).collect();
+            sample.answers.nodes[1].device = device.to_owned();
+            let findings = sample.find();
+            let warning = findings.iter().find(|it| it.name == "device-name" && !it.error);
+            let name = warning.and_then(|it| it.next.split_once("/dev/disk/by-id/")?.1.split(';').next());
+            assert_eq!(name, advised, "{device} among {disks}");
+        }
     }
 
     #[test]
