@@ -792,9 +792,17 @@ proofs:
     pair: qemu
     command: |
       tests/tools rehearse-xen
-      tests/rehearsal/run --engine qemu --preinstalled --answers tests/answers/good/sbd.yaml --drill migrate
+      tests/rehearsal/run --engine qemu --preinstalled --answers tests/answers/good/sbd.yaml --drill migrate --no-outage
     inputs: [XEN, OCFS2, FENCING, DRILL]
-    minutes: 120
+    minutes: 140
+  - name: xen-sbd-outages
+    claim: "with OCFS2 and SBD: a node stays off, then both lose power"
+    pair: qemu
+    command: |
+      tests/tools rehearse-xen
+      tests/rehearsal/run --engine qemu --preinstalled --answers tests/answers/good/sbd.yaml
+    inputs: [XEN, OCFS2, FENCING]
+    minutes: 140
   - name: xen-on-node
     claim: "with OCFS2: hapair on one of the nodes; the drill's `kill`"
     pair: qemu
