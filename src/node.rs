@@ -320,6 +320,11 @@ pub trait Transport: Send + Sync {
         true
     }
 
+    /// Seconds that pass on the node in each of ours. A limit for work on a node counts in the node's seconds.
+    fn clock_rate(&self) -> f64 {
+        1.0
+    }
+
     /// Whether there is no such machine yet.
     fn is_absent(&self) -> bool {
         false
@@ -357,6 +362,10 @@ impl<T: Transport> Transport for ReadOnly<T> {
     fn is_connected(&self) -> bool {
         self.0.is_connected()
     }
+
+    fn clock_rate(&self) -> f64 {
+        self.0.clock_rate()
+    }
 }
 
 impl<T: Transport + ?Sized> Transport for Arc<T> {
@@ -378,6 +387,10 @@ impl<T: Transport + ?Sized> Transport for Arc<T> {
 
     fn is_connected(&self) -> bool {
         T::is_connected(self)
+    }
+
+    fn clock_rate(&self) -> f64 {
+        T::clock_rate(self)
     }
 
     fn is_absent(&self) -> bool {

@@ -63,6 +63,10 @@ impl Transport for Fallback {
     fn is_connected(&self) -> bool {
         self.open().as_deref().is_some_and(Transport::is_connected)
     }
+
+    fn clock_rate(&self) -> f64 {
+        self.open().as_deref().map_or(1.0, Transport::clock_rate)
+    }
 }
 
 #[cfg(test)]

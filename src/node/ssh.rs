@@ -145,13 +145,16 @@ impl Ssh {
 
 impl Transport for Ssh {
     fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
+        let paced = (self.target.pace > 1).then(|| cmd.clone().timeout(cmd.timeout * self.target.pace));
+        let cmd = paced.as_ref().unwrap_or(cmd);
         let wrapped = Wrapped::new(cmd, self.target.sudo)?;
         let line = wrapped.line();
         if line.len() > LONGEST_LINE {
             return Err(Lost::Refused(format!("{} bytes of arguments are too many: use standard input", line.len())));
         }
         let runtime = runtime()?;
-        let limit = cmd.timeout + GRACE;
+        // The node ends the command by its own clock, and has to be the first to give up.
+        let limit = (cmd.timeout + GRACE).div_f64(self.clock_rate());
         let mut again = cmd.effect == Effect::Read;
         loop {
             let session = self.session(runtime)?;
@@ -190,6 +193,10 @@ impl Transport for Ssh {
     fn is_connected(&self) -> bool {
         // If the lock is held, another thread is connecting or checking the connection.
         self.session.try_lock().is_ok_and(|slot| slot.is_some())
+    }
+
+    fn clock_rate(&self) -> f64 {
+        self.target.clock_rate
     }
 }
 
@@ -335,6 +342,8 @@ mod tests {
             config_file: None,
             control_dir: "/run/x".into(),
             connect_timeout: Duration::from_secs(5),
+            pace: 1,
+            clock_rate: 1.0,
             sudo: false,
         })
     }

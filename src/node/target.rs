@@ -22,6 +22,10 @@ pub struct Target {
     pub control_dir: PathBuf,
     /// Timeout for connecting.
     pub connect_timeout: Duration,
+    /// Factor for the timeouts of commands: 1, except on emulated machines.
+    pub pace: u32,
+    /// See [`super::Transport::clock_rate`].
+    pub clock_rate: f64,
     /// The login is not root: everything runs through `sudo -n`.
     pub sudo: bool,
 }

@@ -83,6 +83,10 @@ impl Transport for WithWitness {
     fn is_connected(&self) -> bool {
         self.node.is_connected()
     }
+
+    fn clock_rate(&self) -> f64 {
+        self.node.clock_rate()
+    }
 }
 
 #[cfg(test)]

@@ -105,6 +105,8 @@ impl GlobalOptions {
             config_file: self.ssh_config.clone(),
             control_dir: ssh::control_dir(),
             connect_timeout: Duration::from_secs(15),
+            pace: 1,
+            clock_rate: 1.0,
             sudo: user != "root",
         })
     }

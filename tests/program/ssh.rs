@@ -252,6 +252,8 @@ fn child_that_gets_the_ctrl_c() {
         config_file: Some(dir.join("client")),
         control_dir: dir.join("c"),
         connect_timeout: PATIENCE,
+        pace: 1,
+        clock_rate: 1.0,
         sudo: false,
     });
     assert!(ssh.exec(&Cmd::read(["true"])).unwrap().ok());
@@ -390,4 +392,17 @@ fn minutes_of_silence_are_told_as_a_broken_connection_and_then_it_works_again() 
     wire.silent(false);
     ssh.reset();
     assert!(ssh.exec(&Cmd::read(["true"])).unwrap().ok());
+}
+
+#[test]
+fn a_command_is_timed_by_the_pace_and_the_clock_of_its_node() {
+    let sshd = Sshd::start("");
+    let wire = Wire::to(&sshd);
+    let sleep = Cmd::read(["sleep", "3"]).timeout(Duration::from_secs(1));
+    let slow = Ssh::new(Target { pace: 600, ..wire.target(&sshd) });
+    assert!(slow.exec(&sleep).unwrap().ok());
+    // A fast clock shows the same rule as a slow one, without the wait.
+    let fast = Ssh::new(Target { clock_rate: 1000.0, ..wire.target(&sshd) });
+    let result = fast.exec(&sleep);
+    assert!(matches!(&result, Err(Lost::Dropped(why)) if why.contains("no answer for")), "{result:?}");
 }

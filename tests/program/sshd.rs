@@ -80,6 +80,8 @@ impl Sshd {
             config_file: Some(self.path("client")),
             control_dir: self.path("c"),
             connect_timeout: PATIENCE,
+            pace: 1,
+            clock_rate: 1.0,
             sudo: false,
         }
     }

@@ -331,7 +331,7 @@ impl Engine<'_> {
                 let next = "check the node: something undid the change, or manages this in another way";
                 return Err(self.failure(step, action, at, what, next).into());
             };
-            if began.elapsed() >= settle.limit {
+            if began.elapsed().mul_f64(self.pair.at(at).transport.clock_rate()) >= settle.limit {
                 let what = format!("gave up waiting for {} after {} s: {detail}", settle.what, settle.limit.as_secs());
                 let next = if settle.reboots {
                     "check the node's console: is it off, or stuck in its boot loader?"
@@ -403,7 +403,7 @@ impl Engine<'_> {
                 },
                 Err(lost) => lost.to_string(),
             };
-            if began.elapsed() >= LIMIT {
+            if began.elapsed().mul_f64(node.transport.clock_rate()) >= LIMIT {
                 let what = format!("still not healthy after {} s: {missing}", LIMIT.as_secs());
                 let next = "repair it before its peer is changed";
                 return Err(self.ended(exit::STEP_FAILED, Some(step), Some(&node.name), what, next).into());

@@ -92,7 +92,12 @@ impl Setup {
     /// The same for any machine.
     pub fn target_of(&self, reach: &Reach) -> Option<Target> {
         let target = self.places.target(reach, self.state.join("known_hosts"))?;
-        Some(Target { connect_timeout: Duration::from_secs(self.answers.connect_timeout()), ..target })
+        Some(Target {
+            connect_timeout: Duration::from_secs(self.answers.connect_timeout()),
+            pace: self.answers.pace().try_into().unwrap_or(1),
+            clock_rate: self.answers.clock_rate(),
+            ..target
+        })
     }
 
     /// The connection to a node, or the reason why there is none.
