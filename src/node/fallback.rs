@@ -10,12 +10,13 @@ pub struct Fallback {
     /// In the order in which they are tried.
     ways: [Connect; 2],
     open: Mutex<Option<Arc<dyn Transport>>>,
+    clock_rate: f64,
 }
 
 impl Fallback {
-    /// Connects to nothing yet.
-    pub fn new(first: Connect, second: Connect) -> Self {
-        Self { ways: [first, second], open: Mutex::new(None) }
+    /// Connects to nothing yet. `clock_rate`: see [`Transport::clock_rate`].
+    pub fn new(first: Connect, second: Connect, clock_rate: f64) -> Self {
+        Self { ways: [first, second], open: Mutex::new(None), clock_rate }
     }
 
     fn open(&self) -> MutexGuard<'_, Option<Arc<dyn Transport>>> {
@@ -65,7 +66,7 @@ impl Transport for Fallback {
     }
 
     fn clock_rate(&self) -> f64 {
-        self.open().as_deref().map_or(1.0, Transport::clock_rate)
+        self.clock_rate
     }
 }
 
@@ -83,7 +84,7 @@ mod tests {
             let node: Arc<dyn Transport> = Arc::new(node);
             Box::new(move || Ok(Arc::clone(&node)))
         };
-        let node = Fallback::new(way(0), way(1));
+        let node = Fallback::new(way(0), way(1), 1.0);
         let with = |now: [Result<(), Lost>; 2]| {
             *state.lock().unwrap() = now;
             node.exec(&Cmd::write(["x"])).map(|output| output.line())

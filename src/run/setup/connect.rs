@@ -119,7 +119,7 @@ impl Setup {
             Box::new(move || open(target.clone(), host_key.as_deref()))
         };
         match node.initial_ssh.as_ref().map(connect).or_else(|| self.over_second_link(node)) {
-            Some(other) => Ok(Arc::new(Fallback::new(connect(&node.ssh), other))),
+            Some(other) => Ok(Arc::new(Fallback::new(connect(&node.ssh), other, self.answers.clock_rate()))),
             None => connect(&node.ssh)(),
         }
     }
