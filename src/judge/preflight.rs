@@ -209,7 +209,7 @@ pub fn without_asking<'a>(
 
 /// All findings, in the order of the groups of checks.
 pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
-    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 25] = [
+    const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 26] = [
         layout::layout,
         machine::identity,
         machine::release,
@@ -234,6 +234,7 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
         storage::lvm_filter,
         storage::raid_controller,
         storage::device_names,
+        belongings::renamed_devices,
         belongings::fencing,
     ];
     let mut found = Vec::new();

@@ -338,8 +338,9 @@ fn two_releases_and_one_machine_are_refused() {
 /// Of all checks only these are in none of the texts above; each has its unit tests, on both sides.
 #[test]
 fn the_golden_texts_show_nearly_every_check() {
-    const ELSEWHERE: [&str; 30] = [
+    const ELSEWHERE: [&str; 31] = [
         "device-name",
+        "device-rename",
         "sleep",
         "sector-size",
         "lvm-filter",

@@ -4,6 +4,7 @@ use super::{Evidence, Finding};
 use crate::answers::{ANOTHER_WAY, Fix, GOES_WITH_THE_POWER};
 use crate::node::At;
 use crate::pair::device::bytes;
+use crate::pair::drbd::MINOR;
 use crate::pair::fencing::login::Login;
 
 /// Nodes of another cluster.
@@ -50,17 +51,25 @@ pub(super) fn drbd(e: &Evidence<'_>, found: &mut Vec<Finding>) {
             found.push(Finding::error("drbd-in-use", Some(name), what, next));
         }
     }
-    // `drbdadm adjust` compares names, not devices.
+}
+
+/// `drbdadm adjust` compares names, not devices: it detaches a disk whose name has changed. The other copy must serve the VMs meanwhile.
+pub(super) fn renamed_devices(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let is_renamed = |at: At| {
         let device = &e.answers.nodes[at].device;
         let mut ours = e.facts[at].presence.drbd_disks.iter().filter(|it| it.resource == e.answers.storage.resource);
         ours.any(|drbd| drbd.disk != *device && same_device(e, at, device, &drbd.disk))
     };
+    let is_degraded = |at: At| e.facts[at].presence.drbd_degraded.contains(&MINOR);
     if At::BOTH.into_iter().all(is_renamed) {
         let what =
             "the backing device has a new name on both nodes, so DRBD would detach both disks at once".to_owned();
         let next = "change the `device` of one node and run the install; then do the same for the other";
-        found.push(Finding::error("device-name", None, what, next));
+        found.push(Finding::error("device-rename", None, what, next));
+    } else if let Some(at) = At::BOTH.into_iter().find(|at| is_renamed(*at) && is_degraded(*at)) {
+        let what = "the backing device has a new name, so DRBD would detach it while the mirror is degraded".to_owned();
+        let next = "keep the old `device` until `hapair status` shows both copies up to date";
+        found.push(Finding::error("device-rename", Some(e.name(at)), what, next));
     }
 }
 
@@ -211,13 +220,7 @@ fn not_tried(e: &Evidence<'_>, at: At, package: &str) -> Finding {
 
 /// Whether `one` is the partition `backing` or the disk that contains it, under any name.
 fn holds(e: &Evidence<'_>, at: At, one: &str, backing: &str) -> bool {
-    let disk = e.facts[at].partition(backing).map(|(disk, _)| disk);
-    one == backing
-        || same_device(e, at, one, backing)
-        || disk.is_some_and(|disk| {
-            let id = one.strip_prefix("/dev/disk/by-id/");
-            disk.path() == one || disk.by_id.iter().any(|known| Some(known.as_str()) == id)
-        })
+    same_device(e, at, one, backing) || e.facts[at].partition(backing).is_some_and(|(disk, _)| disk.is(one))
 }
 
 #[cfg(test)]
@@ -290,10 +293,16 @@ mod tests {
                 facts.presence.drbd_disks = vec![DrbdDisk { resource: "r0".to_owned(), disk: old.to_owned() }];
                 node.device = new.to_owned();
             }
-            assert_eq!(sample.names(), ["device-name"]);
+            assert_eq!(sample.names(), ["device-rename"]);
             assert!(sample.find()[0].error);
             sample.answers.nodes[1].device = old.to_owned();
             assert!(sample.names().is_empty(), "{old}: {:?}", sample.names());
+            sample.facts[0].presence.drbd_degraded = vec![7];
+            assert!(sample.names().is_empty(), "somebody else's mirror");
+            sample.facts[0].presence.drbd_degraded = vec![0];
+            assert_eq!(sample.names(), ["device-rename"]);
+            sample.answers.nodes[0].device = old.to_owned();
+            assert!(sample.names().is_empty(), "degraded, but not renamed");
         }
     }
 

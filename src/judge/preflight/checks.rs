@@ -375,9 +375,14 @@ pub static CHECKS: &[Check] = &[
     ),
     check(
         "device-name",
-        Either,
-        "Whether the name of a backing device always means the same disk, and whether a running mirror can take a new name.",
-        "Linux names disks in the order in which they answer. DRBD detaches a disk to give it another name.",
+        Warning,
+        "Whether the name of a backing device always means the same disk.",
+        "Linux names disks in the order in which they answer.",
+    ),
+    firm(
+        "device-rename",
+        "With OCFS2, a new name for a backing device: only on one node at a time, and while both copies are up to date.",
+        "DRBD detaches a disk to give it another name, and the VMs need the other copy meanwhile.",
     ),
     check(
         "device-removable",

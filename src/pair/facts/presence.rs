@@ -3,6 +3,7 @@
 use std::net::Ipv4Addr;
 
 use crate::node::{Cmd, Output};
+use crate::pair::drbd;
 use crate::pair::unfit::Messaging;
 
 /// The default port of sshd.
@@ -12,6 +13,7 @@ const LOOK: &str = include_str!("presence.sh");
 
 /// The DRBD resources in the kernel; the first versions of `drbdsetup` only know minor numbers.
 const DRBD: &str = r#"[ -r /proc/drbd ] || exit 0
+cat /proc/drbd
 read -r _ version _ </proc/drbd
 case $version in
 8.0* | 8.2* | 8.3*)
@@ -41,6 +43,8 @@ pub struct Presence {
     pub drbd_minors: Vec<(String, u32)>,
     /// DRBD's backing devices in use.
     pub drbd_disks: Vec<DrbdDisk>,
+    /// Minors of the DRBD devices that lack their connection or an up-to-date copy. DRBD 9 reports none.
+    pub drbd_degraded: Vec<u32>,
     /// `cluster_name` of corosync.conf; empty if there is none.
     pub corosync_cluster: String,
     /// Node names in corosync.conf.
@@ -100,8 +104,10 @@ pub(super) fn reads() -> Vec<Cmd> {
 }
 
 pub(super) fn parse(outputs: &[Output]) -> Presence {
-    let [seen, drbd] = super::texts(outputs);
-    let mut found = Presence { drbd_disks: drbd_disks(&drbd), ..Presence::default() };
+    let [seen, mirrors] = super::texts(outputs);
+    let drbd_degraded =
+        drbd::proc(&mirrors).devices.iter().filter(|it| !it.whole()).filter_map(|it| it.minor).collect();
+    let mut found = Presence { drbd_disks: drbd_disks(&mirrors), drbd_degraded, ..Presence::default() };
     let mut section = String::new();
     for line in seen.lines() {
         if let Some((file, line)) = line.split_once(':').filter(|_| line.starts_with('/')) {
@@ -208,11 +214,16 @@ mod tests {
             xen\tvirt_caps              : pv hvm hap gnttab-v1 gnttab-v2\n",
             ),
             says(
-                "resource r0 {\n    _this_host {\n        volume 0 {\n            device\t\t\tminor 0;\n            \
+                " 0: cs:Connected ro:Primary/Primary ds:UpToDate/UpToDate C r-----\n\
+            1: cs:Connected ro:Primary/Primary ds:UpToDate/Diskless C r-----\n\
+            2: cs:SyncSource ro:Primary/Secondary ds:UpToDate/Inconsistent C r-----\n\
+            3: cs:WFConnection ro:Primary/Unknown ds:UpToDate/Outdated C r-----\n\
+            resource r0 {\n    _this_host {\n        volume 0 {\n            device\t\t\tminor 0;\n            \
             disk\t\t\t\"/dev/sda3\";\n            meta-disk\t\t\tinternal;\n",
             ),
         ]);
         assert_eq!(found.runs, ["corosync", "pacemakerd"]);
+        assert_eq!(found.drbd_degraded, [1, 2, 3]);
         assert_eq!(found.drbd_minors, [("r0".to_owned(), 0)]);
         assert_eq!(found.drbd_disks, [DrbdDisk { resource: "r0".to_owned(), disk: "/dev/sda3".to_owned() }]);
         assert_eq!((found.corosync_cluster.as_str(), found.corosync_nodes.len()), ("pair", 2));
