@@ -16,6 +16,7 @@ pub mod guest_check;
 pub mod install;
 mod job_results;
 mod join;
+pub mod load;
 pub mod manual;
 pub mod node;
 pub mod operation;

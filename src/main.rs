@@ -14,6 +14,7 @@ use hapair::cli::ups::UpsCommand;
 use hapair::cli::witness::WitnessCommand;
 use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
 use hapair::command::ask::{self, Then};
+use hapair::command::load::{as_it_is, load, load_for, load_live, may_ignore, may_ignore_live, open};
 use hapair::command::operation::Options;
 use hapair::command::{self, install, say, typed};
 use hapair::drill::injector::Nobody;
@@ -407,44 +408,6 @@ fn needed(given: Option<PathBuf>, places: &GlobalOptions, command: &str) -> Resu
     command::answers_file::find(given, &places.hosts, command, say)
 }
 
-/// Finds the answers, and says what the user has to know about where they are from.
-fn open(source: &Source, places: GlobalOptions, secrets: Secrets, purpose: Purpose) -> anyhow::Result<Setup> {
-    let setup = Setup::open(source, places, secrets, purpose)?;
-    setup.config()?.notes.iter().for_each(|note| say(note));
-    Ok(setup)
-}
-
-/// The answers without their secrets, and without a comparison with the pair's.
-fn as_it_is(source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
-    open(source, places, Secrets::Leave, Purpose::Offline)
-}
-
-/// The pair's answers for a command that makes the install's plan.
-fn load(source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
-    load_for(Purpose::Follow, source, places)
-}
-
-fn load_for(purpose: Purpose, source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
-    let mut setup = open(source, places, Secrets::Resolve, purpose)?;
-    setup.measure()?;
-    Ok(setup)
-}
-
-/// The pair's answers for work on it while it runs. Neither the BMCs' passwords nor the VMs' images are needed, and in an emergency they
-/// may not be at hand.
-fn load_live(source: &Source, places: GlobalOptions, ignore: Vec<String>, checks: &[&str]) -> anyhow::Result<Setup> {
-    may_ignore_live(&ignore, checks)?;
-    Ok(Setup { ignore, ..open(source, places, Secrets::Leave, Purpose::Follow)? })
-}
-
-/// `ignore` may name the command's own `checks`, and those of the preflight, so that a script can pass the same options to every command.
-fn may_ignore_live(ignore: &[String], checks: &[&str]) -> Result<(), WrongUsage> {
-    let unknown = |name: &&String| !checks.contains(&name.as_str()) && may_ignore(std::slice::from_ref(*name)).is_err();
-    ignore.iter().find(unknown).map_or(Ok(()), |name| {
-        Err(WrongUsage(format!("--ignore {name}: the checks that you can ignore here: {}", checks.join(", "))))
-    })
-}
-
 /// Runs an operation with the options of the command line.
 fn operate(
     source: &Source,
@@ -508,8 +471,4 @@ fn warn(setup: &Setup) {
     for warning in &setup.warnings {
         say(&format!("warning: {warning}"));
     }
-}
-
-fn may_ignore(names: &[String]) -> anyhow::Result<()> {
-    hapair::judge::preflight::checks::may_ignore(names).map_err(|why| WrongUsage(why).into())
 }

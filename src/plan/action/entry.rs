@@ -1,11 +1,11 @@
-//! An action as written in a step. Only the kinds that `action.rs` lists can be used there.
+//! An action as written in a step. Only the kinds that `kinds.rs` lists can be used there.
 
 use anyhow::{Context as _, Result};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
-use super::{Action, KINDS};
+use super::kinds::{Action, KINDS};
 use crate::plan::step::when::When;
 
 /// What an entry is repeated for.

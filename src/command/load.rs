@@ -1,0 +1,77 @@
+//! Loads as much of a pair's answers as a command needs, and checks its `--ignore`.
+
+use super::say;
+use crate::answers::load::Secrets;
+use crate::exit::WrongUsage;
+use crate::run::config::Source;
+use crate::run::setup::{GlobalOptions, Purpose, Setup};
+
+/// Finds the answers, and says what the user has to know about where they are from.
+///
+/// # Errors
+/// When the answers can't be read, or are not valid.
+pub fn open(source: &Source, places: GlobalOptions, secrets: Secrets, purpose: Purpose) -> anyhow::Result<Setup> {
+    let setup = Setup::open(source, places, secrets, purpose)?;
+    setup.config()?.notes.iter().for_each(|note| say(note));
+    Ok(setup)
+}
+
+/// The answers without their secrets, and without a comparison with the pair's.
+///
+/// # Errors
+/// When the answers can't be read, or are not valid.
+pub fn as_it_is(source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
+    open(source, places, Secrets::Leave, Purpose::Offline)
+}
+
+/// The pair's answers for a command that makes the install's plan.
+///
+/// # Errors
+/// When the answers can't be read, or are not valid.
+pub fn load(source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
+    load_for(Purpose::Follow, source, places)
+}
+
+/// The answers with their secrets, and with the sizes of the VMs' images.
+///
+/// # Errors
+/// When the answers can't be read, or are not valid.
+pub fn load_for(purpose: Purpose, source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
+    let mut setup = open(source, places, Secrets::Resolve, purpose)?;
+    setup.measure()?;
+    Ok(setup)
+}
+
+/// The pair's answers for work on it while it runs. Neither the BMCs' passwords nor the VMs' images are needed, and in an emergency they
+/// may not be at hand.
+///
+/// # Errors
+/// When the answers can't be read, or are not valid.
+pub fn load_live(
+    source: &Source,
+    places: GlobalOptions,
+    ignore: Vec<String>,
+    checks: &[&str],
+) -> anyhow::Result<Setup> {
+    may_ignore_live(&ignore, checks)?;
+    Ok(Setup { ignore, ..open(source, places, Secrets::Leave, Purpose::Follow)? })
+}
+
+/// `ignore` may name the command's own `checks`, and those of the preflight, so that a script can pass the same options to every command.
+///
+/// # Errors
+/// When a name is not that of such a check.
+pub fn may_ignore_live(ignore: &[String], checks: &[&str]) -> Result<(), WrongUsage> {
+    let unknown = |name: &&String| !checks.contains(&name.as_str()) && may_ignore(std::slice::from_ref(*name)).is_err();
+    ignore.iter().find(unknown).map_or(Ok(()), |name| {
+        Err(WrongUsage(format!("--ignore {name}: the checks that you can ignore here: {}", checks.join(", "))))
+    })
+}
+
+/// Accepts only names of preflight checks that can be ignored.
+///
+/// # Errors
+/// When a name is not that of such a check.
+pub fn may_ignore(names: &[String]) -> anyhow::Result<()> {
+    crate::judge::preflight::checks::may_ignore(names).map_err(|why| WrongUsage(why).into())
+}
