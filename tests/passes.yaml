@@ -239,3 +239,8 @@ xen-on-node:
   date: 2027-01-02T08:56:25Z
   seconds: 7276
   inputs: a471fe62ba70ad88
+xen-sbd:
+  commit: 513a610e
+  date: 2027-01-02T21:28:33Z
+  seconds: 5908
+  inputs: 6622150cb5710d95
