@@ -140,10 +140,10 @@ replay:
   seconds: 681
   inputs: 822cdbc7da914b42
 shutdown:
-  commit: 83dcfe5f
-  date: 2027-01-01T23:01:26Z
-  seconds: 1146
-  inputs: 120cc976a246525a
+  commit: e1fbd516
+  date: 2027-01-02T21:56:32Z
+  seconds: 1554
+  inputs: bd2e6c50969b85a8
 shutdown-ocfs2:
   commit: 6c12c2a0
   date: 2027-01-02T05:35:41Z
