@@ -114,6 +114,11 @@ on-node:
   date: 2027-01-02T01:32:33Z
   seconds: 1177
   inputs: 1ab199f9cd25d6c0
+own-configuration:
+  commit: e1fbd516
+  date: 2027-01-02T22:32:41Z
+  seconds: 2167
+  inputs: 6b002c44b0e98b74
 real-servers:
   commit: 6cada13c
   date: 2027-01-01T19:05:50Z
