@@ -13,6 +13,7 @@ pub mod events;
 pub mod explain;
 mod first_login;
 pub mod guest_check;
+pub mod ignore;
 pub mod install;
 mod job_results;
 mod join;

@@ -88,7 +88,7 @@ proofs:
     claim: "`hapair rehearse` as a user runs it; it takes QEMU where KVM works"
     pair: fresh
     command: make rehearse
-    inputs: [ENGINE, INSTALL, FENCING, PER_VM, src/answers, src/cli, src/command.rs, src/exit.rs, src/judge.rs, src/lib.rs, src/main.rs, src/command/load,
+    inputs: [ENGINE, INSTALL, FENCING, PER_VM, src/answers, src/cli, src/command.rs, src/exit.rs, src/judge.rs, src/lib.rs, src/main.rs, src/command/ignore, src/command/load,
       src/pair.rs, src/ui/report, templates/guest, templates/ssh]
     minutes: 15
   - name: kills
@@ -718,7 +718,7 @@ proofs:
     claim: of `test`, the commands that explain, list and render, as typed
     pair: none
     command: "cargo test --test program -- cli:: commands::"
-    inputs: [src/cli, src/main.rs, src/command/load, src/command/explain, src/command/render, src/command/step, src/command/steps, tests/program/cli,
+    inputs: [src/cli, src/main.rs, src/command/ignore, src/command/load, src/command/explain, src/command/render, src/command/step, src/command/steps, tests/program/cli,
       tests/program/commands]
     minutes: 2
   - name: redfish
@@ -739,7 +739,7 @@ proofs:
     claim: the package installs in a new Debian 12 and 13, starts the wizard, and is removed
     pair: none
     command: make try-deb
-    inputs: [Cargo.toml, Cargo.lock, build.rs, Makefile, src/cli, src/main.rs, src/command/load, tests/package]
+    inputs: [Cargo.toml, Cargo.lock, build.rs, Makefile, src/cli, src/main.rs, src/command/ignore, src/command/load, tests/package]
     minutes: 25
   - name: rehearse-kvm
     claim: "under KVM: the install, fencing, a move, and the loss of one node and of both"
