@@ -76,6 +76,14 @@ mod tests {
     use crate::node::scripted::{Scripted, says};
 
     #[test]
+    fn a_slow_clock_counts_while_neither_address_answers() {
+        let way = || -> Connect { Box::new(|| Err(Lost::Unreachable("no route".to_owned()))) };
+        let node = Fallback::new(way(), way(), 0.25);
+        assert!(node.exec(&Cmd::write(["x"])).is_err() && !node.is_connected());
+        assert!((node.clock_rate() - 0.25).abs() < f64::EPSILON);
+    }
+
+    #[test]
     fn it_is_followed_from_one_address_to_the_other_and_no_order_is_given_twice() {
         let state = Arc::new(Mutex::new([Ok(()), Ok(())]));
         let way = |n: usize| -> Connect {
