@@ -1,6 +1,6 @@
 //! A DRBD resource that is up on both nodes, with the same configuration, and connected.
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
 
 use super::command::{Command, script};
@@ -52,13 +52,14 @@ code=$?
 exit $code
 "#;
 
-// `drbdadm -d adjust` prints what `drbdadm adjust` would run: nothing, if the kernel already matches the files.
 const READ: &str = r#"
 # sha256sum came with coreutils 6.0.
 sum=sha256sum
 command -v sha256sum >/dev/null || sum=sha1sum
 exec "$sum" "$@" 2>/dev/null
 "#;
+
+// `drbdadm -d adjust` prints what `drbdadm adjust` would run: nothing, if the kernel already matches the files.
 const PENDING: &str = r#"
 [ -r /proc/drbd ] && command -v drbdadm >/dev/null 2>&1 || exit 0
 pending=$(drbdadm -d adjust "$1" 2>/dev/null </dev/null)
@@ -77,7 +78,8 @@ set -f
 IFS='
 '
 for line in $pending; do
-	case $line in drbd*) printf '%s\n' "${line%% *}" ;; esac
+	# Other commands may hold the shared secret.
+	case $line in drbd*' detach '*) printf '%s\n' "$line" ;; drbd*) printf '%s\n' "${line%% *}" ;; esac
 done
 "#;
 
@@ -108,6 +110,25 @@ impl DrbdConnection {
     fn pending(at: At, seen: &ProbeOutputs<'_>) -> bool {
         let [_state, _checksums, adjustment] = seen.of(at);
         adjustment.text().lines().any(|line| line.trim_start().starts_with("drbd"))
+    }
+
+    /// `drbdadm adjust` detaches a disk whose name has changed, and the mirror may have degraded since the preflight. This is no
+    /// refusal of `judge`, which would also stop the install that writes the old name back.
+    fn ensure_a_copy_stays(&self, views: &[View; 2], seen: &ProbeOutputs<'_>) -> Result<()> {
+        let ([_state, _checksums, adjustments], minor) = (seen.of_both(), self.minor.to_string());
+        let is_detach = |line: &str| line.split_whitespace().skip(1).take(2).eq(["detach", minor.as_str()]);
+        let detaches = adjustments.map(|commands| commands.text().lines().any(is_detach));
+        let has_other_copy =
+            |at: At| detaches != [true; 2] && views[at].device.as_ref().is_some_and(drbd::Device::whole);
+        if let Some(at) = At::BOTH.into_iter().find(|at| detaches[*at] && !has_other_copy(*at)) {
+            bail!(
+                "DRBD would detach the disk of {} on {} while no other copy is ready. Run the install with the old `device`; \
+                 change it on one node at a time, while `hapair status` shows both copies up to date",
+                self.resource,
+                self.nodes[at]
+            );
+        }
+        Ok(())
     }
 }
 
@@ -164,11 +185,13 @@ impl Act for DrbdConnection {
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let [state, _checksums, _adjustment] = seen.of_both();
+        let views = views(state, &self.resource, self.minor);
+        self.ensure_a_copy_stays(&views, seen)?;
         let args = [self.resource.clone(), self.minor.to_string()];
         let adjust = Order::both(&Cmd::write_sh(&format!("{MANAGED}{ADJUST}"), args));
         // A volume that joins a connected resource gets the default rates from its peer, which has not attached its own disk yet.
         let is_connected = |view: &View| view.device.as_ref().is_some_and(drbd::Device::connected);
-        let may_grow = self.minor != drbd::MINOR && views(state, &self.resource, self.minor).iter().all(is_connected);
+        let may_grow = self.minor != drbd::MINOR && views.iter().all(is_connected);
         let passes = if may_grow { 2 } else { 1 };
         Ok(std::iter::repeat_n(adjust, passes).flatten().collect())
     }
@@ -235,13 +258,17 @@ mod tests {
 
     const HEAD: &str = "version: 8.4.11 (api:1/proto:86-101)\nsrcversion: F73C670A7EC572DB9CF3E5B \n";
 
-    fn judge(status: [&str; 2], sums: [&str; 2], pending: [&str; 2]) -> State {
+    fn outputs(status: [&str; 2], sums: [&str; 2], pending: [&str; 2]) -> [Vec<Output>; 2] {
         let out = |s: &str| Output { stdout: s.into(), ..Output::default() };
         let node = |i: usize| {
             let proc = if status[i].is_empty() { String::new() } else { format!("{HEAD}{}", status[i]) };
             vec![out(&proc), out(&format!("{}  /etc/drbd.d/r0.res\n", sums[i])), out(pending[i])]
         };
-        let (a, b) = (node(0), node(1));
+        [node(0), node(1)]
+    }
+
+    fn judge(status: [&str; 2], sums: [&str; 2], pending: [&str; 2]) -> State {
+        let [a, b] = outputs(status, sums, pending);
         action().judge(At::First, &ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING })
     }
 
@@ -258,6 +285,29 @@ mod tests {
             matches!(judge([UP, UP], SAME, ["", "drbdsetup-84 disk-options 0 --set-defaults\n"]), State::Drift(c) if c.summary.contains("node2"))
         );
         assert!(matches!(judge([UP, ""], SAME, ["", ""]), State::Drift(c) if c.summary == "bring up r0 on node2"));
+    }
+
+    #[test]
+    fn a_disk_is_detached_only_while_the_other_copy_can_serve() {
+        const DETACH: &str = "drbdsetup-84 detach 0 \ndrbdmeta\ndrbdsetup-84\n";
+        let refusal = |status: &str, pending: [&str; 2]| {
+            let [a, b] = outputs([UP, status], SAME, pending);
+            let seen = ProbeOutputs { outputs: [&a, &b], ..ProbeOutputs::NOTHING };
+            action().orders(At::First, &seen).err().map(|error| error.to_string())
+        };
+        assert_eq!(refusal(UP, ["", DETACH]), None);
+        assert!(refusal(UP, [DETACH; 2]).is_some());
+        // Another volume, which is being removed.
+        assert_eq!(refusal(UP, ["drbdsetup-84 detach 10 \n"; 2]), None);
+        for degraded in [
+            " 0: cs:Connected ro:Primary/Primary ds:UpToDate/Diskless C r-----\n",
+            " 0: cs:SyncSource ro:Primary/Primary ds:UpToDate/Inconsistent C r-----\n",
+            " 0: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C r-----\n",
+        ] {
+            assert!(refusal(degraded, ["", DETACH]).is_some_and(|why| why.contains("r0 on node2")), "{degraded}");
+            assert_eq!(refusal(degraded, ["", "drbdsetup-84\n"]), None);
+            assert!(matches!(judge([UP, degraded], SAME, ["", DETACH]), State::Drift(_)));
+        }
     }
 
     #[test]
