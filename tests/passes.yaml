@@ -139,6 +139,11 @@ rehearse-xen:
   date: 2027-01-01T20:44:00Z
   seconds: 3133
   inputs: 6296d86de58e135d
+replace:
+  commit: 7e7876ce
+  date: 2027-01-03T02:44:02Z
+  seconds: 1670
+  inputs: f3996e30ba178be9
 replay:
   commit: 83dcfe5f
   date: 2027-01-01T23:12:47Z
