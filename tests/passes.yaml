@@ -224,6 +224,11 @@ web-api:
   date: 2027-01-01T16:35:58Z
   seconds: 139
   inputs: 3ac3b2f2c6e5cc6e
+web-daily:
+  commit: 171b59b4
+  date: 2027-01-03T03:09:08Z
+  seconds: 1137
+  inputs: ec9ea555b48c69a8
 web-team:
   commit: a2095fa1
   date: 2027-01-01T17:17:56Z
