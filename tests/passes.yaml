@@ -119,6 +119,11 @@ own-configuration:
   date: 2027-01-02T22:32:41Z
   seconds: 2167
   inputs: 6b002c44b0e98b74
+own-configuration-ocfs2:
+  commit: ecf46666
+  date: 2027-01-03T03:48:23Z
+  seconds: 2353
+  inputs: 618a68cb491697e9
 real-servers:
   commit: 6cada13c
   date: 2027-01-01T19:05:50Z
