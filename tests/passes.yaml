@@ -1,4 +1,9 @@
 # Written by `make prove` when a proof passes. Do not edit.
+backup-fire:
+  commit: ecf46666
+  date: 2027-01-03T04:19:45Z
+  seconds: 1880
+  inputs: 6ee21ed0800786ee
 backup-s3:
   commit: 26426c58
   date: 2027-01-01T15:40:33Z
