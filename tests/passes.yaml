@@ -79,6 +79,11 @@ import-identity:
   date: 2027-01-01T17:08:55Z
   seconds: 1043
   inputs: 629f2a0532d38e04
+in-use:
+  commit: ecf46666
+  date: 2027-01-03T04:36:36Z
+  seconds: 929
+  inputs: ad49bbb4b7e6500a
 install-everyday:
   commit: d55c0592
   date: 2027-01-01T13:31:00Z
