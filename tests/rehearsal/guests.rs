@@ -1,4 +1,4 @@
-//! Adds, changes and removes a VM while the pair is in use, with `hapair vm` and a separate answers file.
+//! Adds, changes and removes a VM while the pair is in use, with `hapair vm`.
 
 use anyhow::{Context, Result, bail};
 
@@ -12,7 +12,7 @@ const NAME: &str = "extra";
 /// # Errors
 /// When a command fails, or its result isn't what it should be.
 pub(super) fn prove(stage: &Stage<'_>) -> Result<()> {
-    let hapair = stage.hapair.with(&stage.setup.answers, "in-use.yaml")?;
+    let hapair = stage.hapair;
     let answers = || std::fs::read_to_string(&hapair.answers).context("reading the answers again");
     let before = answers()?;
     let run = |words: &str| -> Result<String> {

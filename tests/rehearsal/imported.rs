@@ -28,7 +28,7 @@ dd if="$disk" bs=4096 skip=1 count="$3" 2>/dev/null | sha256sum
 /// When a command fails, or a VM's disk does not have the content of its image.
 pub(super) fn prove(stage: &Stage<'_>) -> Result<()> {
     let answers = &stage.setup.answers;
-    let hapair = stage.hapair.with(answers, "imported.yaml")?;
+    let hapair = stage.hapair;
     let image: Vec<u8> = (0..MIB << 17).flat_map(|number: usize| (number as u64).to_be_bytes()).collect();
     let here = stage.setup.state.join("guest.img");
     std::fs::write(&here, &image).context("writing a disk image")?;
@@ -57,7 +57,7 @@ pub(super) fn prove(stage: &Stage<'_>) -> Result<()> {
         let remove = ["vm", "remove", NAME, "--delete-disk", "--confirm", &answers.cluster];
         hapair.run_ok(&remove, stage.cancel)?;
     }
-    seen.push(prove_configuration(stage, &hapair, there, &image)?);
+    seen.push(prove_configuration(stage, hapair, there, &image)?);
     proof::report("existing guests became VMs", &seen)
 }
 
