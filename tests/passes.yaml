@@ -134,6 +134,16 @@ own-configuration-ocfs2:
   date: 2027-01-03T03:48:23Z
   seconds: 2353
   inputs: 618a68cb491697e9
+per-vm-12:
+  commit: '78449135'
+  date: 2027-01-03T06:15:18Z
+  seconds: 1182
+  inputs: dc79d0fe117cdb23
+per-vm-13:
+  commit: '78449135'
+  date: 2027-01-03T06:30:59Z
+  seconds: 940
+  inputs: 990f13baf34366cb
 real-servers:
   commit: 6cada13c
   date: 2027-01-01T19:05:50Z
