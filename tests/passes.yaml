@@ -94,6 +94,11 @@ install-ocfs2:
   date: 2027-01-01T13:40:10Z
   seconds: 550
   inputs: ba803524d7f079db
+kill-packages:
+  commit: '78449135'
+  date: 2027-01-03T07:23:34Z
+  seconds: 1395
+  inputs: 1a328df3eece4a77
 kills:
   commit: a3210173
   date: 2027-01-01T21:13:16Z
