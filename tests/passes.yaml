@@ -124,6 +124,11 @@ new-login:
   date: 2027-01-01T19:13:02Z
   seconds: 432
   inputs: 0b4c26d625156f78
+office:
+  commit: fc8bf772
+  date: 2027-01-03T08:36:56Z
+  seconds: 3073
+  inputs: f138e17857baf46d
 on-node:
   commit: dd8e26b0
   date: 2027-01-02T01:32:33Z
