@@ -73,6 +73,8 @@ struct Guest {
     /// What the next stop is for.
     failing: Option<Cause>,
     off: Option<(i64, Cause)>,
+    /// It was defined after a node was fenced, and has not run yet.
+    is_new: bool,
 }
 
 struct Timeline<'a> {
@@ -180,6 +182,7 @@ impl Timeline<'_> {
                 let by = author.map(|author| format!(", by {author}")).unwrap_or_default();
                 self.add(time, "run", None, None, format!("run on {host}: {command}{by}"));
             }
+            Sign::Result { operation, resource, .. } if operation == "probe" => self.probed(at, resource),
             Sign::Result { operation, resource, failure } => self.result(time, at, &operation, resource, failure),
         }
     }
@@ -188,6 +191,14 @@ impl Timeline<'_> {
     fn forget_departure_if_back(&mut self, at: At) {
         if self.absent[at].is_none() {
             self.left[at] = None;
+        }
+    }
+
+    /// An install proves the fencing, and then defines the VMs: their first start is no takeover. A node probes each new resource, but
+    /// also all old ones when it boots, so only a VM that neither journal knows is new.
+    fn probed(&mut self, at: At, vm: String) {
+        if self.fenced[at.peer()].is_some() && self.has_journal[at.peer()] {
+            self.guests.entry(vm).or_insert(Guest { is_new: true, ..Guest::default() });
         }
     }
 
@@ -205,6 +216,7 @@ impl Timeline<'_> {
         let guest = self.guests.entry(vm.clone()).or_default();
         // Only the victim's journal may have the start that was there. A start that fails does not change why the guest is off.
         if operation == "start"
+            && !guest.is_new
             && let Some((lost, _)) = self.fenced[at.peer()].filter(|(_, fenced)| time - fenced < TAKEOVER)
         {
             let last_chance = self.absent[at.peer()].unwrap_or(lost);

@@ -8,7 +8,7 @@ use crate::node::{Cmd, Output};
 
 /// The most lines that are read from a node: the latest.
 const MOST_LINES: &str = "20000";
-const WANTED: &str = "Result of (start|stop|migrate_to|migrate_from) operation|Result of monitor operation .*: (?!ok|OK|Cancelled)|\
+const WANTED: &str = "Result of (probe|start|stop|migrate_to|migrate_from) operation|Result of monitor operation .*: (?!ok|OK|Cancelled)|\
     Node .* state is now (lost|member)|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'|^the UPS is: |^on the page: ";
 /// A boot whose journal ends this many microseconds after `Journal stopped`, or sooner, was shut down.
 const LAST_WORDS: i64 = 10_000_000;

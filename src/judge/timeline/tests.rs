@@ -10,7 +10,7 @@ fn journal(now: i64, boots: &[(i64, i64)], lines: &[(i64, &str)]) -> Outputs {
     let boot = |(first, last): &(i64, i64)| json!({"first_entry": first * SECOND, "last_entry": last * SECOND});
     let line = |(time, text): &(i64, &str)| {
         let text = match text.split_once(' ') {
-            Some((operation @ ("start" | "stop" | "monitor" | "migrate_to" | "migrate_from"), result)) => {
+            Some((operation @ ("probe" | "start" | "stop" | "monitor" | "migrate_to" | "migrate_from"), result)) => {
                 format!(" notice: Result of {operation} operation for web on here: {result} ")
             }
             _ => (*text).to_owned(),
@@ -182,5 +182,30 @@ fn an_outage_does_not_count_from_a_departure_that_is_over() {
         let lines = [earlier, &[(fenced, FENCED), (fenced + 5, "start ok")]].concat();
         let told = told(&journal(9000, boots, &lines), None);
         assert!(told.ends_with(&format!("vm-started({expected})")), "{lines:?}: {told}");
+    }
+}
+
+#[test]
+fn the_first_start_after_the_proof_of_the_fencing_is_no_takeover() {
+    let (probe, start) = ((120, "probe not running"), (130, "start ok"));
+    let told_with = |own: &[(i64, &str)], peers: Option<&[(i64, &str)]>| {
+        let peers = peers.map(|lines| journal(1000, &[], lines));
+        told(&journal(1000, &[], &[&[(100, FENCED), start], own].concat()), peers.as_ref())
+    };
+    assert_eq!(told_with(&[probe], Some(&[])), "node-fenced vm-started");
+    assert_eq!(told_with(&[probe], Some(&[(119, probe.1)])), "node-fenced vm-started");
+    assert!(
+        told_with(&[probe, (200, FENCED), (210, "start ok")], Some(&[(140, "migrate_from ok")]))
+            .ends_with("(NodeLost 10)")
+    );
+    for (own, peers) in [
+        // The survivor has booted, and the victim's journal has the guest or is missing.
+        (&[probe][..], Some(&[(10, "start ok")][..])),
+        (&[probe], None),
+        // The journals no longer have its start. The victim probes when it is back; the survivor did at its own boot.
+        (&[], Some(&[probe])),
+        (&[(10, probe.1)], Some(&[])),
+    ] {
+        assert!(told_with(own, peers).ends_with("node-fenced vm-started(NodeLost 30)"), "{own:?} {peers:?}");
     }
 }
