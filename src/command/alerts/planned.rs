@@ -66,6 +66,8 @@ mod tests {
             ("update", 5, true),
             ("vm vm01", 900, false),
             ("vm add vm02", 5, false),
+            ("vm disk add vm01", 5, true),
+            ("vm nic remove vm02", 5, false),
             ("backup run", 5, false),
         ] {
             assert_eq!(reported(0, Some((command, age)), starting).is_empty(), is_quiet, "{command}, {age}");

@@ -79,6 +79,17 @@ fn can_plug(answers: &Answers) -> bool {
 }
 
 impl Request<'_> {
+    /// As colleagues read it in `status` and the History.
+    fn command(&self) -> String {
+        let words = match self.edit {
+            DeviceEdit::AddDisk(_) => "disk add",
+            DeviceEdit::RemoveDisk(_) => "disk remove",
+            DeviceEdit::AddCard(..) => "nic add",
+            DeviceEdit::RemoveCard(_) => "nic remove",
+        };
+        format!("vm {words} {}", self.vm.name)
+    }
+
     /// Exists while a device is being added. The answers have it from the start, so the same command would otherwise add another.
     fn note(&self) -> PathBuf {
         self.setup.state.join(format!("adding-device-{}", self.vm.name))
@@ -126,7 +137,7 @@ impl Request<'_> {
     /// `device` gets the minor number of the VM.
     fn add(&self, next: &Setup, live: Option<&Live>, what: &str, device: impl Fn(u32) -> Device) -> Result<u8> {
         let (name, options) = (self.vm.name.as_str(), self.options);
-        let runner = Runner::begin(next, &format!("vm change {name}"), options)?;
+        let runner = Runner::begin(next, &self.command(), options)?;
         let (session, mut plan) = definition::plan(&runner, name, Subject::Existing)?;
         let state = query(&session, name)?;
         let device = device(state.disks.as_ref().map_or(0, |disks| disks.minor));
@@ -192,7 +203,7 @@ impl Request<'_> {
             return Err(refused(None, what, "delete this card there and in the answers, and run hapair install").into());
         }
         let next = setup.edited(&entry.without_card(place)?, None)?;
-        let runner = Runner::begin(&next, &format!("vm change {name}"), options)?;
+        let runner = Runner::begin(&next, &self.command(), options)?;
         let (session, mut plan) = definition::plan(&runner, name, Subject::Existing)?;
         let what = format!("card {} ({} on {})", place + 1, macs[place], vm.interfaces()[place].bridge);
         let summary = if can_plug(&next.answers) {
@@ -218,7 +229,7 @@ impl Request<'_> {
             return Err(refused(None, what, "empty it inside the guest instead").into());
         }
         let next = setup.edited(&entry.without_disk(place)?, None)?;
-        let runner = Runner::begin(&next, &format!("vm change {name}"), options)?;
+        let runner = Runner::begin(&next, &self.command(), options)?;
         let (session, rest) = definition::plan(&runner, name, Subject::Existing)?;
         session.refuse_during_job(name)?;
         let state = query(&session, name)?;
