@@ -34,6 +34,11 @@ command-line:
   date: 2027-01-01T15:26:18Z
   seconds: 13
   inputs: a1c88a7dbb8331b9
+devices:
+  commit: 619a67c0
+  date: 2027-01-03T10:00:25Z
+  seconds: 2623
+  inputs: b103f0cdcf09bc4c
 figures:
   commit: 26426c58
   date: 2027-01-01T15:29:11Z
