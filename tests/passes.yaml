@@ -9,6 +9,11 @@ backup-s3:
   date: 2027-01-01T15:40:33Z
   seconds: 84
   inputs: 24dbc4f601f7e28a
+backups:
+  commit: df71d2da
+  date: 2027-01-03T13:00:55Z
+  seconds: 4612
+  inputs: e9a4463b2cd359cd
 bad-block:
   commit: 6cada13c
   date: 2027-01-01T19:21:14Z
