@@ -4,6 +4,11 @@ backup-fire:
   date: 2027-01-03T04:19:45Z
   seconds: 1880
   inputs: 6ee21ed0800786ee
+backup-rounds:
+  commit: 561b2bd9
+  date: 2027-01-03T13:36:24Z
+  seconds: 2126
+  inputs: ea814e6165dbcabc
 backup-s3:
   commit: 26426c58
   date: 2027-01-01T15:40:33Z
