@@ -44,6 +44,11 @@ command-line:
   date: 2027-01-01T15:26:18Z
   seconds: 13
   inputs: a1c88a7dbb8331b9
+cuts-12:
+  commit: 15dcb669
+  date: 2027-01-03T13:54:01Z
+  seconds: 1056
+  inputs: 14ff5443062a445c
 devices:
   commit: 619a67c0
   date: 2027-01-03T10:00:25Z
