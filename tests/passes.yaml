@@ -49,6 +49,11 @@ cuts-12:
   date: 2027-01-03T13:54:01Z
   seconds: 1056
   inputs: 14ff5443062a445c
+cuts-13:
+  commit: f8cb8fbb
+  date: 2027-01-03T14:19:02Z
+  seconds: 1487
+  inputs: c7e9a6337cab7836
 devices:
   commit: 619a67c0
   date: 2027-01-03T10:00:25Z
