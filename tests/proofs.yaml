@@ -498,24 +498,21 @@ proofs:
     inputs: [ENGINE, INSTALL, src/command/undo]
     minutes: 45
   - name: power-disks
-    claim: each machine's power is cut in each step up to `drbd-sync`; the same command finishes the pair
+    claim: each machine's power is cut in each step before `cib-bootstrap`; the same command finishes the pair
     pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in
-      hosts,partition,drbd-module,o2cb,drbd-resource,drbd-sync
+    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in ..cib-bootstrap
     inputs: [ENGINE, INSTALL]
     minutes: 50
   - name: power-mount
-    claim: the same from `drbd-promote` to `messaging`
+    claim: the same with OCFS2, from `o2cb` to `mount`
     pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in
-      drbd-promote,mkfs,mount,ssh-keys,messaging
-    inputs: [ENGINE, INSTALL]
+    command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --fault power --fault-in o2cb..ssh-keys
+    inputs: [ENGINE, INSTALL, OCFS2]
     minutes: 50
   - name: power-cluster
-    claim: the same from `cib-bootstrap` to the end
+    claim: the same with one mirror per VM, from `cib-bootstrap` to the end
     pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in
-      cib-bootstrap,stonith,boot,vms,verify
+    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in cib-bootstrap..
     inputs: [ENGINE, INSTALL, FENCING]
     minutes: 50
   - name: power-packages

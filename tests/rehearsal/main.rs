@@ -12,6 +12,7 @@ mod matrix;
 mod mixed_up;
 mod on_node;
 mod process_lists;
+mod step_ranges;
 mod undone;
 
 use std::process::{Command, Stdio};

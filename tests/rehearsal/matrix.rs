@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use clap::Parser;
 use hapair::answers::{LabProfile, Layout};
 use hapair::command::check::Checked;
-use hapair::command::{say, step};
+use hapair::command::say;
 use hapair::drill::Part;
 use hapair::exit;
 use hapair::lab::absence::{self, Loss};
@@ -20,7 +20,7 @@ use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::faults::{self, Fault};
 use crate::process_lists::ProcessLists;
-use crate::{by_hand, disks, drilled, finished, guests, imported, mixed_up, on_node, undone};
+use crate::{by_hand, disks, drilled, finished, guests, imported, mixed_up, on_node, step_ranges, undone};
 
 /// The variable with the options, one on each line: the test harness takes the command line for itself.
 pub(crate) const OPTIONS: &str = "REHEARSAL_OPTIONS";
@@ -43,7 +43,7 @@ struct Matrix {
     /// Inject faults during the install, and resume it each time
     #[arg(long, value_enum, value_name = "FAULT", conflicts_with = "load")]
     fault: Option<Fault>,
-    /// Inject them in these steps only
+    /// Inject them in these steps only; FIRST..END stops before END, and either may be left out
     #[arg(long, requires = "fault", value_name = "ID", num_args = 1.., value_delimiter = ',')]
     fault_in: Vec<String>,
     /// First install with the BMCs of the two nodes swapped: the fencing proof must detect that
@@ -79,11 +79,9 @@ pub(crate) fn program() -> PathBuf {
 #[test]
 #[ignore = "tests/rehearsal/run and the other tests start it"]
 fn driver() -> Result<()> {
-    let matrix = Matrix::parse_from(std::env::var(OPTIONS).context("run tests/rehearsal/run")?.lines());
+    let mut matrix = Matrix::parse_from(std::env::var(OPTIONS).context("run tests/rehearsal/run")?.lines());
     let catalog = Catalog::load(matrix.places.steps_dir.as_deref())?;
-    for id in &matrix.fault_in {
-        step::known(&catalog, id)?;
-    }
+    matrix.fault_in = step_ranges::expand(&catalog, &matrix.fault_in)?;
     // The images of `--in-use` hold test patterns and no system.
     let lab = matrix.in_use.then_some(LabProfile::StandIn).or(matrix.places.lab);
     let code = lab::run(&matrix.lab, GlobalOptions { lab, ..matrix.places.clone() }, &matrix).unwrap_or_else(|error| {
