@@ -776,14 +776,24 @@ proofs:
       tests/lab/run xen
     inputs: [XEN, VMS, NETWORK]
     minutes: 120
-  - name: xen-power
-    claim: "with OCFS2: power cuts in the steps that need Xen"
+  - name: xen-power-boot
+    part_of: [xen-power]
+    claim: "with OCFS2: apt installs every package; power cuts in the step that boots into Xen"
     pair: qemu
     command: |
       tests/tools rehearse-xen
-      tests/rehearsal/run --engine qemu --layout ocfs2 --fault power --fault-in xen-boot,vms
+      tests/rehearsal/run --engine qemu --layout ocfs2 --no-outage --fault power --fault-in xen-boot
     inputs: [XEN, OCFS2, ENGINE]
-    minutes: 180
+    minutes: 130
+  - name: xen-power-vms
+    part_of: [xen-power]
+    claim: "with OCFS2: power cuts in the step that makes the VMs"
+    pair: qemu
+    command: |
+      tests/tools rehearse-xen
+      tests/rehearsal/run --engine qemu --layout ocfs2 --preinstalled --no-outage --fault power --fault-in vms
+    inputs: [XEN, OCFS2, ENGINE]
+    minutes: 130
   - name: xen-sbd
     claim: "with OCFS2: SBD with a watchdog (i6300esb); the drill's `migrate`"
     pair: qemu
