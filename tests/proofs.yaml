@@ -510,10 +510,17 @@ proofs:
     inputs: [ENGINE, INSTALL, OCFS2]
     minutes: 50
   - name: power-cluster
-    claim: the same with one mirror per VM, from `cib-bootstrap` to the end
+    claim: the same with one mirror per VM, from `cib-bootstrap` to the fencing proof
     pair: fresh
-    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in cib-bootstrap..
+    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in
+      cib-bootstrap..shutdown-limits
     inputs: [ENGINE, INSTALL, FENCING]
+    minutes: 50
+  - name: power-vms
+    claim: the same from there to the end
+    pair: fresh
+    command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in shutdown-limits..
+    inputs: [ENGINE, INSTALL, VMS]
     minutes: 50
   - name: power-packages
     claim: the same while apt installs every package

@@ -61,15 +61,14 @@ impl<'a> Tally<'a> {
                     Target { key: format!("{place} {name}"), machine: Some(machine) }
                 };
                 let mut machines = Machine::BOTH;
-                // The machine at work comes first (an action for both is done on the first): its work is lost, and has to be repeated.
-                if announced.node.as_deref() == Some(self.names[1]) {
+                // The machine at work comes first: its work is lost, and has to be repeated.
+                if announced.at_work(self.names[1]) == Machine::Second {
                     machines.reverse();
                 }
                 machines.map(target).to_vec()
             }
             Fault::Silence | Fault::LongSilence => {
-                let second = announced.node.as_deref() == Some(self.names[1]);
-                vec![Target { key: place, machine: Some(if second { Machine::Second } else { Machine::First }) }]
+                vec![Target { key: place, machine: Some(announced.at_work(self.names[1])) }]
             }
         }
     }
@@ -178,6 +177,15 @@ mod tests {
         assert_eq!(tally.places.iter().collect::<Vec<_>>(), ["boot", "boot (fencing shot)"]);
         assert!(tally.done(&open, None));
         assert!(tally.finish("install").unwrap_err().to_string().contains("1 of 2 places; never hit: boot"));
+    }
+
+    /// The install goes on after a cut of the victim, so no cut of its peer could follow.
+    #[test]
+    fn in_a_fencing_proof_the_node_that_fences_is_cut_first() {
+        let first = |action| tally(Fault::Power, &[]).next(&[announced("boot", action, None)]).unwrap().1.key;
+        assert_eq!(first("21-fencing-shot"), "boot (fencing shot) node2");
+        assert_eq!(first("24-fencing-cut"), "boot (fencing cut) node1");
+        assert_eq!(first("22-fencing-proof"), "boot node1");
     }
 
     #[test]

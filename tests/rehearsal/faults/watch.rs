@@ -4,6 +4,7 @@ use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
+use hapair::lab::machines::Machine;
 use serde_json::Value;
 
 /// An action that was announced.
@@ -18,12 +19,19 @@ pub(super) struct Announced {
 }
 
 impl Announced {
-    /// The step, or a part of it that counts as a separate place: the one where each node switches the other off.
+    /// The step, or a part of it that counts as a separate place: each of the two ways in which a node is switched off.
     pub(super) fn place(&self) -> String {
-        match self.action.strip_suffix("-fencing-shot") {
-            Some(_) => format!("{} (fencing shot)", self.step),
-            None => self.step.clone(),
+        match self.action.split_once("-fencing-") {
+            Some((_, way @ ("shot" | "cut"))) => format!("{} (fencing {way})", self.step),
+            _ => self.step.clone(),
         }
+    }
+
+    /// The machine that gets the action's orders; `second` is the second one's name. An action for both is done on
+    /// the first, except that the fencing proof begins with the second switching the first off.
+    pub(super) fn at_work(&self, second: &str) -> Machine {
+        let on_second = self.node.as_deref() == Some(second) || self.action.ends_with("-fencing-shot");
+        if on_second { Machine::Second } else { Machine::First }
     }
 }
 
