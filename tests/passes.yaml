@@ -179,6 +179,11 @@ per-vm-13:
   date: 2027-01-03T06:30:59Z
   seconds: 940
   inputs: 990f13baf34366cb
+power-vms:
+  commit: a6afa7c8
+  date: 2027-01-03T16:31:49Z
+  seconds: 1753
+  inputs: 3e4342bbdbfc70ef
 real-servers:
   commit: 6cada13c
   date: 2027-01-01T19:05:50Z
