@@ -179,6 +179,11 @@ per-vm-13:
   date: 2027-01-03T06:30:59Z
   seconds: 940
   inputs: 990f13baf34366cb
+power-cluster:
+  commit: 9a950306
+  date: 2027-01-03T16:54:51Z
+  seconds: 1381
+  inputs: ec1dac899a5eea46
 power-vms:
   commit: a6afa7c8
   date: 2027-01-03T16:31:49Z
