@@ -259,6 +259,11 @@ try-deb:
   date: 2027-01-01T19:47:45Z
   seconds: 666
   inputs: e73760577bff5cdb
+undo:
+  commit: f922e78a
+  date: 2027-01-03T17:18:42Z
+  seconds: 1430
+  inputs: fd6dd578e8763b9d
 update:
   commit: 83dcfe5f
   date: 2027-01-01T23:25:22Z
