@@ -184,6 +184,11 @@ power-cluster:
   date: 2027-01-03T16:54:51Z
   seconds: 1381
   inputs: ec1dac899a5eea46
+power-disks:
+  commit: 205be4ed
+  date: 2027-01-03T17:49:36Z
+  seconds: 1852
+  inputs: 881b7e948322227f
 power-vms:
   commit: a6afa7c8
   date: 2027-01-03T16:31:49Z
