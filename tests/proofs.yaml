@@ -855,6 +855,8 @@ by_hand:
 not_proved:
   - "On machines: a measured limit for a fencing level; the generation id; the comparison's timer; `recover copies` with Xen; a new address
     of the witness or of a BMC; a new password over Redfish."
+  - "Power cuts in an install, on machines: later in a step than its first change, except in the fencing proof; in steps that the rehearsal
+    skips, such as `backups` and `web`."
   - Hyper-V's timers in a Windows guest; a backup one of whose programs is killed for memory.
   - A real UPS, and one over SNMP or on a foreign NUT server; a bond of real cards, or with a real switch.
   - "`vm import`: Proxmox VE and ESXi themselves, Windows, a source with AppArmor or
