@@ -189,6 +189,11 @@ power-disks:
   date: 2027-01-03T17:49:36Z
   seconds: 1852
   inputs: 881b7e948322227f
+power-mount:
+  commit: 0e0dd638
+  date: 2027-01-03T18:20:50Z
+  seconds: 1873
+  inputs: c6ccfa718fa7c1d1
 power-vms:
   commit: a6afa7c8
   date: 2027-01-03T16:31:49Z
