@@ -55,8 +55,9 @@ impl ScenarioContext<'_> {
             let remove = ["lvremove", "-q", "-y", &volume];
             At::BOTH.map(|at| timer(at, "hapair-drill-pool", seconds, &remove))
         };
+        let counter = format!("vm-{}", guest::ID);
         let fill = At::BOTH.map(|at| {
-            let fill = Cmd::write_sh(FILL, [GROUP, POOL, FILLING]).timeout(Duration::from_secs(FILLS));
+            let fill = Cmd::write_sh(FILL, [GROUP, POOL, FILLING, &counter]).timeout(Duration::from_secs(FILLS));
             Order::new(at, format!("fill the pool {GROUP}/{POOL} with {volume}"), fill)
         });
         // Filling writes all free space, which takes a while: until it is done, the timer has to be a long one.
