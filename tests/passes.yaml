@@ -119,6 +119,11 @@ install-ocfs2:
   date: 2027-01-01T13:40:10Z
   seconds: 550
   inputs: ba803524d7f079db
+kill-actions:
+  commit: 2a7ad5a4
+  date: 2027-01-04T02:37:57Z
+  seconds: 4860
+  inputs: 915faf57527f3214
 kill-packages:
   commit: '78449135'
   date: 2027-01-03T07:23:34Z
