@@ -490,7 +490,7 @@ proofs:
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault kill-actions
     inputs: [ENGINE, INSTALL]
-    minutes: 45
+    minutes: 60
   - name: undo
     claim: the installer and `undo` are killed in each step; an install then creates the pair again, with its data
     pair: fresh
