@@ -59,6 +59,11 @@ devices:
   date: 2027-01-03T10:00:25Z
   seconds: 2623
   inputs: b103f0cdcf09bc4c
+drill-links:
+  commit: 9ebbd9b2
+  date: 2027-01-04T03:03:55Z
+  seconds: 1488
+  inputs: 415d63b0d75743a2
 figures:
   commit: 26426c58
   date: 2027-01-01T15:29:11Z
