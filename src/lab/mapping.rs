@@ -154,6 +154,13 @@ pub fn onto(mut answers: Answers, ground: &Ground) -> (Answers, Vec<String>) {
         smaller(vm, &mut change);
         connect(vm, numbers.next(), &mut change);
     }
+    // The proofs watch the first VM's writes, and a blank disk has no system that could write.
+    if let Some(Vm { name, source: VmSource::Made { disks, .. }, .. }) = answers.vms.first_mut()
+        && let Some(system) = disks.first_mut().filter(|disk| matches!(disk.image, Image::Blank))
+    {
+        change(format!("vms.{name}.image"), "blank".to_owned(), "demo");
+        system.image = Image::Demo;
+    }
     (answers, lines)
 }
 
@@ -367,6 +374,16 @@ mod tests {
         };
         assert_eq!(methods.iter().map(FencingMethod::name).collect::<Vec<_>>(), ["ipmi", "agent", "manual"]);
         by_agent(&methods[1]);
+    }
+
+    #[test]
+    fn the_first_vm_gets_a_system_if_its_disk_is_blank() {
+        let blank = |name| Vm::new(name, VmSource::plain(MEMORY_MIB, 1, Disk::new(DISK_BYTES, Image::Blank)));
+        let answers = Answers { vms: vec![blank("web"), blank("db")], ..tutorial() };
+        let (mapped, lines) = onto(answers, &ground(placeholders()));
+        assert!(matches!(mapped.vms[0].disks()[0].image, Image::Demo));
+        assert!(matches!(mapped.vms[1].disks()[0].image, Image::Blank));
+        assert!(lines.join("\n").contains("vms.web.image: blank becomes demo"), "{lines:?}");
     }
 
     #[test]
