@@ -7,6 +7,7 @@ use crate::drill::guest;
 use crate::drill::order::Order;
 use crate::node::{At, Cmd};
 use crate::pair::lvm::{GROUP, POOL};
+use crate::plan::variables;
 
 const AMBUSH: &str = include_str!("../ambush.pl");
 const FILL: &str = include_str!("../fill_pool.sh");
@@ -55,7 +56,7 @@ impl ScenarioContext<'_> {
             let remove = ["lvremove", "-q", "-y", &volume];
             At::BOTH.map(|at| timer(at, "hapair-drill-pool", seconds, &remove))
         };
-        let counter = format!("vm-{}", guest::ID);
+        let counter = variables::mirror(guest::ID);
         let fill = At::BOTH.map(|at| {
             let fill = Cmd::write_sh(FILL, [GROUP, POOL, FILLING, &counter]).timeout(Duration::from_secs(FILLS));
             Order::new(at, format!("fill the pool {GROUP}/{POOL} with {volume}"), fill)
