@@ -54,7 +54,9 @@ impl Screen {
         let reader = std::thread::spawn(move || {
             let mut bytes = [0; 4096];
             while let Ok(count @ 1..) = output.read(&mut bytes) {
-                parser.lock().unwrap().process(&bytes[..count]);
+                // Locked until both have the bytes, so that neither is ever seen ahead of the other.
+                let mut parser = parser.lock().unwrap();
+                parser.process(&bytes[..count]);
                 all.lock().unwrap().extend_from_slice(&bytes[..count]);
             }
         });
@@ -110,17 +112,18 @@ impl Screen {
         self.press(ENTER);
     }
 
-    /// Makes the window another size and waits until, in what is drawn anew for it, a text is seen once.
+    /// Makes the window another size and waits until a text on the screen has been written anew, and is seen once.
+    ///
+    /// Other output doesn't show that the program has noticed the size. It must notice each: most terminals rewrap their lines when
+    /// they get wider, and hapair counts on that, but this one doesn't.
     pub(crate) fn resize(&mut self, rows: u16, columns: u16, once: &str) {
-        let drawn = |screen: &Self| screen.raw.lock().unwrap().len();
+        let written = |screen: &Self| screen.all().matches(once).count();
         self.seen.lock().unwrap().screen_mut().set_size(some(rows), some(columns));
-        let before = drawn(self);
+        let before = written(self);
         self.process.set_window_size(columns, rows).unwrap();
         self.until(&format!("once in {rows}x{columns}: {once}"), |screen| {
-            let text = screen.text();
-            drawn(screen) > before
-                && text.matches(once).count() == 1
-                && text.lines().all(|line| line.chars().count() <= columns.into())
+            let (anew, text) = (written(screen) > before, screen.text());
+            anew && text.matches(once).count() == 1 && text.lines().all(|line| line.chars().count() <= columns.into())
         });
     }
 
