@@ -144,6 +144,11 @@ large-pool:
   date: 2027-01-01T10:41:06Z
   seconds: 592
   inputs: e893ff7572097146
+levels-12:
+  commit: c6733dff
+  date: 2027-01-04T05:10:58Z
+  seconds: 1873
+  inputs: 7f13d73bd9470b02
 login:
   commit: 6cada13c
   date: 2027-01-01T19:15:51Z
