@@ -67,5 +67,7 @@ fn with_odd_toys(folder: &Path, rows: u16, columns: u16) -> Screen {
 fn toys(folder: &Path) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.args(["--ignored", "--exact", "wizard::the_wizard_with_toys", "--nocapture"]).current_dir(folder);
+    // With more threads, the test harness writes "running for over 60 seconds" into the question of a slow run.
+    command.args(["--test-threads=1", "--quiet"]);
     command
 }
