@@ -149,6 +149,11 @@ levels-12:
   date: 2027-01-04T05:10:58Z
   seconds: 1873
   inputs: 7f13d73bd9470b02
+levels-13:
+  commit: 3f78d011
+  date: 2027-01-04T05:45:51Z
+  seconds: 2087
+  inputs: 59d1fcaca3dda176
 login:
   commit: 6cada13c
   date: 2027-01-01T19:15:51Z
