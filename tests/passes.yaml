@@ -34,6 +34,11 @@ bond-managers:
   date: 2027-01-01T21:47:13Z
   seconds: 693
   inputs: b98afff27fbc5796
+bridges:
+  commit: a438e6a1
+  date: 2027-01-04T06:15:15Z
+  seconds: 1756
+  inputs: 0d791e9ef7fc8a2e
 by-hand:
   commit: 0fe67fe6
   date: 2027-01-01T21:23:16Z
