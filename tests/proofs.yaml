@@ -523,10 +523,10 @@ proofs:
     inputs: [ENGINE, INSTALL, VMS]
     minutes: 50
   - name: power-packages
-    claim: the same while apt installs every package
+    claim: the power is cut while dpkg unpacks and while it configures; the same command finishes the pair
     pair: fresh
-    command: tests/rehearsal/run --engine uml --with-apt --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in drbd-module
-    inputs: [src/plan/action/packages, steps/05*, steps/platform]
+    command: tests/rehearsal/run --engine uml --with-apt --layout "${LAYOUT:-drbd-per-vm}" --cut-dpkg-in xen,drbd-module
+    inputs: [src/plan/action/packages, steps/03*, steps/05*, steps/platform]
     minutes: 40
   - name: kill-packages
     claim: the installer is killed while apt works

@@ -9,6 +9,7 @@
 // The lab's own programs run on this host and never on a node, so there is no transport for them to go through.
 #![allow(clippy::disallowed_methods)]
 
+pub(crate) mod dpkg;
 mod silence;
 mod tally;
 mod watch;

@@ -46,6 +46,10 @@ struct Matrix {
     /// Inject them in these steps only; FIRST..END stops before END, and either may be left out
     #[arg(long, requires = "fault", value_name = "ID", num_args = 1.., value_delimiter = ',')]
     fault_in: Vec<String>,
+    /// Cut the power of both machines while dpkg works, once in each of these steps
+    #[arg(long, requires = "with_apt", value_name = "ID", value_delimiter = ',')]
+    #[arg(conflicts_with_all = ["fault", "by_hand", "on_node", "load"])]
+    cut_dpkg_in: Vec<String>,
     /// First install with the BMCs of the two nodes swapped: the fencing proof must detect that
     #[arg(long, conflicts_with = "load")]
     swap_bmcs: bool,
@@ -82,6 +86,7 @@ fn driver() -> Result<()> {
     let mut matrix = Matrix::parse_from(std::env::var(OPTIONS).context("run tests/rehearsal/run")?.lines());
     let catalog = Catalog::load(matrix.places.steps_dir.as_deref())?;
     matrix.fault_in = step_ranges::expand(&catalog, &matrix.fault_in)?;
+    matrix.cut_dpkg_in = step_ranges::expand(&catalog, &matrix.cut_dpkg_in)?;
     // The images of `--in-use` hold test patterns and no system.
     let lab = matrix.in_use.then_some(LabProfile::StandIn).or(matrix.places.lab);
     let code = lab::run(&matrix.lab, GlobalOptions { lab, ..matrix.places.clone() }, &matrix).unwrap_or_else(|error| {
@@ -110,6 +115,8 @@ impl Scenario for Matrix {
             times.add("install, on the machine itself", began);
         } else if let Some(fault) = self.fault {
             faults::run(stage, fault, &self.fault_in, &["install"])?;
+        } else if !self.cut_dpkg_in.is_empty() {
+            faults::dpkg::install(stage, &self.cut_dpkg_in)?;
         } else if self.by_hand {
             by_hand::build(stage)?;
             times.add("the pair, built by hand", began);
