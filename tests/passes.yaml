@@ -219,6 +219,11 @@ power-mount:
   date: 2027-01-03T18:20:50Z
   seconds: 1873
   inputs: c6ccfa718fa7c1d1
+power-packages:
+  commit: 04a576d7
+  date: 2027-01-04T07:02:56Z
+  seconds: 1668
+  inputs: 0576f52246cacc94
 power-vms:
   commit: a6afa7c8
   date: 2027-01-03T16:31:49Z
