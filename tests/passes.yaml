@@ -74,6 +74,11 @@ figures:
   date: 2027-01-01T15:29:11Z
   seconds: 111
   inputs: b73685706e3c6c88
+first-vm:
+  commit: 67a78f3b
+  date: 2027-01-04T08:36:13Z
+  seconds: 1385
+  inputs: bb4a2aa396fa97ab
 guards:
   commit: 0fe67fe6
   date: 2027-01-01T21:57:07Z
