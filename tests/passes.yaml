@@ -134,6 +134,11 @@ install-ocfs2:
   date: 2027-01-01T13:40:10Z
   seconds: 550
   inputs: ba803524d7f079db
+installed-12:
+  commit: 0c7d00db
+  date: 2027-01-04T09:23:07Z
+  seconds: 2813
+  inputs: f9d18d6b39983858
 kill-actions:
   commit: 2a7ad5a4
   date: 2027-01-04T02:37:57Z
