@@ -284,6 +284,11 @@ slow-stop-ocfs2:
   date: 2027-01-02T05:13:52Z
   seconds: 248
   inputs: ecb81b86370da6a1
+soak-1a:
+  commit: 176d374a
+  date: 2027-01-04T10:24:31Z
+  seconds: 1865
+  inputs: 3805bfcc320ca857
 soak-7:
   commit: 4818cb79
   date: 2027-01-02T09:13:55Z
