@@ -289,6 +289,11 @@ soak-1a:
   date: 2027-01-04T10:24:31Z
   seconds: 1865
   inputs: 3805bfcc320ca857
+soak-1b:
+  commit: 2933a563
+  date: 2027-01-04T10:49:02Z
+  seconds: 1470
+  inputs: 51fdb1d6f3f71f78
 soak-7:
   commit: 4818cb79
   date: 2027-01-02T09:13:55Z
