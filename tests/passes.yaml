@@ -294,6 +294,11 @@ soak-1b:
   date: 2027-01-04T10:49:02Z
   seconds: 1470
   inputs: 51fdb1d6f3f71f78
+soak-2a:
+  commit: 05c11d06
+  date: 2027-01-04T11:04:16Z
+  seconds: 914
+  inputs: 6560103e9be24183
 soak-7:
   commit: 4818cb79
   date: 2027-01-02T09:13:55Z
