@@ -299,6 +299,11 @@ soak-2a:
   date: 2027-01-04T11:04:16Z
   seconds: 914
   inputs: 6560103e9be24183
+soak-2b:
+  commit: cff59063
+  date: 2027-01-04T11:25:40Z
+  seconds: 1282
+  inputs: 0cafe15b4edfc546
 soak-7:
   commit: 4818cb79
   date: 2027-01-02T09:13:55Z
