@@ -304,6 +304,11 @@ soak-2b:
   date: 2027-01-04T11:25:40Z
   seconds: 1282
   inputs: 0cafe15b4edfc546
+soak-3a:
+  commit: a5cc816e
+  date: 2027-01-04T12:06:22Z
+  seconds: 2441
+  inputs: fa602270f5f0495a
 soak-7:
   commit: 4818cb79
   date: 2027-01-02T09:13:55Z
