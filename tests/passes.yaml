@@ -309,6 +309,11 @@ soak-3a:
   date: 2027-01-04T12:06:22Z
   seconds: 2441
   inputs: fa602270f5f0495a
+soak-3b:
+  commit: 360e92a7
+  date: 2027-01-04T12:28:56Z
+  seconds: 1353
+  inputs: 49e1042243d31ba5
 soak-7:
   commit: 4818cb79
   date: 2027-01-02T09:13:55Z
