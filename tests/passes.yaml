@@ -279,6 +279,11 @@ shutdown-ocfs2:
   date: 2027-01-02T05:35:41Z
   seconds: 1278
   inputs: ec1ba95d172c948d
+silence:
+  commit: bb46bba8
+  date: 2027-01-04T13:49:46Z
+  seconds: 2215
+  inputs: d8e64db34096dc8c
 slow-stop-ocfs2:
   commit: 7b4cfb7e
   date: 2027-01-02T05:13:52Z
