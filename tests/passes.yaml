@@ -1,4 +1,9 @@
 # Written by `make prove` when a proof passes. Do not edit.
+agent:
+  commit: 432e1a5f
+  date: 2027-01-04T14:25:49Z
+  seconds: 2162
+  inputs: 217e10964c259132
 backup-fire:
   commit: ecf46666
   date: 2027-01-03T04:19:45Z
