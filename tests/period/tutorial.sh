@@ -1162,11 +1162,13 @@ managed() {
 }
 
 managed "drbd-$1-clone" && exit 0
-now=$(drbdadm dstate "$1") || exit $?
-case $now in
-UpToDate/UpToDate) exec drbdadm primary "$1" ;;
-*) echo "$1 is $now, not UpToDate/UpToDate: it was not promoted" >&2; exit 1 ;;
-esac
+for try in 1 2 3 4 last; do
+	now=$(drbdadm dstate "$1") || exit $?
+	[ "$now" = UpToDate/UpToDate ] || { echo "$1 is $now, not UpToDate/UpToDate: it was not promoted" >&2; exit 1; }
+	[ $try != last ] || exec drbdadm primary "$1"
+	drbdadm primary "$1" 2>/dev/null && exit
+	sleep 1
+done
 END-OF-PROGRAM
 
 keep filesystem device <<'END-OF-PROGRAM'
@@ -2134,6 +2136,13 @@ is_mounted() { grep -qF " $mount ocfs2 " /proc/mounts; }
 own() { drbdadm "$1" "$resource" 2>/dev/null | head -n 1 | cut -d / -f 1; }
 role() { own state; }
 cstate() { drbdadm cstate "$resource" 2>/dev/null | head -n 1; }
+# DRBD refuses a promotion that crosses the peer's, and after a power cut both nodes ask at once.
+promote_again() {
+    for _ in 1 2 3 4; do
+        sleep 1
+        drbdadm primary "$resource" && return
+    done
+}
 
 start() {
     if is_mounted; then
@@ -2211,7 +2220,7 @@ patience=${MOUNTDRBD_PATIENCE:-120}
 sync_patience=${MOUNTDRBD_SYNC_PATIENCE:-3600}
 may_go_alone() { [ "$waited" -ge "$patience" ]; }
 may_wait() { [ "$waited" -lt "$sync_patience" ]; }
-promote() { drbdadm primary "$resource"; }
+promote() { drbdadm primary "$resource" || promote_again; }
 speak() { :; }
 
 case $1 in

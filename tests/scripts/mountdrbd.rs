@@ -5,7 +5,9 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-use hapair::node::Cmd;
+use hapair::node::{At, Cmd};
+use hapair::plan::action::drbd_role::DrbdRole;
+use hapair::plan::action::{Act, ProbeOutputs};
 use hapair::plan::template::Templates;
 use serde_json::{Value, json};
 
@@ -20,12 +22,14 @@ now=$(wc -l < seconds)
 [ ! -e \"at-$now\" ] || . \"./at-$now\"
 ";
 /// `cstate`, `dstate`, `role` are files. Without its peer DRBD refuses a promotion, unless fencing is off.
+/// It also refuses one while `crossed` is there, as it does while the peer asks for its own.
 const DRBDADM: &str = "#!/bin/sh
 cd \"$TOYS\"
 case $1 in
     cstate | dstate | role) cat \"$1\" ;;
     primary)
         echo \"drbdadm $*\" >> log
+        [ ! -e crossed ] || { echo 'State change was refused by peer node' >&2; exit 11; }
         [ \"$(cat cstate)\" = Connected ] || grep -q dont-care log
         ;;
     *) echo \"drbdadm $*\" >> log ;;
@@ -80,8 +84,12 @@ impl Node {
     }
 
     fn run(&self, what: &str) -> Output {
+        self.command(&[self.path("mountdrbd").display().to_string(), what.into()])
+    }
+
+    fn command(&self, argv: &[String]) -> Output {
         let path = format!("{}:{}", self.path("bin").display(), std::env::var("PATH").unwrap());
-        Command::new(self.path("mountdrbd")).arg(what).env("PATH", path).env("TOYS", self.0.path()).output().unwrap()
+        Command::new(&argv[0]).args(&argv[1..]).env("PATH", path).env("TOYS", self.0.path()).output().unwrap()
     }
 
     fn log(&self) -> String {
@@ -120,6 +128,44 @@ fn at_boot_it_waits_for_its_peer_and_then_mounts() {
     assert!(log.contains("drbdadm primary r0\n") && !log.contains("dont-care"), "{log}");
     assert!(log.lines().last().unwrap().starts_with("mount -t ocfs2"), "{log}");
     assert!(String::from_utf8_lossy(&out.stderr).contains("it waits for the peer"), "{out:?}");
+}
+
+/// A node whose first promotion crosses that of its peer.
+fn crossed(later: &[(&str, &str)]) -> Node {
+    let first = [("cstate", "Connected"), ("dstate", "UpToDate/UpToDate"), ("role", "Secondary/Secondary")];
+    Node::new(&[&first, &[("crossed", "")][..], later].concat())
+}
+
+const PEER_LOST: &str = "rm crossed; echo WFConnection > cstate; echo UpToDate/DUnknown > dstate";
+
+#[test]
+fn at_boot_a_promotion_that_crosses_the_peers_is_tried_again() {
+    let mounts = |later: &[(&str, &str)]| {
+        let node = crossed(later);
+        let (out, log) = (node.run("start"), node.log());
+        assert!(!log.contains("dont-care") && !log.contains("without an end"), "{log}");
+        assert_eq!(out.status.success(), log.contains("mount -t ocfs2"), "{log}");
+        out.status.success()
+    };
+    assert!(mounts(&[("at-1", "rm crossed")]));
+    assert!(mounts(&[("at-4", "rm crossed")]));
+    assert!(!mounts(&[]), "the peer keeps refusing");
+    assert!(!mounts(&[("at-1", PEER_LOST)]), "the peer may be at work behind a cut link");
+}
+
+#[test]
+fn in_an_install_a_promotion_that_crosses_the_peers_is_tried_again() {
+    let role = DrbdRole { resource: "r0".into(), minor: 0 };
+    let orders = role.orders(At::First, &ProbeOutputs::NOTHING).unwrap();
+    let promote = |later: &[(&str, &str)]| {
+        let out = crossed(later).command(&orders[0].cmd.argv);
+        (out.status.code(), String::from_utf8(out.stderr).unwrap())
+    };
+    assert_eq!(promote(&[("at-1", "rm crossed")]), (Some(0), String::new()));
+    assert_eq!(promote(&[("at-4", "rm crossed")]), (Some(0), String::new()));
+    assert_eq!(promote(&[]), (Some(11), "State change was refused by peer node\n".into()));
+    let (code, said) = promote(&[("at-1", PEER_LOST)]);
+    assert!(code == Some(1) && said.contains("it was not promoted"), "{said}");
 }
 
 #[test]

@@ -21,14 +21,16 @@ pub struct DrbdRole {
 }
 
 // A second Primary on data that is still being copied would be switched off by its own handlers if the link failed:
-// so the node itself checks once more.
+// so the node itself checks once more. Both nodes run this at once, and DRBD refuses a promotion that crosses the peer's.
 const PRIMARY: &str = r#"
 managed "drbd-$1-clone" && exit 0
-now=$(drbdadm dstate "$1") || exit $?
-case $now in
-UpToDate/UpToDate) exec drbdadm primary "$1" ;;
-*) echo "$1 is $now, not UpToDate/UpToDate: it was not promoted" >&2; exit 1 ;;
-esac
+for try in 1 2 3 4 last; do
+	now=$(drbdadm dstate "$1") || exit $?
+	[ "$now" = UpToDate/UpToDate ] || { echo "$1 is $now, not UpToDate/UpToDate: it was not promoted" >&2; exit 1; }
+	[ $try != last ] || exec drbdadm primary "$1"
+	drbdadm primary "$1" 2>/dev/null && exit
+	sleep 1
+done
 "#;
 
 impl Act for DrbdRole {
