@@ -339,6 +339,11 @@ soak-servers:
   date: 2027-01-01T10:31:13Z
   seconds: 2413
   inputs: ad43b5108b0dc639
+ssh:
+  commit: 9f3d711f
+  date: 2027-01-04T15:29:45Z
+  seconds: 2289
+  inputs: 38e6c611068d7be8
 test:
   commit: 63178fe4
   date: 2027-01-02T01:31:27Z
