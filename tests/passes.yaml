@@ -274,6 +274,11 @@ replay:
   date: 2027-01-01T23:12:47Z
   seconds: 681
   inputs: 822cdbc7da914b42
+sbd:
+  commit: 8ac33e90
+  date: 2027-01-04T17:26:50Z
+  seconds: 2671
+  inputs: 6bc9bd67a2691ef6
 shutdown:
   commit: e1fbd516
   date: 2027-01-02T21:56:32Z
