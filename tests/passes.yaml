@@ -264,6 +264,11 @@ rehearse-xen:
   date: 2027-01-01T20:44:00Z
   seconds: 3133
   inputs: 6296d86de58e135d
+release:
+  commit: 3e847bea
+  date: 2027-01-04T18:11:43Z
+  seconds: 2692
+  inputs: bf2739c2de0e6340
 replace:
   commit: 7e7876ce
   date: 2027-01-03T02:44:02Z
