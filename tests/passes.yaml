@@ -334,6 +334,11 @@ soak-3b:
   date: 2027-01-04T12:28:56Z
   seconds: 1353
   inputs: 49e1042243d31ba5
+soak-5:
+  commit: 3f53ffdc
+  date: 2027-01-04T18:21:17Z
+  seconds: 573
+  inputs: db4af126c7f1aad9
 soak-7:
   commit: 4818cb79
   date: 2027-01-02T09:13:55Z
