@@ -279,6 +279,11 @@ replay:
   date: 2027-01-01T23:12:47Z
   seconds: 681
   inputs: 822cdbc7da914b42
+saturation:
+  commit: aa08d975
+  date: 2027-01-04T19:10:50Z
+  seconds: 2971
+  inputs: b43b224b3e99a46f
 sbd:
   commit: 8ac33e90
   date: 2027-01-04T17:26:50Z
