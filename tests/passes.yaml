@@ -55,10 +55,10 @@ command-line:
   seconds: 13
   inputs: a1c88a7dbb8331b9
 cuts-12:
-  commit: 15dcb669
-  date: 2027-01-03T13:54:01Z
-  seconds: 1056
-  inputs: 14ff5443062a445c
+  commit: e2cd7163
+  date: 2027-01-04T19:26:24Z
+  seconds: 933
+  inputs: 46f2fae5ad041046
 cuts-13:
   commit: f8cb8fbb
   date: 2027-01-03T14:19:02Z
