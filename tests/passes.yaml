@@ -444,6 +444,11 @@ xen-on-node:
   date: 2027-01-02T08:56:25Z
   seconds: 7276
   inputs: a471fe62ba70ad88
+xen-power-boot:
+  commit: eefaf1d4
+  date: 2027-01-04T20:38:50Z
+  seconds: 1639
+  inputs: 73ae150edfe1b273
 xen-sbd:
   commit: 513a610e
   date: 2027-01-02T21:28:33Z
