@@ -454,3 +454,8 @@ xen-sbd:
   date: 2027-01-02T21:28:33Z
   seconds: 5908
   inputs: 6622150cb5710d95
+xen-sbd-outages:
+  commit: 82de84ef
+  date: 2027-01-04T21:45:14Z
+  seconds: 3285
+  inputs: 9b457c40fa185b1f
