@@ -439,6 +439,11 @@ xen-by-hand:
   date: 2027-01-02T14:14:36Z
   seconds: 9426
   inputs: df58cf586e1ffb85
+xen-guest:
+  commit: debceacb
+  date: 2027-01-04T21:55:59Z
+  seconds: 644
+  inputs: 295d9cda5004a4d0
 xen-on-node:
   commit: 20cdad08
   date: 2027-01-02T08:56:25Z
