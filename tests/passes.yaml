@@ -454,6 +454,11 @@ xen-power-boot:
   date: 2027-01-04T20:38:50Z
   seconds: 1639
   inputs: 73ae150edfe1b273
+xen-power-vms:
+  commit: fcf4834a
+  date: 2027-01-04T22:32:19Z
+  seconds: 2179
+  inputs: 35c22501b00c3e7e
 xen-sbd:
   commit: 513a610e
   date: 2027-01-02T21:28:33Z
