@@ -259,6 +259,11 @@ rehearse:
   date: 2027-01-01T21:35:39Z
   seconds: 742
   inputs: 927e4dff74e3f8de
+rehearse-kvm:
+  commit: 7610f8a6
+  date: 2027-01-05T00:12:57Z
+  seconds: 2929
+  inputs: 4eb9d18a80c55c9e
 rehearse-xen:
   commit: 6cada13c
   date: 2027-01-01T20:44:00Z
