@@ -159,6 +159,11 @@ kills:
   date: 2027-01-01T21:13:16Z
   seconds: 1929
   inputs: 478331751222b1a1
+kvm-13:
+  commit: 44213d7e
+  date: 2027-01-05T00:40:39Z
+  seconds: 1661
+  inputs: 22174bb8bdb07d60
 large-pool:
   commit: 670f93b4
   date: 2027-01-01T10:41:06Z
