@@ -319,6 +319,11 @@ slow-stop-ocfs2:
   date: 2027-01-02T05:13:52Z
   seconds: 248
   inputs: ecb81b86370da6a1
+soak-12:
+  commit: cedd0329
+  date: 2027-01-05T03:04:47Z
+  seconds: 1938
+  inputs: f960d8ac16960823
 soak-1a:
   commit: 176d374a
   date: 2027-01-04T10:24:31Z
