@@ -354,6 +354,11 @@ soak-3b:
   date: 2027-01-04T12:28:56Z
   seconds: 1353
   inputs: 49e1042243d31ba5
+soak-49:
+  commit: 19b4a0e3
+  date: 2027-01-05T03:30:39Z
+  seconds: 1551
+  inputs: 6896d71a6cb24c5d
 soak-5:
   commit: 3f53ffdc
   date: 2027-01-04T18:21:17Z
