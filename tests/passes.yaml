@@ -214,6 +214,11 @@ own-configuration-ocfs2:
   date: 2027-01-03T03:48:23Z
   seconds: 2353
   inputs: 618a68cb491697e9
+own-kernel:
+  commit: 0f61a5d9
+  date: 2027-01-05T03:57:28Z
+  seconds: 1609
+  inputs: 4c462fc6c2f3a99b
 per-vm-12:
   commit: '78449135'
   date: 2027-01-03T06:15:18Z
