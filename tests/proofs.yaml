@@ -760,8 +760,8 @@ proofs:
     inputs: [INSTALL, PER_VM, templates/network]
     minutes: 60
   - name: own-kernel
-    claim: under KVM and AppArmor, a guest with UEFI, a TPM and a CD runs through a move and an `update` to a new kernel; [QEMU 10.0 may
-      abort](rehearsal.md#qemu-without-kvm)
+    claim: under KVM and AppArmor, a guest with UEFI, a TPM and a CD runs through a move and an `update` to a new kernel; emulation needs
+      [a patched QEMU 10.0](rehearsal.md#qemu-without-kvm) in `QEMU=PATH`
     pair: qemu
     command: |
       tests/tools rehearse-xen
