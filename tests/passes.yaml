@@ -364,6 +364,11 @@ soak-49:
   date: 2027-01-05T03:30:39Z
   seconds: 1551
   inputs: 6896d71a6cb24c5d
+soak-4a:
+  commit: e44d8d1b
+  date: 2027-01-05T04:34:12Z
+  seconds: 2198
+  inputs: c1b9219ed39684d9
 soak-5:
   commit: 3f53ffdc
   date: 2027-01-04T18:21:17Z
