@@ -369,6 +369,11 @@ soak-4a:
   date: 2027-01-05T04:34:12Z
   seconds: 2198
   inputs: c1b9219ed39684d9
+soak-4b:
+  commit: 51f63025
+  date: 2027-01-05T04:56:52Z
+  seconds: 1358
+  inputs: 7a2989ba0a98a50b
 soak-5:
   commit: 3f53ffdc
   date: 2027-01-04T18:21:17Z
