@@ -464,6 +464,11 @@ witness-added:
   date: 2027-01-02T01:12:04Z
   seconds: 1409
   inputs: 1261e21910a8a0a2
+witness-unplugged:
+  commit: 377c7fff
+  date: 2027-01-05T05:22:15Z
+  seconds: 1522
+  inputs: 0ab2b78ee3ce8067
 wizard:
   commit: 0fe67fe6
   date: 2027-01-01T20:55:36Z
