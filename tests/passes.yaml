@@ -74,6 +74,11 @@ drill-links:
   date: 2027-01-04T03:03:55Z
   seconds: 1488
   inputs: 415d63b0d75743a2
+drill-nodes:
+  commit: 14924b3b
+  date: 2027-01-05T08:08:51Z
+  seconds: 1611
+  inputs: 25e1b8bb97227461
 figures:
   commit: 26426c58
   date: 2027-01-01T15:29:11Z
