@@ -18,6 +18,9 @@ const LEAVE: f64 = 900.0;
 /// Extra seconds for which the pair is left as it is, so that a running query can finish.
 const LATE_QUERY: f64 = 20.0;
 
+/// Seconds after which no power cut of `move-power` can come any more: `ambush.pl` gives up after five minutes.
+const AMBUSH: f64 = 360.0;
+
 /// Maximum seconds for which the counter can go on writing in space that it already has.
 const STAND: f64 = 300.0;
 /// After this many seconds of silence the counter counts as blocked.
@@ -49,9 +52,10 @@ impl Drill<'_> {
             }
             Until::Booted(at) => {
                 let what = format!("{} to reboot", self.name(at));
-                let booted = self.wait(part.id(), &what, HEALTHY, |now| has_rebooted(before, now, at).then_some(()))?;
-                if booted.is_none() {
-                    return Err(self.not_healthy(part).into());
+                let booted = self.wait(part.id(), &what, HEALTHY, |now| reboot_result(part, before, now, at, began))?;
+                if !booted.ok_or_else(|| self.not_healthy(part))? {
+                    let node = self.name(at);
+                    seen.push(format!("the counter did not migrate live, so the power of {node} was not cut"));
                 }
             }
             Until::Answered { least, most } => {
@@ -164,6 +168,14 @@ impl Drill<'_> {
 fn has_rebooted(before: &Now, now: &Now, at: At) -> bool {
     let new = &now.boot_ids[at];
     new.is_some() && *new != before.boot_ids[at]
+}
+
+/// Whether the node has rebooted, after a fault at `began`. `None` as long as it still may.
+fn reboot_result(part: Part, before: &Now, now: &Now, at: At, began: f64) -> Option<bool> {
+    if has_rebooted(before, now, at) {
+        return Some(true);
+    }
+    (part == Part::MovePower && now.at - began > AMBUSH && now.answers[at]).then_some(false)
 }
 
 /// Whether the service continues and no node is still to be fenced. Otherwise the links would come back in the middle of the fencing,

@@ -124,3 +124,18 @@ fn a_move_is_live_when_no_start_comes_after_it() {
     let unknown = one(&[]);
     assert!(unknown.words().contains("not known") && unknown.amiss().is_some());
 }
+
+#[test]
+fn a_power_cut_that_can_no_longer_come_is_not_waited_for() {
+    let before = seen("Started", "node1", &[]);
+    let result = |part, at, answers, boot_id: &str| {
+        let now = Now { at, answers: [answers, true], boot_ids: [Some(boot_id.to_owned()), None], ..before.clone() };
+        reboot_result(part, &before, &now, At::First, before.at)
+    };
+    assert_eq!(result(Part::MovePower, 300.0, true, "a"), None);
+    assert_eq!(result(Part::MovePower, 500.0, true, "a"), Some(false));
+    assert_eq!(result(Part::MovePower, 500.0, true, "c"), Some(true));
+    // A server may take longer than that to boot, or to shut down.
+    assert_eq!(result(Part::MovePower, 500.0, false, "a"), None);
+    assert_eq!(result(Part::Halt, 500.0, true, "a"), None);
+}
