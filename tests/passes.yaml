@@ -439,6 +439,11 @@ upgrade-9818e2a:
   date: 2027-01-01T19:40:27Z
   seconds: 1152
   inputs: d2f5f33acc66a592
+upgrade-killed:
+  commit: d937ff95
+  date: 2027-01-05T08:54:14Z
+  seconds: 1138
+  inputs: fb49f804bef076ee
 vmx:
   commit: 26426c58
   date: 2027-01-01T15:37:08Z
