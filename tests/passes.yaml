@@ -149,6 +149,11 @@ installed-12:
   date: 2027-01-04T09:23:07Z
   seconds: 2813
   inputs: f9d18d6b39983858
+installed-13:
+  commit: 24d72e81
+  date: 2027-01-05T09:38:54Z
+  seconds: 2678
+  inputs: 070fd3329829e538
 kill-actions:
   commit: 2a7ad5a4
   date: 2027-01-04T02:37:57Z
