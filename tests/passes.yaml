@@ -389,6 +389,11 @@ soak-5:
   date: 2027-01-04T18:21:17Z
   seconds: 573
   inputs: db4af126c7f1aad9
+soak-57:
+  commit: d61247fc
+  date: 2027-01-05T10:21:02Z
+  seconds: 2526
+  inputs: 0bb73adc263fa2c3
 soak-7:
   commit: 4818cb79
   date: 2027-01-02T09:13:55Z
