@@ -55,7 +55,7 @@ impl Drill<'_> {
                 let booted = self.wait(part.id(), &what, HEALTHY, |now| reboot_result(part, before, now, at, began))?;
                 if !booted.ok_or_else(|| self.not_healthy(part))? {
                     let node = self.name(at);
-                    seen.push(format!("the counter did not migrate live, so the power of {node} was not cut"));
+                    seen.push(format!("the power of {node} was not cut: no migration was seen to reach that phase"));
                 }
             }
             Until::Answered { least, most } => {
