@@ -4,6 +4,11 @@ agent:
   date: 2027-01-04T14:25:49Z
   seconds: 2162
   inputs: 217e10964c259132
+away-12:
+  commit: e3781cc8
+  date: 2027-01-05T12:09:04Z
+  seconds: 2896
+  inputs: 0ca8da69355e7a48
 backup-fire:
   commit: ecf46666
   date: 2027-01-03T04:19:45Z
