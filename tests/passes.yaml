@@ -9,6 +9,11 @@ away-12:
   date: 2027-01-05T12:09:04Z
   seconds: 2896
   inputs: 0ca8da69355e7a48
+away-13:
+  commit: 10b9b588
+  date: 2027-01-05T13:27:38Z
+  seconds: 2872
+  inputs: a8c453ef448764b6
 backup-fire:
   commit: ecf46666
   date: 2027-01-03T04:19:45Z
