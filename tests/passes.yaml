@@ -89,6 +89,11 @@ drill-nodes:
   date: 2027-01-05T08:08:51Z
   seconds: 1611
   inputs: 25e1b8bb97227461
+everyday-ocfs2:
+  commit: 45e51124
+  date: 2027-01-05T13:54:52Z
+  seconds: 1632
+  inputs: ef3317f0e1b0af51
 figures:
   commit: 26426c58
   date: 2027-01-01T15:29:11Z
