@@ -480,10 +480,10 @@ web:
   seconds: 651
   inputs: 055538892e14d6d1
 web-api:
-  commit: 2863f431
-  date: 2027-01-01T16:35:58Z
-  seconds: 139
-  inputs: 3ac3b2f2c6e5cc6e
+  commit: 1458dcbe
+  date: 2027-01-05T13:57:36Z
+  seconds: 148
+  inputs: 1d243ea8a7383185
 web-daily:
   commit: 171b59b4
   date: 2027-01-03T03:09:08Z
