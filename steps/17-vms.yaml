@@ -244,6 +244,24 @@ actions:
       guard: "{{ storage.mount }}"
     when: { layout: ocfs2, hypervisor: kvm, image: [demo, file, from, blank] }
     for: vms
+  # QEMU does not run as root. Whatever has created these folders, and with whichever umask, its user has to pass through them.
+  - command:
+      title: "let QEMU reach the disks in {{ vm.dir }}"
+      run:
+        - sh
+        - -c
+        - |
+          chmod o+x "${1%/*}" "$1" || exit
+          # The cluster does not try a VM again that has failed to start on both nodes. A new VM is not in the cluster yet.
+          crm_resource --resource "$2" --query-xml >/dev/null 2>&1 || exit 0
+          crm_resource --cleanup --resource "$2"
+        - sh
+        - "{{ vm.dir }}"
+        - "{{ vm.name }}"
+      unless: [sh, -c, 'closed=$(find "${1%/*}" "$1" -maxdepth 0 ! -perm -o+x) && [ -z "$closed" ]', sh, "{{ vm.dir }}"]
+      scope: pair
+    when: { layout: ocfs2, hypervisor: kvm, image: [demo, file, from, blank] }
+    for: vms
 
   - cib:
       title: "the VM {{ vm.name }}"

@@ -99,8 +99,9 @@ rm -f "$note.broken"
 if [ -n "$resource" ]; then
     said=$(as_primary "$resource" copied "$target" 2>&1) || fail "$(last "$said")"
 else
+    # QEMU's user has to pass through the folders, but nobody else may read the disk.
+    (umask 022 && mkdir -p "${target%/*}") || fail "${target%/*} can't be created"
     umask 077
-    mkdir -p "${target%/*}"
     truncate -s "$wanted" "$target.hapair-new" || fail "$target.hapair-new can't be created"
     said=$(copied "$target.hapair-new" 2>&1) || fail "$(last "$said")"
 fi

@@ -168,3 +168,17 @@ fn a_block_device_is_raw_unless_the_answers_say_otherwise() {
     };
     assert_eq!([format("default"), format("auto")], [("raw", Some("qcow2")), ("qcow2", None)]);
 }
+
+#[test]
+fn qemu_can_pass_through_the_folders_of_a_copied_disk_and_others_cannot_read_the_disk() {
+    use std::os::unix::fs::PermissionsExt as _;
+    let folder = Folder::new();
+    let import = ImageImport {
+        target: folder.path("kvm/web/web-disk0.img"),
+        format: "raw".to_owned(),
+        ..folder.on_node("guest")
+    };
+    let (why, _) = folder.copy(&import, &planned(&import).expect("a disk"));
+    let mode = |name: &str| std::fs::metadata(folder.path(name)).expect(&why).permissions().mode() & 0o777;
+    assert_eq!(["kvm", "kvm/web", "kvm/web/web-disk0.img"].map(mode), [0o755, 0o755, 0o600]);
+}
