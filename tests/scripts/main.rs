@@ -29,6 +29,7 @@ mod shared_record;
 mod smart;
 mod sources;
 mod stand_in;
+mod start_failure;
 mod takeover;
 mod vm_fence_peer;
 mod vm_guest;
