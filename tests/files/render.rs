@@ -198,3 +198,18 @@ fn shells_read_the_scripts() {
         assert!(count > 0 || example != "ubuntu-7.10", "{example}: no script at all");
     }
 }
+
+#[test]
+fn no_drbd_policy_discards_what_a_node_has_written() {
+    for example in EXAMPLES {
+        let (_, out) = rendered(example);
+        let texts: Vec<_> = files(out.path()).into_values().filter_map(|bytes| String::from_utf8(bytes).ok()).collect();
+        let policies: Vec<_> = texts
+            .iter()
+            .flat_map(|text| text.lines())
+            .filter_map(|line| line.trim().strip_prefix("after-sb-"))
+            .collect();
+        let safe = ["0pri discard-zero-changes;", "1pri consensus;", "2pri disconnect;"];
+        assert!(!policies.is_empty() && policies.iter().all(|policy| safe.contains(policy)), "{example}: {policies:?}");
+    }
+}
