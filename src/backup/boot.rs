@@ -1,25 +1,26 @@
 //! The job that restores a backup into temporary disks, and boots a definition that has no network.
 
+mod watch;
+
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;
-use std::time::{Duration, Instant};
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, bail};
 
+pub(super) use self::watch::Boot;
 use super::host::{self, Host};
 use super::job::Job;
 use super::pieces::PieceSet;
-use super::{busy, fetch, guest, note, reader, thin};
+use super::{busy, fetch, guest, note, thin};
 use crate::exit;
 use crate::node::child;
 use crate::pair::backup::manifest::Transfer;
-use crate::pair::drbd::Role;
 use crate::pair::guest::isolated;
 use crate::pair::lvm::{GROUP, POOL};
 
 /// The arguments are the seconds that the guest gets, whether it has to show an agent, and the volumes. Returns the seconds that it has
-/// taken, and the sign of life.
+/// taken, and how it has answered. A boot that the guest has not confirmed is an error.
 pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     let [limit, needs_agent, volumes @ ..] = arguments else { bail!("verify takes SECONDS NEEDS_AGENT VOLUMES") };
     let transfers = Transfer::parse(volumes)?;
@@ -33,13 +34,19 @@ pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     }
     drop(busy);
     let first_disk = &transfers.first().context("there is no volume")?.target;
-    let result = start(job, first_disk, limit.parse()?, needs_agent == "true")?;
-    note::write_on_both(job.host, &format!("backup-booted-{}", job.vm), &host::now().to_string())?;
-    Ok(result)
+    let record =
+        |kind: &str| note::write_on_both(job.host, &format!("backup-{kind}-{}", job.vm), &host::now().to_string());
+    match start(job, first_disk, limit.parse()?, needs_agent == "true")? {
+        Boot::Answered { seconds, sign } => record("booted").map(|()| format!("{seconds} {sign}")),
+        unconfirmed @ Boot::Unconfirmed { .. } => {
+            record("unconfirmed")?;
+            bail!("{unconfirmed}")
+        }
+    }
 }
 
-/// Boots the definition that is the job's input, and waits for a sign of life.
-pub(super) fn start(job: &Job<'_>, first_disk: &str, limit: u64, needs_agent: bool) -> Result<String> {
+/// Boots the definition that is the job's input, and waits for the guest to answer.
+pub(super) fn start(job: &Job<'_>, first_disk: &str, limit: u64, needs_agent: bool) -> Result<Boot> {
     let copy = isolated::name(job.vm);
     host::remove(Path::new(&isolated::console(&copy)))?;
     let definition = job.file("input").display().to_string();
@@ -51,7 +58,7 @@ pub(super) fn start(job: &Job<'_>, first_disk: &str, limit: u64, needs_agent: bo
     host::run(&[create, &["create", &definition]].concat()).context("the restored guest can't be started")?;
     // Its QEMU has connected, and no other one may.
     host::remove(Path::new(&isolated::tpm_socket(&copy)))?;
-    watch(job.host, &copy, first_disk, limit, needs_agent)
+    watch::run(job.host, &copy, first_disk, limit, needs_agent)
 }
 
 /// QEMU's user has to get there.
@@ -100,63 +107,6 @@ fn start_tpm(job: &Job<'_>, copy: &str, state: &str) -> Result<()> {
     host::run(&["perl", "-e", include_str!("../../templates/vm/tpm.pl.tera"), state, &socket, "detach"]).map(drop)
 }
 
-/// Changes with each write to a disk.
-fn writes(disk: &str) -> Option<String> {
-    let real = fs::canonicalize(disk).ok()?;
-    match real.strip_prefix("/dev") {
-        Ok(device) => Some(
-            fs::read_to_string(Path::new("/sys/block").join(device).join("stat"))
-                .ok()?
-                .split_whitespace()
-                .nth(6)?
-                .to_owned(),
-        ),
-        Err(_) => Some(format!("{:?}", real.metadata().ok()?.modified().ok()?)),
-    }
-}
-
-fn watch(host: &Host, copy: &str, disk: &str, limit: u64, needs_agent: bool) -> Result<String> {
-    let (began, console) = (Instant::now(), isolated::console(copy));
-    let lost = || reader::drbd().devices.iter().filter(|it| it.peer_role == Role::Unknown).count();
-    let (mut last, mut rounds, lost_before) = (writes(disk), 0, lost());
-    for second in 1_u64.. {
-        std::thread::sleep(Duration::from_secs(1));
-        // A takeover needs the memory of the copy.
-        ensure!(
-            lost() <= lost_before,
-            "{} was lost meanwhile, so the test has given way to its VMs; see hapair status",
-            host.peer
-        );
-        if second % 5 != 0 {
-            continue;
-        }
-        let (seconds, now) = (began.elapsed().as_secs(), writes(disk));
-        ensure!(
-            guest::runs_here(host, copy),
-            "the restored guest has crashed, rebooted or powered off after {seconds} s"
-        );
-        rounds += u32::from(now != last);
-        last = now;
-        let sign = if guest::has_agent(copy) {
-            "its guest agent has started"
-        } else if fs::read(&console).is_ok_and(|text| String::from_utf8_lossy(&text).contains(" login: ")) {
-            "its console shows a login prompt"
-        // A boot loader may write once. A system that runs does so again and again.
-        } else if rounds >= 4 && !needs_agent {
-            "it keeps writing to its disk"
-        } else if seconds < limit {
-            continue;
-        } else {
-            break;
-        };
-        return Ok(format!("{seconds} {sign}"));
-    }
-    bail!(
-        "the restored guest shows no sign of a running system after {limit} s; give it longer with --timeout, or read {console} on {}",
-        host::name()
-    )
-}
-
 pub(super) fn stop_copy(job: &Job<'_>) -> Result<()> {
     let copy = isolated::name(job.vm);
     if guest::runs_here(job.host, &copy) { guest::order(job.host, ["destroy"; 2], &copy) } else { Ok(()) }
@@ -164,9 +114,14 @@ pub(super) fn stop_copy(job: &Job<'_>) -> Result<()> {
 
 /// The test that the schedule asks for. It is the user's command, which chooses the node and the backup.
 pub(super) fn scheduled(host: &Host, vm: &str) -> Result<()> {
+    let began = host::now();
     let output = child::output(&["backup", "verify", vm, "--timeout", "900", "--format", "json"].map(str::to_owned))?;
     // Somebody else is at work, and the next night will do.
     if output.ok() || output.code == i32::from(exit::LOCKED) {
+        return Ok(());
+    }
+    // A guest without an agent or a serial console can never answer. `status` shows that, but it is no failure to alert about.
+    if note::time(&format!("backup-unconfirmed-{vm}")) >= Some(began) {
         return Ok(());
     }
     let what = |line: &str| Some(serde_json::from_str::<serde_json::Value>(line).ok()?["what"].as_str()?.to_owned());

@@ -90,5 +90,5 @@ fn test(job: &Job<'_>, order: &Order, definition: &str) -> Result<String> {
         }
     }
     restore::demote(job)?;
-    boot::start(job, &isolated::volume(job.vm, 0, true), order.timeout, false)
+    boot::start(job, &isolated::volume(job.vm, 0, true), order.timeout, false).map(|boot| boot.to_string())
 }

@@ -37,7 +37,7 @@ fn tidy(host: &Host) -> Result<()> {
         }
     }
     let vms = vm::names();
-    for kind in ["done", "failed", "kept", "booted", "unbooted", "tested"] {
+    for kind in ["done", "failed", "kept", "booted", "unconfirmed", "unbooted", "tested"] {
         let start = format!("backup-{kind}-");
         note::names(&start)
             .iter()
@@ -195,7 +195,7 @@ fn start_long_work(host: &Host) -> Result<()> {
     let is_due = |vm: &&String| {
         is_scheduled(vm)
             && note::time(&format!("backup-done-{vm}")).is_some()
-            && is_older(&format!("backup-booted-{vm}"), period)
+            && ["booted", "unconfirmed"].iter().all(|result| is_older(&format!("backup-{result}-{vm}"), period))
     };
     // Whichever has waited longest, so that some that fail keep no other from its turn.
     let next = vms.iter().filter(is_due).min_by_key(|vm| note::time(&format!("backup-tested-{vm}")));

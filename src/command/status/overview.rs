@@ -373,7 +373,8 @@ pub(in crate::command) fn of_vm(
         }),
         backup_history: status.backups.iter().find(|it| it.vm == vm.name).and_then(|it| {
             let otherwise = if it.boot_failed.is_some() { Grade::Warning } else { Grade::Idle };
-            Some(Grade::good_if(it.booted.is_some() && it.boot_failed.is_none(), otherwise).with(it.history()?))
+            let is_good = it.booted.is_some() && it.boot_unconfirmed.is_none() && it.boot_failed.is_none();
+            Some(Grade::good_if(is_good, otherwise).with(it.history()?))
         }),
         backup_copy: status.backup_copy.as_ref().map(|copy| {
             Grade::good_if(copy.complete.is_some() && copy.failed.is_none() && !copy.overdue, Grade::Warning)

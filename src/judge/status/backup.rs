@@ -28,6 +28,8 @@ pub struct BackupStatus {
     pub oldest: Option<Timestamp>,
     /// When one was last booted, as a test.
     pub booted: Option<Timestamp>,
+    /// When a later test has ended without an answer from the guest, although the guest kept writing to its disk.
+    pub boot_unconfirmed: Option<Timestamp>,
     /// Why the scheduled test after that has failed.
     pub boot_failed: Option<String>,
 }
@@ -72,10 +74,13 @@ impl BackupStatus {
             .count
             .zip(self.oldest)
             .map(|(count, oldest)| format!("{count} kept since {}; ", crate::time::show(oldest)));
-        let booted = self.booted.map_or_else(
-            || "none test-booted yet".to_owned(),
-            |time| format!("one booted on {}", crate::time::show(time)),
-        );
+        let booted = match (self.boot_unconfirmed, self.booted) {
+            (Some(time), _) => {
+                format!("the test boot of {} is not confirmed: the guest did not answer", crate::time::show(time))
+            }
+            (None, Some(time)) => format!("one booted on {}", crate::time::show(time)),
+            (None, None) => "none test-booted yet".to_owned(),
+        };
         Some(format!("{}{booted}", kept.unwrap_or_default()))
     }
 }
@@ -100,7 +105,9 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
         let (own, booted) = (seen.answers.vm(name), time(&format!("backup-booted-{name}")));
         let schedule = own.map_or(backup.schedule, |vm| backup.schedule_of(vm));
         let kept = latest(seen, &format!("backup-kept-{name}")).and_then(|(_, rest)| rest.split_once(' '));
-        let unbooted = latest(seen, &format!("backup-unbooted-{name}")).filter(|(time, _)| Some(*time) > booted);
+        let unconfirmed = time(&format!("backup-unconfirmed-{name}")).filter(|time| Some(*time) > booted);
+        let unbooted =
+            latest(seen, &format!("backup-unbooted-{name}")).filter(|(time, _)| Some(*time) > booted.max(unconfirmed));
         BackupStatus {
             vm: name.clone(),
             last: timestamp(done),
@@ -111,6 +118,7 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
             count: kept.and_then(|(count, _)| count.parse().ok()),
             oldest: timestamp(kept.and_then(|(_, oldest)| oldest.parse().ok()).filter(|oldest| *oldest > 0)),
             booted: timestamp(booted),
+            boot_unconfirmed: timestamp(unconfirmed),
             boot_failed: unbooted
                 .filter(|_| schedule != Schedule::Never && backup.verify.days().is_some())
                 .map(|(_, why)| why.to_owned()),
@@ -253,6 +261,7 @@ mod tests {
             ("", &[("backup-damaged", "5 backup.copy")], "damage in backup.copy"),
             ("", &[("backup-unbooted-vm01", "7 it hangs"), ("backup-booted-vm01", "6")], "has failed: it hangs"),
             ("", &[("backup-unbooted-vm01", "7 it hangs"), ("backup-booted-vm01", "8")], ""),
+            ("", &[("backup-unbooted-vm01", "7 it hangs"), ("backup-unconfirmed-vm01", "8")], ""),
             (", verify: never", &[("backup-unbooted-vm01", "7 it hangs")], ""),
         ] {
             let found = with(keys, notes);

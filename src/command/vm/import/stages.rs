@@ -123,11 +123,7 @@ impl<'a> Stages<'a> {
         operation.summary = Box::new(move |_| {
             let (_, read, remark, _) = results().pop().context("the job has no result")?;
             let mut lines = vec![format!("{name} is copied; {} were read.", bytes(read.parse()?))];
-            lines.extend(
-                remark
-                    .split_once(' ')
-                    .map(|(seconds, sign)| format!("The copy has come up after {seconds} s: {sign}.")),
-            );
+            lines.extend((!remark.is_empty()).then(|| format!("Test boot: {remark}.")));
             lines.push("The original is as it was. To make the move, repeat this with --cut-over.".to_owned());
             Ok(lines)
         });
