@@ -302,6 +302,16 @@ proofs:
     command: FROM=75a30890 tests/lab/run take-over
     inputs: [ENGINE, INSTALL, PER_VM, BACKUP, ALERTS]
     minutes: 40
+  - name: upgrade-cf20755c
+    part_of: [upgrade]
+    claim: "the same with a pair of cf20755c of each layout, where the answers for OCFS2 name no layout; afterwards a split brain with OCFS2
+      discards nothing by itself"
+    pair: saved
+    command: |
+      FROM=cf20755c tests/lab/run take-over
+      FROM=cf20755c LAYOUT=ocfs2 tests/lab/run take-over shared-split-brain
+    inputs: [ENGINE, INSTALL, PER_VM, OCFS2, BACKUP, ALERTS, src/plan/recover]
+    minutes: 60
   - name: everyday-ocfs2
     part_of: [everyday, new-blocks]
     claim: "with OCFS2: the scenario `everyday`; synced writes to new blocks survive a power cut; a guest that keeps crashing changes nodes"
@@ -680,6 +690,24 @@ proofs:
       tests/lab/run first-vm
     inputs: [WIZARD, VMS, PER_VM, NETWORK, src/pair/image, tests/guests]
     minutes: 55
+  - name: vm-sources
+    part_of: [new-vms]
+    claim: "a guest boots from each source: an image, a backup, the demo, a definition, an ISO and a cloud image"
+    pair: fresh
+    command: |
+      tests/tools guests
+      tests/lab/run vm-sources
+    inputs: [VMS, PER_VM, BACKUP, src/plan/action/image_import, src/pair/image, tests/guests]
+    minutes: 50
+  - name: vm-sources-ocfs2
+    part_of: [new-vms]
+    claim: "the same with OCFS2; a failed start names libvirt's reason, and `install` opens folders that were closed to QEMU"
+    pair: fresh
+    command: |
+      tests/tools guests
+      LAYOUT=ocfs2 tests/lab/run vm-sources
+    inputs: [VMS, OCFS2, BACKUP, src/plan/action/image_import, src/pair/image, tests/guests]
+    minutes: 50
   - name: installed-12
     part_of: [installed]
     claim: from machines as Debian's installer leaves them to a guest that survives a failover, and back by `undo`
