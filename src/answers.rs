@@ -8,6 +8,7 @@ mod alerts;
 mod backup;
 mod bonds;
 mod cib;
+pub mod design;
 mod destination;
 mod devices;
 mod disk_policy;
@@ -162,6 +163,9 @@ pub struct Answers {
     /// Set only in a rehearsal; an answers file can't set it.
     #[serde(skip)]
     pub lab: Option<LabProfile>,
+    /// The file leaves out the layout or the hypervisor, and was loaded as that of a new pair.
+    #[serde(skip)]
+    pub assumes_new_pair: bool,
 }
 
 impl Answers {

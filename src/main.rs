@@ -15,7 +15,7 @@ use hapair::cli::witness::WitnessCommand;
 use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
 use hapair::command::ask::{self, Then};
 use hapair::command::ignore::{may_ignore, may_ignore_live};
-use hapair::command::load::{as_it_is, load, load_for, load_live, open};
+use hapair::command::load::{as_it_is, load, load_for, load_live, load_offline, open};
 use hapair::command::operation::Options;
 use hapair::command::{self, install, say, typed};
 use hapair::drill::injector::Nobody;
@@ -102,13 +102,14 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         }
         Command::Plan { answers, step, offline, format } => {
             let source = needed(answers.answers, &places, "plan")?;
-            let setup = if offline { as_it_is(&source, places)? } else { load_for(Purpose::Propose, &source, places)? };
+            let setup =
+                if offline { load_offline(&source, places)? } else { load_for(Purpose::Propose, &source, places)? };
             warn(&setup);
             command::plan::run(&setup, &command::plan::Options { step, offline, format })?;
             Ok(exit::DONE)
         }
         Command::Render { answers, out } => {
-            let mut setup = as_it_is(&needed(answers.answers, &places, "render")?, places)?;
+            let mut setup = load_offline(&needed(answers.answers, &places, "render")?, places)?;
             setup.answers.mask_secrets();
             warn(&setup);
             let count = command::render::run(&setup, &out)?;
@@ -129,7 +130,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = if answers.is_none() && places.hosts.is_empty() {
                 Setup::new(lab::mapping::tutorial(), places)?
             } else {
-                as_it_is(&needed(answers, &places, "explain")?, places)?
+                load_offline(&needed(answers, &places, "explain")?, places)?
             };
             print(&command::explain::page(setup, &id)?)
         }
@@ -210,7 +211,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let source = needed(args.answers.clone(), &places, "ups")?;
             // One guest that has to restart is better than all.
             let ignore = vec![command::node::LIVE_MIGRATION.to_owned()];
-            let setup = Setup { ignore, ..open(&source, places, Secrets::Resolve, Purpose::Offline)? };
+            let setup = Setup { ignore, ..open(&source, places, Secrets::Resolve, Purpose::AsWritten)? };
             operate(&source, &args, None, |how| command::ups::run(&setup, response, how))
         }
         Command::Alerts { args, order } => {
@@ -430,7 +431,7 @@ fn install(
 ) -> anyhow::Result<u8> {
     may_ignore(&args.ignore)?;
     // No node is asked before the command line has been accepted.
-    let mut setup = Setup::open(source, places, Secrets::Resolve, Purpose::Offline)?;
+    let mut setup = Setup::open(source, places, Secrets::Resolve, Purpose::Deferred)?;
     if let Some(name) = &args.skip_fencing_proof {
         setup.skip_fencing_proof(name)?;
         if !args.dry_run && !command::consent::without_proof(&setup.answers.cluster)? {

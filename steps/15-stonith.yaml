@@ -81,6 +81,10 @@ actions:
       secret: "true"
     when: { fencing: ipmi, messaging: corosync }
 
+  # Pacemaker looks for fence agents only in /usr/sbin.
+  - file: { path: "/usr/sbin/{{ fencing.pinned_agent.name }}", content: "{{ fencing.pinned_agent.script }}", mode: "0755" }
+    when: { pinned_bmc: "true" }
+    on_rejoin: messaging
   - packages:
       names: "{{ platform.packages.fencing_agent }} {{ fencing_programs }}"
     when: { fencing: agent }

@@ -7,6 +7,7 @@ why: |
   `hapair status` and the alerts report what they find. Once a minute it notes what it and its guests use, for the graphs.
   Under KVM it also notes when a guest reboots itself, for `hapair events`. With OCFS2 a timer counts the crashes
   of each guest, which the cluster forgets after two minutes. With a mirror for each VM, one takes the scheduled snapshots.
+  Twice a day each node looks for security updates, which `hapair status` then points out; this installs none.
 trouble:
   - "A guest that works is reported as hung: its node has no route to that port, or qemu-guest-agent is not installed in it."
 verify: "`systemctl list-timers 'hapair-*'`, and `ls /run/hapair/smart`"
@@ -21,6 +22,13 @@ actions:
   - file: { path: /etc/systemd/system/hapair-smart.timer, template: health/smart.timer.tera }
     on_rejoin: messaging
   - service: { name: hapair-smart.timer, enabled: "true", active: "true" }
+  - file: { path: /usr/local/sbin/hapair-updates, template: health/updates.tera, mode: "0755" }
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-updates.service, template: health/updates.service.tera }
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-updates.timer, template: health/updates.timer.tera }
+    on_rejoin: messaging
+  - service: { name: hapair-updates.timer, enabled: "true", active: "true" }
   - file: { path: /etc/systemd/system/hapair-sample.service, template: health/sample.service.tera }
     on_rejoin: messaging
   - file: { path: /etc/systemd/system/hapair-sample.timer, template: health/sample.timer.tera }

@@ -137,8 +137,8 @@ static PAIR: &[Field] = &[
     text(
         "storage.layout",
         &form::LAYOUT,
-        Default("ocfs2"),
-        "How the disks of the VMs are mirrored: `drbd-per-vm` is one mirror per VM, as the wizard recommends; `ocfs2` is one mirror for all VMs, with a cluster file system. A pair keeps the layout that it was created with.",
+        Default("drbd-per-vm"),
+        "How the disks of the VMs are mirrored: `drbd-per-vm` is one mirror per VM; `ocfs2` is one mirror for all VMs, with a cluster file system, and the default on ubuntu-7.10. The default is for new pairs: an installed pair keeps its layout.",
     ),
     text("storage.resource", &form::RESOURCE, Default("r0"), "OCFS2 only: name of the DRBD resource."),
     text(
@@ -151,8 +151,8 @@ static PAIR: &[Field] = &[
     text(
         "storage.initial_sync",
         &form::SYNC,
-        Default("full"),
-        "`full` copies the whole device once; `skip` declares both sides identical, is only for devices without data, and is the default with `layout: drbd-per-vm`.",
+        Default("skip"),
+        "`full` copies the whole device once, and is the default with `layout: ocfs2`; `skip` declares both sides identical, and is only for devices without data.",
     ),
     text(
         "storage.sync_rate",
@@ -167,7 +167,12 @@ static PAIR: &[Field] = &[
         "OCFS2 only: what promotes DRBD and mounts the file system after a reboot: `cluster` (clones in the CIB) or `script` (the tutorial's boot script).",
     ),
     field("hypervisor", Kind::Section, Optional, "What runs the VMs."),
-    text("hypervisor.kind", &form::KIND, Default("xen"), "The hypervisor."),
+    text(
+        "hypervisor.kind",
+        &form::KIND,
+        Default("kvm"),
+        "The hypervisor; on ubuntu-7.10 the default is `xen`. The default is for new pairs: an installed pair keeps its hypervisor.",
+    ),
     text(
         "hypervisor.accelerator",
         &form::ACCELERATOR,
@@ -230,7 +235,7 @@ static PAIR: &[Field] = &[
     secret(
         "fencing.<node>.<parameter>",
         When("`method: agent`"),
-        "Any parameter of the agent, such as `ip`, `plug` or `password`.",
+        "Any parameter of the agent, such as `ip`, `plug` or `password`. With fence_redfish, `ssl_fingerprint` pins the BMC's certificate.",
     ),
     field(
         "fencing.devices",

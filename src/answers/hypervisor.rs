@@ -49,11 +49,10 @@ pub struct Hypervisor {
 }
 
 impl Hypervisor {
-    /// Adds the section to an answers file, without a hypervisor that the file can't select.
+    /// Adds the section to an answers file. A file can't select the stand-in, so it names Xen, which `--lab` replaces again.
     pub(super) fn write(&self, file: &mut File) -> Result<()> {
-        if self.kind != HypervisorKind::StandIn {
-            file.keyword("hypervisor.kind", self.kind)?;
-        }
+        let kind = if self.kind == HypervisorKind::StandIn { HypervisorKind::Xen } else { self.kind };
+        file.keyword("hypervisor.kind", kind)?;
         if self.tcg() {
             file.keyword("hypervisor.accelerator", self.accelerator)?;
         }
@@ -69,7 +68,10 @@ impl Hypervisor {
 impl Reader<'_> {
     pub(super) fn hypervisor(&mut self, file: &Section<'_>) -> Option<Hypervisor> {
         let section = self.section(file, "hypervisor");
-        let kind = self.one_of(&section, "kind", &form::KIND);
+        let kind = match self.implied_design() {
+            Some(design) if !section.has("kind") => Some(design.hypervisor),
+            _ => self.one_of(&section, "kind", &form::KIND),
+        };
         let dom0_memory_mib = self.take(&section, "dom0_memory", size::dom0_memory);
         let accelerator = self.one_of(&section, "accelerator", &form::ACCELERATOR);
         if accelerator == Some(Accelerator::Tcg) {

@@ -24,6 +24,7 @@ use std::path::{Path, PathBuf};
 
 pub use report::{Problem, Problems};
 
+use super::design::Design;
 use super::tree::{self, Node};
 use super::{Answers, Secret};
 use crate::encoding;
@@ -77,10 +78,10 @@ impl fmt::Display for LoadError {
 // No source: the message already includes the system's error text.
 impl std::error::Error for LoadError {}
 
-/// Loads a file; secrets that it refers to come from the environment and from files relative to it.
+/// Loads a file for a new pair; secrets that it refers to come from the environment and from files relative to it.
 pub fn file(path: &Path, secrets: Secrets) -> Result<Loaded, LoadError> {
     let (source, is_open) = read(path)?;
-    named(&source, path, secrets, &BTreeMap::new(), is_open)
+    named(&source, path, secrets, &BTreeMap::new(), is_open, None)
 }
 
 /// The text of a file, and whether other users can read it. It is read once, so it may be a pipe.
@@ -101,17 +102,18 @@ pub fn read(path: &Path) -> Result<(String, bool), LoadError> {
 }
 
 /// Loads a text as if it were the file `path`. What it names comes from `kept`, by `PATH` or `env:NAME`, before it is looked for on this
-/// machine. `is_open`: other users can read the text.
+/// machine. `is_open`: other users can read the text. `installed`: the design of the pair, unless it is a new one.
 pub fn named(
     source: &str,
     path: &Path,
     secrets: Secrets,
     kept: &BTreeMap<String, Secret>,
     is_open: bool,
+    installed: Option<Design>,
 ) -> Result<Loaded, LoadError> {
     let references =
         References { secrets, env: &environment, base: path.parent().unwrap_or(Path::new(".")), kept, typed: None };
-    load(source, path, references, is_open).map_err(LoadError::Problems)
+    load(source, path, references, is_open, installed).map_err(LoadError::Problems)
 }
 
 /// The same for a text from a node, which must not get at this machine's files and variables. Only `typed` are looked for here.
@@ -121,9 +123,10 @@ pub fn stored(
     secrets: Secrets,
     kept: &BTreeMap<String, Secret>,
     typed: &[&str],
+    installed: Option<Design>,
 ) -> Result<Loaded, LoadError> {
     let base = path.parent().unwrap_or(Path::new("."));
-    load(source, path, References { secrets, env: &environment, base, kept, typed: Some(typed) }, false)
+    load(source, path, References { secrets, env: &environment, base, kept, typed: Some(typed) }, false, installed)
         .map_err(LoadError::Problems)
 }
 
@@ -135,7 +138,7 @@ pub fn text(
     env: &dyn Fn(&str) -> Option<String>,
     secrets: Secrets,
 ) -> Result<Loaded, Problems> {
-    load(source, name, References { secrets, env, base, kept: &BTreeMap::new(), typed: None }, false)
+    load(source, name, References { secrets, env, base, kept: &BTreeMap::new(), typed: None }, false, None)
 }
 
 /// Loads a text with its secrets. Those in `kept`, by the PATH of `file:PATH`, have not been written to a file yet.
@@ -143,7 +146,13 @@ pub fn text(
 /// # Errors
 /// Everything that is wrong, including missing secrets.
 pub fn unwritten(source: &str, name: &Path, base: &Path, kept: &BTreeMap<String, Secret>) -> Result<Loaded, Problems> {
-    load(source, name, References { secrets: Secrets::Resolve, env: &environment, base, kept, typed: None }, false)
+    load(
+        source,
+        name,
+        References { secrets: Secrets::Resolve, env: &environment, base, kept, typed: None },
+        false,
+        None,
+    )
 }
 
 /// A text of at most 64 KiB, without the line breaks at its end. `path` may begin with `~`, or be relative to `base`.
@@ -210,7 +219,13 @@ fn binary(path: &Path, bytes: &[u8], valid: usize) -> Problems {
 }
 
 /// `open`: other users can read the text.
-fn load(source: &str, name: &Path, references: References<'_>, open: bool) -> Result<Loaded, Problems> {
+fn load(
+    source: &str,
+    name: &Path,
+    references: References<'_>,
+    open: bool,
+    installed: Option<Design>,
+) -> Result<Loaded, Problems> {
     let source = source.strip_prefix('\u{feff}').unwrap_or(source);
     let new = || Reader {
         problems: Vec::new(),
@@ -220,6 +235,7 @@ fn load(source: &str, name: &Path, references: References<'_>, open: bool) -> Re
         references,
         name,
         legacy: false,
+        installed,
         is_single: false,
         names: [None, None],
         addresses: Vec::new(),

@@ -93,7 +93,10 @@ pub struct Storage {
 impl Reader<'_> {
     pub(super) fn storage(&mut self, storage: &Section<'_>) -> Option<Storage> {
         let create = self.take(storage, "create", size::create);
-        let layout = self.one_of(storage, "layout", &form::LAYOUT);
+        let layout = match self.implied_design() {
+            Some(design) if !storage.has("layout") => Some(design.layout),
+            _ => self.one_of(storage, "layout", &form::LAYOUT),
+        };
         let resource = self.take(storage, "resource", value::resource);
         let port = self.take(storage, "port", net::port);
         let mount = self.take(storage, "mount", value::mount);

@@ -34,6 +34,7 @@ pub fn text(answers: &Answers) -> Result<String> {
         ups,
         web,
         lab: _,
+        assumes_new_pair: _,
     } = answers;
     let mut file = File::default();
     file.set("cluster", cluster)?;

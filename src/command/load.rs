@@ -21,6 +21,14 @@ pub fn open(source: &Source, places: GlobalOptions, secrets: Secrets, purpose: P
 /// # Errors
 /// When the answers can't be read, or are not valid.
 pub fn as_it_is(source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
+    open(source, places, Secrets::Leave, Purpose::AsWritten)
+}
+
+/// The answers without their secrets, for a command that asks no node if it has a file.
+///
+/// # Errors
+/// When the answers can't be read, or are not valid.
+pub fn load_offline(source: &Source, places: GlobalOptions) -> anyhow::Result<Setup> {
     open(source, places, Secrets::Leave, Purpose::Offline)
 }
 

@@ -13,6 +13,7 @@ use crate::judge::status::ClusterStatus;
 use crate::judge::status::trouble::Property;
 use crate::node::local::Local;
 use crate::node::{At, Cmd, Lost, Pair, Transport};
+use crate::pair::fencing::redfish;
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::{Failure, failed, refused, unreachable};
 use crate::run::session::Needs;
@@ -192,7 +193,12 @@ pub(super) fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Trans
         }
         FencingMethod::Agent { name, nodes } => {
             let lines: String = nodes[at].iter().map(|(key, value)| format!("{key}={}\n", value.reveal())).collect();
-            let agent = Cmd::write_sh(r#"PATH=$PATH:/usr/sbin; exec "$1""#, [name]);
+            // Only the nodes have the agent that pins a certificate, and both may be off.
+            let agent = if redfish::pins(method) {
+                Cmd::write_sh(r#"exec /usr/bin/python3 -I -c "$1""#, [redfish::PINNED_SCRIPT])
+            } else {
+                Cmd::write_sh(r#"PATH=$PATH:/usr/sbin; exec "$1""#, [name])
+            };
             Some((agent.stdin(format!("{lines}action=on\n")).secret(true), true))
         }
         _ => None,

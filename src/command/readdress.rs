@@ -110,7 +110,9 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     let Some(stored) = setup.config.as_ref().and_then(|config| Some(config.head()?.document())) else {
         return Ok(None);
     };
-    let Ok(before) = load::named(&stored.text, Path::new(""), Secrets::Leave, &stored.named, false) else {
+    let Ok(before) =
+        load::named(&stored.text, Path::new(""), Secrets::Leave, &stored.named, false, Some(setup.answers.design()))
+    else {
         return Ok(None);
     };
     let (answers, names, changes) =

@@ -180,7 +180,10 @@ fn header(setup: &Setup, view: &View<'_>, passwords: &[(String, String)]) -> Str
 /// The passwords in the answers: a description of each, and the shell word that yields it, which may be empty.
 fn passwords(setup: &Setup) -> Result<Vec<(String, String)>> {
     let mut answers: Answers = match setup.file() {
-        Some(file) => load::file(file, Values::Leave)?.answers,
+        Some(file) => {
+            let (text, design) = (load::read(file)?.0, Some(setup.answers.design()));
+            load::named(&text, file, Values::Leave, &std::collections::BTreeMap::new(), false, design)?.answers
+        }
         None => setup.answers.clone(),
     };
     let folder = setup.file().and_then(Path::parent).unwrap_or(Path::new("."));

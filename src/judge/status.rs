@@ -1,6 +1,7 @@
 //! The current state of a pair: what was found, what is wrong, and how to fix it. Nothing here changes anything.
 
 pub mod backup;
+mod bmc;
 mod checks;
 mod copies;
 pub mod corosync;
@@ -15,6 +16,7 @@ pub mod memory;
 mod mirror;
 pub mod move_proof;
 pub mod node;
+pub mod notice;
 pub mod pending;
 mod placement;
 mod pool;
@@ -74,6 +76,8 @@ pub struct ClusterStatus {
     pub under_way: Vec<under_way::Activity>,
     /// Everything that is wrong.
     pub troubles: Vec<Trouble>,
+    /// What the pair lacks although it works.
+    pub notices: Vec<notice::Notice>,
 }
 
 /// What can switch a node off.
@@ -251,6 +255,7 @@ impl ClusterStatus {
         troubles.extend(placement::troubles(seen));
         troubles.extend(loss::troubles(seen));
         troubles.extend(left::troubles(seen));
+        troubles.extend(bmc::troubles(seen));
         troubles.extend(sbd::troubles(seen));
         troubles.extend(witness::troubles(seen));
         troubles.extend(web::troubles(seen));
@@ -274,6 +279,7 @@ impl ClusterStatus {
         follows::mark(seen, &mut troubles);
         name_the_working_node(seen, &mut troubles);
         let under_way = under_way::all(seen);
+        let notices = notice::all(seen);
         Self {
             nodes,
             view,
@@ -287,6 +293,7 @@ impl ClusterStatus {
             backup_copy,
             under_way,
             troubles,
+            notices,
         }
     }
 

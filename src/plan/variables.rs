@@ -304,6 +304,7 @@ impl Source<'_> {
                 ("start", word(answers.storage.start)),
                 ("layout", word(answers.storage.layout)),
                 ("fencing", answers.fencing.method.name().to_owned()),
+                ("pinned_bmc", crate::pair::fencing::redfish::pins(&answers.fencing.method).to_string()),
                 ("initial_sync", word(answers.storage.initial_sync)),
                 ("ssh_port", if self.found.ssh_ports == [None; 2] { "usual" } else { "other" }.to_owned()),
                 ("networks", presence(!answers.networks.is_empty() || !answers.bonds.is_empty(), false)),

@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use self::proposal::Stale;
 use self::revision::{FileVersion, Revision};
 use crate::answers::Reach;
+use crate::answers::design::Design;
 use crate::answers::document::Document;
 use crate::answers::load::Secrets;
 
@@ -67,6 +68,10 @@ pub struct Config {
     /// In place of the answers' own, which are those of some other machine.
     pub(super) logins: Option<[Reach; 2]>,
     pub(super) secrets: Secrets,
+    /// Other users can read the file.
+    pub(super) is_open: bool,
+    /// The design that the pair has; `None` for a new pair.
+    pub(super) installed: Option<Design>,
     /// Files that an edit has added.
     pub(super) beside: Vec<Beside>,
     /// Shared with all edits of these answers, since a command may store several of them.

@@ -7,6 +7,7 @@ mod earlier;
 mod install;
 
 use crate::answers::Answers;
+use crate::answers::design::Design;
 use crate::answers::lab::MARKER;
 use crate::exit;
 use crate::node::{At, Cmd, Output};
@@ -73,6 +74,8 @@ pub struct NodeRecord {
     pub lab: bool,
     /// It has begun without its peer, and that has not finished joining.
     pub single: Option<Single>,
+    /// The design that its pair was installed with; `None` without a record.
+    pub design: Option<Design>,
 }
 
 /// How far the peer of a node is that has begun alone.
@@ -94,6 +97,15 @@ impl NodeRecord {
             let what =
                 format!("--lab and HAPAIR_LAB are only for the machines of a rehearsal, but this one has no {MARKER}");
             return Err(refused(Some(answers.names()[at]), what, "leave out --lab, and unset HAPAIR_LAB"));
+        }
+        if answers.assumes_new_pair && self.design.is_some_and(|design| design != answers.design()) {
+            let what = "the answers leave the layout or the hypervisor to the installed pair, and this node did not answer when \
+                        hapair asked for them";
+            return Err(refused(
+                Some(answers.names()[at]),
+                what.to_owned(),
+                "it answers now: run the same command again",
+            ));
         }
         if answers.is_single() && self.belongs.is_some() && self.single != Some(Single::Alone) {
             let what = format!("{} has joined already, and `later` would switch the fencing off", answers.names()[1]);
@@ -144,6 +156,7 @@ pub fn parse(output: &Output) -> NodeRecord {
         restoring: text.lines().filter_map(|line| line.strip_prefix("restoring ")).map(str::to_owned).collect(),
         importing: text.lines().filter_map(|line| line.strip_prefix("importing ")).map(str::to_owned).collect(),
         single: value("record single=").map(|word| if word == "alone" { Single::Alone } else { Single::Joining }),
+        design: format.map(|_| Design::stored(Some(&of("layout")), Some(&of("hypervisor")))),
         lab: text.lines().any(|line| line == "lab"),
     }
 }

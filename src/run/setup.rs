@@ -4,6 +4,7 @@
 
 mod commit;
 mod connect;
+mod design;
 mod fetch;
 mod open;
 mod uploads;

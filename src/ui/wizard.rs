@@ -9,6 +9,7 @@ pub mod asker;
 mod bmc;
 mod bridges;
 mod cloud;
+mod design;
 mod disks;
 pub mod draft;
 mod fencing;
@@ -37,6 +38,7 @@ use self::asker::Asker;
 use self::draft::Draft;
 use self::machines::Machines;
 use self::question::{Kind, Question, Reply, as_typed};
+use crate::answers::design::Design;
 use crate::answers::load::net;
 use crate::answers::{Fix, Reach, fields};
 use crate::node::Lost;
@@ -60,8 +62,12 @@ pub(crate) struct Known<'a> {
     catalog: &'a Catalog,
     /// The machines are throw-away machines of a rehearsal.
     lab: bool,
-    /// It began without any answer: a file that says nothing of the layout keeps the one that it means by that.
+    /// It began without any answer, so optional features are offered too.
     new: bool,
+    /// It began with a file that lacks answers.
+    is_half_written: bool,
+    /// The design that the machines are bound to, by an install or by their platform.
+    installed: Option<Design>,
 }
 
 impl Known<'_> {
@@ -73,7 +79,7 @@ impl Known<'_> {
             .or_else(|| repairs::offer(self, &[Fix::Sources, Fix::Clock, Fix::Sleep]))
             .or_else(|| addresses::addresses(self))
             .or_else(|| hosts::network(self))
-            .or_else(|| disks::layout(self))
+            .or_else(|| design::layout(self))
             .or_else(|| disks::devices(self))
             .or_else(|| fencing::fencing(self).filter(|_| is_pair))
             .or_else(|| repairs::watchdog(self))
@@ -126,6 +132,8 @@ pub struct Wizard<'a> {
     catalog: &'a Catalog,
     lab: bool,
     new: bool,
+    is_half_written: bool,
+    installed: Option<Design>,
     /// Answers so far.
     pub draft: Draft,
     /// The draft before each answered question, for going back.
@@ -146,7 +154,20 @@ impl<'a> Wizard<'a> {
         draft: Draft,
     ) -> Self {
         let new = draft.text().trim().is_empty();
-        Self { asker, machines, catalog, lab, new, draft, history: Vec::new(), entered: BTreeMap::new(), found: None }
+        let is_half_written = !new && draft.load().is_err();
+        Self {
+            asker,
+            machines,
+            catalog,
+            lab,
+            new,
+            is_half_written,
+            installed: None,
+            draft,
+            history: Vec::new(),
+            entered: BTreeMap::new(),
+            found: None,
+        }
     }
 
     /// Asks until nothing is left to decide. Returns what was found on the machines.
@@ -165,9 +186,11 @@ impl<'a> Wizard<'a> {
             }
             let Some(facts) = self.survey()? else { continue };
             self.take_names(&facts)?;
+            self.take_design()?;
             if self.draft.machines() == 2 && (!self.probe_bmc(&facts)? || !self.find_cables(&facts)?) {
                 continue;
             }
+            self.pin_certificates(&facts)?;
             let Some(question) = self.next(&facts) else { return Ok(facts) };
             self.put(&question)?;
         }
@@ -189,7 +212,15 @@ impl<'a> Wizard<'a> {
     }
 
     fn known<'b>(&'b self, facts: &'b [Facts; 2]) -> Known<'b> {
-        Known { draft: &self.draft, facts, catalog: self.catalog, lab: self.lab, new: self.new }
+        Known {
+            draft: &self.draft,
+            facts,
+            catalog: self.catalog,
+            lab: self.lab,
+            new: self.new,
+            is_half_written: self.is_half_written,
+            installed: self.installed,
+        }
     }
 
     /// Looks at both machines with the whole plan, while somebody waits.
@@ -341,6 +372,7 @@ impl<'a> Wizard<'a> {
                 for (reach, facts) in [&left, &right].into_iter().zip(&facts[..count]) {
                     self.asker.say(Tone::Faint, &format!("{}: {}, {}", shown(reach), facts.hostname, facts.summary()));
                 }
+                self.installed = self.find_design()?;
                 self.found = Some(([left, right], facts.clone()));
                 Ok(Some(facts))
             }

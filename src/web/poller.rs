@@ -74,7 +74,7 @@ pub(super) struct Latest {
 impl Poller {
     pub(super) fn new(source: &Source, places: GlobalOptions, may_sleep: bool) -> Result<Self> {
         let latest = Latest {
-            setup: load(source, &places, Purpose::Offline)?,
+            setup: load(source, &places, Purpose::AsWritten)?,
             answers_error: None,
             overview: None,
             status: Arc::default(),
@@ -172,7 +172,7 @@ impl Poller {
                 let result = load(
                     &self.source,
                     &self.places,
-                    if revision.is_some() { Purpose::Follow } else { Purpose::Offline },
+                    if revision.is_some() { Purpose::Follow } else { Purpose::AsWritten },
                 );
                 self.lock().answers_error = result.as_ref().err().map(|error| format!("{error:#}"));
                 if let Ok(new) = result {

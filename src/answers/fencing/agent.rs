@@ -11,7 +11,7 @@ const OURS: [&str; 2] = ["pcmk_host_list", "pcmk_delay_base"];
 /// Whether a fence agent's parameter is certainly not a secret; any that is not listed here may be one. The names are those
 /// of the options that fence agents share (`fencing.py` of the package fence-agents).
 pub(crate) fn no_secret(parameter: &str) -> bool {
-    const NAMES: [&str; 35] = [
+    const NAMES: [&str; 36] = [
         "auth",
         "cipher",
         "delay",
@@ -41,6 +41,7 @@ pub(crate) fn no_secret(parameter: &str) -> bool {
         "snmp_version",
         "ssh",
         "ssl",
+        "ssl_fingerprint",
         "ssl_insecure",
         "ssl_secure",
         "systems_uri",
@@ -61,6 +62,11 @@ pub(crate) fn limits(agent: &str) -> &'static [(&'static str, &'static str)] {
     }
     // With its timeouts enabled, it would otherwise give up on a slow login after 5 s.
     &[("disable_timeout", "false"), ("login_timeout", "30"), ("shell_timeout", "30")]
+}
+
+fn is_fingerprint(text: &str) -> bool {
+    let digits = text.replace(':', "");
+    digits.len() == 64 && digits.chars().all(|digit| digit.is_ascii_hexdigit())
 }
 
 impl Reader<'_> {
@@ -85,6 +91,13 @@ impl Reader<'_> {
             }
             if OURS.contains(&entry.key.as_str()) {
                 self.problem(entry.at, path.as_str(), "is set by hapair for each device; delete it");
+            }
+            if entry.key == "ssl_fingerprint"
+                && !matches!(&entry.value.value, Value::Scalar(text) if is_fingerprint(text))
+            {
+                let message = "is not a SHA-256 fingerprint: write its 64 hexadecimal digits, with or without colons. \
+                               Without this line, `hapair check` shows the fingerprint that the BMC has";
+                self.problem(entry.value.at, path.as_str(), message);
             }
             parameters.push(self.secret(entry, &path).map(|v| (entry.key.clone(), v)));
         }

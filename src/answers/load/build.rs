@@ -81,8 +81,10 @@ impl Reader<'_> {
                 self.problem(at, path, clash.message);
             }
         }
+        let assumes_new_pair = self.check_default_design(root, vms.as_deref().unwrap_or_default());
         let answers = Answers {
             lab: None,
+            assumes_new_pair,
             cluster: cluster?,
             platform: platform?,
             nodes: nodes?,

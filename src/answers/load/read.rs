@@ -8,6 +8,7 @@ use serde::de::DeserializeOwned;
 use super::report::{Problem, suggests_secret};
 use super::secret::{self, References};
 use super::{form, slip, value};
+use crate::answers::design::Design;
 use crate::answers::fields::{self, Field, Form, Kind, Need};
 use crate::answers::tree::{At, Entry, Node, Style, Tree, Value};
 use crate::answers::{Answers, Secret};
@@ -81,6 +82,8 @@ pub(in crate::answers) struct Reader<'a> {
     pub(in crate::answers) name: &'a Path,
     /// The platform uses Heartbeat 2, which passes secrets on unchanged.
     pub(in crate::answers) legacy: bool,
+    /// The design of the pair that the answers are for; `None` for a new pair.
+    pub(in crate::answers) installed: Option<Design>,
     /// The second node comes later.
     pub(in crate::answers) is_single: bool,
     /// The nodes' names, as far as they are known.

@@ -32,6 +32,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
         "drift": shown.drift,
         "under_way": status.under_way,
         "troubles": status.troubles,
+        "notices": status.notices,
         "checkpoints": shown.checkpoints,
     })
 }

@@ -7,6 +7,7 @@ use crate::answers::{Layout, Vm};
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::guest::GuestState;
 use crate::judge::status::node::NodeStatus;
+use crate::judge::status::notice::Notice;
 use crate::judge::status::proof::{Proved, State};
 use crate::judge::status::trouble::Trouble;
 use crate::judge::status::under_way::Activity;
@@ -86,6 +87,7 @@ pub struct Overview {
     has_alerts: bool,
     under_way: Vec<Activity>,
     problems: Vec<Problem>,
+    notices: Vec<Notice>,
     nodes: [NodeOverview; 2],
     links: Vec<Graded>,
     mirrors: Graded,
@@ -181,6 +183,7 @@ impl Overview {
             has_alerts: answers.alerts.is_some(),
             under_way: status.under_way.clone(),
             problems: status.causes().map(problem).collect(),
+            notices: status.notices.clone(),
             nodes,
             links: links(status),
             mirrors: mirrors(status),

@@ -52,6 +52,12 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
     text.push_str(&if shown.setup.answers.is_single() { "\n".to_owned() } else { redundancy(shown) });
     text.push_str(&drift(&shown.drift));
     text.push_str(&checkpoints(shown));
+    if !status.notices.is_empty() {
+        text.push_str("\nNotices:\n");
+        for notice in &status.notices {
+            let _ = writeln!(text, "- {} [{}]\n     {}", notice.what, notice.name, notice.next);
+        }
+    }
     if !status.troubles.is_empty() {
         text.push_str("\nProblems:\n");
         for (number, trouble) in status.causes().enumerate() {

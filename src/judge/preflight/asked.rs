@@ -121,13 +121,7 @@ fn bmcs(method: &FencingMethod, at: At) -> impl Iterator<Item = &Bmc> {
 
 /// The same for those with Redfish, each with the read that tests it.
 fn redfish_bmcs(method: &FencingMethod, at: At) -> impl Iterator<Item = (redfish::Bmc<'_>, Cmd)> {
-    method.single().iter().filter_map(move |method| match method {
-        FencingMethod::Agent { name, nodes } if name == redfish::AGENT => {
-            let bmc = redfish::Bmc(&nodes[at.peer()]);
-            Some((bmc, bmc.read()?))
-        }
-        _ => None,
-    })
+    redfish::Bmc::of(method, at.peer()).filter_map(|bmc| Some((bmc, bmc.read()?)))
 }
 
 /// A read whose output ends with `yes` if that address answers IPMI's ping.

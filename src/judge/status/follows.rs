@@ -68,6 +68,10 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
         (Kind::Diskless, Kind::ResourceDown) => {
             effect.resource.as_ref().is_some_and(|id| id.ends_with("-clone")) && shared
         }
+        (Kind::BmcCertificate, Kind::ActionFailed | Kind::ResourceDown) => {
+            let is_its_device = |id: &String| cause.node.as_ref().is_some_and(|node| id.ends_with(&format!("-{node}")));
+            effect.resource.as_ref().is_some_and(|id| fencing(id) && is_its_device(id))
+        }
         (Kind::PoolFull, Kind::HypervisorDown) => same_node,
         _ => false,
     }

@@ -2,11 +2,17 @@
 # What the VMs' agent, the backups and unfinished commands have noted on this node: each file's name and first line.
 for file in /run/hapair/forced-stop-* /run/hapair/backup-paused-* /run/hapair/hung-* /run/hapair/metrics /var/lib/hapair/crashed-* \
 	/var/lib/hapair/split-brain-* /var/lib/hapair/backup-* /var/lib/hapair/restore-* /var/lib/hapair/turn-* /var/lib/hapair/replacing-* \
-	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-*; do
+	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-* /run/hapair/bmc-certificate-*; do
 	[ -r "$file" ] || continue
 	read -r line <"$file"
 	printf '%s %s\n' "${file##*/}" "$line"
 done
+# What hapair-updates has found, without the packages that have been upgraded since.
+updates=/run/hapair/security-updates
+if [ -s $updates ]; then
+	echo "security-updates $(dpkg-query -W -f '${Package}=${Version}\n' | grep -Fxf $updates | cut -d = -f 1 | tr '\n' ' ')"
+	! grep -qx stale $updates || echo "security-updates-stale yes"
+fi
 # The last revision of the configuration.
 for file in /etc/hapair/config/[0-9]*.json; do :; done
 [ ! -e "$file" ] || echo "revision ${file##*/}"

@@ -29,8 +29,19 @@ pub fn hash(xml: &str, salt: &str) -> Result<String, String> {
 /// # Errors
 /// As [`hash`].
 pub fn hash_without_logins(xml: &str, salt: &str, devices: &[&str]) -> Result<String, String> {
-    const LOGIN: [&str; 10] =
-        ["ip", "ipaddr", "ipport", "userid", "username", "login", "passwd", "password", "priv", "privlvl"];
+    const LOGIN: [&str; 11] = [
+        "ip",
+        "ipaddr",
+        "ipport",
+        "userid",
+        "username",
+        "login",
+        "passwd",
+        "password",
+        "priv",
+        "privlvl",
+        super::redfish::FINGERPRINT,
+    ];
     hash_without(xml, salt, &|device, name| devices.contains(&device) && LOGIN.contains(&name))
 }
 

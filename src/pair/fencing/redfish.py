@@ -1,6 +1,8 @@
-# One GET over HTTPS: HOST PORT PATH verify|unchecked, and perhaps USER:PASSWORD on standard input. Prints the status and the body, or why not.
+# One GET over HTTPS: HOST PORT PATH verify|unchecked|FINGERPRINT, and perhaps USER:PASSWORD on standard input. Prints the status and the
+# body, or why not.
 # With `identity` as one more argument, it prints what identity.rs asks for.
 import base64
+import hashlib
 import http.client
 import json
 import ssl
@@ -11,9 +13,13 @@ from typing import Any
 login: bytes = sys.stdin.buffer.read()
 
 
+def refuse_certificate(certificate: bytes) -> str:
+    return "certificate\n" + json.dumps({"fingerprint": hashlib.sha256(certificate).hexdigest()})
+
+
 def get(host: str, port: str, path: str, trust: str) -> str:
     context = ssl.create_default_context()
-    if trust == "unchecked":
+    if trust != "verify":
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE
     headers = {"Authorization": "Basic " + base64.b64encode(login).decode()} if login else {}
@@ -21,6 +27,10 @@ def get(host: str, port: str, path: str, trust: str) -> str:
         # Some BMCs redirect to the path with a trailing slash. The password follows only within the same origin.
         for _ in range(4):
             connection = http.client.HTTPSConnection(host, int(port), timeout=15, context=context)
+            connection.connect()
+            certificate = connection.sock.getpeercert(binary_form=True)
+            if trust not in ("verify", "unchecked", hashlib.sha256(certificate).hexdigest()):
+                return refuse_certificate(certificate)
             connection.request("GET", path, headers={"Accept": "application/json", **headers})
             response = connection.getresponse()
             target = urllib.parse.urlsplit(urllib.parse.urljoin(path, response.getheader("Location", "")))
@@ -33,7 +43,8 @@ def get(host: str, port: str, path: str, trust: str) -> str:
             path = target._replace(scheme="", netloc="").geturl()
         return f"{response.status}\n{response.read(1 << 16).decode('ascii', 'ignore')}"
     except ssl.SSLCertVerificationError:
-        return "certificate"
+        # No certificate has this fingerprint, so the real one is reported and nothing is sent.
+        return get(host, port, path, "none")
     except (OSError, ValueError, http.client.HTTPException):
         return "silent"
 

@@ -5,11 +5,20 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::login::Login;
-use crate::answers::Secret;
-use crate::node::{Cmd, Output};
+use crate::answers::{FencingMethod, Secret};
+use crate::node::{At, Cmd, Output};
 
 /// The fence agent.
 pub const AGENT: &str = "fence_redfish";
+
+/// The parameter that pins a BMC's certificate by its SHA-256 fingerprint. Only [`PINNED_AGENT`] knows it.
+pub const FINGERPRINT: &str = "ssl_fingerprint";
+
+/// The name under which the nodes have [`PINNED_SCRIPT`].
+pub const PINNED_AGENT: &str = "fence_hapair_redfish";
+
+/// A fence agent that runs [`AGENT`] with a pinned certificate.
+pub const PINNED_SCRIPT: &str = include_str!("pinned_redfish.py");
 
 const SERVICE: &str = "/redfish/v1";
 
@@ -17,8 +26,15 @@ const SERVICE: &str = "/redfish/v1";
 #[derive(Debug, Clone, Copy)]
 pub struct Bmc<'a>(pub &'a [(String, Secret)]);
 
-fn get(host: &str, port: &str, path: &str, verify: bool) -> Cmd {
-    let arguments = [include_str!("redfish.py"), host, port, path, if verify { "verify" } else { "unchecked" }];
+/// Whether a fencing method pins a certificate, and so needs [`PINNED_AGENT`].
+pub fn pins(method: &FencingMethod) -> bool {
+    At::BOTH.into_iter().flat_map(|at| Bmc::of(method, at)).any(|bmc| bmc.fingerprint().is_some())
+}
+
+/// `address` may end with a port, which then counts. `trust`: `verify`, `unchecked` or a fingerprint.
+fn get(address: &str, port: &str, path: &str, trust: &str) -> Cmd {
+    let (host, port) = address.split_once(':').filter(|(_, port)| !port.contains(':')).unwrap_or((address, port));
+    let arguments = [include_str!("redfish.py"), host, port, path, trust];
     Cmd::read_sh(r#"command -v python3 >/dev/null || exit 0; exec python3 -I -c "$@""#, arguments)
         .timeout(Duration::from_secs(60))
 }
@@ -29,9 +45,15 @@ fn reply(output: &Output) -> (String, Value) {
     (status.to_owned(), serde_json::from_str(body).unwrap_or_default())
 }
 
-/// The read for [`is_service`], which needs no password.
+/// The read for [`is_service`] and, with `verify`, for [`untrusted_fingerprint`]. It needs no password.
 pub fn probe(address: &str, verify: bool) -> Cmd {
-    get(address, "443", &format!("{SERVICE}/"), verify)
+    get(address, "443", &format!("{SERVICE}/"), if verify { "verify" } else { "unchecked" })
+}
+
+/// The fingerprint of the certificate, if that was refused.
+pub fn untrusted_fingerprint(output: &Output) -> Option<String> {
+    let (status, body) = reply(output);
+    body["fingerprint"].as_str().filter(|_| status == "certificate").map(str::to_owned)
 }
 
 /// Whether that address speaks Redfish.
@@ -40,6 +62,19 @@ pub fn is_service(output: &Output) -> bool {
 }
 
 impl<'a> Bmc<'a> {
+    /// The Redfish BMCs that switch a node off.
+    pub fn of(method: &'a FencingMethod, at: At) -> impl Iterator<Item = Self> {
+        method.single().iter().filter_map(move |level| match level {
+            FencingMethod::Agent { name, nodes } if name == AGENT => Some(Self(&nodes[at])),
+            _ => None,
+        })
+    }
+
+    /// The fingerprint that its certificate must have, in lower case and without colons.
+    pub fn fingerprint(self) -> Option<String> {
+        self.value(&[FINGERPRINT]).map(|it| it.replace(':', "").to_lowercase())
+    }
+
     /// The agent also knows its parameters by their old names.
     fn value(self, names: &[&str]) -> Option<&'a str> {
         self.0
@@ -65,12 +100,11 @@ impl<'a> Bmc<'a> {
     pub(super) fn request(self) -> Option<(Cmd, String)> {
         let password = self.value(&["password", "passwd"])?;
         let port = self.value(&["ipport"]).unwrap_or("443");
-        let (host, port) =
-            self.address().split_once(':').filter(|(_, port)| !port.contains(':')).unwrap_or((self.address(), port));
         let all = format!("{}/Systems", self.value(&["redfish_uri"]).unwrap_or(SERVICE).trim_end_matches('/'));
         let is_unchecked =
             self.value(&["ssl_insecure"]).is_some_and(|it| ["1", "yes", "on", "true"].contains(&&*it.to_lowercase()));
-        let read = get(host, port, self.value(&["systems_uri"]).unwrap_or(&all), !is_unchecked);
+        let trust = self.fingerprint().unwrap_or_else(|| if is_unchecked { "unchecked" } else { "verify" }.to_owned());
+        let read = get(self.address(), port, self.value(&["systems_uri"]).unwrap_or(&all), &trust);
         Some((read, format!("{}:{password}", self.user())))
     }
 
@@ -111,8 +145,16 @@ impl<'a> Bmc<'a> {
                 "give that user the role Operator in the BMC",
             ),
             "certificate" => (
-                format!("{bmc} has a certificate that this node does not trust; the password was not sent"),
-                "install its CA on both nodes, or write `ssl_insecure: 1` next to the password in the answers file",
+                format!(
+                    "{bmc} has {}; the password was not sent. Its certificate has `{FINGERPRINT}: {}`",
+                    if self.fingerprint().is_some() {
+                        "another certificate than the answers name"
+                    } else {
+                        "a certificate that this node does not trust"
+                    },
+                    untrusted_fingerprint(output).unwrap_or_default()
+                ),
+                "if the BMC's own settings show the same SHA-256 fingerprint, write that next to the password in the answers file",
             ),
             "silent" | "" => (
                 format!("{bmc} does not answer HTTPS"),

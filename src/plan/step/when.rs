@@ -47,6 +47,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("start", &["cluster", "script"]),
     ("layout", &["ocfs2", "drbd-per-vm"]),
     ("fencing", &["ipmi", "sbd", "watchdog", "agent", "levels", "ssh"]),
+    ("pinned_bmc", &["true", "false"]),
     ("initial_sync", &["full", "skip"]),
     ("image", &["demo", "file", "from", "blank", "uefi", "config"]),
     ("firmware", &["bios", "uefi"]),

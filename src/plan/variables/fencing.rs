@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::answers::fencing::limits;
 use crate::answers::{Answers, Bmc, FencingMethod};
 use crate::node::At;
-use crate::pair::fencing::{identity, object, sbd};
+use crate::pair::fencing::{identity, object, redfish, sbd};
 
 pub(super) fn variables(answers: &Answers) -> Value {
     let (fencing, nodes) = (&answers.fencing, answers.names());
@@ -13,6 +13,7 @@ pub(super) fn variables(answers: &Answers) -> Value {
     variables["accept_unsafe"] = json!(fencing.accept_unsafe_ssh);
     // A shell snippet for the step stonith. The preflight and `status` use the same one.
     variables["softdog"] = json!(sbd::SOFTDOG);
+    variables["pinned_agent"] = json!({"name": redfish::PINNED_AGENT, "script": redfish::PINNED_SCRIPT});
     variables["accept_softdog"] = json!(fencing.accept_unsafe_softdog);
     variables["skip_proof"] = json!(fencing.skip_proof);
     variables["replace"] = json!(fencing.replace);
@@ -79,7 +80,7 @@ fn method_variables(method: &FencingMethod) -> Value {
         }
         FencingMethod::Watchdog { watchdog } => variables["watchdog"] = json!(watchdog),
         FencingMethod::Agent { name, nodes } => {
-            variables["agent"] = json!(name);
+            variables["agent"] = json!(if redfish::pins(method) { redfish::PINNED_AGENT } else { name });
             variables["nodes"] = nodes
                 .iter()
                 .map(|parameters| {

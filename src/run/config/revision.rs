@@ -6,6 +6,7 @@ use anyhow::{Context as _, Result, ensure};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use crate::answers::design::{self, Design};
 use crate::answers::document::Document;
 use crate::answers::{LabProfile, Secret};
 use crate::plan::secrets::Secrets;
@@ -42,6 +43,9 @@ pub struct Content {
     /// On the machines of a rehearsal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lab: Option<LabProfile>,
+    /// The pair's design, which the answers may leave out. Releases up to 0.3.0 did not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub design: Option<Design>,
 }
 
 /// An answers file on some workstation, at some time.
@@ -153,6 +157,15 @@ impl Revision {
     pub fn document(&self) -> Document {
         let Content { answers, named, .. } = &self.content;
         Document::new(answers, |name| Some(Secret::new(named.get(name).map_or("", String::as_str))))
+    }
+
+    /// The design that the pair had with this revision.
+    pub fn design(&self) -> Design {
+        self.content.design.unwrap_or_else(|| {
+            let settings = self.document().settings();
+            let word = |key: &str| settings.get(key).map(|it| it.written.as_str());
+            Design::stored(word(design::LAYOUT), word(design::HYPERVISOR))
+        })
     }
 
     /// Which one it is, who made it, when and how.

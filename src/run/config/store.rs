@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::revision::{Damaged, Revision, number};
+use crate::answers::design::Design;
 use crate::node::{At, Cmd, Lost, Node, Output, Pair};
 use crate::run::failure::{Failure, failed, refused, unreachable};
 
@@ -20,6 +21,8 @@ const IN_PLACE: &str = "in-place";
 pub struct Replica {
     /// The node's name, by its record.
     pub node: Option<String>,
+    /// The design of the pair that the node is or was part of, by its record or by what is installed there.
+    found_design: Option<Design>,
     /// Oldest first.
     names: Vec<String>,
     /// Those that were read and can be used, oldest first.
@@ -38,7 +41,11 @@ impl Replica {
     pub fn parse(output: &Output) -> Self {
         let (text, mut replica) = (output.text(), Self::default());
         let mut parts = text.split("\nrevision ");
-        replica.node = parts.next().and_then(|head| head.trim().strip_prefix("node ")).map(str::to_owned);
+        let facts = parts.next().unwrap_or_default();
+        let fact = |name: &str| facts.lines().find_map(|line| line.strip_prefix(name));
+        replica.node = fact("node ").map(str::to_owned);
+        replica.found_design =
+            fact("node ").or(fact("layout ")).map(|_| Design::stored(fact("layout "), fact("hypervisor ")));
         for part in parts {
             let (name, file) = part.split_once('\n').unwrap_or((part, ""));
             replica.names.push(name.to_owned());
@@ -56,6 +63,11 @@ impl Replica {
     /// Its last revision, if that can be used.
     pub fn head(&self) -> Option<&Revision> {
         self.revisions.last().filter(|_| self.flaw.is_none())
+    }
+
+    /// The design that the node is bound to; `None` if it is free for any.
+    pub fn design(&self) -> Option<Design> {
+        self.head().map(Revision::design).or(self.found_design)
     }
 
     /// Why it has revisions, but no [`Replica::head`].
@@ -103,6 +115,16 @@ impl Store {
     /// The revision that counts; `None` for a pair that keeps none yet.
     pub fn head(&self) -> Option<&Revision> {
         self.leader().map(|(_, _, head)| head)
+    }
+
+    /// The design that the pair has; `None` if no node that answers is bound to one.
+    pub fn design(&self) -> Option<Design> {
+        self.head().map(Revision::design).or_else(|| self.each().find_map(|(_, replica)| replica.design()))
+    }
+
+    /// Whether every node has answered. `is_single`: the second node has not joined yet.
+    pub fn has_all_nodes(&self, is_single: bool) -> bool {
+        self.replicas[At::First].is_some() && (is_single || self.replicas[At::Second].is_some())
     }
 
     /// The revisions that were read, oldest first.

@@ -39,9 +39,10 @@ pub struct Claim {
 impl Claim {
     /// A claim that has not locked anything yet.
     pub fn new(pair: &Pair, answers: &Answers, install: &Install, owner: String, who: &str) -> Self {
+        let [layout, hypervisor] = answers.design().words();
         let record = |at: At| {
             format!(
-                "hapair-record={FORMAT}\ncluster={}\ninstall={}\nnode={}\npeer={}\nsince={}\nversion={}\n{}",
+                "hapair-record={FORMAT}\ncluster={}\ninstall={}\nnode={}\npeer={}\nsince={}\nversion={}\nlayout={layout}\nhypervisor={hypervisor}\n{}",
                 answers.cluster,
                 install.id,
                 answers.nodes[at].name,

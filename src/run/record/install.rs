@@ -9,6 +9,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::NodeRecord;
 use crate::answers::Answers;
+use crate::answers::design::Design;
 use crate::node::At;
 use crate::plan::action::Memory;
 use crate::random;
@@ -29,6 +30,9 @@ pub struct Install {
     /// UUID of the file system.
     #[serde(default)]
     pub ocfs2: Option<String>,
+    /// The pair's design, for commands that can't ask its nodes. Releases up to 0.3.0 did not write it.
+    #[serde(default)]
+    pub design: Option<Design>,
 }
 
 impl Install {
@@ -59,6 +63,7 @@ impl Install {
             None => Self::new(verdict.adopt)?,
         };
         install.learn(records);
+        install.design = Some(answers.design());
         install.keep(state)?;
         Ok((install, verdict.notes))
     }

@@ -134,6 +134,7 @@ impl Setup {
             keys: keys.clone(),
             overrides,
             lab: self.answers.lab,
+            design: Some(self.answers.design()),
         }))
     }
 

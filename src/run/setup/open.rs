@@ -26,8 +26,12 @@ pub enum Purpose {
     Propose,
     /// It works on the pair as it is: the pair's answers take the place of a stale file.
     Follow,
-    /// It takes them as they are, and asks no node that it need not ask.
+    /// It takes them as they are, and asks the nodes only for a design that neither the file nor the state folder names.
+    AsWritten,
+    /// It takes them as they are. With a file it asks no node.
     Offline,
+    /// It needs only their logins until it has called [`Setup::compared`].
+    Deferred,
 }
 
 /// An edit of the answers' text.
@@ -61,6 +65,8 @@ impl Setup {
             stale: None,
             logins: None,
             secrets,
+            is_open: false,
+            installed: None,
             beside: Vec::new(),
             read_ahead: [None, None],
             known: Arc::new(Mutex::new(Known::default())),
@@ -71,9 +77,9 @@ impl Setup {
                 let (text, is_open) = load::read(path)?;
                 let base = atomic::folder(path);
                 config.known().file = Some((version, Document::new(&text, |name| read_named(name, base))));
-                let text = amend(&text)?;
-                let loaded = load::named(&text, path, secrets, &Named::new(), is_open)?;
-                config.document = Document::new(&text, |name| read_named(name, base));
+                config.document = Document::new(&amend(&text)?, |name| read_named(name, base));
+                config.is_open = is_open;
+                let loaded = config.load_file(&places, purpose != Purpose::Offline)?;
                 Self::configured(loaded, config, places.clone())?
             }
             Source::Hosts(_) | Source::ThisNode => {
@@ -85,8 +91,9 @@ impl Setup {
                 let head = fetched.head.clone();
                 places.lab = places.lab.or(head.content.lab);
                 config.document = head.document();
-                let stored =
-                    load::named(&config.document.text, source.name(), Secrets::Leave, &config.document.named, false)?;
+                config.installed = Some(head.design());
+                let Document { text, named } = &config.document;
+                let stored = load::named(text, source.name(), Secrets::Leave, named, false, config.installed)?;
                 config.logins = Some(fetched.logins(&stored.answers)?);
                 config.known().head = Some(head.clone());
                 let mut setup = config.load(&amend(&config.document.text)?, with_overrides(places.clone(), &head)?)?;
@@ -97,10 +104,14 @@ impl Setup {
                 setup
             }
         };
-        if purpose == Purpose::Offline { Ok(first) } else { first.consult(places, purpose, amend) }
+        match purpose {
+            Purpose::Offline | Purpose::Deferred => Ok(first),
+            Purpose::AsWritten => first.with_known_design(),
+            Purpose::Propose | Purpose::Follow => first.consult(places, purpose, amend),
+        }
     }
 
-    /// Makes up for the comparison with the pair that [`Purpose::Offline`] has left out.
+    /// Makes up for the comparison with the pair that [`Purpose::Deferred`] has left out.
     ///
     /// # Errors
     /// As [`Setup::open`].
@@ -111,8 +122,9 @@ impl Setup {
 
     /// Compares the answers with the last revision of the nodes.
     fn consult(mut self, places: GlobalOptions, purpose: Purpose, amend: Amend<'_>) -> Result<Self> {
-        let mut config = self.config()?.clone();
         let store = self.read_store(false)?;
+        self = self.with_design_of(&store)?;
+        let mut config = self.config()?.clone();
         config.notes.extend(store.conflict().map(|it| format!("warning: {}", it.to_string().trim_end())));
         let Some(head) = store.head().cloned() else {
             self.config = Some(config);
@@ -239,9 +251,9 @@ impl Config {
             let settings = Settings::of(text, &kept);
             let typed: Vec<&str> =
                 settings.iter().filter_map(Setting::name).filter(|it| !kept.contains_key(*it)).collect();
-            load::stored(text, name, self.secrets, &kept, &typed)?
+            load::stored(text, name, self.secrets, &kept, &typed, self.installed)?
         } else {
-            load::named(text, name, self.secrets, &kept, false)?
+            load::named(text, name, self.secrets, &kept, false, self.installed)?
         };
         let find = |it: &str| {
             kept.get(it).cloned().or_else(|| read_named(it, atomic::folder(name))).or_else(|| head.get(it).cloned())

@@ -44,10 +44,10 @@ impl Wizard<'_> {
         let Some((address, peer)) = address.zip(self.reach(MACHINES[1])).filter(|_| is_due) else { return Ok(true) };
         let protocol =
             self.wait(&format!("asking the BMC {address}"), |machines| machines.probe_bmc(&peer, &address))?;
-        if let Protocol::Redfish { is_trusted } = protocol {
+        if protocol == Protocol::Redfish {
             // In place of the answer that has chosen IPMI.
             self.back();
-            self.put(&redfish_question(&self.known(facts), &address, is_trusted))?;
+            self.put(&redfish_question(&self.known(facts), &address))?;
             return Ok(false);
         }
         if protocol == Protocol::Unknown {
@@ -60,26 +60,46 @@ impl Wizard<'_> {
         self.draft = self.draft.with(&vec![(PROBED.to_owned(), "yes".to_owned())])?;
         Ok(true)
     }
+
+    /// Pins the certificate of each Redfish BMC at first contact, before any password is sent there. A certificate that the nodes trust
+    /// needs no pin, and may then be renewed freely.
+    pub(super) fn pin_certificates(&mut self, facts: &[Facts; 2]) -> Result<()> {
+        if self.draft.get("fencing.agent").as_deref() != Some(redfish::AGENT) {
+            return Ok(());
+        }
+        for n in 0..2 {
+            let (block, asked) = (block(&self.known(facts), n), format!("@certificate:{n}"));
+            let value = |key: &str| self.draft.get(&format!("{block}.{key}"));
+            let is_decided =
+                [redfish::FINGERPRINT, "ssl_insecure", "ssl_secure"].iter().any(|key| value(key).is_some());
+            let Some((host, peer)) = value("ip").zip(self.reach(MACHINES[1 - n])) else { continue };
+            if is_decided || self.draft.has(&asked) {
+                continue;
+            }
+            let address = value("ipport").map_or_else(|| host.clone(), |port| format!("{host}:{port}"));
+            let what = format!("reading the certificate of the BMC {address}");
+            let mut values = vec![(asked, "yes".to_owned())];
+            if let Some(fingerprint) = self.wait(&what, |machines| machines.bmc_fingerprint(&peer, &address))? {
+                let text =
+                    format!("From now on, only this certificate is accepted from {address}: SHA-256 {fingerprint}");
+                self.asker.say(Tone::Faint, &text);
+                values.push((format!("{block}.{}", redfish::FINGERPRINT), fingerprint));
+            }
+            self.draft = self.draft.with(&values)?;
+        }
+        Ok(())
+    }
 }
 
-fn redfish_question(known: &Known<'_>, address: &str, is_trusted: bool) -> Question {
+fn redfish_question(known: &Known<'_>, address: &str) -> Question {
     let mut values: Values = [("fencing.method", "agent"), ("fencing.agent", redfish::AGENT), (PROBED, "yes")]
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
         .to_vec();
     values.push((format!("{}.ip", block(known, 0)), address.to_owned()));
-    let label = if is_trusted {
-        "Yes"
-    } else {
-        values.extend([0, 1].map(|n| (format!("{}.ssl_insecure", block(known, n)), "1".to_owned())));
-        "Yes, and accept the BMCs' own certificates unchecked"
-    };
     let choices =
-        vec![Choice::values(label, values), Choice::value("No, I'll enable IPMI over LAN first", CHOSEN, "yes")];
-    let hint =
-        "Without a certificate that the nodes trust, whoever can pose as a BMC on that network gets its password.";
-    let (usual, more) = why(known, "agent");
+        vec![Choice::values("Yes", values), Choice::value("No, I'll enable IPMI over LAN first", CHOSEN, "yes")];
     Question::choose("@redfish", PART, format!("{address} speaks Redfish, and no IPMI. Use that?"), choices)
-        .because((if is_trusted { usual } else { hint.to_owned() }, more))
+        .because(why(known, "agent"))
 }
 
 /// The next question about a node's BMC, whose address and user have these keys.

@@ -4,7 +4,6 @@ use super::Known;
 use super::question::{Choice, Question, Take, Values};
 use crate::answers::Create;
 use crate::pair::device::{SMALLEST, bytes, names_one_disk};
-use crate::pair::drbd::dialect;
 use crate::pair::facts::disk::{Content, Disk, stable_path};
 use crate::pair::lvm::GROUP;
 
@@ -13,26 +12,6 @@ const PART: &str = "Storage";
 /// Whether the draft says that each VM gets a mirror of its own.
 pub(super) fn mirrored(known: &Known<'_>) -> bool {
     known.draft.get("storage.layout").as_deref() == Some("drbd-per-vm")
-}
-
-/// How the disks of the VMs are mirrored. Only the wizard of a new pair asks: it can't be changed later.
-pub(super) fn layout(known: &Known<'_>) -> Option<Question> {
-    const KEY: &str = "storage.layout";
-    if !known.new || known.draft.has(KEY) {
-        return None;
-    }
-    let label = "a mirror for each VM, written by one node at a time (recommended)";
-    let other = known.facts.iter().find_map(|facts| facts.kernel.drbd.as_deref().filter(|it| dialect(it) != "8.4"));
-    let own = match other {
-        None => Choice::value(label, KEY, "drbd-per-vm"),
-        Some(version) => Choice::not(label, format!("needs the DRBD of the kernel, and there is {version}")),
-    };
-    let shared = "one mirror for all, with the cluster file system OCFS2, written by both nodes";
-    let choices = vec![own, Choice::value(shared, KEY, "ocfs2")];
-    let why = "With a mirror of its own a VM is back sooner after a node is lost, and has snapshots. A pair keeps its layout.";
-    let (_, more) = known.step("drbd-resource", KEY);
-    let question = Question::choose(KEY, PART, "How are the disks of the virtual machines mirrored?", choices);
-    Some(question.because((why.to_owned(), more)))
 }
 
 /// The device of each node; consent where it holds something; the size where it is to be made.

@@ -7,6 +7,7 @@ use anyhow::{Context as _, Result};
 
 use super::review::Review;
 use crate::answers::Reach;
+use crate::answers::design::Design;
 use crate::judge::preflight::asked;
 use crate::node::host_key::{self, HostKey, Meeting};
 use crate::node::local::Local;
@@ -16,6 +17,7 @@ use crate::node::{At, Cmd, Lost, Output, ReadOnly, Transport, login};
 use crate::pair::facts::{self, Facts};
 use crate::pair::fencing::redfish;
 use crate::pair::network::cable::{self, Cable};
+use crate::run::config::store::Replica;
 use crate::run::setup::{GlobalOptions, Setup};
 use crate::terminal;
 
@@ -34,10 +36,7 @@ pub enum Protocol {
     /// IPMI over LAN, which needs far fewer packages and no certificate.
     Ipmi,
     /// Only Redfish.
-    Redfish {
-        /// Whether the machine trusts its certificate.
-        is_trusted: bool,
-    },
+    Redfish,
     /// Neither answers.
     Unknown,
 }
@@ -74,6 +73,12 @@ pub trait Machines {
 
     /// What the BMC at this address speaks, asked from that machine without a password.
     fn probe_bmc(&mut self, from: &Reach, address: &str) -> Protocol;
+
+    /// The fingerprint of the certificate of the Redfish BMC at `HOST[:PORT]`; `None` if that machine trusts it, or gets no answer.
+    fn bmc_fingerprint(&mut self, from: &Reach, address: &str) -> Option<String>;
+
+    /// The design that a machine is bound to; `None` if it is free for any.
+    fn design(&mut self, reach: &Reach) -> Option<Design>;
 
     /// Which of these cards reach each other.
     ///
@@ -167,9 +172,16 @@ impl Machines for Real {
         if node.exec(&asked::ping_bmc(address)).is_ok_and(|output| output.line().ends_with(" yes")) {
             return Protocol::Ipmi;
         }
-        let answers =
-            |verify: &bool| node.exec(&redfish::probe(address, *verify)).is_ok_and(|it| redfish::is_service(&it));
-        [true, false].into_iter().find(answers).map_or(Protocol::Unknown, |is_trusted| Protocol::Redfish { is_trusted })
+        let is_redfish = node.exec(&redfish::probe(address, false)).is_ok_and(|it| redfish::is_service(&it));
+        if is_redfish { Protocol::Redfish } else { Protocol::Unknown }
+    }
+
+    fn bmc_fingerprint(&mut self, from: &Reach, address: &str) -> Option<String> {
+        redfish::untrusted_fingerprint(&self.transport(from).exec(&redfish::probe(address, true)).ok()?)
+    }
+
+    fn design(&mut self, reach: &Reach) -> Option<Design> {
+        Replica::parse(&self.transport(reach).exec(&Replica::read(false)).ok()?).design()
     }
 
     fn find_cables(&mut self, reaches: [&Reach; 2], cards: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {

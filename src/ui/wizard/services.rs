@@ -1,21 +1,22 @@
 //! Questions about alerts, backups and the web page.
 
 use super::Known;
-use super::question::{Choice, Kind, Question};
+use super::question::{Choice, Question};
 use super::secret::Secret;
 use crate::answers::load::value;
 
 const PART: &str = "Alerts and backups";
 
-/// Only a new pair is asked.
+/// A pair that is not installed yet is asked about alerts and backups, unless its answers file was complete.
 pub(super) fn services(known: &Known<'_>) -> Option<Question> {
-    known.new.then(|| alerts(known).or_else(|| backup(known)).or_else(|| web(known))).flatten()
+    let is_due = known.new || known.is_half_written && known.installed.is_none();
+    is_due.then(|| alerts(known).or_else(|| backup(known)).or_else(|| web(known).filter(|_| known.new))).flatten()
 }
 
-/// The last choice is the default.
-fn choose(note: &'static str, text: &str, choices: [(&str, &str); 3]) -> Question {
+/// Asks about a section that the answers lack. The first choice is the default, so doing without has to be chosen.
+fn choose(known: &Known<'_>, note: &'static str, text: &str, choices: [(&str, &str); 3]) -> Option<Question> {
     let choices = choices.map(|(label, value)| Choice::value(label, note, value)).to_vec();
-    Question::new(note, PART, text, Kind::Choose { default: choices.len() - 1, choices })
+    (!known.draft.has(note.trim_start_matches('@'))).then(|| Question::choose(note, PART, text, choices))
 }
 
 fn secret(known: &Known<'_>, key: &'static str, text: &str, starts: &'static [&str]) -> Question {
@@ -35,12 +36,13 @@ fn secret(known: &Known<'_>, key: &'static str, text: &str, starts: &'static [&s
 fn alerts(known: &Known<'_>) -> Option<Question> {
     let lacks = |key: &str| !known.draft.has(key);
     let Some(way) = known.draft.get("@alerts") else {
-        let choices =
-            [("by mail", "mail"), ("by a webhook: Slack, Teams, Discord, ntfy...", "webhook"), ("not for now", "none")];
-        return Some(
-            choose("@alerts", "How do you want to be told of problems?", choices)
-                .because(known.step("alerts", "alerts")),
-        );
+        let choices = [
+            ("by mail", "mail"),
+            ("by a webhook: Slack, Teams, Discord, ntfy...", "webhook"),
+            ("no alerts: nobody is told of a failed disk or machine", "none"),
+        ];
+        let question = choose(known, "@alerts", "How do you want to be told of problems?", choices)?;
+        return Some(question.because(known.step("alerts", "alerts")));
     };
     match way.as_str() {
         "mail" if lacks("alerts.mail") => Some(
@@ -65,12 +67,10 @@ fn backup(known: &Known<'_>) -> Option<Question> {
         let choices = [
             ("to a server, by SFTP, S3 or REST", "server"),
             ("to a folder that both machines mount", "folder"),
-            ("nowhere for now", "none"),
+            ("no backups: what is deleted or damaged is lost", "none"),
         ];
-        return Some(
-            choose("@backup", "Where should the VMs be backed up each night?", choices)
-                .because(known.step("backups", "backup")),
-        );
+        let question = choose(known, "@backup", "Where should the VMs be backed up each night?", choices)?;
+        return Some(question.because(known.step("backups", "backup")));
     };
     let text = |key: &str, text: &str| Question::text(key, PART, text, None).because(known.step("backups", key));
     let Some(place) = draft.get("backup.repository") else {

@@ -1,13 +1,13 @@
 //! Questions about the virtual machines.
 
 use super::question::{Choice, Question};
-use super::{Known, bridges, cloud, disks};
+use super::{Known, bridges, cloud, design, disks};
 use crate::answers::edit::EMPTY_LIST;
 use crate::answers::load::form;
 
 const PART: &str = "Virtual machines";
 
-/// Asks a new pair for its hypervisor.
+/// Asks for the hypervisor, unless the answers name it.
 pub(super) fn hypervisor(known: &Known<'_>) -> Option<Question> {
     const KEY: &str = "hypervisor.kind";
     let mut choices = vec![
@@ -30,7 +30,11 @@ pub(super) fn hypervisor(known: &Known<'_>) -> Option<Question> {
             ),
         );
     }
-    (known.new && !known.draft.has(KEY)).then(|| {
+    (!known.draft.has(KEY)).then(|| {
+        if design::rules_out_default(known, KEY) {
+            // Xen comes first, and so is proposed.
+            choices.rotate_right(1);
+        }
         Question::choose(KEY, PART, "Which hypervisor runs the virtual machines?", choices)
             .because(known.step("xen", KEY))
     })

@@ -66,6 +66,7 @@ kinds! {
     BackupNotPruned "backup-not-pruned" [AllowsUpdate];
     BackupOverdue "backup-overdue" [AllowsUpdate];
     BanLeft "ban-left" [VmChange, Transient, History];
+    BmcCertificate "bmc-certificate" [];
     BondDegraded "bond-degraded" [PeerAway, Install, Rejoin];
     BridgeMissing "bridge-missing" [NodeAway, Install, Rejoin];
     CertificateExpiring "certificate-expiring" [SurvivesReboot, AllowsUpdate];

@@ -1,0 +1,79 @@
+//! Finds out which design a pair has, for an answers file that leaves it out. [`crate::answers::design`] has the rule.
+//!
+//! The nodes know it: from their last revision, or else from their record. Where they are not asked or do not answer, the state folder
+//! stands in for them.
+
+use std::path::Path;
+
+use anyhow::Result;
+
+use super::{GlobalOptions, Setup};
+use crate::answers::design::Design;
+use crate::answers::load::{self, LoadError, Loaded};
+use crate::answers::settings::{Named, Settings};
+use crate::run::config::Config;
+use crate::run::config::store::Store;
+use crate::run::record::Install;
+use crate::run::state;
+
+/// The design of the install that a cluster's state folder has made or taken over.
+fn remembered(state: &Path) -> Option<Design> {
+    // The commands that need the file report it if it is damaged.
+    Some(Install::load(state).ok()??.design.unwrap_or(Design::TUTORIAL))
+}
+
+impl Config {
+    /// Loads the text of the answers file before any node has been asked.
+    ///
+    /// The file says where the nodes are, so it has to be loaded first, although it may be valid only with the design that they have.
+    /// With `nodes_follow`, any design that makes it valid will do until [`Setup::with_design_of`] has the right one.
+    pub(super) fn load_file(&mut self, places: &GlobalOptions, nodes_follow: bool) -> Result<Loaded, LoadError> {
+        let settings = Settings::of(&self.document.text, &Named::new());
+        let state = settings.get("cluster").and_then(|it| state::folder(places.state_dir.as_deref(), &it.written).ok());
+        self.installed = state.as_deref().and_then(remembered);
+        self.load_as(self.installed).or_else(|error| {
+            let mut designs = Design::ALL.into_iter().filter(|_| nodes_follow);
+            let (design, loaded) = designs.find_map(|it| Some((it, self.load_as(Some(it)).ok()?))).ok_or(error)?;
+            self.installed = Some(design);
+            Ok(loaded)
+        })
+    }
+
+    fn load_as(&self, installed: Option<Design>) -> Result<Loaded, LoadError> {
+        load::named(&self.document.text, self.source.name(), self.secrets, &Named::new(), self.is_open, installed)
+    }
+
+    fn depends_on_the_pair(&self) -> bool {
+        self.source.file().is_some() && !Design::is_named_in(&self.document.text)
+    }
+}
+
+impl Setup {
+    /// Asks the nodes for their design, unless the answers or the state folder have told it.
+    pub(super) fn with_known_design(self) -> Result<Self> {
+        let config = self.config()?;
+        if !config.depends_on_the_pair() || config.installed.is_some() && config.installed == remembered(&self.state) {
+            return Ok(self);
+        }
+        let store = self.read_store(false)?;
+        self.with_design_of(&store)
+    }
+
+    /// Loads the answers file again if the nodes have another design than the one that it was loaded with.
+    pub(super) fn with_design_of(mut self, store: &Store) -> Result<Self> {
+        let mut config = self.config()?.clone();
+        let installed = store.design().or_else(|| match config.source.file() {
+            None => config.installed,
+            // The state folder may be left from machines that have been reinstalled since.
+            Some(_) if store.has_all_nodes(self.answers.is_single()) => None,
+            Some(_) => remembered(&self.state),
+        });
+        if std::mem::replace(&mut config.installed, installed) == installed || !config.depends_on_the_pair() {
+            self.config = Some(config);
+            return Ok(self);
+        }
+        let mut next = Self::configured(config.load_as(installed)?, config, self.places.clone())?;
+        next.take_connections(&mut self);
+        Ok(next)
+    }
+}
