@@ -731,7 +731,7 @@ proofs:
     command: |
       tests/lab/redfish-tools
       cargo test --offline --test scripts -- --ignored --nocapture redfish::
-    inputs: [src/pair/fencing/redfish, src/pair/fencing/login, tests/scripts/redfish.rs]
+    inputs: [src/pair/fencing/redfish, src/pair/fencing/pinned_redfish.py, src/pair/fencing/login, tests/scripts/redfish.rs]
     minutes: 5
   - name: backup-s3
     claim: S3 as the repository and as the copy; needs `minio` in `PATH`

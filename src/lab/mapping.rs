@@ -56,7 +56,8 @@ cluster: xencluster
 nodes:
   - { name: node1, ssh: root@node1, address: 10.77.0.1 }
   - { name: node2, ssh: root@node2, address: 10.77.0.2 }
-storage: { device: /dev/sda3, create: rest }
+storage: { device: /dev/sda3, create: rest, layout: ocfs2 }
+hypervisor: { kind: xen }
 fencing:
   method: ssh
 vms:

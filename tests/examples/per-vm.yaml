@@ -4,7 +4,7 @@ nodes:
   - { name: node1, ssh: root@192.0.2.1, address: 10.0.0.1, second_address: 192.0.2.1 }
   - { name: node2, ssh: root@192.0.2.2, address: 10.0.0.2, second_address: 192.0.2.2 }
 storage:
-  layout: drbd-per-vm               # without this line: ocfs2; a pair keeps its layout
+  layout: drbd-per-vm               # the default; a pair keeps its layout
   device: /dev/sda3                 # an empty partition, the same on both nodes
 hypervisor: { kind: kvm }
 fencing:

@@ -1,4 +1,5 @@
-# The smallest file that works: all else has its default. `hapair schema` and docs/answers.md describe the keys.
+# The smallest file that works: all else has its default, such as KVM and a mirror for each VM.
+# `hapair schema` and docs/answers.md describe the keys.
 cluster: pair
 nodes:
   - { name: node1, ssh: root@192.0.2.1, address: 10.0.0.1 }

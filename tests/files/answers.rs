@@ -215,14 +215,14 @@ fn defaults_are_those_of_the_table() {
     let at = |pointer: &str| json.pointer(pointer).unwrap_or_else(|| panic!("{pointer}")).clone();
     assert_eq!(at("/platform"), "auto");
     assert_eq!(at("/storage/create"), "no");
-    assert_eq!(at("/storage/layout"), "ocfs2");
+    assert_eq!(at("/storage/layout"), "drbd-per-vm");
     assert_eq!(at("/storage/resource"), "r0");
     assert_eq!(at("/storage/port"), 7788);
     assert_eq!(at("/storage/mount"), "/drbd0");
-    assert_eq!(at("/storage/initial_sync"), "full");
+    assert_eq!(at("/storage/initial_sync"), "skip");
     assert_eq!(at("/storage/sync_rate"), "auto");
     assert_eq!(at("/storage/start"), "cluster");
-    assert_eq!(at("/hypervisor/kind"), "xen");
+    assert_eq!(at("/hypervisor/kind"), "kvm");
     assert_eq!(at("/hypervisor/dom0_memory_mib"), 1024);
     assert_eq!(at("/packages/mirror"), serde_json::Value::Null);
     assert_eq!(at("/cib/stickiness"), "INFINITY");

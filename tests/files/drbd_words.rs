@@ -85,7 +85,8 @@ platform: debian-12
 nodes:
   - { name: host, ssh: root@192.0.2.1, address: 10.0.0.1, device: '/dev/disk/by-id/md-name-node1:0' }
   - { name: 02, ssh: root@192.0.2.2, address: 10.0.0.2, device: /dev/mapper/vg-a+b }
-storage: { resource: disk }
+storage: { resource: disk, layout: ocfs2 }
+hypervisor: { kind: xen }
 fencing: { method: ssh, accept_unsafe: ssh }
 ";
     let out = tempfile::tempdir().unwrap();

@@ -10,8 +10,9 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hapair::answers::Layout;
+use hapair::answers::design::{self, Design};
 use hapair::answers::load::{self, Secrets};
+use hapair::answers::{Layout, edit};
 use hapair::node::At;
 use hapair::plan::secrets::Secrets as Keys;
 use hapair::run::setup::{GlobalOptions, Setup};
@@ -25,6 +26,18 @@ fn release() -> TempDir {
     let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/released.tar.gz");
     let (code, said) = parsers::command("tar", &["-xzf", archive, "-C", folder.path().to_str().unwrap()]);
     assert_eq!(code, 0, "{said}");
+    // No node is asked here, so the answers have to name the design that the release gave them.
+    for answers in ["tests/examples", "tests/answers/good"].map(|name| folder.path().join(name)) {
+        for (name, bytes) in files(&answers) {
+            let mut text = String::from_utf8(bytes).unwrap();
+            for (key, word) in [design::LAYOUT, design::HYPERVISOR].into_iter().zip(Design::TUTORIAL.words()) {
+                if edit::find(&text, key).is_none() {
+                    text = edit::set(&text, key, &word).unwrap();
+                }
+            }
+            fs::write(answers.join(name), text).unwrap();
+        }
+    }
     folder
 }
 

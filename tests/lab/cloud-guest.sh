@@ -33,8 +33,9 @@ install_cloud_guest() {
 	answer 'Your public SSH key' "$work/key.pub"
 	answer 'A free address for web' 198.18.77.50/24
 	answer 'Gateway of web' 198.18.77.254
-	for question in 'Name server of web' 'Where should web run' 'Another virtual machine' 'When does a silent' 'have a UPS' 'told of problems' \
-		'be backed up' 'a web page' 'In which file' 'Install now?'; do answer "$question" ''; done
+	for question in 'Name server of web' 'Where should web run' 'Another virtual machine' 'When does a silent' 'have a UPS'; do answer "$question" ''; done
+	for question in 'told of problems' 'be backed up'; do answer "$question" no; done
+	for question in 'a web page' 'In which file' 'Install now?'; do answer "$question" ''; done
 	within 3600 "the install" shows 'ended with'
 	shows 'ended with 0' || fail "the wizard has failed: $(screen)"
 	screen | sed -n 's/^ *ssh //p' >"$work/login"

@@ -49,7 +49,7 @@ fn nobody(fencing: &str) -> String {
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     format!(
         "cluster: c\nnodes:\n  - {{ name: a, ssh: root@127.0.0.1:{port}, address: 10.0.0.1 }}\n  \
-         - {{ name: b, ssh: root@127.0.0.2:{port}, address: 10.0.0.2 }}\nstorage: {{ device: /dev/sda3 }}\n\
+         - {{ name: b, ssh: root@127.0.0.2:{port}, address: 10.0.0.2 }}\nstorage: {{ device: /dev/sda3, layout: ocfs2 }}\nhypervisor: {{ kind: xen }}\n\
          fencing: {fencing}\nvms: []\n"
     )
 }
@@ -266,7 +266,8 @@ fn a_printed_script_holds_no_secret_and_no_reference_in_its_place() {
 nodes:
   - { name: node1, ssh: root@192.0.2.1, address: 10.0.0.1 }
   - { name: node2, ssh: root@192.0.2.2, address: 10.0.0.2 }
-storage: { device: /dev/sda3 }
+storage: { device: /dev/sda3, layout: ocfs2 }
+hypervisor: { kind: xen }
 fencing:
   method: levels
   levels:

@@ -15,20 +15,20 @@ const BACKUP: &str = "backup: { repository: /mnt/backup, password: 'file:restic'
 const MAIL: &str = "vms: [{ name: mail, memory: 512M, disk: 1G }]";
 
 /// A folder with an answers file and a state folder of its own.
-struct Workstation<'a> {
+pub(crate) struct Workstation<'a> {
     pair: &'a Pair,
-    folder: PathBuf,
+    pub(crate) folder: PathBuf,
 }
 
 impl<'a> Workstation<'a> {
-    fn empty(pair: &'a Pair, name: &str) -> Self {
+    pub(crate) fn empty(pair: &'a Pair, name: &str) -> Self {
         let folder = pair.place().join(name);
         fs::create_dir(&folder).unwrap();
         Self { pair, folder }
     }
 
     /// With the first answers.
-    fn new(pair: &'a Pair, name: &str) -> Self {
+    pub(crate) fn new(pair: &'a Pair, name: &str) -> Self {
         let new = Self::empty(pair, name);
         fs::copy(pair.place().join("web.yaml"), new.folder.join("hapair.yaml")).unwrap();
         new
@@ -38,7 +38,7 @@ impl<'a> Workstation<'a> {
         fs::read_to_string(self.folder.join("hapair.yaml")).unwrap()
     }
 
-    fn edit(&self, old: &str, new: &str) {
+    pub(crate) fn edit(&self, old: &str, new: &str) {
         assert!(self.text().contains(old), "{old}");
         fs::write(self.folder.join("hapair.yaml"), self.text().replacen(old, new, 1)).unwrap();
     }
@@ -59,7 +59,7 @@ impl<'a> Workstation<'a> {
 
     /// Expects this exit code and these words, and no secret.
     #[track_caller]
-    fn says(&self, words: &str, code: i32, parts: &[&str]) -> String {
+    pub(crate) fn says(&self, words: &str, code: i32, parts: &[&str]) -> String {
         let (ended, said) = self.run(words);
         assert_no_secret(&said);
         assert!(ended == code && parts.iter().all(|part| said.contains(part)), "{words}: {ended}\n{said}");
@@ -67,12 +67,12 @@ impl<'a> Workstation<'a> {
     }
 
     #[track_caller]
-    fn install(&self) {
+    pub(crate) fn install(&self) {
         self.says("step hosts", 0, &[]);
     }
 }
 
-fn revisions(pair: &Pair, node: usize) -> Vec<PathBuf> {
+pub(crate) fn revisions(pair: &Pair, node: usize) -> Vec<PathBuf> {
     let mut all: Vec<_> =
         fs::read_dir(pair.root(node).join("etc/hapair/config")).unwrap().map(|it| it.unwrap().path()).collect();
     all.sort();
@@ -85,7 +85,7 @@ fn are_equal(pair: &Pair) -> bool {
     first == second
 }
 
-fn host(pair: &Pair, node: usize) -> String {
+pub(crate) fn host(pair: &Pair, node: usize) -> String {
     format!("--host {}@127.0.0.1:{}", whoami(), pair.root(node).file_name().unwrap().display())
 }
 

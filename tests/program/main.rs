@@ -4,6 +4,7 @@
 mod cli;
 mod commands;
 mod config;
+mod design;
 mod monitoring;
 mod pages;
 mod pair;

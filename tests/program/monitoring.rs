@@ -92,7 +92,7 @@ fn send(alerts: &str) -> (i32, String) {
     let folder = tempfile::tempdir().unwrap();
     let answers = format!(
         "cluster: office\nnodes:\n  - {{ name: a, ssh: local, address: 10.0.0.1 }}\n  - {{ name: b, ssh: 'root@127.0.0.1:9', address: 10.0.0.2 }}\n\
-         storage: {{ device: /dev/sda3 }}\nfencing: {{ method: ssh }}\nalerts: {alerts}\n"
+         storage: {{ device: /dev/sda3, layout: ocfs2 }}\nhypervisor: {{ kind: xen }}\nfencing: {{ method: ssh }}\nalerts: {alerts}\n"
     );
     std::fs::write(folder.path().join("hapair.yaml"), answers).unwrap();
     let run = duct::cmd!(env!("CARGO_BIN_EXE_hapair"), "alerts", "send", "--state-dir", "state").dir(folder.path());

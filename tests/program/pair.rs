@@ -95,7 +95,7 @@ impl Pair {
         let [one, two] = pair.ports.map(|port| format!("ssh: '{}@127.0.0.1:{port}'", whoami()));
         let answers = format!(
             "cluster: web\nnodes:\n  - {{ name: node1, {one}, address: 10.77.0.1 }}\n  - {{ name: node2, {two}, address: 10.77.0.2 }}\n\
-             storage: {{ device: /dev/sda3 }}\nfencing:\n  method: ipmi\n  node1: {{ address: 192.0.2.11, user: admin, password: {} }}\n  \
+             storage: {{ device: /dev/sda3, layout: ocfs2 }}\nhypervisor: {{ kind: xen }}\nfencing:\n  method: ipmi\n  node1: {{ address: 192.0.2.11, user: admin, password: {} }}\n  \
              node2: {{ address: 192.0.2.12, user: admin, password: {} }}\nvms: []\n",
             SECRETS[0], SECRETS[1]
         );

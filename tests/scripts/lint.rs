@@ -43,6 +43,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "backup/program.tera",
         "corosync/heuristics.tera",
         "health/smart.tera",
+        "health/updates.tera",
         "alerts/run.tera",
         "drbd/copies.tera",
         "alerts/verify.tera",

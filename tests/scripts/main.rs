@@ -25,6 +25,7 @@ mod quorum_device;
 mod redfish;
 mod room;
 mod saved_address;
+mod security_updates;
 mod shared_record;
 mod smart;
 mod sources;

@@ -8,7 +8,7 @@ use hapair::answers::Secret;
 use hapair::node::Transport as _;
 use hapair::node::local::Local;
 use hapair::pair::fencing::login::Login;
-use hapair::pair::fencing::redfish::Bmc;
+use hapair::pair::fencing::redfish::{Bmc, PINNED_SCRIPT};
 
 /// What `tests/lab/redfish-tools` has made.
 const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/redfish");
@@ -17,7 +17,7 @@ const PASSWORD: &str = "a b:c$d";
 struct Emulator {
     process: duct::Handle,
     port: u16,
-    _folder: tempfile::TempDir,
+    folder: tempfile::TempDir,
 }
 
 impl Emulator {
@@ -45,7 +45,7 @@ impl Emulator {
             assert!(process.try_wait().unwrap().is_none(), "sushy-emulator has ended");
             std::thread::sleep(Duration::from_millis(100));
         }
-        Self { process, port, _folder: folder }
+        Self { process, port, folder }
     }
 
     /// As the wizard writes them; `changes` come first, and count.
@@ -80,6 +80,27 @@ impl Emulator {
     }
 }
 
+impl Emulator {
+    /// As `openssl` shows it: in upper case, with colons.
+    fn fingerprint(&self) -> String {
+        let shown = duct::cmd!("openssl", "x509", "-noout", "-fingerprint", "-sha256", "-in", "certificate");
+        shown.dir(self.folder.path()).read().unwrap().split_once('=').unwrap().1.to_owned()
+    }
+
+    /// Runs hapair's agent, which keeps its notes in this emulator's folder. Returns its exit code and its output.
+    fn pinned_agent(&self, action: &str, fingerprint: &str) -> (Option<i32>, String) {
+        let line = |(name, value): &(String, Secret)| format!("{name}={}\n", value.reveal());
+        let parameters = self.parameters(&[("action", action), ("ssl_fingerprint", fingerprint)]);
+        let input: String = parameters.iter().filter(|(name, _)| name != "ssl_insecure").map(line).collect();
+        let script = PINNED_SCRIPT.replace("/run/hapair", self.folder.path().to_str().unwrap());
+        let agent = duct::cmd!(format!("{TOOLS}/venv/bin/python"), "-c", script)
+            .env("PATH", format!("{TOOLS}/agents/usr/sbin"));
+        let agent = agent.env("PYTHONPATH", format!("{TOOLS}/agents/usr/share/fence")).env("no_proxy", "127.0.0.1");
+        let output = agent.stdin_bytes(input).stdout_capture().unchecked().run().unwrap();
+        (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
+    }
+}
+
 impl Drop for Emulator {
     fn drop(&mut self) {
         let _ = self.process.kill();
@@ -108,7 +129,20 @@ fn what_passes_the_test_of_the_login_lets_the_agent_switch_the_power() {
 }
 
 #[test]
-fn a_redirect_is_followed_only_within_the_bmc() {
+#[ignore = "needs sushy-tools, which Debian 12 does not have: make matrix PART=redfish"]
+fn the_pinned_agent_switches_only_the_bmc_with_that_certificate() {
+    let bmc = Emulator::start(1);
+    let (right, wrong) = (bmc.fingerprint(), "0".repeat(64));
+    assert!(bmc.pinned_agent("metadata", &right).1.contains(r#"<parameter name="ssl_fingerprint""#));
+    assert_eq!(bmc.pinned_agent("off", &wrong).0, Some(1));
+    let note = std::fs::read_to_string(bmc.folder.path().join(format!("bmc-certificate-{wrong}"))).unwrap();
+    assert_eq!(note.trim(), right.replace(':', "").to_lowercase());
+    let codes = ["status", "off", "status", "on", "monitor"].map(|action| bmc.pinned_agent(action, &right).0);
+    assert_eq!(codes, [0, 0, 2, 0, 0].map(Some));
+}
+
+/// A server with a certificate of its own, whose path `/new` is a machine that is on.
+fn plain_server() -> Emulator {
     // With -HTTP, each file is a whole response.
     const SERVE: &str = r#"openssl req -x509 -newkey ed25519 -nodes -subj /CN=bmc -keyout key -out certificate 2>/dev/null
         exec openssl s_server -quiet -HTTP -key key -cert certificate -accept "127.0.0.1:$0""#;
@@ -116,12 +150,32 @@ fn a_redirect_is_followed_only_within_the_bmc() {
     let place = folder.path().to_owned();
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let server = duct::cmd!("sh", "-ec", SERVE, port.to_string()).dir(&place).stdout_null().stderr_null();
-    let bmc = Emulator { process: server.unchecked().start().unwrap(), port, _folder: folder };
+    let bmc = Emulator { process: server.unchecked().start().unwrap(), port, folder };
     while TcpStream::connect(("127.0.0.1", port)).is_err() {
         assert!(bmc.process.try_wait().unwrap().is_none(), "openssl has ended");
         std::thread::sleep(Duration::from_millis(100));
     }
     std::fs::write(place.join("new"), "HTTP/1.0 200 OK\r\n\r\n{\"PowerState\": \"On\"}").unwrap();
+    bmc
+}
+
+#[test]
+fn a_login_is_sent_only_to_the_pinned_certificate() {
+    let bmc = plain_server();
+    let login = |key: &str, value: &str| bmc.login(&[("systems_uri", "/new"), (key, value)]);
+    let line_to_add = format!("`ssl_fingerprint: {}`", bmc.fingerprint().replace(':', "").to_lowercase());
+    assert_eq!(login("ssl_fingerprint", &bmc.fingerprint()), "Works");
+    // The usual parameters have `ssl_insecure`, which must not override a pin.
+    let changed = login("ssl_fingerprint", &"0".repeat(64));
+    assert!(changed.contains("another certificate") && changed.contains(&line_to_add), "{changed}");
+    let unknown = login("ssl_insecure", "0");
+    assert!(unknown.contains("does not trust") && unknown.contains(&line_to_add), "{unknown}");
+}
+
+#[test]
+fn a_redirect_is_followed_only_within_the_bmc() {
+    let bmc = plain_server();
+    let (place, port) = (bmc.folder.path(), bmc.port);
     for (status, target, words) in [
         (308, "/new".to_owned(), "Works"),
         (302, "new".to_owned(), "Works"),

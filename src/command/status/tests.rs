@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::judge::status::node::NodeStatus;
-use crate::judge::status::tests::{CIB, GOOD, MOUNTS, answers, node, proved, view};
+use crate::judge::status::tests::{CIB, GOOD, MOUNTS, answers, node, node_with, proved, view};
 use crate::node::scripted::{Scripted, says};
 use crate::node::{Cmd, Lost, Node, ReadOnly};
 use crate::run::setup::GlobalOptions;
@@ -187,4 +187,41 @@ fn hapairs_own_commands_are_shown_complete_and_only_a_program_gets_the_confirmat
         format!("hapair recover split-brain vm01 --keep node1 --answers '{}' --state-dir /state", file.display())
     );
     assert_eq!(command(true), format!("{} --confirm {}", command(false), setup.answers.cluster));
+}
+
+#[test]
+fn what_a_working_pair_lacks_is_pointed_out_with_exit_code_0() {
+    let folder = tempfile::tempdir().unwrap();
+    let setup = setup(folder.path());
+    let noted = |notes: &str| Ok(node_with(&setup.answers, &[("notes", notes)]));
+    let nodes =
+        [noted("security-updates g f e d c b a a \n"), noted("security-updates \nsecurity-updates-stale yes\n")];
+    let shown = shown(&setup, nodes, Drift::Found(Vec::new()));
+    let (code, text, json) = told(&shown);
+    assert_eq!((code, &json["healthy"]), (exit::DONE, &true.into()));
+    let names: Vec<_> = json["notices"].as_array().unwrap().iter().map(|it| it["name"].as_str().unwrap()).collect();
+    assert_eq!(names, ["no-backups", "no-alerts", "security-updates", "security-updates-unknown"]);
+    for part in ["[no-backups]", "[no-alerts]", "node1 has security updates pending: a, b, c, d, e and 2 more"] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+    let page = serde_json::to_value(overview::Overview::new(&setup, shown.status)).unwrap();
+    assert_eq!((&page["notices"], &page["verdict"]["grade"]), (&json["notices"], &"good".into()));
+}
+
+#[test]
+fn a_bmc_with_another_certificate_is_a_trouble_until_the_answers_name_that() {
+    use crate::answers::{FencingMethod, Secret};
+    let folder = tempfile::tempdir().unwrap();
+    let mut setup = setup(folder.path());
+    let (old, new) = ("ab".repeat(32), "cd".repeat(32));
+    for (pinned, expected) in [(["AB"; 32].join(":"), exit::STEP_FAILED), (new.clone(), exit::DONE)] {
+        let nodes = Box::new([Vec::new(), vec![("ssl_fingerprint".to_owned(), Secret::new(pinned))]]);
+        setup.answers.fencing.method = FencingMethod::Agent { name: "fence_redfish".to_owned(), nodes };
+        let first = node_with(&setup.answers, &[("notes", &format!("bmc-certificate-{old} {new}\n"))]);
+        let (code, text, _) = told(&shown(&setup, [Ok(first), Ok(sound())], Drift::Found(Vec::new())));
+        assert_eq!(code, expected, "{text}");
+        for part in ["so node1 can't use it to switch node2 off", &format!("`ssl_fingerprint: {new}`")] {
+            assert_eq!(text.contains(part), code != exit::DONE, "{text}");
+        }
+    }
 }

@@ -19,7 +19,8 @@ cluster: pair
 nodes:
   - { name: node1, ssh: root@192.0.2.1, address: 10.77.0.1, second_address: 10.78.0.1 }
   - { name: node2, ssh: root@192.0.2.2, address: 10.77.0.2, second_address: 10.78.0.2 }
-storage: { device: /dev/sda3 }
+storage: { device: /dev/sda3, layout: ocfs2 }
+hypervisor: { kind: xen }
 FENCING
 vms: [{ name: vm01, bridge: br0 }, { name: vm02 }]
 ";

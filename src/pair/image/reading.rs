@@ -97,7 +97,7 @@ mod tests {
     fn reading(keys: &str) -> Option<Reading> {
         let text = format!(
             "cluster: office\nnodes:\n  - {{ name: a, ssh: local, address: 10.0.0.1 }}\n  - {{ name: b, ssh: root@b, address: 10.0.0.2 }}\n\
-             storage: {{ device: /dev/sda3 }}\nfencing: {{ method: ssh }}\nvms:\n  - {{ name: web, definition: web.cfg, {keys} }}\n"
+             storage: {{ device: /dev/sda3, layout: ocfs2 }}\nhypervisor: {{ kind: xen }}\nfencing: {{ method: ssh }}\nvms:\n  - {{ name: web, definition: web.cfg, {keys} }}\n"
         );
         let definition = Secret::new("disk = [ 'phy:/dev/vg/raw,xvda,w', '/dev/vg/qcow2,qcow2,xvdb,w' ]");
         let beside = BTreeMap::from([("web.cfg".to_owned(), definition)]);

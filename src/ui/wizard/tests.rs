@@ -1,6 +1,7 @@
 //! The wizard with a scripted user and scripted machines.
 #![allow(clippy::unwrap_used)]
 
+mod design;
 mod fresh;
 mod logins;
 
@@ -33,7 +34,12 @@ enum Act {
     Wrong(&'static str, &'static str),
 }
 
-/// Gives the scripted answer to the question with that id; presses Enter at all others.
+/// What is answered where the script says nothing: Enter, but no alerts and no backups.
+fn usual(id: &str) -> Act {
+    if ["@alerts", "@backup"].contains(&id) { Say("no ") } else { Enter }
+}
+
+/// Gives the scripted answer to the question with that id, and the usual one to all others.
 struct Person {
     script: VecDeque<(&'static str, Act)>,
     asked: Vec<String>,
@@ -76,7 +82,7 @@ impl Asker for Person {
         loop {
             let act = match self.script.front() {
                 Some((id, _)) if *id == question.id => self.script.pop_front().unwrap().1,
-                _ => Act::Enter,
+                _ => usual(&question.id),
             };
             let given = match act {
                 Act::Esc => return Ok(Reply::Back),
@@ -119,6 +125,8 @@ struct Toys {
     surveys: usize,
     copied: Vec<String>,
     bmc: machines::Protocol,
+    trusts_bmcs: bool,
+    design: Option<Design>,
     /// What each search for cables finds.
     cables: VecDeque<Vec<Cable>>,
     /// Fingerprints of the accepted host keys.
@@ -169,6 +177,14 @@ impl Machines for Toys {
 
     fn probe_bmc(&mut self, _: &Reach, _: &str) -> machines::Protocol {
         self.bmc
+    }
+
+    fn bmc_fingerprint(&mut self, _: &Reach, address: &str) -> Option<String> {
+        (!self.trusts_bmcs).then(|| address[address.len() - 1..].repeat(64))
+    }
+
+    fn design(&mut self, _: &Reach) -> Option<Design> {
+        self.design
     }
 
     fn find_cables(&mut self, _: [&Reach; 2], _: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
@@ -226,6 +242,8 @@ fn toys() -> Toys {
         surveys: 0,
         copied: Vec::new(),
         bmc: machines::Protocol::Ipmi,
+        trusts_bmcs: false,
+        design: None,
         cables: VecDeque::new(),
         kept: Vec::new(),
     }
@@ -339,7 +357,7 @@ fn ctrl_c_and_esc_work_at_every_question() {
                         all.push((before, act));
                     }
                 }
-                all.push((question, given.map_or(Enter, |(_, act)| act.clone())));
+                all.push((question, given.map_or(usual(question), |(_, act)| act.clone())));
             }
             all.into()
         };
@@ -385,31 +403,6 @@ fn wrong_answers_are_refused_at_their_question() {
     let answers = draft.load().unwrap().answers;
     assert_eq!(answers.nodes[0].erase.as_deref(), Some("S1"));
     assert_eq!(answers.storage.create, Create::Bytes(200 << 30));
-}
-
-#[test]
-fn a_half_written_file_is_only_asked_about_what_is_missing() {
-    let half = "# ours\ncluster: web\nnodes:\n  - { name: a, ssh: root@a, address: 10.2.0.1 } # first\n  \
-                - { ssh: root@b, address: 10.2.0.2 }\nstorage: { device: /dev/sda3 }\nvms: []\n";
-    let mut person = Person::new(&[("fencing.method", Say("SSH")), ("fencing.accept_unsafe", Say("unsafe"))]);
-    let draft = run(half, &mut toys(), &mut person).unwrap();
-    assert_eq!(person.asked, ["nodes[1].name", "fencing.method", "fencing.accept_unsafe"]);
-    assert!(draft.text().starts_with(&half[..40]) && draft.text().contains("# first"), "{}", draft.text());
-    let complete = include_str!("../../../tests/examples/tutorial.yaml");
-    let mut person = Person::new(&[]);
-    assert_eq!(run(complete, &mut toys(), &mut person).unwrap().text(), complete);
-    assert!(person.asked.is_empty());
-    load::text(draft.text(), "x".as_ref(), "/".as_ref(), &|_| None, load::Secrets::Leave).unwrap();
-}
-
-#[test]
-fn a_kernel_with_another_drbd_gets_one_mirror_for_all() {
-    let mut other = toys();
-    other.facts[1].kernel.drbd = Some("9.2.13".to_owned());
-    let script = [("storage.layout", Wrong("for each VM", "there is 9.2.13")), ("storage.layout", Say("OCFS2"))];
-    let mut person = self::script(&[&BOTH, &script, &IPMI]);
-    let draft = run("", &mut other, &mut person).unwrap();
-    assert_eq!(draft.load().unwrap().answers.storage.layout, Layout::Ocfs2);
 }
 
 #[test]

@@ -7,6 +7,7 @@ nodes:
     erase: &serial 0123
   - { "name": "node2", "ssh": "root@192.0.2.2", "address": "10.0.0.2", erase: *serial }
 storage:
+  layout: ocfs2
   device: >-
     /dev/sda3
 fencing:
@@ -16,3 +17,4 @@ fencing:
 vms:
   - &vm { name: vm01, memory: &m 512M, vcpus: 2 }
   - { name: vm02, memory: *m }
+hypervisor: { kind: xen }

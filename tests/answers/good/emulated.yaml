@@ -7,6 +7,7 @@ nodes:
     ssh: root@192.0.2.2
     address: 10.0.0.2
 storage:
+  layout: ocfs2
   device: /dev/sda3
 fencing:
   method: ipmi

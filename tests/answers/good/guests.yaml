@@ -3,7 +3,7 @@ cluster: office
 nodes:
   - { name: node1, ssh: root@192.0.2.1, address: 10.0.0.1 }
   - { name: node2, ssh: root@192.0.2.2, address: 10.0.0.2 }
-storage: { device: /dev/sda3 }
+storage: { device: /dev/sda3, layout: ocfs2 }
 hypervisor: { kind: kvm }
 fencing:
   method: ipmi

@@ -3,7 +3,7 @@ cluster: pair
 nodes:
   - { name: alpha, ssh: local, address: 10.0.0.1, second_address: 10.0.1.1 }
   - { name: beta, ssh: admin@beta-admin.example:22, address: 10.0.0.2, second_address: 10.0.1.2 }
-storage: { device: /dev/disk/by-partlabel/drbd, create: 200G }
+storage: { device: /dev/disk/by-partlabel/drbd, create: 200G, layout: ocfs2 }
 fencing:
   method: levels
   levels:
@@ -17,3 +17,4 @@ fencing:
     - method: manual
 vms:
   - { name: web, memory: 2G, vcpus: 2, disk: 20GiB, image: blank, bridge: br0, prefer: beta }
+hypervisor: { kind: xen }

@@ -3,7 +3,7 @@ cluster: no
 nodes:
   - { name: on, ssh: no@0123, address: 10.0.0.1 }
   - { name: 0x1f, ssh: yes@192.0.2.2, address: 10.0.0.2, erase: 0123 }
-storage: { device: /dev/sda3, resource: 0123 }
+storage: { device: /dev/sda3, resource: 0123, layout: ocfs2 }
 fencing:
   method: ipmi
   on: { address: 10.9.0.1, user: no, password: 0123 }
@@ -12,3 +12,4 @@ vms:
   - { name: off }
   - { name: no, bridge: 1.5 }
   - { name: true }
+hypervisor: { kind: xen }

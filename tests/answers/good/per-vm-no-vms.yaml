@@ -14,3 +14,4 @@ fencing:
   node1: { address: 10.9.0.1, user: admin, password: env:BMC1_PASSWORD }
   node2: { address: 10.9.0.2, user: admin, password: env:BMC2_PASSWORD }
 vms: []
+hypervisor: { kind: xen }

@@ -12,3 +12,4 @@ fencing:
 vms:
   - { name: web, memory: 512M, disk: 32M, image: "file:/srv/web.img", prefer: node1 }
   - { name: db, memory: 512M, disk: 32M, image: blank, prefer: node2 }
+hypervisor: { kind: xen }

@@ -9,3 +9,4 @@ witness: { ssh: root@witness }
 timing: fast
 vms:
   - { name: vm01, memory: 128M, disk: 32M, prefer: node1 }
+hypervisor: { kind: xen }

@@ -108,9 +108,9 @@ fn what_means_one_thing_only_is_taken() {
         ("{ name: node2, ssh", "{\tname:\tnode2,\tssh"),
         ("  - name: node1", "  -\tname: node1"),
         ("method: ipmi", "method: IPMI"),
-        ("device: /dev/sda3", "device: /dev/sda3, layout: OCFS2, create: No, sync_rate: Auto, start: Cluster"),
+        ("device: /dev/sda3", "device: /dev/sda3, layout: DRBD-per-VM, create: No, sync_rate: Auto, start: Cluster"),
         ("name: web", "name: web, memory: 256 MB, disk: 1g, image: Demo, bridge: None"),
-        ("cluster: pair", "cluster: pair\nhypervisor: { kind: XEN, dom0_memory: 1 GiB }"),
+        ("cluster: pair", "cluster: pair\nhypervisor: { kind: KVM, dom0_memory: 1 GiB }"),
         ("cluster: pair", "cluster: pair\npackages: { mirror: None }\ncib: { stickiness: infinity }"),
     ] {
         assert_eq!(json(&changed(from, to)), plain, "{to}");

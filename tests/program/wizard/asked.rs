@@ -93,7 +93,9 @@ fn ctrl_c(questions: &[Asked], start: fn(&Path, u16, u16) -> Screen) {
 #[test]
 fn other_ways_of_fencing_are_asked_about_alike() {
     let half = "cluster: web\nnodes:\n  - { name: left, ssh: root@left, address: 10.2.0.1, device: /dev/sda3 }\n  \
-                - { name: right, ssh: root@right, address: 10.2.0.2, device: /dev/sda3 }\nvms: []\n";
+                - { name: right, ssh: root@right, address: 10.2.0.2, device: /dev/sda3 }\nvms: []\n\
+                storage: { layout: ocfs2 }\nhypervisor: { kind: xen }\nalerts: { webhook: https://example.org/pair }\n\
+                backup: { repository: /mnt/backup, password: word }\n";
     let ipmi =
         "fencing:\n  method: ipmi\n  left: { address: 10.9.0.1, user: u }\n  right: { address: 10.9.0.2, user: u }\n";
     let way = |keys: &'static str| -> Asked { ("How can a machine that no longer responds", ZZ, NOTHING, keys) };
@@ -151,9 +153,18 @@ fn a_half_written_file_is_completed_on_the_plainest_terminal() {
     std::fs::write(&file, half).unwrap();
     std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).unwrap();
     let mut screen = Screen::plain(toys(folder.path()), 24, 80);
-    for question in ["Which device of left", "Which device of right", "How large should the new partition be"] {
+    for (question, typed) in [
+        ("How are the disks", ""),
+        ("Which device of left", ""),
+        ("Which device of right", ""),
+        ("How large should the new partition be", ""),
+        ("Which hypervisor", ""),
+        ("How do you want to be told", "no"),
+        ("Where should the VMs be backed up", "no"),
+    ] {
         screen.wait(question);
         assert!(screen.text().lines().all(|line| line.chars().count() <= 80), "{}", screen.text());
+        screen.press(typed);
         screen.press(ENTER);
     }
     assert_eq!(screen.code(), 0);

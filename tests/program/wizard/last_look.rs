@@ -12,7 +12,7 @@ const IN_THE_WAY: &str = "The install can't start yet.";
 const BEFORE: &str = "Should hapair create a virtual machine now?";
 const HALF: &str = "cluster: web\nnodes:\n  - { name: left, ssh: root@left, address: 10.2.0.1, device: /dev/sda3 }\n  \
                     - { name: right, ssh: root@right, address: 10.2.0.2, device: /dev/sda3 }\n\
-                    fencing: { method: ssh, accept_unsafe: ssh }\n";
+                    storage: { layout: ocfs2 }\nhypervisor: { kind: xen }\nfencing: { method: ssh, accept_unsafe: ssh }\n";
 
 /// The wizard at its last menu, on a screen that the whole look fits.
 fn there(folder: &Path, menu: &str) -> Screen {

@@ -57,8 +57,8 @@ fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
         ("Another virtual machine", "zz", NOTHING, ""),
         ("When does a silent machine count as lost", "zz", NOTHING, ""),
         ("Do the machines have a UPS", "zz", NOTHING, ""),
-        ("How do you want to be told of problems", "zz", NOTHING, ""),
-        ("Where should the VMs be backed up", "zz", NOTHING, ""),
+        ("How do you want to be told of problems", "zz", NOTHING, "no"),
+        ("Where should the VMs be backed up", "zz", NOTHING, "no"),
         ("Should both machines serve a web page", "zz", NOTHING, ""),
         ("In which file should the answers be saved", "/no/such/folder/x", "there is no folder", ""),
     ];

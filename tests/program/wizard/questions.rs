@@ -45,8 +45,8 @@ pub(crate) const QUESTIONS: &[Asked] = &[
     ("Another virtual machine", ZZ, NOTHING, "\r"),
     ("When does a silent machine count as lost", ZZ, NOTHING, "\r"),
     ("Do the machines have a UPS", ZZ, NOTHING, "\r"),
-    ("How do you want to be told of problems", ZZ, NOTHING, "\r"),
-    ("Where should the VMs be backed up", ZZ, NOTHING, "\r"),
+    ("How do you want to be told of problems", ZZ, NOTHING, "no\r"),
+    ("Where should the VMs be backed up", ZZ, NOTHING, "no\r"),
     ("Should both machines serve a web page", ZZ, NOTHING, "\r"),
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];
@@ -84,8 +84,8 @@ pub(crate) const ODD_QUESTIONS: &[Asked] = &[
     ("Another virtual machine", ZZ, NOTHING, "no\r"),
     ("When does a silent machine count as lost", ZZ, NOTHING, "\r"),
     ("Do the machines have a UPS", ZZ, NOTHING, "\r"),
-    ("How do you want to be told of problems", ZZ, NOTHING, "\r"),
-    ("Where should the VMs be backed up", ZZ, NOTHING, "\r"),
+    ("How do you want to be told of problems", ZZ, NOTHING, "no\r"),
+    ("Where should the VMs be backed up", ZZ, NOTHING, "no\r"),
     ("Should both machines serve a web page", ZZ, NOTHING, "\r"),
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];

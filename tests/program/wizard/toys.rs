@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hapair::answers::Reach;
+use hapair::answers::design::Design;
 use hapair::node::host_key::{HostKey, Meeting};
 use hapair::node::scripted::{Scripted, fails, says};
 use hapair::node::{Cmd, Lost, Node, Output, Pair};
@@ -56,6 +57,12 @@ impl Machines for Toys {
     }
     fn probe_bmc(&mut self, _: &Reach, _: &str) -> Protocol {
         Protocol::Ipmi
+    }
+    fn bmc_fingerprint(&mut self, _: &Reach, _: &str) -> Option<String> {
+        None
+    }
+    fn design(&mut self, _: &Reach) -> Option<Design> {
+        None
     }
     fn find_cables(&mut self, _: [&Reach; 2], _: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
         Ok(Vec::new())

@@ -43,11 +43,13 @@ fn a_bmc_without_ipmi_gets_the_agent_for_redfish() {
         ("fencing.right.password", Say("two")),
     ];
     for is_trusted in [true, false] {
-        let mut machines = Toys { bmc: machines::Protocol::Redfish { is_trusted }, ..toys() };
+        let mut machines = Toys { bmc: machines::Protocol::Redfish, trusts_bmcs: is_trusted, ..toys() };
         let draft = run("", &mut machines, &mut script(&[&BOTH, redfish, &IPMI[6..]])).unwrap();
         assert!(draft.resolved().is_ok() && !draft.has("fencing.left.address"), "{}", draft.text());
         let values = ["agent", "left.ip", "right.username"].map(|key| draft.get(&format!("fencing.{key}")).unwrap());
         assert_eq!(values, ["fence_redfish", "10.9.0.1", "admin"]);
-        assert_eq!(draft.text().matches("ssl_insecure").count(), if is_trusted { 0 } else { 2 });
+        let pinned = ["left", "right"].map(|node| draft.get(&format!("fencing.{node}.ssl_fingerprint")));
+        assert_eq!(pinned, ["1", "2"].map(|digit| (!is_trusted).then(|| digit.repeat(64))));
+        assert!(!draft.text().contains("ssl_insecure"));
     }
 }

@@ -264,7 +264,7 @@ pub fn answers(folder: &Path, secret: &str) -> std::path::PathBuf {
     std::fs::write(&password, secret).unwrap();
     let path = folder.join("pair.yaml");
     let text = format!(
-        "cluster: xencluster\nplatform: debian-12\nnodes:\n  - {{ name: node1, ssh: root@192.0.2.1, address: 10.0.0.1 }}\n  - {{ name: node2, ssh: root@192.0.2.2, address: 10.0.0.2 }}\nstorage: {{ device: /dev/sda3 }}\nfencing:\n  method: ipmi\n  node1: {{ address: 10.9.0.1, user: admin, password: 'file:{0}' }}\n  node2: {{ address: 10.9.0.2, user: admin, password: 'file:{0}' }}\nvms:\n  - {{ name: vm01, memory: 1G, disk: 8G, image: demo }}\n",
+        "cluster: xencluster\nplatform: debian-12\nnodes:\n  - {{ name: node1, ssh: root@192.0.2.1, address: 10.0.0.1 }}\n  - {{ name: node2, ssh: root@192.0.2.2, address: 10.0.0.2 }}\nstorage: {{ device: /dev/sda3, layout: ocfs2 }}\nhypervisor: {{ kind: xen }}\nfencing:\n  method: ipmi\n  node1: {{ address: 10.9.0.1, user: admin, password: 'file:{0}' }}\n  node2: {{ address: 10.9.0.2, user: admin, password: 'file:{0}' }}\nvms:\n  - {{ name: vm01, memory: 1G, disk: 8G, image: demo }}\n",
         password.display()
     );
     std::fs::write(&path, text).unwrap();
