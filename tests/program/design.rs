@@ -22,7 +22,7 @@ fn workstation<'a>(pair: &'a Pair, name: &str, instead: &str) -> Workstation<'a>
 fn planned(desk: &Workstation<'_>, command: &str) -> (&'static str, &'static str) {
     let plan = desk.says(command, 0, &[]);
     let layout = if plan.contains("/etc/ocfs2/cluster.conf") { "ocfs2" } else { "drbd-per-vm" };
-    (layout, if plan.contains("dom0_mem") { "xen" } else { "kvm" })
+    (layout, if plan.contains("xen-system-amd64") { "xen" } else { "kvm" })
 }
 
 /// Leaves on the nodes and in the state folder what release 0.3.0 wrote for the workstation's answers: nothing names the design.

@@ -14,4 +14,4 @@ fencing:
   node2: { address: 10.9.0.2, user: admin, password: env:BMC2_PASSWORD }
 vms:
   - name: vm01
-hypervisor: { accelerator: tcg }
+hypervisor: { accelerator: tcg, kind: xen }

@@ -16,3 +16,4 @@ nodes:
     device: /dev/sdb
 fix: [everything]
 fencing: { method: ssh }
+storage: { layout: ocfs2 }

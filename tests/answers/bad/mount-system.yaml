@@ -9,6 +9,7 @@ nodes:
 storage:
   device: /dev/sda3
   mount: /usr/local/drbd
+  layout: ocfs2
 fencing:
   method: ipmi
   node1: { address: 10.9.0.1, user: admin, password: env:BMC1_PASSWORD }

@@ -6,7 +6,7 @@ nodes:
   - name: node2
     ssh: root@192.0.2.2
     address: 10.0.0.2
-storage: { mount: /drbd0 }
+storage: { mount: /drbd0, layout: ocfs2 }
 fencing:
   method: ipmi
   node1: { address: 10.9.0.1, user: admin, password: env:BMC1_PASSWORD }

@@ -10,6 +10,7 @@ storage:
   device: /dev/sda3
   resource: all
   create: 1M
+  layout: ocfs2
 fencing:
   method: ipmi
   node1: { address: 10.9.0.1, user: admin, password: env:BMC1_PASSWORD }

@@ -12,7 +12,7 @@ fencing:
   method: ipmi
   node1: { address: 10.9.0.1, user: admin, password: env:BMC1_PASSWORD }
   node2: { address: 10.9.0.2, user: admin, password: env:BMC2_PASSWORD }
-hypervisor: { dom0_memory: 256M }
+hypervisor: { dom0_memory: 256M, kind: xen }
 vms:
   - name: vm01
     memory: 1X

@@ -8,6 +8,7 @@ nodes:
     address: 10.0.0.2
 storage:
   device: /dev/sda3
+  layout: ocfs2
 fencing:
   method: ipmi
   node1: { address: 10.9.0.1, user: admin, password: env:BMC1_PASSWORD }
@@ -16,3 +17,4 @@ vms:
   - { name: vm01, config: file:/srv/vm01.cfg, memory: 1G, vcpus: 1 }
   - { name: vm02, config: /srv/vm02.cfg }
   - { name: vm03, config: "file:vm03.cfg" }
+hypervisor: { kind: xen }

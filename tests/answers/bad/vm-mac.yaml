@@ -2,7 +2,7 @@ cluster: xencluster
 nodes:
   - { name: node1, ssh: root@192.0.2.1, address: 10.0.0.1 }
   - { name: node2, ssh: root@192.0.2.2, address: 10.0.0.2 }
-storage: { device: /dev/sda3 }
+storage: { device: /dev/sda3, layout: ocfs2 }
 fencing:
   method: ipmi
   node1: { address: 10.9.0.1, user: admin, password: env:BMC1_PASSWORD }
@@ -16,3 +16,4 @@ vms:
   - { name: vm06, bridge: br0, mac: 52:54:00:12:34:aa }
   - { name: vm07, config: file:/srv/vm07.cfg, mac: 52:54:00:12:34:57 }
   - { name: vm.., bridge: br0 }
+hypervisor: { kind: xen }

@@ -74,7 +74,12 @@ fn the_cause_is_told_at_its_place_and_once() {
         ("device: /dev/sda3", "device: /dev/sda3, sync_rate: 10G", (7, 42), "write 4G"),
         ("[{ name: web }]", "[{ name: web }, { name: web-monitor }]", (15, 30), "a part of the VM web"),
         ("[{ name: web }]", "[{ name: fence-node1 }]", (15, 15), "give the VM another name"),
-        ("device: /dev/sda3", "device: /dev/sda3, resource: with-drbd", (7, 41), "use another, such as r0"),
+        (
+            "device: /dev/sda3",
+            "device: /dev/sda3, resource: with-drbd, layout: ocfs2",
+            (7, 41),
+            "use another, such as r0",
+        ),
         ("password: first", "password: 'first '", (13, 15), "ends with a space"),
         ("password: first", "password: \"fi\\nrst\"", (13, 15), "put the whole secret in single quotes"),
     ] {
