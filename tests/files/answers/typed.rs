@@ -74,7 +74,12 @@ fn the_cause_is_told_at_its_place_and_once() {
         ("device: /dev/sda3", "device: /dev/sda3, sync_rate: 10G", (7, 42), "write 4G"),
         ("[{ name: web }]", "[{ name: web }, { name: web-monitor }]", (15, 30), "a part of the VM web"),
         ("[{ name: web }]", "[{ name: fence-node1 }]", (15, 15), "give the VM another name"),
-        ("device: /dev/sda3", "device: /dev/sda3, resource: with-drbd", (7, 41), "use another, such as r0"),
+        (
+            "device: /dev/sda3",
+            "device: /dev/sda3, resource: with-drbd, layout: ocfs2",
+            (7, 41),
+            "use another, such as r0",
+        ),
         ("password: first", "password: 'first '", (13, 15), "ends with a space"),
         ("password: first", "password: \"fi\\nrst\"", (13, 15), "put the whole secret in single quotes"),
     ] {
@@ -108,9 +113,9 @@ fn what_means_one_thing_only_is_taken() {
         ("{ name: node2, ssh", "{\tname:\tnode2,\tssh"),
         ("  - name: node1", "  -\tname: node1"),
         ("method: ipmi", "method: IPMI"),
-        ("device: /dev/sda3", "device: /dev/sda3, layout: OCFS2, create: No, sync_rate: Auto, start: Cluster"),
+        ("device: /dev/sda3", "device: /dev/sda3, layout: DRBD-per-VM, create: No, sync_rate: Auto, start: Cluster"),
         ("name: web", "name: web, memory: 256 MB, disk: 1g, image: Demo, bridge: None"),
-        ("cluster: pair", "cluster: pair\nhypervisor: { kind: XEN, dom0_memory: 1 GiB }"),
+        ("cluster: pair", "cluster: pair\nhypervisor: { kind: KVM, dom0_memory: 1 GiB }"),
         ("cluster: pair", "cluster: pair\npackages: { mirror: None }\ncib: { stickiness: infinity }"),
     ] {
         assert_eq!(json(&changed(from, to)), plain, "{to}");
