@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use anyhow::Result;
+use anyhow::{Context as _, Result};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
@@ -36,7 +36,7 @@ impl Setup {
         self.keys()?.map_or_else(|| Ok(Secrets::placeholders().with_those_in_use(pair, platform)?.0), Ok)
     }
 
-    /// The keys to install, with notes about where they are from. The state folder gets them too, so that they outlast an `undo`.
+    /// The keys to install, with notes about where they are from. The state folder gets them too.
     ///
     /// # Errors
     /// As [`Secrets::of_pair`].
@@ -135,6 +135,15 @@ impl Secrets {
             corosync_authkey_base64: STANDARD.encode(random::bytes::<256>()?),
             heartbeat_key: random::hex::<20>()?,
         })
+    }
+
+    /// Removes the secrets from the state folder. Each pair has its own on its nodes.
+    pub(super) fn forget(state: &Path) -> Result<()> {
+        let path = state.join(FILE);
+        if path.exists() {
+            std::fs::remove_file(&path).with_context(|| format!("removing {}", path.display()))?;
+        }
+        Ok(())
     }
 
     fn keep(&self, state: &Path) -> Result<()> {

@@ -88,6 +88,11 @@ impl<'a> Session<'a> {
         tell: &dyn Fn(String) -> Result<()>,
     ) -> Result<(Self, Vec<String>)> {
         let mut survey = setup.survey(&pair, Depth::Whole)?;
+        // Nodes that have lost only their records still have the pair's configuration.
+        let has_config = setup.config.as_ref().is_some_and(|config| config.head().is_some());
+        if !has_config && survey.records.iter().all(|record| record.belongs.is_none() && record.newer.is_none()) {
+            Install::renew(&setup.state)?;
+        }
         let (install, notes) = Install::settle(&setup.state, &setup.answers, &survey.records)?;
         if record::wait_for_previous_run(&pair, &setup.answers.storage.resource, &survey.records, cancel, tell)? {
             // Those commands may have changed the nodes since the survey.

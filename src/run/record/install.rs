@@ -1,5 +1,6 @@
 //! The state folder's own part of the record: which install it made or took over, and what the nodes have reported about it.
 
+use std::collections::BTreeSet;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
 
@@ -11,6 +12,7 @@ use super::NodeRecord;
 use crate::answers::Answers;
 use crate::node::At;
 use crate::plan::action::Memory;
+use crate::plan::secrets::Secrets;
 use crate::random;
 use crate::run::state;
 
@@ -29,6 +31,9 @@ pub struct Install {
     /// UUID of the file system.
     #[serde(default)]
     pub ocfs2: Option<String>,
+    /// Ids of the other installs of this name that the state folder has made or taken over.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub others: BTreeSet<String>,
 }
 
 impl Install {
@@ -44,13 +49,39 @@ impl Install {
         )
     }
 
+    /// The install of a state folder for these nodes: one of its others, if the nodes belong to that.
+    fn load_for(state: &Path, records: &[NodeRecord; 2]) -> Result<Option<Self>> {
+        let theirs = records.iter().find_map(|record| Some(&record.belongs.as_ref()?.install));
+        Ok(Self::load(state)?.map(|own| match theirs.filter(|id| own.others.contains(*id)) {
+            Some(id) => Self { drbd: [None, None], ocfs2: None, ..own.with_id(id.clone()) },
+            None => own,
+        }))
+    }
+
+    fn with_id(mut self, id: String) -> Self {
+        self.others.remove(&id);
+        self.others.insert(std::mem::replace(&mut self.id, id));
+        self
+    }
+
+    /// For two nodes that belong to no pair: they get neither the id nor the keys of a pair that the state folder has seen. The UUIDs
+    /// stay, since the data on their disks may have outlasted their systems.
+    ///
+    /// # Errors
+    /// When the state folder can't be read or written.
+    pub fn renew(state: &Path) -> Result<()> {
+        Secrets::forget(state)?;
+        let Some(own) = Self::load(state)? else { return Ok(()) };
+        own.with_id(random::hex::<16>()?).keep(state)
+    }
+
     /// Loads or creates the install of a state folder, adds what the nodes have recorded, and saves it.
     /// The second value has notes for the user.
     ///
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) when these are not the nodes of this pair; see [`super::judge`].
     pub fn settle(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<(Self, Vec<String>)> {
-        let own = Self::load(state)?;
+        let own = Self::load_for(state, records)?;
         let id = own.as_ref().map(|own| own.id.as_str());
         let owner = own.as_ref().map(|own| own.owner(state)).unwrap_or_default();
         let verdict = super::judge(answers, records, id, &owner)?;
@@ -59,6 +90,10 @@ impl Install {
             None => Self::new(verdict.adopt)?,
         };
         install.learn(records);
+        // The keys in the folder are those of the pair that it has worked on last.
+        if Self::load(state)?.is_some_and(|last| last.id != install.id) {
+            Secrets::forget(state)?;
+        }
         install.keep(state)?;
         Ok((install, verdict.notes))
     }
@@ -68,7 +103,7 @@ impl Install {
     /// # Errors
     /// When the state folder can't be read.
     pub fn known(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<Self> {
-        let own = Self::load(state)?;
+        let own = Self::load_for(state, records)?;
         let id = own.as_ref().map(|own| own.id.as_str());
         let theirs = super::of_this_pair(answers, records, id).is_ok();
         let mut install = own.unwrap_or_default();
@@ -83,7 +118,7 @@ impl Install {
     /// # Errors
     /// When these are the nodes of another pair, or the state folder can't be read.
     pub fn verified(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<Self> {
-        let own = Self::load(state)?;
+        let own = Self::load_for(state, records)?;
         super::of_this_pair(answers, records, own.as_ref().map(|own| own.id.as_str()))?;
         Ok(own.unwrap_or_default())
     }
