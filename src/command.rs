@@ -12,6 +12,8 @@ pub mod drill;
 pub mod events;
 pub mod explain;
 mod first_login;
+mod former_keys;
+mod grants;
 pub mod guest_check;
 pub mod ignore;
 pub mod install;

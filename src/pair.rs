@@ -20,3 +20,4 @@ pub mod refusal;
 pub mod unfit;
 pub mod ups;
 pub mod users;
+pub mod vm_id;

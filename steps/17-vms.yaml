@@ -70,6 +70,27 @@ actions:
     when: *stock_agent
     on_rejoin: messaging
 
+  # The id stays for as long as the disk does, so `undo` leaves it. The graphs and the backups' notes go by name: with another id, they
+  # are those of an earlier VM.
+  - command:
+      title: "record the id of {{ vm.name }}"
+      run:
+        - sh
+        - -ec
+        - |
+          mkdir -p /var/lib/hapair && cd /var/lib/hapair
+          if [ -e "vm-id-$1" ] || [ "$2" != by-name ]; then
+              for note in done failed kept booted unbooted tested; do rm -f "backup-$note-$1"; done
+              rm -f "last-backup/$1" "metrics/vm-$1" "crashed-$1" "has-agent-$1"
+          fi
+          echo "$2" >.vm-id && sync .vm-id && mv .vm-id "vm-id-$1" && sync .
+        - sh
+        - "{{ vm.name }}"
+        - "{{ vm.id }}"
+      unless: [grep, -qsxF, "{{ vm.id }}", "/var/lib/hapair/vm-id-{{ vm.name }}"]
+    when: { messaging: corosync }
+    for: vms
+    on_rejoin: messaging
   # Read back by every later run, so that a guest stays the same computer.
   - file:
       path: "/var/lib/hapair/identity-{{ vm.name }}.conf"

@@ -26,7 +26,7 @@ groups:
   OPERATIONS: [steps/operations, src/plan/operation, src/command/operation, src/command/consent, src/command/node, src/pair/cluster,
     src/pair/refusal]
   VMS: [src/command/vm, src/plan/vm, src/plan/variables, src/plan/action/thin*, src/plan/action/vm*, src/plan/action/disk*, src/pair/guest,
-    src/pair/lvm, steps/17-vms.yaml, templates/kvm]
+    src/pair/lvm, src/pair/vm_id, steps/17-vms.yaml, templates/kvm]
   BACKUP: [src/backup, src/pair/backup, src/command/backup, src/command/job_results,
     src/plan/action/backup_job, steps/17b*, steps/operations/backup*,
     templates/backup]
@@ -190,7 +190,7 @@ proofs:
     command: SEED=1 EVENTS=25 WITH='bond ups-empty ups-during new-addresses rotate-keys ups-one bmc-password ups-after ups-flicker
       disk-policy power-cut:1' tests/lab/run
     inputs: [PER_VM, FENCING, STATUS, SOAK, NETWORK, OPERATIONS, src/command/ups, src/pair/ups, steps/17h*, templates/ups,
-      src/command/readdress, src/command/rotate_keys, src/command/vm]
+      src/command/readdress, src/command/rotate_keys, src/command/former_keys, src/command/vm]
     minutes: 60
   - name: new-login
     claim: the address of a node's login changes under a guest; one that would cut hapair off is taken back
@@ -345,7 +345,7 @@ proofs:
     command: |
       tests/lab/packages web nginx,node-xterm,novnc
       tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::team_machines
-    inputs: [src/web, src/command/user, src/pair/users, src/time.rs, steps/17i*, templates/web, tests/program/web]
+    inputs: [src/web, src/command/user, src/command/grants, src/pair/users, src/time.rs, steps/17i*, templates/web, tests/program/web]
     minutes: 20
   - name: web-api
     claim: schemathesis finds nothing against the OpenAPI description, on the simulated pair; only an operator starts runs

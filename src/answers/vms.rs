@@ -146,7 +146,7 @@ pub struct Disk {
 pub struct Interface {
     /// A bridge that exists on both nodes.
     pub bridge: String,
-    /// MAC address, lower case with colons; `None`: derived from the VM's name.
+    /// MAC address, lower case with colons; `None`: derived from the VM's id.
     pub mac: Option<String>,
     /// Its PCI bus under KVM; `None`: the lowest free one.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -6,6 +6,7 @@ use jiff::Zoned;
 
 use super::host::DAY;
 use crate::pair::backup::catalog::{Snapshot, is_future};
+use crate::pair::vm_id;
 
 /// What is kept of each VM.
 #[derive(Debug, Clone, Default)]
@@ -27,9 +28,10 @@ pub struct Expired<'a> {
     pub volumes: Vec<&'a Snapshot>,
 }
 
-/// The backups of one VM of one install.
-fn series(snapshot: &Snapshot) -> [&str; 3] {
-    [&snapshot.cluster, snapshot.tag("install").unwrap_or_default(), snapshot.tag("vm").unwrap_or_default()]
+/// The backups of one VM of one install. A later VM of the same name has a series of its own.
+fn series(snapshot: &Snapshot) -> [&str; 4] {
+    let [install, name, id] = ["install", "vm", vm_id::TAG].map(|key| snapshot.tag(key).unwrap_or_default());
+    [&snapshot.cluster, install, name, id]
 }
 
 impl Policy {
@@ -94,12 +96,12 @@ mod tests {
         "2026-03-04T12:00:00Z".parse::<jiff::Timestamp>().unwrap().to_zoned(jiff::tz::TimeZone::UTC)
     }
 
-    /// Each word is a backup of so many hours ago: `m` after it has only a manifest, `v` only volumes, `o` is of another install. Returns
-    /// the words of the manifests and of the volumes that expire.
+    /// Each word is a backup of so many hours ago: `m` after it has only a manifest, `v` only volumes, `o` is of another install, `n` of a
+    /// later VM of the same name. Returns the words of the manifests and of the volumes that expire.
     fn expired(policy: &Policy, backups: &str) -> [String; 2] {
         let mut all = Vec::new();
         for word in backups.split(' ') {
-            let hours: i64 = word.trim_end_matches(['m', 'v', 'o']).parse().unwrap();
+            let hours: i64 = word.trim_end_matches(['m', 'v', 'o', 'n']).parse().unwrap();
             for (kind, _) in [("hapair-volume", 'm'), ("hapair-backup", 'v')]
                 .into_iter()
                 .filter(|(_, without)| !word.ends_with(*without))
@@ -109,6 +111,7 @@ mod tests {
                     "vm=web",
                     &format!("run={word}"),
                     if word.ends_with('o') { "install=b" } else { "install=a" },
+                    if word.ends_with('n') { "vm-id=later" } else { "" },
                 ];
                 let time = now().timestamp() - jiff::SignedDuration::from_hours(hours);
                 all.push(Snapshot {
@@ -145,6 +148,11 @@ mod tests {
         assert_eq!(expired(&last, "-9000 1o 2m 3v 5 6"), ["2m 6", "6"]);
         assert_eq!(expired(&Policy { within_days: 2, ..last.clone() }, "1 2 47 49"), ["49"; 2]);
         assert_eq!(expired(&Policy { needed: vec!["2/".to_owned()], ..last }, "1 2 3"), ["3"; 2]);
+    }
+
+    #[test]
+    fn a_later_vm_of_the_same_name_pushes_out_no_backup_of_the_earlier_one() {
+        assert_eq!(expired(&keeping([2, 0, 0, 0]), "1n 2n 3n 4 5 6"), ["6 3n", "3n 6"]);
     }
 
     #[test]

@@ -28,6 +28,7 @@ use crate::node::local::Local;
 use crate::pair::backup::Which;
 use crate::pair::backup::catalog::{MANIFEST, VOLUME};
 use crate::pair::backup::manifest::{Manifest, Volume};
+use crate::pair::vm_id;
 use crate::run::config::store::Replica;
 
 /// After this time all data is read again, so that no mistake of the pool's tools would last.
@@ -68,7 +69,8 @@ pub(super) fn run(job: &Job<'_>) -> Result<()> {
         taken.into_iter().map(|taken| source(taken, &pool, base.as_ref(), date)).collect::<Result<Vec<_>>>()?;
 
     let _busy = busy.join().ok().context("the peer could not be asked; try again")??;
-    let tags = format!("vm={},run={run},install={}", job.vm, host::install_id());
+    let id_tag = vm::id(job.vm).get().map(|id| format!(",{}={id}", vm_id::TAG)).unwrap_or_default();
+    let tags = format!("vm={},run={run},install={}{id_tag}", job.vm, host::install_id());
     let snapshot = loop {
         job.total.store(sources.iter().map(|it| it.dates.bytes_since(date)).sum(), Ordering::Relaxed);
         match store_volumes(job, &restic, &sources, base.as_ref(), &format!("{VOLUME},{tags}")) {

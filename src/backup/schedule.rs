@@ -144,7 +144,8 @@ fn take_stock(host: &Host) -> Result<()> {
     let bases: Vec<(String, Option<Base>)> = base::vms().into_iter().map(|vm| (vm.clone(), Base::read(&vm))).collect();
     let (now, all, is_own) = (host::now(), Restic::open(Which::First)?.snapshots()?, prune::owner(host));
     for vm in vm::names() {
-        let is_its = |it: &&Snapshot| it.is_manifest() && is_own(it) && it.tag("vm") == Some(&vm);
+        let id = vm::id(&vm);
+        let is_its = |it: &&Snapshot| it.is_manifest() && is_own(it) && it.tag("vm") == Some(&vm) && it.vm_id() == id;
         let times: Vec<i64> = all.iter().filter(is_its).map(|it| it.taken().as_second()).collect();
         note::write(
             &format!("backup-kept-{vm}"),

@@ -3,7 +3,9 @@
 use anyhow::{Context as _, Result};
 
 use super::host::{self, ETC};
+use super::note;
 use crate::answers::Schedule;
+use crate::pair::vm_id::{RECORD, VmId};
 
 #[derive(Debug, Clone)]
 pub(super) struct Vm {
@@ -29,6 +31,11 @@ pub(super) struct Volume {
 /// All that are backed up.
 pub(super) fn names() -> Vec<String> {
     host::names_in(&format!("{ETC}/vms"), "")
+}
+
+/// The id of the VM that has this name now.
+pub(super) fn id(name: &str) -> VmId {
+    VmId::parse(&note::read(&format!("{RECORD}{name}")))
 }
 
 impl Vm {

@@ -35,7 +35,7 @@ pub enum ConfigCommand {
     ForgetSecrets,
     /// Replace the keys of Corosync, DRBD and the nodes' SSH, while the guests run
     ///
-    /// It ends with `forget-secrets`. The nodes' host keys stay.
+    /// The nodes' host keys stay.
     RotateKeys,
     /// Write the answers to a file, or bring a file up to date
     ///

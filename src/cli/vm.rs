@@ -92,7 +92,7 @@ pub enum Order {
     Remove {
         /// Name of the VM
         name: String,
-        /// Also delete its disk, on both nodes
+        /// Also delete its disk, on both nodes; or delete the disk that a removed VM has left
         #[arg(long)]
         delete_disk: bool,
         /// Confirm without a prompt: the name of the VM or of the cluster

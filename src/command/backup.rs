@@ -7,6 +7,8 @@ pub mod prune;
 pub mod restore;
 pub mod verify;
 
+use std::collections::BTreeMap;
+
 use anyhow::Result;
 use serde_json::json;
 
@@ -21,6 +23,7 @@ use crate::node::{At, Cmd, Pair};
 use crate::pair::backup::catalog::{Saved, consistency};
 use crate::pair::backup::{Job, PROGRAM, Which};
 use crate::pair::device::bytes;
+use crate::pair::vm_id::VmId;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::{Plan, PlannedAction};
 use crate::run::failure::{Failure, refused};
@@ -70,12 +73,16 @@ fn describe(saved: &Saved) -> String {
 /// A repository that can't be read (1), answers without `backup` (4), no node that answers (5).
 pub fn list(setup: &Setup, vm: Option<&str>, which: Which, format: Format) -> Result<u8> {
     configured(setup)?;
-    let (mut all, owner) = catalog(setup, &setup.connect_what_answers()?, which)?;
+    let pair = setup.connect_what_answers()?;
+    let (mut all, owner) = catalog(setup, &pair, which)?;
     all.retain(|saved| vm.is_none_or(|vm| saved.vm == vm));
+    let listed = setup.answers.vms.iter().map(|vm| vm.name.as_str()).filter(|vm| all.iter().any(|it| it.vm == *vm));
+    let ids: BTreeMap<&str, VmId> = listed.map(|vm| (vm, VmId::recorded(&pair, vm))).collect();
+    let is_earlier = |it: &Saved| owner.owns(it) && ids.get(it.vm.as_str()).is_some_and(|id| *id != it.vm_id);
     let row = |it: &Saved| {
         [
             it.id.clone(),
-            it.vm.clone(),
+            if is_earlier(it) { format!("{} (removed)", it.vm) } else { it.vm.clone() },
             if owner.is_namesake(it) { with_install(it) } else { it.cluster.clone() },
             time::show(it.time),
             bytes(it.bytes),

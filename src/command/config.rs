@@ -17,7 +17,7 @@ use crate::exit::{self, WrongUsage};
 use crate::node::{At, interactive};
 use crate::run::config::export;
 use crate::run::config::proposal::{self, Stale};
-use crate::run::config::revision::{FileVersion, Revision};
+use crate::run::config::revision::{FileVersion, Forget, Revision};
 use crate::run::config::store::Store;
 use crate::run::failure::{refused, unanswered};
 use crate::run::setup::Setup;
@@ -121,7 +121,8 @@ pub fn forget_secrets(setup: &Setup, dry_run: bool) -> Result<u8> {
     if let Some(failure) = store.conflict().or_else(|| store.behind().map(behind)) {
         return Err(failure.into());
     }
-    let numbers: Vec<String> = store.forget_secrets(&pair, dry_run)?.iter().map(u64::to_string).collect();
+    let numbers: Vec<String> =
+        store.forget_secrets(&pair, Forget::SecretsAndComments, dry_run)?.iter().map(u64::to_string).collect();
     say(&if numbers.is_empty() {
         "No earlier revision has a replaced secret.".to_owned()
     } else {

@@ -148,7 +148,8 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     if let Some(why) = setup.answers.refusals().first() {
         return Err(refused(None, why.clone(), "change `fencing` in the answers file").into());
     }
-    let (session, settled) = runner.survey()?;
+    let (mut session, mut settled) = runner.survey()?;
+    settled.extend(super::vm::kept_disk::admit_new_entries(&mut session)?);
     let (pair, survey, single) = (&session.pair, &session.survey, run.steps.is_some());
     if survey.found.is_joining && !single && !run.is_part_of_join {
         return Ok(Pass::Joins);

@@ -12,7 +12,7 @@ use serde_json::json;
 pub use self::bmc::NewBmc;
 use super::operation::sequence::{Sequence, remove_mark, set_mark};
 use super::operation::{Operation, Options, Runner, node_named};
-use super::{install, prove, root_key, say, vm};
+use super::{former_keys, install, prove, root_key, rotate_keys, say, vm};
 use crate::answers::edit;
 use crate::exit;
 use crate::judge::status::ClusterStatus;
@@ -106,7 +106,7 @@ fn stages(
         Err(Lost::HostKey(_)) if new.part == Part::Machine && options.dry_run => {
             unstandby.preview = Some(format!(
                 "{name} has a new host key, which you would have to confirm. Then the install would run: it copies all data to \
-                 {name}, and fences it once."
+                 {name}, fences it once, and replaces the pair's keys."
             ));
             return runner.show_offline(&unstandby);
         }
@@ -157,12 +157,20 @@ fn stages(
         }
     }
     drop((session, runner));
+    // Whoever has the old machine has its keys.
+    let changes_keys = new.part == Part::Machine && !options.dry_run;
+    if changes_keys {
+        former_keys::revoke(&next, at)?;
+    }
 
     next.answers.fencing.skip_proof = proves_both;
     let mut code =
         if is_proving { exit::DONE } else { install::run(&next, &install::Run::whole(command, options.clone()))? };
     if code == exit::DONE && !options.dry_run && proves_both {
         code = prove::both_nodes(&next, options)?;
+    }
+    if code == exit::DONE && changes_keys {
+        code = rotate_keys::run(&next, options)?;
     }
     if code == exit::DONE && !options.dry_run {
         code = try_a_vm(&next, at, options)?;
@@ -175,7 +183,22 @@ fn stages(
     let session = runner.live(&Setup::connect_even_one, Needs::Both("the replacement is finished on both nodes"))?;
     let mut plan = on_peer(remove_mark(format!("note that {name} has been replaced"), &mark));
     plan.steps[0].step.title = format!("Finish replacing {name}");
-    runner.execute(&session, Operation { summary: Box::new(|_| Ok(Vec::new())), ..Operation::new(plan, None) })
+    let advice = if changes_keys { secrets_to_change(&next, name)? } else { Vec::new() };
+    runner.execute(&session, Operation { summary: Box::new(|_| Ok(advice)), ..Operation::new(plan, None) })
+}
+
+/// What else the old machine knew, and only the user can change.
+fn secrets_to_change(setup: &Setup, name: &str) -> Result<Vec<String>> {
+    let settings = setup.config()?.document.settings();
+    let mut lines = vec![format!(
+        "The pair has new keys. Unless the disks of the old {name} were wiped or destroyed, change what else is on them:"
+    )];
+    lines.extend(settings.iter().filter(|it| it.is_credential()).map(|it| format!("  {} of the answers", it.key)));
+    lines.extend(
+        setup.answers.web.iter().map(|_| "  the passwords and second factors of the web page's users".to_owned()),
+    );
+    lines.push("  its root's SSH key, wherever you have authorised that, such as on a backup server".to_owned());
+    Ok(lines)
 }
 
 /// The other node must have all data, and this one must not.

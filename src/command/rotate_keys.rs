@@ -3,18 +3,16 @@
 use anyhow::Result;
 use serde_json::json;
 
-use super::config;
+use super::former_keys;
 use super::operation::{Edit, Operation, Options, Runner};
 use crate::exit;
 use crate::judge::status::ClusterStatus;
+use crate::node::At;
 use crate::pair::drbd::mirror::Mirror;
 use crate::plan::action::Action;
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
-
-const PREVIEW: &str =
-    "The earlier revisions lose their replaced passwords and keys, as by `hapair config forget-secrets`.";
 
 /// Runs it, and returns the exit code.
 ///
@@ -48,12 +46,13 @@ pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let variables = json!({"nodes": setup.answers.names(), "run": run_id()});
     let mut operation = Operation::load(setup, &Invocation::new("config-rotate-keys", variables))?;
     operation.plan.steps.splice(..0, keyed.steps);
-    (operation.preview, operation.edit) = (Some(PREVIEW.to_owned()), Some(Edit::Before(setup)));
+    operation.edit = Some(Edit::Before(setup));
     let code = runner.execute(&session, operation)?;
     if code != exit::DONE || options.dry_run {
         return Ok(code);
     }
     // That replaces the old ones in the state folder.
     setup.keys_to_install(&session.pair, &session.survey.platform)?;
-    config::forget_secrets(setup, false)
+    At::BOTH.into_iter().try_for_each(|at| former_keys::revoke(setup, at))?;
+    Ok(code)
 }

@@ -119,7 +119,7 @@ pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) 
 }
 
 /// The list, and the nodes that answer.
-fn read(pair: &Pair) -> Result<(Users, Vec<&Node>)> {
+pub(super) fn read(pair: &Pair) -> Result<(Users, Vec<&Node>)> {
     let read = Cmd::read_sh(r#"[ ! -e "$1" ] || cat "$1""#, [FILE]).secret(true);
     let (mut users, mut nodes, replies) = (Users::parse(b"")?, Vec::new(), At::both(|at| pair.at(at).exec(&read)));
     for (node, reply) in pair.present().iter().zip(&replies) {
@@ -141,7 +141,7 @@ fn read(pair: &Pair) -> Result<(Users, Vec<&Node>)> {
 }
 
 /// Each node is tried, whatever the other says.
-fn store(nodes: &[&Node], users: &Users, command: &str) -> Result<()> {
+pub(super) fn store(nodes: &[&Node], users: &Users, command: &str) -> Result<()> {
     let order =
         Cmd::write([&EXCHANGE[..], &[&lock::who(command)]].concat()).stdin(serde_json::to_vec(users)?).secret(true);
     let replies: Vec<_> = nodes.iter().map(|node| (&node.name, node.exec(&order))).collect();

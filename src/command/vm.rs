@@ -8,6 +8,7 @@ pub mod described;
 pub mod devices;
 mod existing;
 pub mod import;
+pub(super) mod kept_disk;
 pub mod keys;
 pub mod list;
 mod lists;

@@ -27,6 +27,7 @@ use crate::pair::facts::setup::{SOURCES, WATCHDOG_DRIVERS};
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::taken::{self, Described, Place, adapt};
 use crate::pair::guest::{Language, generation, iotune, masked};
+use crate::pair::vm_id::VmId;
 use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
 use crate::plan::step::when::Choices;
@@ -58,6 +59,8 @@ pub struct Found {
     pub is_joining: bool,
     /// UUID and machine type of the VMs that already have them, by name.
     pub vm_identities: BTreeMap<String, VmIdentity>,
+    /// The id of each VM, by name. A plan that is made without nodes has none, and so is the same each time.
+    pub vm_ids: BTreeMap<String, VmId>,
     /// Differs between any two surveys, so that no VM gets a generation id that an earlier one of its name has had.
     pub moment: String,
     /// The resources that the cluster already has.
@@ -177,8 +180,13 @@ impl Source<'_> {
         self.answers.vms.iter().map(|vm| self.vm(vm, &numbers)).collect()
     }
 
+    fn id(&self, vm: &Vm) -> VmId {
+        self.found.vm_ids.get(&vm.name).cloned().unwrap_or_default()
+    }
+
     fn vm(&self, vm: &Vm, numbers: &BTreeMap<&str, u32>) -> Value {
-        let mut variables = vm_variables(self.answers, vm);
+        let id = self.id(vm);
+        let mut variables = vm_variables(self.answers, vm, &id);
         if let Some(number) = numbers.get(vm.name.as_str()) {
             mirrored(&mut variables, *number, self.answers);
         }
@@ -192,7 +200,7 @@ impl Source<'_> {
         variables["hvm"] = json!(hvm);
         variables["live"] = json!(live(self.answers) && !self.described(vm).paravirtual);
         let known = known.unwrap_or_default();
-        variables["uuid"] = json!(known.uuid.unwrap_or_else(|| vm::uuid(&self.answers.cluster, &vm.name)));
+        variables["uuid"] = json!(known.uuid.unwrap_or_else(|| vm::uuid(id.seed(&self.answers.cluster), &vm.name)));
         variables["machine_version"] =
             json!(known.machine_version.as_deref().unwrap_or(self.platform.machine_version()));
         media::add(&mut variables, self.answers, vm);
@@ -211,7 +219,7 @@ impl Source<'_> {
         variables["secret"] = json!(masked(&text).is_some());
         variables["text"] = json!(text);
         variables["packages"] = json!(self.guest_packages(vm).join(" "));
-        variables["backup"] = backup::of_vm(self.answers, vm, &variables);
+        variables["backup"] = backup::of_vm(self.answers, vm, &id, &variables);
         variables
     }
 
@@ -244,7 +252,7 @@ impl Source<'_> {
             disks.resize(number as usize, "");
             disks.extend(volume["path"].as_str());
         }
-        let macs = vm_macs(self.answers, vm);
+        let macs = vm_macs(self.answers, vm, &self.id(vm));
         let cards = vm.interfaces().iter().map(|card| card.bridge.as_str());
         let interfaces: Vec<(&str, &str)> = cards.zip(macs.iter().map(String::as_str)).collect();
         let store = variables["uefi_variables"].as_str().filter(|store| !store.is_empty());

@@ -17,7 +17,7 @@ use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::mirror;
 
 pub use disk::is_label;
-pub use gone::disk_is_gone;
+pub use gone::{disk_is_gone, disk_is_there};
 
 /// For `--ignore`: the check that keeps space in the pool free.
 pub const POOL_RESERVE: &str = "pool-reserve";

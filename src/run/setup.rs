@@ -8,6 +8,7 @@ mod fetch;
 mod open;
 mod uploads;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -23,6 +24,7 @@ use crate::node::{At, Output, Pair, quote};
 use crate::pair::facts::{self, Depth, Facts};
 use crate::pair::guest::masked;
 use crate::pair::guest::taken;
+use crate::pair::vm_id::VmId;
 use crate::plan::Plan;
 use crate::plan::platform::{self, Platform};
 use crate::plan::secrets::Secrets;
@@ -315,8 +317,13 @@ impl Setup {
     /// A [`Failure`](crate::run::failure::Failure) when a release is not supported (4).
     pub fn judged(&self, facts: [Facts; 2], records: [NodeRecord; 2]) -> Result<Survey> {
         let platform = self.platform(&facts)?;
-        let found =
+        let mut found =
             Found { is_joining: records[0].single.is_some() && !self.answers.is_single(), ..self.found(&facts) };
+        // The survey does not tell which VMs Heartbeat 2 has, so there all VMs go by their names.
+        for vm in self.answers.vms.iter().filter(|_| platform.messaging == "corosync") {
+            let known = facts::vm_identity::id_of(facts.each_ref().map(|facts| &facts.vm_identities), &vm.name);
+            found.vm_ids.insert(vm.name.clone(), known.map_or_else(VmId::random, Ok)?);
+        }
         Ok(Survey { facts, platform, found, records })
     }
 
@@ -373,6 +380,7 @@ impl Setup {
             lacks_nftables: facts.iter().any(|facts| facts.virtualization == "uml"),
             processor: if facts[0].cpu.like(&facts[1].cpu) { facts[0].cpu.signature.clone() } else { String::new() },
             is_joining: false,
+            vm_ids: BTreeMap::new(),
             has_same_uuid: !self.answers.is_single() && facts[0].has_host_uuid_of(&facts[1]),
             ssh_ports: At::BOTH.map(port),
             // Both nodes have the same files, but in the middle of an install only one may have them.

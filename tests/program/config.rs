@@ -273,7 +273,7 @@ fn a_node_can_name_no_file_or_variable_of_the_workstation() {
 }
 
 #[test]
-fn replaced_secrets_can_be_removed_and_the_history_still_works() {
+fn replaced_secrets_leave_the_revisions_by_themselves_and_the_history_still_works() {
     let pair = Pair::new();
     let [desk, drawer] = ["desk", "drawer"].map(|name| Workstation::new(&pair, name));
     desk.install();
@@ -281,19 +281,73 @@ fn replaced_secrets_can_be_removed_and_the_history_still_works() {
     fs::write(desk.folder.join("restic"), "outdated\n").unwrap();
     desk.edit("vms:", &format!("{lines}vms:"));
     desk.install();
-    desk.edit(&format!("{lines}vms: []"), MAIL);
-    desk.install();
     let count =
         || [1, 2].map(|node| fs::read_to_string(&revisions(&pair, node)[1]).unwrap().matches("outdated").count());
-    desk.says("config forget-secrets --dry-run", 0, &["would be removed"]);
     assert_eq!(count(), [3, 3]);
-    desk.says("config forget-secrets", 0, &["were removed"]);
-    desk.says("config forget-secrets", 0, &["No earlier revision"]);
+    desk.edit(&format!("{lines}vms: []"), MAIL);
+    desk.says("step hosts", 0, &["removed from the earlier revisions"]);
+    assert_eq!(count(), [0, 0]);
     fs::remove_dir_all(pair.root(1).join("etc/hapair/config")).unwrap();
     desk.install();
     assert!(count() == [0, 0] && are_equal(&pair));
     desk.says("config history", 0, &["revision 2", "backup.repository: /mnt/backup (added)"]);
     drawer.says("plan", 4, &["would take back", "vms[mail]"]);
+}
+
+#[test]
+fn a_comment_stays_in_a_revision_without_a_replaced_secret_until_that_is_asked_for() {
+    let pair = Pair::new();
+    let desk = Workstation::new(&pair, "desk");
+    desk.edit("vms: []", "# remark\nvms: []");
+    desk.install();
+    desk.edit("vms: []", MAIL);
+    desk.install();
+    let has_comment = || fs::read_to_string(&revisions(&pair, 2)[0]).unwrap().contains("remark");
+    desk.says("config forget-secrets --dry-run", 0, &["would be removed"]);
+    assert!(has_comment());
+    desk.says("config forget-secrets", 0, &["were removed"]);
+    assert!(!has_comment());
+    desk.says("config forget-secrets", 0, &["No earlier revision"]);
+}
+
+#[test]
+fn an_old_file_does_not_bring_back_a_password_that_the_revisions_have_lost() {
+    let pair = Pair::new();
+    let [desk, laptop, drawer] = ["desk", "laptop", "drawer"].map(|name| Workstation::new(&pair, name));
+    desk.install();
+    laptop.install();
+    desk.edit("geheim-zwei", "another-one");
+    desk.install();
+    assert!(!fs::read_to_string(&revisions(&pair, 1)[0]).unwrap().contains("geheim-zwei"));
+    for stale in [&laptop, &drawer] {
+        stale.says("step hosts", 4, &["would take back", "password"]);
+    }
+    assert!(!laptop.says("config export hapair.yaml", 0, &[]).contains("could not be carried over"));
+    laptop.install();
+    assert_eq!(revisions(&pair, 1).len(), 2);
+}
+
+#[test]
+fn two_pairs_of_one_name_from_one_state_folder_share_neither_id_nor_keys() {
+    let pairs = [Pair::new(), Pair::new()];
+    let [first, second] = pairs.each_ref().map(|pair| Workstation::new(pair, "desk"));
+    let identity = |pair: &Pair| {
+        let record = fs::read_to_string(pair.root(1).join("var/lib/hapair/record")).unwrap();
+        let last: Content = serde_json::from_slice(&fs::read(revisions(pair, 1).pop().unwrap()).unwrap()).unwrap();
+        let id = record.lines().find(|line| line.starts_with("install=")).unwrap().to_owned();
+        [id, last.keys.drbd_shared_secret, last.keys.corosync_authkey_base64]
+    };
+    first.install();
+    std::os::unix::fs::symlink(first.folder.join("state"), second.folder.join("state")).unwrap();
+    second.install();
+    let before = pairs.each_ref().map(identity);
+    assert!(before[0].iter().zip(&before[1]).all(|(one, other)| one != other));
+    // The folder goes on serving both.
+    for desk in [&first, &second] {
+        desk.edit("vms: []", MAIL);
+        desk.install();
+    }
+    assert!(pairs.each_ref().map(identity) == before);
 }
 
 #[test]

@@ -138,7 +138,7 @@ pub(super) static FIELDS: &[Field] = &[
         "vms[].mac",
         &form::MAC,
         Optional,
-        "MAC address of its network card, for a guest whose network configuration or DHCP lease depends on it; by default it is derived from the names of the cluster and the VM.",
+        "MAC address of its network card, for a guest whose network configuration or DHCP lease depends on it; by default it is derived from the VM's random id, and stays the same.",
     ),
     field(
         "vms[].interfaces",

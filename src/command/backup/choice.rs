@@ -10,6 +10,7 @@ use crate::node::{At, Cmd, Pair};
 use crate::pair::backup::catalog::{LIST, Saved, Snapshot, is_future};
 use crate::pair::backup::manifest::Manifest;
 use crate::pair::backup::{Which, read_install};
+use crate::pair::vm_id::VmId;
 use crate::run::failure::{Failure, failed, refused, unreachable};
 use crate::run::setup::Setup;
 
@@ -76,8 +77,8 @@ pub(super) fn with_install(saved: &Saved) -> String {
 
 impl Choice {
     /// Without an id this install's own backups come first, then those under this pair's name, then all. Any but its own count only if
-    /// they are all of one install.
-    fn select<'a>(&self, all: &'a [Saved], owner: &Owner<'_>) -> Result<&'a Saved, WrongUsage> {
+    /// they are all of one install. `present` is the id of the pair's VM of this name, if it has one: then only that VM's backups count.
+    fn select<'a>(&self, all: &'a [Saved], owner: &Owner<'_>, present: Option<&VmId>) -> Result<&'a Saved, WrongUsage> {
         let (vm, list) = (&self.vm, "`hapair backup list` shows them");
         let is_meant =
             |saved: &&Saved| saved.vm == *vm && (self.id.is_some() || !is_future(saved.time, Timestamp::now()));
@@ -86,6 +87,13 @@ impl Choice {
             return of_vm
                 .find(|saved| id.starts_with(&saved.id))
                 .ok_or_else(|| WrongUsage(format!("{vm} has no backup {id}; {list}")));
+        }
+        let has_any = of_vm.clone().next().is_some();
+        let of_vm = of_vm.filter(|saved| present.is_none_or(|id| saved.vm_id == *id));
+        if has_any && of_vm.clone().next().is_none() {
+            return Err(WrongUsage(format!(
+                "{vm} has no backup yet, only another VM of that name has; to use one of those, name it with --id: {list}"
+            )));
         }
         if let Some(own) = of_vm.clone().find(|saved| owner.owns(saved)) {
             return Ok(own);
@@ -103,7 +111,8 @@ impl Choice {
 
     pub(super) fn find(&self, setup: &Setup, pair: &Pair) -> Result<(Saved, Manifest)> {
         let (all, owner) = catalog(setup, pair, self.which)?;
-        let saved = self.select(&all, &owner)?;
+        let present = setup.answers.vm(&self.vm).filter(|_| self.id.is_none()).map(|vm| VmId::recorded(pair, &vm.name));
+        let saved = self.select(&all, &owner, present.as_ref())?;
         if owner.is_namesake(saved) {
             say(&format!(
                 "warning: the backup {} is of {}, which may be another pair of this name",
@@ -136,14 +145,20 @@ mod tests {
 
     /// The id that is chosen among backups, each "PAIR" or "PAIR/INSTALL" and numbered from 1, when `asks` does.
     fn chosen(all: &[&str], id: Option<&str>, asks: &str) -> String {
+        chosen_for(None, &all.iter().map(|it| (*it, VmId::default())).collect::<Vec<_>>(), id, asks)
+    }
+
+    /// The same for backups with the ids of their VMs, on a pair whose VM has the id `present`.
+    fn chosen_for(present: Option<&VmId>, all: &[(&str, VmId)], id: Option<&str>, asks: &str) -> String {
         fn owner(text: &str) -> Owner<'_> {
             let (cluster, install) =
                 text.split_once('/').map_or((text, None), |(name, id)| (name, Some(id.to_owned())));
             Owner { cluster, install }
         }
-        let saved = |(text, number): (&&str, u32)| Saved {
+        let saved = |((text, vm_id), number): (&(&str, VmId), u32)| Saved {
             id: number.to_string(),
             vm: "web".to_owned(),
+            vm_id: vm_id.clone(),
             cluster: owner(text).cluster.to_owned(),
             install: owner(text).install,
             time: if text.ends_with("/forged") { Timestamp::MAX } else { Timestamp::UNIX_EPOCH },
@@ -153,7 +168,7 @@ mod tests {
         };
         let all: Vec<Saved> = all.iter().zip(1..).map(saved).collect();
         let choice = Choice { vm: "web".to_owned(), id: id.map(str::to_owned), which: Which::First };
-        choice.select(&all, &owner(asks)).map_or_else(|_| "none".to_owned(), |saved| saved.id.clone())
+        choice.select(&all, &owner(asks), present).map_or_else(|_| "none".to_owned(), |saved| saved.id.clone())
     }
 
     #[test]
@@ -167,6 +182,17 @@ mod tests {
             [chosen(&all, None, "new"), chosen(&all, Some("4"), "office"), chosen(&[], None, "office")],
             ["none"; 3]
         );
+    }
+
+    #[test]
+    fn a_vm_gets_the_backup_of_another_vm_of_its_name_only_by_id() {
+        let [removed, new, newest] = [(); 3].map(|()| VmId::random().unwrap());
+        let all = [("office/a", VmId::default()), ("office/a", new.clone()), ("office/b", removed.clone())];
+        let latest = |present| chosen_for(present, &all, None, "office/a");
+        assert_eq!([latest(Some(&all[0].1)), latest(Some(&new)), latest(Some(&newest))], ["1", "2", "none"]);
+        // A VM that was restored from another install, and a name that is free.
+        assert_eq!([latest(Some(&removed)), latest(None)], ["3", "2"]);
+        assert_eq!(chosen_for(Some(&newest), &all, Some("1"), "office/a"), "1");
     }
 
     #[test]

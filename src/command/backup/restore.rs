@@ -9,8 +9,9 @@ use crate::answers::Vm;
 use crate::answers::load::value;
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::vm::copy::{self, Naming};
-use crate::command::vm::definition::{disks_and_files, has_disk, refuse_importing, steps_for_all_vms};
+use crate::command::vm::definition::{disks_and_files, refuse_importing, steps_for_all_vms};
 use crate::command::vm::described::refuse_other_file;
+use crate::command::vm::kept_disk::{self, has_disk};
 use crate::command::{install, say, vm};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
@@ -21,6 +22,7 @@ use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
 use crate::pair::drbd::Device;
 use crate::pair::facts::vm_identity::VmIdentity;
+use crate::pair::vm_id::VmId;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::secrets::Secrets;
 use crate::plan::variables::{Source, UEFI_VOLUME, backing, backup};
@@ -267,6 +269,12 @@ impl Restore<'_> {
         };
         session.survey.found.vm_identities.insert(name.to_owned(), identity);
         let has_disk = has_disk(next, &session.pair, name)?;
+        // Under its own name the saved VM is back, and its backups go on. Under any other name it is a new VM.
+        let id = if name == self.saved.vm { self.saved.vm_id.clone() } else { VmId::random()? };
+        // Another VM's disk would bring that VM's snapshots along.
+        let is_foreign = has_disk && self.token.is_none() && VmId::recorded(&session.pair, name) != id;
+        anyhow::ensure!(!is_foreign, kept_disk::refusal(name));
+        session.survey.found.vm_ids.insert(name.to_owned(), id);
         let (whole, _) = runner.install_plan(&session)?;
         install::check(&session, true, &[], &|text| runner.note(text))?;
         let plan = disks_and_files(&whole, name)?;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::{Edit, Options};
+use crate::command::grants;
 use crate::exit;
 use crate::node::Pair;
 use crate::plan::secrets::Secrets;
@@ -49,10 +50,11 @@ impl RunLocks<'_> {
             self.take()?;
         }
         match self.edit {
-            Some(Edit::After(next)) if is_left => self.commit(next),
-            Some(Edit::Before(next)) => next.note_seen().map_err(failure),
-            _ => Ok(()),
+            Some(Edit::After(next)) if is_left => self.commit(next)?,
+            Some(Edit::Before(next)) => next.note_seen().map_err(failure)?,
+            _ => return Ok(()),
         }
+        self.setup.forget_replaced_secrets(&self.claim.pair, &|text| self.log.note(text)).map_err(failure)
     }
 
     fn catches_up(&self) -> Option<&Pair> {
@@ -60,6 +62,9 @@ impl RunLocks<'_> {
     }
 
     fn commit(&self, next: &Setup) -> Result<(), Failure> {
+        for note in grants::withdraw(next, &self.claim.pair, &self.log.command).map_err(failure)? {
+            self.log.note(note).map_err(failure)?;
+        }
         next.commit(&self.claim.pair, self.keys, &self.log.command, &|text| self.log.note(text)).map_err(failure)
     }
 

@@ -65,7 +65,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
 
     // The answers name the clone only when its disks exist: an install would make empty ones.
     let runner = Runner::begin(&next, &command, options)?;
-    let (session, _) = definition::plan(&runner, new, Subject::New)?;
+    let (session, _) = definition::plan(&runner, new, Subject::Copy(VmIdentity::default()))?;
     session.refuse_restoring(name)?;
     let identity = VmIdentity {
         uuid: None,

@@ -2,8 +2,9 @@
 
 use anyhow::{Context as _, Result};
 
-use super::no_cluster;
-use crate::answers::{HypervisorKind, Interface, Layout};
+pub(in crate::command) use super::kept_disk::has_disk;
+use super::{kept_disk, no_cluster};
+use crate::answers::{HypervisorKind, Interface};
 use crate::command::install;
 use crate::command::operation::{Options, Runner};
 use crate::exit::WrongUsage;
@@ -12,9 +13,8 @@ use crate::pair::cluster::CRM_MON;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::live::Live;
 use crate::pair::health::cluster_view;
-use crate::pair::lvm::GROUP;
+use crate::pair::vm_id::VmId;
 use crate::plan::action::{Action, State};
-use crate::plan::variables::{mirror, vm_disk};
 use crate::plan::{Plan, PlannedStep};
 use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
@@ -25,8 +25,11 @@ use crate::run::setup::Setup;
 pub(super) enum Subject {
     /// The cluster has it.
     Existing,
-    /// Nothing yet.
-    New,
+    /// The pair does not have it yet.
+    New {
+        /// The user has said what its disk is to hold.
+        names_source: bool,
+    },
     /// It gets this hardware of another VM.
     Copy(VmIdentity),
 }
@@ -51,13 +54,20 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
         let why = format!("there is already a VM {vm} in the cluster, which the answers lack; choose another name");
         return Err(WrongUsage(why).into());
     }
-    if let Subject::Copy(identity) = subject {
-        session.survey.found.vm_identities.insert(vm.to_owned(), identity);
-    }
     require_cluster(&session.pair)?;
+    let own = next.answers.vm(vm).context("the VM is not in the answers")?;
+    match subject {
+        Subject::Existing => {}
+        Subject::New { names_source } => {
+            kept_disk::admit(&mut session, own, names_source)?.map(|note| runner.note(note)).transpose()?;
+        }
+        Subject::Copy(identity) => {
+            session.survey.found.vm_identities.insert(vm.to_owned(), identity);
+            session.survey.found.vm_ids.insert(vm.to_owned(), VmId::random()?);
+        }
+    }
     let (whole, _) = runner.install_plan(&session)?;
     install::check(&session, true, &[], &|text| runner.note(text))?;
-    let own = next.answers.vm(vm).context("the VM is not in the answers")?;
     if own.provisioning.tpm || !own.provisioning.iso.is_empty() {
         require_current_agent(&session, &whole)?;
     }
@@ -146,13 +156,4 @@ pub(super) fn live(setup: &Setup, vm: &str) -> Result<Option<Live>> {
         return Err(refused(None, what, "`hapair status` says what to do").into());
     }
     Ok(outputs.iter().map(Output::text).find(|text| !text.is_empty()).map(Live))
-}
-
-/// Whether a VM that was removed has left its disk.
-pub(in crate::command) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
-    let read = match setup.answers.storage.layout {
-        Layout::DrbdPerVm => Cmd::read(["lvs", &format!("{GROUP}/{}", mirror(vm))]),
-        Layout::Ocfs2 => Cmd::read(["test", "-e", &vm_disk(&setup.answers, vm, 0)]),
-    };
-    Ok(pair.read_one([&read, &read]).map_err(unanswered(pair))?.iter().any(Output::ok))
 }

@@ -5,7 +5,7 @@ use anyhow::{Context as _, Result};
 use super::definition::{self, Subject, steps_for_all_vms};
 use super::existing::{self, Existing};
 use super::keys::{self, Files, Keys};
-use super::{network, query};
+use super::{kept_disk, network, query};
 use crate::answers::load::{self, LoadError};
 use crate::answers::{UNMIRRORED_TPM, Vm, edit};
 use crate::command::answers_file::with_vm;
@@ -39,6 +39,14 @@ pub enum VmEdit {
     },
 }
 
+impl VmEdit {
+    /// Whether it says what the disk of a new VM is to hold.
+    fn names_source(&self) -> bool {
+        let Self::Add(keys, files) = self else { return false };
+        !files.iso.is_empty() || ["from", "image", "config"].iter().any(|key| keys::get(keys, key).is_some())
+    }
+}
+
 /// The arguments of [`run`].
 struct Request<'a> {
     setup: &'a Setup,
@@ -62,10 +70,18 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
         }
         (VmEdit::Add(given, files), None) => {
             let number = vms.len();
-            let (keys, user_data) = keys::complete(&setup.answers, vm, given, files)?;
+            let (mut keys, user_data) = keys::complete(&setup.answers, vm, given, files)?;
             let named = edit::set(&text, &format!("vms[{number}].name"), vm)?;
-            let written = with_vm(&named, number, &keys)?;
+            let mut written = with_vm(&named, number, &keys)?;
             let next = setup.edited(&written, user_data.as_ref())?;
+            // Otherwise it would be a demo guest, which writes to its disk.
+            if !change.names_source()
+                && kept_disk::has_disk(setup, &setup.connect(false)?, vm)?
+                && !kept_disk::was_demo(setup, vm)?
+            {
+                keys.push(("image".to_owned(), "blank".to_owned()));
+                written = with_vm(&named, number, &keys)?;
+            }
             if !options.dry_run {
                 measure::download_images(next.answers.vms[number].disks())?;
             }
@@ -119,6 +135,11 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             remove(&request, *disk, &setup.edited(&left, None)?)
         }
         (VmEdit::Change { .. }, None) => Err(super::unknown(setup, vm).into()),
+        (VmEdit::Remove { disk: true }, None)
+            if load::value::vm_name(vm).is_ok() && kept_disk::has_disk(setup, &setup.connect(false)?, vm)? =>
+        {
+            kept_disk::delete(setup, vm, options)
+        }
         (VmEdit::Remove { .. }, None) => Err(WrongUsage(format!("{}; {}", super::unknown(setup, vm).0, super::devices::REMOVED)).into()),
     }
 }
@@ -169,7 +190,8 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     }
     let next = install::with_sizes(next)?;
     let options = definition::resumed_by_install(&next, options);
-    let (verb, subject) = if before.is_none() { ("add", Subject::New) } else { ("change", Subject::Existing) };
+    let new = Subject::New { names_source: change.names_source() };
+    let (verb, subject) = if before.is_none() { ("add", new) } else { ("change", Subject::Existing) };
     let runner = Runner::begin(&next, &format!("vm {verb} {vm}"), &options)?;
     let (session, plan) = definition::plan(&runner, vm, subject)?;
     let own = next.answers.vm(vm).context("the VM is not in the answers")?;
@@ -214,10 +236,13 @@ fn remove(request: &Request<'_>, disk: bool, next: &Setup) -> Result<u8> {
         back.steps.extend(disk_is_gone(&setup.answers, vm).steps);
     }
     let also = if disk { ", and its disk is deleted on both nodes" } else { "; its disk stays" };
+    let kept = format!(
+        "The disk of {vm} stays. To get the VM back: hapair vm add {vm}\nTo delete the disk: hapair vm remove {vm} --delete-disk"
+    );
     let operation = Operation {
         consent: Some(Consent::cluster(setup, &format!("{vm} is shut down and removed from the cluster{also}."))),
         edit: Some(Edit::After(next)),
-        ..Operation::new(back, (!disk).then(|| format!("If you add a VM named {vm} again, it gets this disk back.")))
+        ..Operation::new(back, (!disk).then_some(kept))
     };
     runner.execute(&session, operation)
 }

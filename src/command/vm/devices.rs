@@ -15,6 +15,7 @@ use crate::exit::{self, WrongUsage};
 use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::guest::live::{Device, Live};
+use crate::pair::vm_id::VmId;
 use crate::plan::PlannedStep;
 use crate::plan::action::Action;
 use crate::plan::operation::Invocation;
@@ -101,6 +102,10 @@ impl Request<'_> {
         format!("{:?} {devices}\n", self.edit)
     }
 
+    fn id(&self) -> Result<VmId> {
+        Ok(VmId::recorded(&self.setup.connect(false)?, &self.vm.name))
+    }
+
     fn live(&self) -> Result<Option<Live>> {
         definition::live(self.setup, &self.vm.name)
     }
@@ -117,8 +122,9 @@ impl Request<'_> {
 
     fn add_card(&self, entry: Entry<'_>, bridge: &str, mac: Option<String>) -> Result<u8> {
         let (Self { setup, vm, .. }, live) = (self, self.live()?);
-        let taken = vm_macs(&setup.answers, vm);
-        let mut own = (taken.len()..=2 * taken.len()).map(|number| card_mac(&setup.answers, vm, number));
+        let id = self.id()?;
+        let taken = vm_macs(&setup.answers, vm, &id);
+        let mut own = (taken.len()..=2 * taken.len()).map(|number| card_mac(&setup.answers, vm, &id, number));
         let mac = mac.or_else(|| own.find(|mac| !taken.contains(mac))).context("no MAC address is free")?;
         // The guest names a card after its bus, so it has to find it there again at its next start. The low ones go to other devices.
         let free = live.as_ref().and_then(Live::free_ports).unwrap_or_default();
@@ -129,7 +135,8 @@ impl Request<'_> {
     }
 
     fn add_last_card(&self, next: &Setup, live: Option<&Live>) -> Result<u8> {
-        let macs = next.answers.vm(&self.vm.name).map(|vm| vm_macs(&next.answers, vm)).unwrap_or_default();
+        let id = self.id()?;
+        let macs = next.answers.vm(&self.vm.name).map(|vm| vm_macs(&next.answers, vm, &id)).unwrap_or_default();
         let mac = macs.last().context("the answers lack the new card")?;
         self.add(next, live, &format!("card {} ({mac})", macs.len()), |_| Device::Card(mac.clone()))
     }
@@ -193,7 +200,8 @@ impl Request<'_> {
 
     fn remove_card(&self, entry: Entry<'_>, which: &str) -> Result<u8> {
         let (Self { setup, vm, options, .. }, name) = (self, self.vm.name.as_str());
-        let macs = vm_macs(&setup.answers, vm);
+        let id = self.id()?;
+        let macs = vm_macs(&setup.answers, vm, &id);
         let is_meant = |place: &usize| which == (place + 1).to_string() || which.eq_ignore_ascii_case(&macs[*place]);
         let missing =
             || WrongUsage(format!("{name} has no card {which}; `hapair vm show {name}` lists its cards; {REMOVED}"));
@@ -202,7 +210,7 @@ impl Request<'_> {
             let what = format!("the later cards of {name} would take the places of the earlier ones in {}", own.path);
             return Err(refused(None, what, "delete this card there and in the answers, and run hapair install").into());
         }
-        let next = setup.edited(&entry.without_card(place)?, None)?;
+        let next = setup.edited(&entry.without_card(place, &id)?, None)?;
         let runner = Runner::begin(&next, &self.command(), options)?;
         let (session, mut plan) = definition::plan(&runner, name, Subject::Existing)?;
         let what = format!("card {} ({} on {})", place + 1, macs[place], vm.interfaces()[place].bridge);

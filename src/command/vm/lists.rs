@@ -5,6 +5,7 @@ use anyhow::Result;
 use crate::answers::tree::Value;
 use crate::answers::{Answers, HypervisorKind, Image, edit, written};
 use crate::command::answers_file::with_vm;
+use crate::pair::vm_id::VmId;
 use crate::plan::variables::vm_macs;
 
 /// One VM in the text of these answers.
@@ -77,11 +78,11 @@ impl Entry<'_> {
         Ok(self.text)
     }
 
-    pub(super) fn without_card(mut self, place: usize) -> Result<String> {
+    pub(super) fn without_card(mut self, place: usize, id: &VmId) -> Result<String> {
         self.list_cards()?;
         let vm = &self.answers.vms[self.index];
         let has_buses = self.answers.hypervisor.kind == HypervisorKind::Kvm && vm.definition().is_none();
-        let cards = vm_macs(self.answers, vm).into_iter().zip(vm.pci_buses()).enumerate();
+        let cards = vm_macs(self.answers, vm, id).into_iter().zip(vm.pci_buses()).enumerate();
         let mut without_it = vm.clone();
         without_it.remove_interface(place);
         let others = cards.filter(|(other, _)| *other != place).zip(without_it.pci_buses());
@@ -146,9 +147,10 @@ mod tests {
 
     #[test]
     fn cards_keep_their_addresses_and_buses() {
+        let id = VmId::random().expect("an id");
         let cards = |text: &str| {
             let answers = read(text);
-            vm_macs(&answers, &answers.vms[0]).into_iter().zip(answers.vms[0].pci_buses()).collect::<Vec<_>>()
+            vm_macs(&answers, &answers.vms[0], &id).into_iter().zip(answers.vms[0].pci_buses()).collect::<Vec<_>>()
         };
         for vm in
             ["bridge: br0", "bridge: none", "interfaces: [{ bridge: a }, { bridge: b, pci_bus: 1 }, { bridge: c }]"]
@@ -159,7 +161,7 @@ mod tests {
             for place in 0..cards(&more).len() {
                 let mut wanted = cards(&more);
                 wanted.remove(place);
-                assert_eq!(cards(&edited(&more, |entry| entry.without_card(place))), wanted, "{vm}: {place}");
+                assert_eq!(cards(&edited(&more, |entry| entry.without_card(place, &id))), wanted, "{vm}: {place}");
             }
         }
     }

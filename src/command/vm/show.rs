@@ -9,6 +9,7 @@ use crate::command::status::overview::of_vm;
 use crate::command::steps::columns;
 use crate::command::{print, print_json};
 use crate::judge::status::ClusterStatus;
+use crate::pair::vm_id::VmId;
 use crate::plan::variables::vm_macs;
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
@@ -44,7 +45,8 @@ pub fn run(setup: &Setup, name: &str, format: Format) -> Result<()> {
         property("live migration", seen.mobility.text, "bound", &vm.bound),
         property("mirror", &seen.mirror.text, "mirror", &seen.mirror.text),
     ];
-    all.extend(answers.vm(name).into_iter().flat_map(|own| [hardware(answers, own), policy(own)]).flatten());
+    let id = crate::judge::status::vm::id(&status.nodes, name);
+    all.extend(answers.vm(name).into_iter().flat_map(|own| [hardware(answers, own, &id), policy(own)]).flatten());
     let backup = status.backups.iter().find(|it| it.vm == name);
     all.extend([
         property("addresses", row.addresses_text(), "addresses", &row.addresses),
@@ -60,7 +62,7 @@ pub fn run(setup: &Setup, name: &str, format: Format) -> Result<()> {
     print(&columns(&rows))
 }
 
-fn hardware(answers: &Answers, vm: &Vm) -> Vec<Property> {
+fn hardware(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<Property> {
     let VmSource::Made { memory_mib, vcpus, firmware, disks, interfaces, .. } = &vm.source else {
         return vec![property("configuration", vm.config().unwrap_or_default(), "config", vm.config())];
     };
@@ -70,7 +72,7 @@ fn hardware(answers: &Answers, vm: &Vm) -> Vec<Property> {
     let size = |bytes: &u64| if *bytes == 0 { "as large as its image".to_owned() } else { written::size(*bytes) };
     let numbers: Vec<u32> = vm.numbered_disks().map(|(number, _)| number + 1).collect();
     let disks = numbered(numbers.iter().copied().zip(sizes.iter().map(size)).collect());
-    let cards: Vec<_> = interfaces.iter().map(|card| &card.bridge).zip(vm_macs(answers, vm)).collect();
+    let cards: Vec<_> = interfaces.iter().map(|card| &card.bridge).zip(vm_macs(answers, vm, id)).collect();
     let network = numbered((1..).zip(cards.iter().map(|(bridge, mac)| format!("{bridge} ({mac})"))).collect());
     let network = if network.is_empty() { "none".to_owned() } else { network };
     let cards: Vec<Value> = cards.iter().map(|(bridge, mac)| json!({"bridge": bridge, "mac": mac})).collect();

@@ -15,6 +15,7 @@ use crate::answers::{Answers, HypervisorKind, Image, Layout, Machine, Origin, Vm
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::pair::device::bytes;
 use crate::pair::facts::Facts;
+use crate::pair::facts::vm_identity::id_of;
 use crate::pair::guest::{Guest, Language, Need, PYGRUB, is_under};
 use crate::plan::variables;
 
@@ -417,7 +418,12 @@ fn twice(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         match (&vm.source, own) {
             (VmSource::Made { disks, .. }, own) => {
                 has.extend(own.and_then(|own| own.guest.uuid.clone()).map(|uuid| ("UUID", uuid)));
-                has.extend(variables::vm_macs(e.answers, vm).into_iter().map(|mac| ("MAC address", mac)));
+                // The addresses that a new VM is given are random.
+                let macs = match id_of(e.facts.each_ref().map(|facts| &facts.vm_identities), &vm.name) {
+                    Some(id) => variables::vm_macs(e.answers, vm, &id),
+                    None => vm.interfaces().iter().filter_map(|card| card.mac.clone()).collect(),
+                };
+                has.extend(macs.into_iter().map(|mac| ("MAC address", mac)));
                 let disks = 0..disks.len();
                 has.extend(disks.map(|number| ("disk", variables::vm_disk(e.answers, &vm.name, number))));
             }

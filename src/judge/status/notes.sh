@@ -2,7 +2,7 @@
 # What the VMs' agent, the backups and unfinished commands have noted on this node: each file's name and first line.
 for file in /run/hapair/forced-stop-* /run/hapair/backup-paused-* /run/hapair/hung-* /run/hapair/metrics /var/lib/hapair/crashed-* \
 	/var/lib/hapair/split-brain-* /var/lib/hapair/backup-* /var/lib/hapair/restore-* /var/lib/hapair/turn-* /var/lib/hapair/replacing-* \
-	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-*; do
+	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-* /var/lib/hapair/vm-id-*; do
 	[ -r "$file" ] || continue
 	read -r line <"$file"
 	printf '%s %s\n' "${file##*/}" "$line"

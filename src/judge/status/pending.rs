@@ -6,6 +6,7 @@ use crate::answers::{Answers, DiskBus, Firmware, Os, Vm, VmSource, written};
 use crate::node::Cmd;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::guest::live::CD_DRIVE;
+use crate::pair::vm_id::VmId;
 use crate::plan::variables::{UEFI_VOLUME, vm_macs};
 
 /// From libvirt's own files, which move with a guest. Only these parts: the whole may hold the password of a screen.
@@ -59,7 +60,7 @@ pub(super) fn parse(text: &str) -> BTreeMap<String, Domain> {
 }
 
 /// Each as `memory: 1G, then 2G`.
-pub(super) fn changes(answers: &Answers, vm: &Vm, live: &Domain) -> Vec<String> {
+pub(super) fn changes(answers: &Answers, vm: &Vm, id: &VmId, live: &Domain) -> Vec<String> {
     let VmSource::Made { memory_mib, vcpus, firmware, definition, interfaces, .. } = &vm.source else {
         return Vec::new();
     };
@@ -68,7 +69,7 @@ pub(super) fn changes(answers: &Answers, vm: &Vm, live: &Domain) -> Vec<String> 
         [] => "none".to_owned(),
         _ => cards.iter().map(|(bridge, mac)| format!("{bridge} ({mac})")).collect::<Vec<_>>().join(" and "),
     };
-    let wanted: Vec<_> = interfaces.iter().map(|card| card.bridge.clone()).zip(vm_macs(answers, vm)).collect();
+    let wanted: Vec<_> = interfaces.iter().map(|card| card.bridge.clone()).zip(vm_macs(answers, vm, id)).collect();
     let mut all = vec![
         ("memory", [live.memory_kib << 10, memory_mib << 20].map(written::size)),
         ("processors", [live.vcpus, *vcpus].map(|count| count.to_string())),
@@ -126,7 +127,7 @@ mod tests {
             });
         }
         change(&mut vm);
-        changes(&crate::judge::status::tests::answers(), &vm, &parse(&text)["web"])
+        changes(&crate::judge::status::tests::answers(), &vm, &VmId::default(), &parse(&text)["web"])
     }
 
     #[test]

@@ -8,6 +8,7 @@ use super::pending;
 use crate::answers::{Answers, Vm};
 use crate::node::Lost;
 use crate::pair::cluster::{BanView, ClusterView, ResourceView};
+use crate::pair::vm_id::{RECORD, VmId};
 
 /// The state of a VM.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -42,6 +43,12 @@ pub fn names<'a>(answers: &'a Answers, view: Option<&'a ClusterView>) -> impl It
     answers.vms.iter().map(|vm| vm.name.as_str()).chain(others.map(|resource| resource.id.as_str()))
 }
 
+/// The id that the nodes have recorded for a VM.
+pub fn id(nodes: &[Result<NodeStatus, Lost>; 2], vm: &str) -> VmId {
+    let record = nodes.iter().flatten().find_map(|node| node.notes.get(&format!("{RECORD}{vm}")));
+    record.map(|line| VmId::parse(line)).unwrap_or_default()
+}
+
 /// The state of all VMs, without `bound`, which depends on the whole pair.
 pub(super) fn all(
     answers: &Answers,
@@ -58,7 +65,9 @@ pub(super) fn all(
                 .filter(|_| resource.is_some_and(|resource| resource.role == "Started"))
                 .and_then(|(_, host)| host.as_ref().ok());
             let guest = host.and_then(|host| host.guests.as_ref()?.as_ref().ok()?.get(vm).copied());
-            let pending = host.and_then(|host| Some(pending::changes(answers, answers.vm(vm)?, host.domains.get(vm)?)));
+            let id = id(nodes, vm);
+            let pending =
+                host.and_then(|host| Some(pending::changes(answers, answers.vm(vm)?, &id, host.domains.get(vm)?)));
             let qemu = host.and_then(|host| {
                 jiff::Timestamp::from_second(host.notes.get(&format!("qemu-{vm}.pid"))?.parse().ok()?).ok()
             });

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::Which;
 use crate::answers::load::value;
 use crate::node::Cmd;
+use crate::pair::vm_id::{self, VmId};
 
 /// Tag of a snapshot with a manifest.
 pub const MANIFEST: &str = "hapair-backup";
@@ -55,6 +56,11 @@ impl Snapshot {
         self.tags.iter().find_map(|tag| tag.strip_prefix(key)?.strip_prefix('='))
     }
 
+    /// The id of its VM.
+    pub fn vm_id(&self) -> VmId {
+        self.tag(vm_id::TAG).map(VmId::parse).unwrap_or_default()
+    }
+
     /// Whether it has a manifest, and not volumes.
     pub fn is_manifest(&self) -> bool {
         self.tags.iter().any(|tag| tag == MANIFEST)
@@ -83,6 +89,8 @@ pub struct Saved {
     pub id: String,
     /// The VM.
     pub vm: String,
+    /// What tells that VM from others of its name.
+    pub vm_id: VmId,
     /// The pair that it ran on.
     pub cluster: String,
     /// The id of that pair's install; the first release with backups did not save it.
@@ -110,6 +118,7 @@ impl Saved {
                 id: snapshot.id.get(..8)?.to_owned(),
                 // It becomes part of paths on a node.
                 vm: value::vm_name(snapshot.tag("vm")?).ok()?,
+                vm_id: snapshot.vm_id(),
                 cluster: snapshot.cluster.clone(),
                 install: snapshot.tag("install").map(str::to_owned),
                 time: snapshot.taken(),

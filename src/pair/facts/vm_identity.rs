@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::node::{Cmd, Output};
+use crate::pair::vm_id::{RECORD, VmId};
 
 /// The identity of one VM, as far as it is known.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -22,6 +23,7 @@ pub struct VmIdentity {
 pub struct VmIdentities {
     recorded: BTreeMap<String, VmIdentity>,
     running: BTreeMap<String, VmIdentity>,
+    ids: BTreeMap<String, VmId>,
     /// The resources of its cluster, VMs among them.
     pub defined: BTreeSet<String>,
     /// The node's own UUID, if libvirt is told not to use the mainboard's.
@@ -34,6 +36,12 @@ pub fn of_pair([first, second]: [&VmIdentities; 2]) -> BTreeMap<String, VmIdenti
     by_rising_priority.into_iter().flat_map(BTreeMap::clone).collect()
 }
 
+/// The id of a VM; `None` for a new VM. A VM that exists without the record of an id goes by its name, and so keeps its addresses.
+pub fn id_of(nodes: [&VmIdentities; 2], vm: &str) -> Option<VmId> {
+    let exists = || nodes.iter().any(|node| node.defined.contains(vm) || node.recorded.contains_key(vm));
+    nodes.iter().find_map(|node| node.ids.get(vm).cloned()).or_else(|| exists().then(VmId::default))
+}
+
 pub(super) fn reads() -> Vec<Cmd> {
     vec![Cmd::read_sh(include_str!("vm_identity.sh"), [""; 0])]
 }
@@ -44,6 +52,8 @@ pub(super) fn parse(outputs: &[Output]) -> VmIdentities {
     for (file, line) in text.lines().filter_map(|line| line.split_once(':')) {
         if file == "cib" {
             found.defined.insert(line.to_owned());
+        } else if let Some(vm) = file.strip_prefix("/var/lib/hapair/").and_then(|name| name.strip_prefix(RECORD)) {
+            found.ids.insert(vm.to_owned(), VmId::parse(line));
         } else if line.starts_with("host_uuid") {
             found.host_uuid = line.split(['"', '\'']).nth(1).map(str::to_owned);
         }
@@ -77,6 +87,19 @@ mod tests {
     use crate::node::scripted::says;
 
     const UUID: &str = "c0ffee00-0000-4000-8000-000000000002";
+
+    #[test]
+    fn only_a_vm_that_neither_node_knows_is_new() {
+        let id = "0123456789abcdef0123456789abcdef";
+        let peer = parse(&[says(format!(
+            "/var/lib/hapair/vm-id-web:{id}\n/var/lib/hapair/vm-id-kept:by-name\ncib:web\ncib:old\n\
+             /var/lib/hapair/identity-half.conf:uuid={UUID}\n"
+        ))]);
+        let of = |vm| id_of([&VmIdentities::default(), &peer], vm).map(|id| id.record().to_owned());
+        assert_eq!(of("web").as_deref(), Some(id));
+        assert_eq!(["kept", "old", "half"].map(|vm| of(vm).unwrap()), ["by-name"; 3]);
+        assert_eq!(of("new"), None);
+    }
 
     #[test]
     fn a_guest_keeps_what_it_runs_with_unless_a_node_has_a_record() {

@@ -91,7 +91,10 @@ impl SshTrust {
         }
         let path = format!("{SSH}/authorized_keys");
         if !authorizes(&own.authorized, &peer.key) {
-            order(format!("authorise root of {peer_name}"), edit(&path, AUTHORIZE, &[&peer.key]));
+            order(
+                format!("authorise root of {peer_name}"),
+                edit(&path, AUTHORIZE, &[&peer.key, &format!("root@{peer_name}")]),
+            );
         }
         if own.file_mode.as_deref() != Some("600") {
             order(format!("make {path} private"), Cmd::write(["chmod", "0600", &path]));
@@ -298,7 +301,7 @@ mod tests {
     fn keys_are_appended_once() {
         let key = "ssh-ed25519 AAAAkey root@node2";
         let added = |old: &str| {
-            let new = edited(AUTHORIZE, old, &[key]);
+            let new = edited(AUTHORIZE, old, &["ssh-ed25519 AAAAkey root@debian", "root@node2"]);
             assert!(authorizes(old, key) == (new == old) && authorizes(&new, key), "{old}");
             new
         };
@@ -374,7 +377,7 @@ mod tests {
         let orders = trust().orders(At::First, &seen).expect("orders");
         assert_eq!(orders.len(), 3);
         assert!(orders.iter().all(|order| order.at == At::First));
-        assert_eq!(orders[0].cmd.argv.last().map(String::as_str), Some("ssh-ed25519 AAAAnode2 root@node2"));
+        assert_eq!(orders[0].cmd.argv[8..], ["ssh-ed25519 AAAAnode2 root@node2", "root@node2"]);
         assert_eq!(orders[2].cmd.argv[8..], ["ssh-ed25519 AAAAhostnode2 root@node2", "node2", "10.0.0.2"]);
         let mut pair = pair;
         pair[1][0] = Output { code: 3, ..Output::default() };

@@ -8,6 +8,7 @@ use crate::pair::backup::manifest::Description;
 use crate::pair::backup::{TPM_FILE, tpm_file};
 use crate::pair::guest::{Guest, Language};
 use crate::pair::lvm::GROUP;
+use crate::pair::vm_id::VmId;
 
 /// Null without `backup` in the answers.
 pub(super) fn variables(answers: &Answers) -> Value {
@@ -91,7 +92,7 @@ pub fn targets(answers: &Answers, vm: &Vm, variables: &Value) -> Vec<(u32, Strin
 }
 
 /// `vm.backup`, from the VM's other variables.
-pub(super) fn of_vm(answers: &Answers, vm: &Vm, variables: &Value) -> Value {
+pub(super) fn of_vm(answers: &Answers, vm: &Vm, id: &VmId, variables: &Value) -> Value {
     if answers.backup.is_none() {
         return Value::Null;
     }
@@ -113,7 +114,7 @@ pub(super) fn of_vm(answers: &Answers, vm: &Vm, variables: &Value) -> Value {
         uuid: text(&variables["uuid"]),
         machine_version: text(&variables["machine_version"]),
         screen: variables["screen"] == true,
-        macs: super::vm::vm_macs(answers, vm),
+        macs: super::vm::vm_macs(answers, vm, id),
         paths: paths.into_iter().collect(),
     };
     let config = if kvm && !mirrored {

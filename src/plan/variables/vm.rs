@@ -8,6 +8,7 @@ use crate::answers::{
 };
 use crate::pair::drbd::VOLUMES;
 use crate::pair::image::Reading;
+use crate::pair::vm_id::VmId;
 
 /// Folder on the shared mount that holds a VM's disk and configuration.
 pub(crate) fn vm_folder(answers: &Answers, vm: &str) -> String {
@@ -20,22 +21,22 @@ pub fn vm_disk(answers: &Answers, vm: &str, number: usize) -> String {
     format!("{}/{vm}-disk{number}.img", vm_folder(answers, vm))
 }
 
-/// MAC addresses of the network cards that hapair gives a VM: the user's, or those derived from the names of cluster and VM.
-pub(crate) fn vm_macs(answers: &Answers, vm: &Vm) -> Vec<String> {
+/// MAC addresses of the network cards that hapair gives a VM: the user's, or those derived from the VM's id.
+pub(crate) fn vm_macs(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<String> {
     let cards = vm.interfaces().iter().enumerate();
-    cards.map(|(number, card)| card.mac.clone().unwrap_or_else(|| card_mac(answers, vm, number))).collect()
+    cards.map(|(number, card)| card.mac.clone().unwrap_or_else(|| card_mac(answers, vm, id, number))).collect()
 }
 
 /// The address that is derived for the card at this place.
-pub(crate) fn card_mac(answers: &Answers, vm: &Vm, place: usize) -> String {
+pub(crate) fn card_mac(answers: &Answers, vm: &Vm, id: &VmId, place: usize) -> String {
     // The first card has had this address since before a VM could have several.
-    mac(&answers.cluster, &if place == 0 { vm.name.clone() } else { format!("{}/{place}", vm.name) })
+    mac(id.seed(&answers.cluster), &if place == 0 { vm.name.clone() } else { format!("{}/{place}", vm.name) })
 }
 
 /// Where a file from the machine where hapair runs is kept on the first node, until its disk is copied.
 pub(crate) const UPLOADS: &str = "/var/lib/hapair/import";
 
-pub(super) fn vm_variables(answers: &Answers, vm: &Vm) -> Value {
+pub(super) fn vm_variables(answers: &Answers, vm: &Vm, id: &VmId) -> Value {
     let dir = vm_folder(answers, &vm.name);
     let (memory_mib, vcpus, firmware) = match &vm.source {
         VmSource::Config { .. } => (0, 0, Firmware::Bios),
@@ -55,7 +56,7 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm) -> Value {
         volumes.push(state);
     }
     let first = |key: &str| volumes.first().map_or_else(|| json!(""), |volume| volume[key].clone());
-    let macs = vm_macs(answers, vm);
+    let macs = vm_macs(answers, vm, id);
     let model = vm.devices.nic_model;
     let cards = vm.interfaces().iter().zip(&macs).zip(vm.pci_buses()).map(|((card, mac), bus)| {
         // libvirt would put an e1000 behind a bridge, where its place depends on the other devices.
@@ -64,6 +65,7 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm) -> Value {
     });
     json!({
         "name": vm.name,
+        "id": id.record(),
         "memory_mib": memory_mib,
         "vcpus": vcpus,
         "disk_mib": if volumes.is_empty() { json!(0) } else { first("mib") },
@@ -82,7 +84,7 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm) -> Value {
         "dir": dir,
         "config": format!("{dir}/{}.cfg", vm.name),
         "disk": vm_disk(answers, &vm.name, 0),
-        "mac": macs.first().cloned().unwrap_or_else(|| mac(&answers.cluster, &vm.name)),
+        "mac": macs.first().cloned().unwrap_or_else(|| card_mac(answers, vm, id, 0)),
         "volumes": volumes,
         "firmware": firmware,
         // Where its UEFI keeps boot entries and other variables. Empty with a BIOS, and with Xen, which stores none.
@@ -233,15 +235,15 @@ fn image_of(image: &Image) -> &'static str {
 }
 
 /// A MAC address in Xen's own range (00:16:3e), the same in each run and different for each VM.
-pub(super) fn mac(cluster: &str, vm: &str) -> String {
-    let hash = Sha256::digest(format!("{cluster}/{vm}"));
+pub(super) fn mac(seed: &str, vm: &str) -> String {
+    let hash = Sha256::digest(format!("{seed}/{vm}"));
     // Xen's tools also set the top bit of the fourth byte to 0 in the addresses that they generate.
     format!("00:16:3e:{:02x}:{:02x}:{:02x}", hash[0] & 0x7f, hash[1], hash[2])
 }
 
 /// A UUID of version 8 (RFC 9562), the same in each run and different for each VM.
-pub fn uuid(cluster: &str, vm: &str) -> String {
-    let mut hash = Sha256::digest(format!("{cluster}/{vm}/uuid"));
+pub fn uuid(seed: &str, vm: &str) -> String {
+    let mut hash = Sha256::digest(format!("{seed}/{vm}/uuid"));
     hash[6] = hash[6] & 0x0f | 0x80;
     hash[8] = hash[8] & 0x3f | 0x80;
     let hex = format!("{hash:x}");

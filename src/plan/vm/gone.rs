@@ -1,6 +1,7 @@
 //! The disk of a VM that was removed from the pair.
 
 use crate::answers::{Answers, Layout};
+use crate::node::Cmd;
 use crate::pair::lvm::GROUP;
 use crate::plan::action::command::{Command, script};
 use crate::plan::action::{Action, Scope};
@@ -29,13 +30,11 @@ const NOTES: &[&str] = &[
     "/var/lib/hapair/importing-",
     "/var/lib/hapair/restore-",
     "/var/lib/hapair/rollback-",
+    "/var/lib/hapair/vm-id-",
 ];
 
-/// A plan that deletes the disk and its snapshots.
-#[must_use]
-pub fn disk_is_gone(answers: &Answers, vm: &str) -> Plan {
-    // The VM's own volume, and those of its snapshots and its last backup.
-    const VOLUMES: &str = r#"
+/// Sets the arguments to the VM's own volumes, and those of its snapshots and its last backup.
+const VOLUMES: &str = r#"
 export LVM_SUPPRESS_FD_WARNINGS=1
 group=$1 vm=$2
 volumes=$(lvs --noheadings -o lv_name "$group") || exit 1
@@ -49,6 +48,18 @@ for volume in $volumes; do
 	esac
 done
 "#;
+
+/// A read that succeeds on a node that has a disk or a snapshot under this name.
+pub fn disk_is_there(answers: &Answers, vm: &str) -> Cmd {
+    match answers.storage.layout {
+        Layout::DrbdPerVm => Cmd::read_sh(&format!("{VOLUMES}[ $# -gt 0 ]"), [GROUP, vm]),
+        Layout::Ocfs2 => Cmd::read(["test", "-e", &variables::vm_disk(answers, vm, 0)]),
+    }
+}
+
+/// A plan that deletes the disk and its snapshots.
+#[must_use]
+pub fn disk_is_gone(answers: &Answers, vm: &str) -> Plan {
     // A backup that has just ended may be removing a snapshot too.
     const DELETE: &str =
         r#"for volume; do lvremove -q -y "$group/$volume" || ! lvs "$group/$volume" >/dev/null 2>&1 || exit 1; done"#;
@@ -73,7 +84,9 @@ done
         }
     };
     // The next VM of this name is another guest.
-    let notes: Vec<String> = NOTES.iter().map(|start| format!("{start}{vm}")).collect();
+    let mut notes: Vec<String> = NOTES.iter().map(|start| format!("{start}{vm}")).collect();
+    // One that was edited by hand has outlasted the VM's other files.
+    notes.push(format!("/var/lib/hapair/identity-{vm}.conf"));
     let forgotten = r#"for note; do [ ! -e "$note" ] || exit 1; done"#;
     let forget = script(format!("forget what has happened to {vm}"), r#"rm -f "$@""#, forgotten, &notes);
     let actions = [("1-vm", command), ("2-vm", forget)].map(|(id, command)| {
@@ -88,7 +101,7 @@ done
 mod tests {
     use super::*;
     use crate::judge::preflight::samples;
-    use crate::node::{Cmd, Transport as _, local::Local};
+    use crate::node::{Transport as _, local::Local};
 
     /// The volumes that are deleted for a VM when these exist.
     fn deleted(vm: &str, there: &str) -> String {

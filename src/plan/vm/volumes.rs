@@ -54,8 +54,8 @@ impl VmState<'_> {
             let (node, lvm) = (self.nodes[at], &disks.lvm[at]);
             let has_its_name = |it: &&Volume| it.name.split('+').next() == Some(&mirror(new));
             let is_unused = |it: &Volume| it.is_new() || it.has_tag(CLONING);
-            if let Some(old) = lvm.volumes.iter().filter(has_its_name).find(|it| !is_unused(it)) {
-                let next = format!("choose another name, or delete it on both nodes: lvremove {GROUP}/{}", old.name);
+            if lvm.volumes.iter().filter(has_its_name).any(|it| !is_unused(it)) || lvm.snapshots(new).next().is_some() {
+                let next = format!("choose another name, or delete that disk: hapair vm remove {new} --delete-disk");
                 return refuse(format!("{node} has the disk of an earlier VM {new}"), next);
             }
             let (all, pool) = (lvm.promised() + total, lvm.pool().map_or(0, |pool| pool.bytes));

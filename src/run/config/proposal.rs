@@ -9,6 +9,7 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::revision::{FileVersion, Revision};
+use crate::answers::MASK;
 use crate::answers::settings::{Change, Settings};
 use crate::run::state;
 
@@ -49,6 +50,8 @@ pub struct Stale {
     head: Settings,
     /// Descriptions of the revisions after that one.
     later: Vec<String>,
+    /// The file may have been written since it has seen a revision.
+    is_edited: bool,
 }
 
 impl std::fmt::Debug for Stale {
@@ -65,6 +68,8 @@ impl Stale {
             let noted = seen.iter().filter(|it| it.revision == revision.name).map(|it| &it.file);
             noted.chain(&revision.content.file).any(|it| file.follows(it))
         };
+        let stored = history.iter().filter_map(|revision| revision.content.file.as_ref());
+        let is_edited = !seen.iter().map(|it| &it.file).chain(stored).any(|it| it == file);
         let known = history.iter().rposition(is_seen);
         let history = &history[known.unwrap_or(0)..];
         let mut all: Vec<Settings> = history.iter().map(|revision| revision.document().settings()).collect();
@@ -72,16 +77,19 @@ impl Stale {
         let (base, _) = match known {
             // It may have got later changes by hand, or be a newer copy.
             Some(_) => { candidates }.find(|(_, later)| lacking(&all[0], later, &own).is_empty())?,
-            None => candidates.min_by_key(|(_, revision)| revision.changes(&own).len())?,
+            None => candidates
+                .min_by_key(|(_, revision)| revision.changes(&own).iter().filter(|it| is_known(it)).count())?,
         };
         let later = history[base + 1..].iter().map(Revision::describe).collect();
         let (base, head) = (all[base].clone(), all.pop()?);
-        (!lacking(&base, &head, &own).is_empty()).then_some(Self { own, base, head, later })
+        (!lacking(&base, &head, &own).is_empty()).then_some(Self { own, base, head, later, is_edited })
     }
 
     /// What its owner has changed in it, and the pair does not have.
     pub fn own_changes(&self) -> Vec<Change<'_>> {
-        lacking(&self.base, &self.own, &self.head)
+        let mut changes = lacking(&self.base, &self.own, &self.head);
+        changes.retain(|change| self.is_edited || is_known(change));
+        changes
     }
 
     /// Whether the pair has changed that key too, or has added or removed what it belongs to.
@@ -101,6 +109,12 @@ impl Stale {
         lines.extend(self.later.iter().rev().take(5).rev().map(|revision| format!("  {revision}")));
         lines.join("\n")
     }
+}
+
+/// Whether a difference between a revision and a file is known to be one. Where the revision has lost a replaced secret, the file may
+/// still have that secret, and must not bring it back.
+fn is_known(change: &Change<'_>) -> bool {
+    change.new.is_none() || !change.old.is_some_and(|old| old.value().ends_with(MASK))
 }
 
 /// The changes from `old` to `new` that `other` does not have.

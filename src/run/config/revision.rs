@@ -74,6 +74,15 @@ impl FileVersion {
     }
 }
 
+/// Which earlier revisions are rewritten. Each loses its comments too, since a comment may quote a password.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Forget {
+    /// Those with a secret that is no longer in use.
+    Secrets,
+    /// Also those that only have comments.
+    SecretsAndComments,
+}
+
 /// A revision with its name.
 #[derive(Clone)]
 pub struct Revision {
@@ -130,11 +139,15 @@ impl Revision {
     }
 
     /// Its file without the secrets that `head` no longer has; `None` if it has none.
-    pub(super) fn without_replaced_secrets(&self, head: &Self) -> Option<String> {
+    pub(super) fn without_replaced_secrets(&self, head: &Self, what: Forget) -> Option<String> {
         let (own, keys) = (self.document(), &self.content.keys);
         let left = own.without_replaced_secrets(&head.document());
         let new_keys = if *keys == head.content.keys { keys.clone() } else { Secrets::placeholders() };
-        if (&left, &new_keys) == (&own, keys) {
+        let is_same = match what {
+            Forget::Secrets => own.settings().changes(&left.settings()).is_empty(),
+            Forget::SecretsAndComments => left == own,
+        };
+        if is_same && new_keys == *keys {
             return None;
         }
         let mut fields: serde_json::Value = serde_json::from_str(self.line.lines().next()?).ok()?;

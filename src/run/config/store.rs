@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::revision::{Damaged, Revision, number};
+use super::revision::{Damaged, Forget, Revision, number};
 use crate::node::{At, Cmd, Lost, Node, Output, Pair};
 use crate::run::failure::{Failure, failed, refused, unreachable};
 
@@ -139,12 +139,12 @@ impl Store {
     ///
     /// # Errors
     /// A [`Failure`]: a node does not answer (5), or can't be written (1).
-    pub fn forget_secrets(&self, pair: &Pair, dry_run: bool) -> Result<BTreeSet<u64>, Failure> {
+    pub fn forget_secrets(&self, pair: &Pair, what: Forget, dry_run: bool) -> Result<BTreeSet<u64>, Failure> {
         let mut changed = BTreeSet::new();
         for (at, replica) in self.each() {
             let Some((head, earlier)) = replica.revisions.split_last() else { continue };
             for revision in earlier {
-                let Some(file) = revision.without_replaced_secrets(head) else { continue };
+                let Some(file) = revision.without_replaced_secrets(head, what) else { continue };
                 if !dry_run {
                     write(pair.at(at), &revision.name, Some(IN_PLACE), &file)?;
                 }

@@ -12,7 +12,7 @@ use crate::answers::settings::Change;
 use crate::node::{At, Pair};
 use crate::plan::secrets::Secrets;
 use crate::run::atomic;
-use crate::run::config::revision::{Content, FORMAT, FileVersion, Revision};
+use crate::run::config::revision::{Content, FORMAT, FileVersion, Forget, Revision};
 use crate::run::config::store::{self, Store};
 use crate::run::config::{Config, export, proposal};
 use crate::run::failure::{Failure, unreachable};
@@ -87,6 +87,24 @@ impl Setup {
             config.known().head = Some(revision);
         }
         self.note_seen()
+    }
+
+    /// Removes the secrets that the last revision no longer has from the earlier ones. For the end of a run: until then they may be needed.
+    ///
+    /// # Errors
+    /// A [`Failure`]: a node does not answer (5), or can't be written (1).
+    pub fn forget_replaced_secrets(&self, pair: &Pair, tell: Tell<'_>) -> Result<()> {
+        if self.config.as_ref().and_then(Config::head).is_none_or(|head| head.content.parent.is_none()) {
+            return Ok(());
+        }
+        let (store, lost) = Store::read(pair, &self.answers.cluster, true);
+        if let Some((at, lost)) = At::BOTH.into_iter().find_map(|at| Some((at, lost[at].as_ref()?))) {
+            return Err(unreachable(&pair.at(at).name, lost).into());
+        }
+        if store.forget_secrets(pair, Forget::Secrets, false)?.is_empty() {
+            return Ok(());
+        }
+        tell("the replaced passwords and keys were removed from the earlier revisions".to_owned())
     }
 
     /// Notes in the state folder that the file has everything of the pair's last revision, if it has.

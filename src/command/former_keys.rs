@@ -1,0 +1,121 @@
+//! Revokes the SSH keys of machines that a node once was.
+//!
+//! A key in root's `authorized_keys` counts as a node's if its comment is `root@NODE`, or if hapair has added the line. Such a key that
+//! the node no longer has is on a machine or a disk that has left the pair.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, ensure};
+use sha2::{Digest as _, Sha256};
+
+use super::say;
+use crate::node::witness::UNREACHED;
+use crate::node::{At, Cmd, Node, Output};
+use crate::plan::action::file::backup_name;
+use crate::run::failure::{failed, unreachable};
+use crate::run::setup::Setup;
+
+const AUTHORIZED: &str = "/root/.ssh/authorized_keys";
+const SCRIPT: &str = include_str!("former_keys.sh");
+
+/// Removes the former keys of a node from its peer and from the witness. A witness that does not answer is left out, with a warning.
+///
+/// # Errors
+/// A node that does not answer (5), a file that can't be read or written (1).
+pub(super) fn revoke(setup: &Setup, at: At) -> Result<()> {
+    let pair = setup.connect(true)?;
+    let (own, peer, first) = (pair.at(at), pair.at(at.peer()), pair.at(At::First));
+    let content = |path: &str| Cmd::read_sh(&format!("{SCRIPT}\ncontent \"$1\""), [path]);
+    let removal = |keys: &BTreeSet<&str>| {
+        Cmd::write_sh(&format!("{SCRIPT}\nremove \"$@\""), [AUTHORIZED].into_iter().chain(keys.iter().copied()))
+    };
+    let on_peer = output(peer, &content(AUTHORIZED))?;
+    let written = output(peer, &content(&format!("/var/lib/hapair/written/{}", backup_name(AUTHORIZED))))?;
+    let held = output(own, &Cmd::read_sh(&format!("{SCRIPT}\nheld /root/.ssh"), [""; 0]))?;
+    let former = former_keys(&on_peer, &written, &own.name, &held);
+    // The witness first: only the peer's file tells whose key has another comment.
+    if setup.answers.witness.is_some() {
+        match exec(first, &content(AUTHORIZED).on_witness())? {
+            lost if lost.code == UNREACHED => say(&format!(
+                "warning: {}; if its {AUTHORIZED} has a former key of {}, remove that line",
+                lost.errors().trim(),
+                own.name
+            )),
+            read => {
+                let text = read.text();
+                let mut there = former_keys(&text, "", &own.name, &held);
+                there.extend(former.iter().filter(|key| text.contains(**key)));
+                if !there.is_empty() {
+                    output(first, &removal(&there).on_witness())?;
+                    say(&format!("The witness no longer accepts the former SSH keys of {}.", own.name));
+                }
+            }
+        }
+    }
+    if !former.is_empty() {
+        output(peer, &removal(&former))?;
+        say(&format!("{} no longer accepts the former SSH keys of {}.", peer.name, own.name));
+    }
+    Ok(())
+}
+
+fn exec(node: &Node, cmd: &Cmd) -> Result<Output> {
+    Ok(node.exec(cmd).map_err(|lost| unreachable(&node.name, &lost))?)
+}
+
+fn output(node: &Node, cmd: &Cmd) -> Result<String> {
+    let (output, name) = (exec(node, cmd)?, if cmd.is_for_witness() { "the witness" } else { &node.name });
+    let what = format!("former SSH keys can't be revoked: {}", output.errors().trim());
+    ensure!(output.ok(), failed(Some(name), what, "correct that, and run the same command again"));
+    Ok(output.text())
+}
+
+/// The keys of `node` in `authorized` that are not in `held`, each in Base64. `written` has the checksum of each version of the file that
+/// hapair has written. Each of those ended with the key that hapair added, which tells the keys of releases that kept any comment.
+fn former_keys<'a>(authorized: &'a str, written: &str, node: &str, held: &str) -> BTreeSet<&'a str> {
+    let (comment, mut so_far) = (format!("root@{node}"), Sha256::new());
+    let lines = authorized.split_inclusive('\n').filter(|line| {
+        so_far.update(line);
+        let sum = format!("{:x}", so_far.clone().finalize());
+        let is_its = line.split_whitespace().next_back() == Some(&comment) || written.lines().any(|it| it == sum);
+        is_its && !line.trim_start().starts_with('#')
+    });
+    // Every key begins with the length of its type's name, in four bytes.
+    let keys = lines.filter_map(|line| line.split_whitespace().find(|word| word.starts_with("AAAA")));
+    keys.filter(|key| !held.split_whitespace().any(|word| word == *key)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::{Transport as _, local::Local};
+
+    #[test]
+    fn only_keys_of_the_node_that_it_no_longer_has_are_former_ones() {
+        let installed = "ssh-rsa AAAAadmin ann@laptop\nssh-ed25519 AAAAfirst root@debian\n";
+        let written = format!("{:x}\n", Sha256::digest(installed));
+        let all = format!(
+            "{installed}ssh-ed25519 AAAAlater bob@desk\nfrom=\"10.0.0.2\" ssh-ed25519 AAAArotated root@node2\r\n\
+             # ssh-ed25519 AAAAnote root@node2\nssh-ed25519 AAAAother root@node20\nssh-ed25519 AAAAnew root@node2"
+        );
+        let former = |written: &str, held: &str| Vec::from_iter(former_keys(&all, written, "node2", held)).join(" ");
+        assert_eq!(former(&written, "ssh-ed25519 AAAAnew root@node2\n"), "AAAAfirst AAAArotated");
+        assert_eq!(former("", ""), "AAAAnew AAAArotated");
+        assert_eq!(former(&written, "a AAAAnew\na AAAAfirst\na AAAArotated\n"), "");
+    }
+
+    #[test]
+    fn the_other_lines_and_a_link_to_the_file_stay() {
+        let folder = tempfile::tempdir().unwrap();
+        let (file, link) = (folder.path().join("file"), folder.path().join("link"));
+        std::fs::write(&file, "a AAAAold/+ x\nb AAAAkept y\nc AAAAolder z\n").unwrap();
+        std::os::unix::fs::symlink(&file, &link).unwrap();
+        let remove = |keys: &str| {
+            let cmd = Cmd::write_sh(&format!("{SCRIPT}\nremove \"$1\" {keys}"), [link.to_str().unwrap()]);
+            assert!(Local::new().exec(&cmd).unwrap().ok() && link.is_symlink());
+            std::fs::read_to_string(&file).unwrap()
+        };
+        assert_eq!(remove("AAAAold/+ AAAAolder"), "b AAAAkept y\n");
+        assert_eq!(remove("AAAAkept"), "");
+    }
+}

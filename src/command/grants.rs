@@ -1,0 +1,38 @@
+//! An operator's rights are for one VM, and not for whichever VM has that name later.
+
+use std::collections::BTreeSet;
+
+use anyhow::Result;
+
+use super::user;
+use crate::node::Pair;
+use crate::pair::users::{Role, User};
+use crate::run::config::Config;
+use crate::run::setup::Setup;
+
+/// Before the pair stores answers in which VMs come or go: takes every name that does not stay from its operators, and returns a note for
+/// each operator. Answers are stored only while both nodes answer, so neither node misses this.
+pub(super) fn withdraw(next: &Setup, pair: &Pair, command: &str) -> Result<Vec<String>> {
+    let Some(head) = next.config.as_ref().and_then(Config::head) else { return Ok(Vec::new()) };
+    let stored = head.document().settings();
+    let before: BTreeSet<&str> =
+        stored.iter().filter_map(|it| it.key.strip_prefix("vms[")?.strip_suffix("].name")).collect();
+    let after: BTreeSet<&str> = next.answers.vms.iter().map(|vm| vm.name.as_str()).collect();
+    if before == after {
+        return Ok(Vec::new());
+    }
+    let ((mut users, nodes), mut notes) = (user::read(pair)?, Vec::new());
+    for (name, user) in users.clone().all() {
+        let stays = |vm: &String| before.contains(vm.as_str()) && after.contains(vm.as_str());
+        let (vms, lost): (BTreeSet<String>, _) = user.vms.iter().cloned().partition(stays);
+        if !lost.is_empty() {
+            let (role, rest) = if vms.is_empty() { (Role::Viewer, ", and is a viewer now") } else { (user.role, "") };
+            notes.push(format!("{name} is no longer an operator of {}{rest}", Vec::from_iter(lost).join(", ")));
+            users.set(name, User { role, vms, ..user.clone() });
+        }
+    }
+    if !notes.is_empty() {
+        user::store(&nodes, &users, command)?;
+    }
+    Ok(notes)
+}

@@ -1,0 +1,93 @@
+//! The disk that a removed VM has left, and which VM may have it.
+//!
+//! A VM that is new to the pair gets either nothing of an earlier VM of its name, or that VM's disk and id together. The second happens
+//! only if nothing else is named as the content of its disks.
+
+use anyhow::{Result, ensure};
+
+use super::definition::refuse_importing;
+use crate::answers::{Image, Vm};
+use crate::command::operation::{Consent, Operation, Options, Runner};
+use crate::exit::WrongUsage;
+use crate::node::{Output, Pair};
+use crate::pair::vm_id::VmId;
+use crate::plan::vm::{disk_is_gone, disk_is_there};
+use crate::run::failure::{Failure, refused, unanswered};
+use crate::run::session::Session;
+use crate::run::setup::Setup;
+
+/// Whether either node has a disk or a snapshot under this name.
+pub(in crate::command) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
+    let read = disk_is_there(&setup.answers, vm);
+    Ok(pair.read_one([&read, &read]).map_err(unanswered(pair))?.iter().any(Output::ok))
+}
+
+/// Why a new VM can't have this name, with the ways to go on.
+pub(in crate::command) fn refusal(vm: &str) -> Failure {
+    let what = format!("the disk of a removed VM {vm} is still on the pair, and a new VM of that name can't have it");
+    let next = format!(
+        "to get the removed VM back, name no source for its disk: hapair vm add {vm}; for a new VM, choose another name, or first \
+         delete that disk: hapair vm remove {vm} --delete-disk"
+    );
+    refused(None, what, &next)
+}
+
+/// Whether the pair's last VM of this name was a demo guest. That guest writes to the start of its disk, so it must get no other VM's.
+pub(super) fn was_demo(setup: &Setup, vm: &str) -> Result<bool> {
+    let (store, entry) = (setup.read_store(true)?, format!("vms[{vm}]"));
+    let last = store.history().iter().rev().map(|it| it.document().settings()).find(|it| it.has_part(&entry));
+    Ok(last.is_some_and(|settings| {
+        let value = |key: &str| settings.get(&format!("{entry}.{key}")).map(|setting| setting.written.as_str());
+        let has_default = || ["from", "config", "disks[0].size", "disks[0].from"].iter().all(|it| value(it).is_none());
+        value("image").or(value("disks[0].image")).map_or_else(has_default, |image| image == "demo")
+    }))
+}
+
+/// Gives a VM that is new to the pair its id, and returns a note if it gets a kept disk. `names_source`: the user has asked for some
+/// content of the disk, be it an empty one.
+pub(super) fn admit(session: &mut Session<'_>, vm: &Vm, names_source: bool) -> Result<Option<String>> {
+    let (setup, name) = (session.setup, &vm.name);
+    // A VM with a configuration of the user's own names its disks itself.
+    if vm.config().is_some() || !has_disk(setup, &session.pair, name)? {
+        session.survey.found.vm_identities.remove(name);
+        session.survey.found.vm_ids.insert(name.clone(), VmId::random()?);
+        return Ok(None);
+    }
+    let leaves_data = |image: &Image| Ok(*image == Image::Blank || *image == Image::Demo && was_demo(setup, name)?);
+    let left = vm.disks().iter().map(|disk| leaves_data(&disk.image)).collect::<Result<Vec<bool>>>()?;
+    ensure!(!names_source && vm.provisioning.iso.is_empty() && !left.contains(&false), refusal(name));
+    session.survey.found.vm_ids.insert(name.clone(), VmId::recorded(&session.pair, name));
+    Ok(Some(format!("{name} gets back the disk that was kept when it was removed")))
+}
+
+/// [`admit`] for each entry of the answers that neither the cluster nor the pair's configuration has. Without a configuration, as after
+/// an `undo`, the answers describe the VMs whose disks are there.
+pub(in crate::command) fn admit_new_entries(session: &mut Session<'_>) -> Result<Vec<String>> {
+    let (setup, mut notes) = (session.setup, Vec::new());
+    let Some(head) = setup.config.as_ref().and_then(crate::run::config::Config::head) else { return Ok(notes) };
+    let stored = head.document().settings();
+    for vm in setup.answers.vms.iter().filter(|vm| !stored.has_part(&format!("vms[{}]", vm.name))) {
+        if session.survey.platform.messaging == "corosync" && !session.survey.found.defined.contains(&vm.name) {
+            refuse_importing(session, &vm.name)?;
+            notes.extend(admit(session, vm, false)?);
+        }
+    }
+    Ok(notes)
+}
+
+/// Deletes the disk that a removed VM has left, and returns the exit code.
+pub(super) fn delete(setup: &Setup, vm: &str, options: &Options<'_>) -> Result<u8> {
+    let runner = Runner::begin(setup, &format!("vm remove {vm}"), options)?;
+    let (session, _) = runner.survey()?;
+    session.refuse_restoring(vm)?;
+    refuse_importing(&session, vm)?;
+    let in_use = format!("the cluster has a VM {vm} that the answers lack; to remove it, first put it back into them");
+    ensure!(!session.survey.found.defined.contains(vm), WrongUsage(in_use));
+    let consequences =
+        format!("The disk that the removed VM {vm} has left is deleted on both nodes, with its snapshots.");
+    let operation = Operation {
+        consent: Some(Consent::cluster(setup, &consequences)),
+        ..Operation::new(disk_is_gone(&setup.answers, vm), None)
+    };
+    runner.execute(&session, operation)
+}
