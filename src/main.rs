@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use hapair::answers::load::{LoadError, Secrets};
+use hapair::answers::load::Secrets;
 use hapair::cli::alerts::AlertsCommand;
 use hapair::cli::backup::BackupCommand;
 use hapair::cli::config::ConfigCommand;
@@ -23,10 +23,10 @@ use hapair::exit;
 use hapair::exit::WrongUsage;
 use hapair::lab;
 use hapair::plan::step::Catalog;
+use hapair::run::audit;
 use hapair::run::cancel::Cancel;
 use hapair::run::config::Source;
-use hapair::run::failure::Failure;
-use hapair::run::lock;
+use hapair::run::failure::exit_code;
 use hapair::run::setup::{GlobalOptions, Purpose, Setup};
 use hapair::ui::report::Format;
 
@@ -39,33 +39,15 @@ fn main() -> ExitCode {
         return ExitCode::from(hapair::backup::main());
     }
     let cli = cli::parse();
-    match run(cli) {
+    let arguments: Vec<_> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+    match audit::during(&arguments, || run(cli)) {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
-            let code = code(&error);
+            let code = exit_code(&error);
             say(format!("hapair: {error:#}").trim_end());
             ExitCode::from(code)
         }
     }
-}
-
-/// The only place that turns an error into an exit code.
-fn code(error: &anyhow::Error) -> u8 {
-    for cause in error.chain() {
-        if cause.is::<LoadError>() {
-            return exit::ANSWERS;
-        }
-        if cause.is::<lock::Held>() {
-            return exit::LOCKED;
-        }
-        if cause.is::<WrongUsage>() {
-            return exit::USAGE;
-        }
-        if let Some(failure) = cause.downcast_ref::<Failure>() {
-            return failure.exit;
-        }
-    }
-    exit::STEP_FAILED
 }
 
 fn run(cli: Cli) -> anyhow::Result<u8> {

@@ -1,6 +1,7 @@
 //! A run of a command: its setup, the engine, and the records of it here and on the nodes.
 
 pub mod atomic;
+pub mod audit;
 pub mod cancel;
 pub mod config;
 pub mod continuation;

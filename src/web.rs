@@ -3,6 +3,7 @@
 mod api;
 mod app;
 mod assets;
+mod audit;
 mod broker;
 mod buttons;
 mod call;

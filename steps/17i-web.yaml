@@ -16,6 +16,13 @@ actions:
     when: &set { web: set }
   - own-program: { path: /usr/local/bin/hapair }
     when: *set
+  # Any other program that ran as the same user could read the passwords of those who log in.
+  - command:
+      title: add the system user hapair-web
+      run: [useradd, --system, --user-group, --no-create-home, --home-dir, /nonexistent, --shell, /usr/sbin/nologin, hapair-web]
+      unless: [getent, passwd, hapair-web]
+      undo: [userdel, hapair-web]
+    when: *set
   # Written first and removed last: by it, an install knows that there is something to remove.
   - file: { path: &unit /etc/systemd/system/hapair-web.service, template: web/web.service.tera }
     when: *set

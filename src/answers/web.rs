@@ -1,5 +1,7 @@
 //! The section `web`: the page that both nodes serve.
 
+use std::net::Ipv4Addr;
+
 use anyhow::Result;
 use serde::Serialize;
 
@@ -16,6 +18,8 @@ pub struct Web {
     pub certificate: Option<String>,
     /// The path of its key.
     pub key: Option<String>,
+    /// Reverse proxies, whose `X-Forwarded-For` names the client.
+    pub proxies: Vec<Ipv4Addr>,
 }
 
 impl Reader<'_> {
@@ -29,13 +33,22 @@ impl Reader<'_> {
         let is_own = section.has("certificate") || section.has("key");
         let [certificate, key] =
             ["certificate", "key"].map(|key| Some(is_own.then(|| self.needed(&section, key, value::config))??.value));
-        Some(Web { port: self.take(&section, "port", net::port)?, certificate, key })
+        let proxies = self.texts(&section, "proxies", proxy).into_iter().map(|got| got.value).collect();
+        Some(Web { port: self.take(&section, "port", net::port)?, certificate, key, proxies })
     }
+}
+
+/// A proxy may also run on the node itself.
+fn proxy(text: &str) -> Result<Ipv4Addr, String> {
+    text.parse().ok().filter(Ipv4Addr::is_loopback).map_or_else(|| net::server(text), Ok)
 }
 
 impl Web {
     pub(super) fn write(&self, file: &mut File) -> Result<()> {
         file.set("web.port", &self.port.to_string())?;
+        for (index, proxy) in self.proxies.iter().enumerate() {
+            file.set(&format!("web.proxies[{index}]"), &proxy.to_string())?;
+        }
         file.optional("web.certificate", self.certificate.as_deref())?;
         file.optional("web.key", self.key.as_deref())
     }

@@ -77,10 +77,6 @@ impl<'a> Job<'a> {
         fs::write(self.file("input"), input)?;
         if let Ok(who) = std::env::var(crate::pair::backup::WHO) {
             fs::write(self.file("who"), format!("{who}\n"))?;
-            // For `hapair events`. A run that locks the nodes has noted itself.
-            if !note::path("lock").exists() {
-                let _ = host::run(&["logger", "-t", "hapair", "--", &who]);
-            }
         }
         note::write(&format!("job-{}", self.vm), &format!("{token} {kind}"))?;
         let words: Vec<&str> = ["job", kind, self.vm].into_iter().chain(arguments.iter().map(String::as_str)).collect();

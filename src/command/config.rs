@@ -121,6 +121,7 @@ pub fn forget_secrets(setup: &Setup, dry_run: bool) -> Result<u8> {
     if let Some(failure) = store.conflict().or_else(|| store.behind().map(behind)) {
         return Err(failure.into());
     }
+    crate::run::audit::begin_changes(pair.present().iter().filter(|_| !dry_run));
     let numbers: Vec<String> = store.forget_secrets(&pair, dry_run)?.iter().map(u64::to_string).collect();
     say(&if numbers.is_empty() {
         "No earlier revision has a replaced secret.".to_owned()

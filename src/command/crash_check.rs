@@ -64,7 +64,9 @@ pub fn run(open: impl FnOnce() -> Result<Setup>) -> Result<()> {
         say(&format!("{vm} keeps crashing here, so {name} is tried"));
         let options = Options::new(&cancel, format!("hapair vm move {vm} {name}"));
         // A move that has begun is not repeated: each one that fails restarts the guest.
-        let moved = super::vm::run(&setup, vm, &VmOperation::Move(peer), &options);
+        let moved = crate::run::audit::during(&["vm", "move", vm, name], || {
+            super::vm::run(&setup, vm, &VmOperation::Move(peer), &options)
+        });
         !matches!(moved.inspect_err(|why| say(&format!("{why:#}"))), Ok(exit::DONE | exit::STEP_FAILED))
     });
     record.save()

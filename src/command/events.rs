@@ -22,14 +22,14 @@ const NO_VMS: [&str; 3] = ["watchdog", "stonith-ssh", DRILL_COUNTER];
 /// # Errors
 /// A VM that neither the pair nor the journals know (2), a node without systemd's journal (4), neither node answers (5).
 pub fn run(setup: &Setup, vm: Option<&str>, days: u16, format: Format) -> Result<()> {
-    let (answers, (mut events, away)) = (&setup.answers, query(setup)?);
+    let (answers, (mut events, away)) = (&setup.answers, query(setup, days)?);
     if let Some(name) = vm {
         if answers.vm(name).is_none() && !events.iter().any(|event| event.vm.as_deref() == vm) {
             return Err(WrongUsage(format!("there is no VM {name}; hapair vm list shows them")).into());
         }
         events.retain(|event| event.vm.is_none() || event.vm.as_deref() == vm);
     }
-    let since = Timestamp::now() - SignedDuration::from_hours(24 * i64::from(days));
+    let since = days_ago(days);
     events.retain(|event| event.time >= since);
     if format == Format::Json {
         return print_json(&format!("{:#}\n", json!({"events": events, "unreachable": away})));
@@ -43,13 +43,17 @@ pub fn run(setup: &Setup, vm: Option<&str>, days: u16, format: Format) -> Result
     print(&events.iter().map(|event| describe(event).join("  ") + "\n").collect::<String>())
 }
 
-/// All events, oldest first, and the node that can't be reached.
+fn days_ago(days: u16) -> Timestamp {
+    Timestamp::now() - SignedDuration::from_hours(24 * i64::from(days))
+}
+
+/// All events of the journals and at least so many `days` of the audit logs, oldest first; and the node that can't be reached.
 ///
 /// # Errors
 /// As [`run`].
-pub fn query(setup: &Setup) -> Result<(Vec<Event>, Vec<&str>)> {
+pub fn query(setup: &Setup, days: u16) -> Result<(Vec<Event>, Vec<&str>)> {
     let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
-    let reads = [journal::reads(), vec![("cluster", Cmd::read(CRM_MON))]].concat();
+    let reads = [journal::reads(days_ago(days.saturating_add(1))), vec![("cluster", Cmd::read(CRM_MON))]].concat();
     let replies = At::both(|at| pair.at(at).read_named(reads.clone()));
     let mut away = Vec::new();
     for (node, reply) in answers.names().into_iter().zip(&replies) {

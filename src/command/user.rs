@@ -11,9 +11,9 @@ use super::{print, print_json, say};
 use crate::answers::load::value;
 use crate::exit::{self, WrongUsage};
 use crate::node::{At, Cmd, Lost, Node, Pair};
-use crate::pair::users::{EXCHANGE, FILE, Role, Token, User, Users, secrets};
+use crate::pair::users::{CONFIRMED, EXCHANGE, FILE, Role, TOKEN_PREFIX, Token, User, Users, secrets};
+use crate::run::audit;
 use crate::run::failure::{failed, refused, unreachable};
-use crate::run::lock;
 use crate::run::setup::Setup;
 use crate::time;
 use crate::ui::report::Format;
@@ -32,6 +32,11 @@ pub enum UserCommand {
         /// Name of the user
         name: String,
     },
+    /// Vouch for the list of users on a node that has booted without its peer
+    ///
+    /// Such a node admits only viewers, because it may have missed a lock-out. Look at `hapair user list` first, and repeat any change
+    /// that was made while the node was off.
+    Confirm,
 }
 
 /// What is set.
@@ -86,18 +91,21 @@ pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) 
             .cloned()
             .ok_or_else(|| WrongUsage(format!("there is no user {name}; `hapair user list` shows them")))
     };
-    let (verb, name, (user, new_secrets)) = match command {
+    let (name, (user, new_secrets)) = match command {
         UserCommand::List => return list(&users, format),
+        UserCommand::Confirm => return confirm(&nodes, &users, dry_run, format),
         UserCommand::Add(new) => {
             let taken = WrongUsage(format!("there is already a user {}; use `hapair user change`", new.name));
             ensure!(known(&new.name).is_err(), taken);
-            ("add", &new.name, new.apply(setup, User::default(), !dry_run && (new.password || new.token.is_none()))?)
+            (&new.name, new.apply(setup, User::default(), !dry_run && (new.password || new.token.is_none()))?)
         }
         UserCommand::Change(new) => {
-            ("change", &new.name, new.apply(setup, known(&new.name)?, !dry_run && new.password)?)
+            let why = "nothing to change; add --password to set a new password, or one of --role, --vms, --totp, --locked, --token and --revoke";
+            ensure!(!new.is_empty(), WrongUsage(why.to_owned()));
+            (&new.name, new.apply(setup, known(&new.name)?, !dry_run && new.password)?)
         }
         UserCommand::Remove { name } => {
-            ("remove", name, known(name).map(|_| (User { is_removed: true, ..User::default() }, Vec::new()))?)
+            (name, known(name).map(|_| (User { is_removed: true, ..User::default() }, Vec::new()))?)
         }
     };
     users.set(name, user);
@@ -105,7 +113,7 @@ pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) 
         say("Nothing was changed. The users would be:");
         return list(&users, format);
     }
-    store(&nodes, &users, &format!("user {verb} {name}"))?;
+    store(&nodes, &users)?;
     if setup.answers.web.is_none() {
         say("The nodes serve no page yet: add `web: {}` to the answers, and run hapair install.");
     }
@@ -141,9 +149,9 @@ fn read(pair: &Pair) -> Result<(Users, Vec<&Node>)> {
 }
 
 /// Each node is tried, whatever the other says.
-fn store(nodes: &[&Node], users: &Users, command: &str) -> Result<()> {
-    let order =
-        Cmd::write([&EXCHANGE[..], &[&lock::who(command)]].concat()).stdin(serde_json::to_vec(users)?).secret(true);
+fn store(nodes: &[&Node], users: &Users) -> Result<()> {
+    audit::begin_changes(nodes.iter().copied());
+    let order = Cmd::write(EXCHANGE).stdin(serde_json::to_vec(users)?).secret(true);
     let replies: Vec<_> = nodes.iter().map(|node| (&node.name, node.exec(&order))).collect();
     for (node, reply) in replies {
         let output = reply.map_err(|lost| unreachable(node, &lost))?;
@@ -160,7 +168,28 @@ fn store(nodes: &[&Node], users: &Users, command: &str) -> Result<()> {
     Ok(())
 }
 
+/// Lets the nodes that answer admit all users of this list, until they boot again.
+fn confirm(nodes: &[&Node], users: &Users, dry_run: bool, format: Format) -> Result<u8> {
+    if dry_run {
+        say("Nothing was changed. These users would be admitted:");
+        return list(users, format);
+    }
+    store(nodes, users)?;
+    for node in nodes {
+        let output = node.exec(&Cmd::write(["touch", CONFIRMED])).map_err(|lost| unreachable(&node.name, &lost))?;
+        let what = output.errors().trim().to_owned();
+        ensure!(output.ok(), failed(Some(&node.name), what, "correct that, and repeat the command"));
+    }
+    say("These users are admitted now. Lock or remove any who should not be:");
+    list(users, format)
+}
+
 impl Settings {
+    /// Whether it sets nothing. Every field is named, so that a new option can't be forgotten here.
+    fn is_empty(&self) -> bool {
+        matches!(self, Self { name: _, role: None, vms, password: false, totp: None, locked: None, token: None, days: _, revoke: None } if vms.is_empty())
+    }
+
     /// The changed user, and the secrets that were made for it.
     fn apply(&self, setup: &Setup, mut user: User, asks: bool) -> Result<(User, Vec<(&'static str, String)>)> {
         let (name, cluster, mut made) = (&self.name, &setup.answers.cluster, Vec::new());
@@ -187,7 +216,7 @@ impl Settings {
             made.extend(user.totp.iter().map(|key| ("totp", address(key))));
         }
         if let Some(label) = &self.token {
-            let token = format!("hapair_{}", crate::random::hex::<32>()?);
+            let token = format!("{TOKEN_PREFIX}{}", crate::random::hex::<32>()?);
             let expires = Timestamp::now() + SignedDuration::from_hours(24 * i64::from(self.days));
             user.tokens.insert(label.clone(), Token { digest: secrets::digest(&token), expires });
             made.push(("token", token));

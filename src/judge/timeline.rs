@@ -10,8 +10,10 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use self::journal::Sign;
+use crate::exit;
 use crate::node::At;
 use crate::node::named::Outputs;
+use crate::run::audit::{Entry, Run, Topic};
 
 /// Microseconds.
 const SECOND: i64 = 1_000_000;
@@ -65,6 +67,22 @@ pub struct Event {
     pub text: String,
     /// The one that a start has ended.
     pub outage: Option<Outage>,
+    /// How a run has ended, if that is known.
+    pub exit_code: Option<u8>,
+    /// Who has caused it, and by what; `None` unless it is about a person.
+    #[serde(skip)]
+    pub actor: Option<(String, Activity)>,
+}
+
+/// What a person has done.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Activity {
+    /// A run that has begun to change something.
+    Change,
+    /// A run from the web page that was refused, or had nothing to do.
+    Attempt,
+    /// Anything else on the web page.
+    Web(Topic),
 }
 
 #[derive(Debug, Default)]
@@ -89,6 +107,8 @@ struct Timeline<'a> {
     /// Its journal has ended, and it has not booted since. It may still have run: a power cut loses the last lines.
     is_down: [bool; 2],
     has_journal: [bool; 2],
+    /// By the id of each run: the index of its event, and its first entry.
+    runs: BTreeMap<String, (usize, Run)>,
     events: Vec<Event>,
 }
 
@@ -110,6 +130,7 @@ pub fn events(names: [&str; 2], outputs: [Option<&Outputs>; 2], is_vm: impl Fn(&
         absent: [None; 2],
         is_down: [false; 2],
         has_journal: outputs.map(|it| it.is_some()),
+        runs: BTreeMap::new(),
         events: Vec::new(),
     };
     for (time, at, sign) in signs {
@@ -173,17 +194,51 @@ impl Timeline<'_> {
             Sign::Ups(state) => {
                 self.add(time, "ups", Some(at), None, format!("the UPS of {name} is {state}"));
             }
+            Sign::Audit(Entry::Run(run)) => self.run(time, &run),
+            Sign::Audit(Entry::Web { user, topic, text }) => {
+                let event = self.push(time, "web", Some(at), None, format!("on the page of {name}: {text}"));
+                event.actor = Some((user, Activity::Web(topic)));
+            }
             Sign::Web(text) => self.add(time, "web", Some(at), None, format!("on the page of {name}: {text}")),
             Sign::Run { host, command, author } => {
-                // `recover` continues a takeover, and may be run again after it has confirmed the fencing.
-                if !command.starts_with("hapair recover") {
-                    self.fenced = [None; 2];
-                }
+                self.end_takeover(&command);
                 let by = author.map(|author| format!(", by {author}")).unwrap_or_default();
                 self.add(time, "run", None, None, format!("run on {host}: {command}{by}"));
             }
             Sign::Result { operation, resource, .. } if operation == "probe" => self.probed(at, resource),
             Sign::Result { operation, resource, failure } => self.result(time, at, &operation, resource, failure),
+        }
+    }
+
+    /// All entries of a run, from both nodes, make one event. The first entry gives its time and its command, and the last its result.
+    fn run(&mut self, time: i64, entry: &Run) {
+        let exit_code = entry.exit_code;
+        if !self.runs.contains_key(&entry.id) {
+            let activity = if exit_code.is_none() { Activity::Change } else { Activity::Attempt };
+            if activity == Activity::Change {
+                self.end_takeover(&entry.command);
+            }
+            let person = entry.author.split(' ').next().unwrap_or_default().to_owned();
+            self.runs.insert(entry.id.clone(), (self.events.len(), entry.clone()));
+            self.push(time, "run", None, None, String::new()).actor = Some((person, activity));
+        }
+        let (index, Run { host, command, author, .. }) = &self.runs[&entry.id];
+        let event = &mut self.events[*index];
+        event.exit_code = exit_code.or(event.exit_code);
+        let result = match event.exit_code {
+            None => "no result (still running, or cut off)".to_owned(),
+            Some(exit::DONE) => "done".to_owned(),
+            Some(exit::INTERRUPTED) => "interrupted".to_owned(),
+            Some(code) => format!("failed with exit code {code}"),
+        };
+        event.text = format!("run on {host}: {command}, by {author}: {result}");
+    }
+
+    /// A start that follows a command is no longer part of a takeover. But `recover` continues one, and may be run again after it has
+    /// confirmed the fencing.
+    fn end_takeover(&mut self, command: &str) {
+        if !command.starts_with("hapair recover") {
+            self.fenced = [None; 2];
         }
     }
 
@@ -278,8 +333,22 @@ impl Timeline<'_> {
         if (vm.is_none() || kind == REBOOTED) && recent.any(|event| event.text == text) {
             return;
         }
+        self.push(micros, kind, at, vm, text);
+    }
+
+    /// Like [`Timeline::add`], for what is known to be no echo.
+    fn push(
+        &mut self,
+        micros: i64,
+        kind: &'static str,
+        at: Option<At>,
+        vm: Option<String>,
+        text: String,
+    ) -> &mut Event {
         let (time, node) =
             (Timestamp::from_microsecond(micros).unwrap_or_default(), at.map(|at| self.names[at].to_owned()));
-        self.events.push(Event { time, kind, node, vm, text, outage: None });
+        let index = self.events.len();
+        self.events.push(Event { time, kind, node, vm, text, outage: None, exit_code: None, actor: None });
+        &mut self.events[index]
     }
 }

@@ -37,9 +37,9 @@ pub fn output(args: &[String]) -> io::Result<Output> {
 ///
 /// # Errors
 /// When it can't be started.
-pub fn start(args: &[String], variable: Option<(&str, String)>) -> io::Result<(Child, PipeReader)> {
+pub fn start(args: &[String], variables: Vec<(&str, String)>) -> io::Result<(Child, PipeReader)> {
     let (reader, writer) = io::pipe()?;
-    let child = command(args).envs(variable).stdout(writer.try_clone()?).stderr(writer).spawn()?;
+    let child = command(args).envs(variables).stdout(writer.try_clone()?).stderr(writer).spawn()?;
     Ok((child, reader))
 }
 

@@ -4,14 +4,21 @@
 //! name the later counts, if it was made from the other.
 
 pub mod secrets;
+mod used_codes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context as _, Result, ensure};
 use serde::{Deserialize, Serialize};
 
+use self::used_codes::UsedCodes;
+
 /// On each node.
 pub const FILE: &str = "/etc/hapair/users.json";
+/// Exists on a node whose peer, or root, has vouched for its list since it booted.
+pub const CONFIRMED: &str = "/run/hapair-users-confirmed";
+/// How every token begins.
+pub const TOKEN_PREFIX: &str = "hapair_";
 /// Adds the list on its input to a node's, and prints the result.
 pub const EXCHANGE: [&str; 3] = ["hapair", "web-service", "exchange"];
 const FORMAT: u32 = 1;
@@ -90,9 +97,13 @@ pub struct Token {
 
 /// The whole list.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(clippy::struct_field_names, reason = "these are the keys of the file")]
 pub struct Users {
     format: u32,
     users: BTreeMap<String, User>,
+    /// Not part of a user's entry, because a login must not count as a change to the user.
+    #[serde(default, skip_serializing_if = "UsedCodes::is_empty")]
+    pub used_codes: UsedCodes,
 }
 
 impl Users {
@@ -102,7 +113,7 @@ impl Users {
     /// When it is damaged, or of a later release.
     pub fn parse(bytes: &[u8]) -> Result<Self> {
         if bytes.is_empty() {
-            return Ok(Self { format: FORMAT, users: BTreeMap::new() });
+            return Ok(Self { format: FORMAT, users: BTreeMap::new(), used_codes: UsedCodes::default() });
         }
         let damaged = || format!("{FILE} is damaged; delete it, and the node takes its peer's");
         let users: Self = serde_json::from_slice(bytes).ok().with_context(damaged)?;
@@ -130,6 +141,7 @@ impl Users {
 
     /// Takes the entries that are later in another list.
     pub fn merge(&mut self, other: Self) {
+        self.used_codes.merge(other.used_codes);
         for (name, user) in other.users {
             let user = self.users.remove(&name).into_iter().fold(user, User::merged);
             self.users.insert(name, user);

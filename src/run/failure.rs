@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::exit;
+use super::lock::Held;
+use crate::answers::load::LoadError;
+use crate::exit::{self, WrongUsage};
 use crate::node::{At, Lost, Pair};
 
 /// Why a run ended.
@@ -46,6 +48,25 @@ impl Failure {
             resume: None,
         }
     }
+}
+
+/// The only place that turns an error into an exit code.
+pub fn exit_code(error: &anyhow::Error) -> u8 {
+    for cause in error.chain() {
+        if cause.is::<LoadError>() {
+            return exit::ANSWERS;
+        }
+        if cause.is::<Held>() {
+            return exit::LOCKED;
+        }
+        if cause.is::<WrongUsage>() {
+            return exit::USAGE;
+        }
+        if let Some(failure) = cause.downcast_ref::<Failure>() {
+            return failure.exit;
+        }
+    }
+    exit::STEP_FAILED
 }
 
 impl std::fmt::Display for Failure {

@@ -10,12 +10,14 @@ use serde_json::{Value, json};
 use tera::{Context, Tera};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::audit;
 use super::call::{Answer, Client, Refusal, Reply};
 use super::forms::Form;
-use super::login::{self, Logins};
+use super::login::Logins;
 use super::poller::Poller;
 use super::roles::Person;
 use super::runs::Runs;
+use crate::run::audit::Topic;
 use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
 
@@ -105,11 +107,11 @@ impl Visit<'_> {
 
     /// `anna (from 192.0.2.7)`; `None` for whoever has started `hapair web`.
     pub(super) fn author(&self) -> Option<String> {
-        self.person.name.as_ref().map(|name| login::author(name, self.client))
+        self.person.name.as_ref().map(|name| audit::author(name, self.client))
     }
 
     /// Adds a line to the History.
-    pub(super) fn audit(&self, what: &str) {
-        self.person.name.iter().for_each(|name| login::audit(name, self.client, what));
+    pub(super) fn audit(&self, topic: Topic, what: &str) {
+        self.person.name.iter().for_each(|name| audit::write(name, self.client, topic, what));
     }
 }

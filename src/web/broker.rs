@@ -13,6 +13,7 @@ use super::app::{App, Door, Visit};
 use super::call::{Answer, Client, Refusal, Reply, Request, Stage};
 use super::roles::Person;
 use super::{api, console, operations, pages, uploads};
+use crate::run::audit::Topic;
 use crate::run::ticker;
 
 const LONGEST_CALL: u64 = 256 << 10;
@@ -59,7 +60,10 @@ fn admit(app: &App, client: &Client, mut request: Request, stream: &UnixStream) 
     if let Request::Operation(Stage::DryRun | Stage::Job, id, values) = &mut request {
         *values = operations::find(app, id)?.typed(values).map_err(Refusal::invalid)?;
     }
-    visit.person.permit(&request).inspect_err(|Refusal(_, why)| visit.audit(&format!("was refused: {why}")))?;
+    visit
+        .person
+        .permit(&request)
+        .inspect_err(|Refusal(_, why)| visit.audit(Topic::Refusal, &format!("was refused: {why}")))?;
     let recheck = |_| {
         if !identify().is_ok_and(|person| person == visit.person) {
             let _ = stream.shutdown(Shutdown::Both);

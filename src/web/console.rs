@@ -11,6 +11,7 @@ use super::app::Visit;
 use super::call::{Answer, Console, Refusal, Reply};
 use crate::command::vm::screen;
 use crate::node::child;
+use crate::run::audit::Topic;
 
 /// Returns when it has ended. The answer's text says why there is no screen: a script can't read that of a refused WebSocket.
 pub(super) fn serve(visit: &Visit<'_>, kind: Console, vm: &str, stream: &UnixStream) -> Reply<()> {
@@ -22,7 +23,7 @@ pub(super) fn serve(visit: &Visit<'_>, kind: Console, vm: &str, stream: &UnixStr
         // That command follows the guest to the other node by itself.
         let (process, terminal) =
             child::on_terminal(&[&["vm", "console", vm].map(str::to_owned), &visit.app.pair_options[..]].concat())?;
-        visit.audit(&format!("has opened the serial console of {vm}"));
+        visit.audit(Topic::Console, &format!("has opened the serial console of {vm}"));
         accept(String::new())?;
         let (mut keys, mut near) = (terminal.try_clone()?, stream.try_clone()?);
         let mut far = stream.try_clone()?;
@@ -37,7 +38,7 @@ pub(super) fn serve(visit: &Visit<'_>, kind: Console, vm: &str, stream: &UnixStr
     match screen::locate(&setup, vm) {
         Err(why) => accept(format!("{why:#}"))?,
         Ok(place) => {
-            visit.audit(&format!("has opened the screen of {vm}"));
+            visit.audit(Topic::Console, &format!("has opened the screen of {vm}"));
             accept(String::new())?;
             // The page connects again, and is then told what has become of the guest.
             let _ = screen::relay(&setup, &place, stream.try_clone()?.into());

@@ -15,6 +15,7 @@ use super::call::{self, Client, Refusal, Reply};
 use super::front::{Caller, Front};
 use super::login::COOKIE;
 use super::roles::{FORGED, READ_ONLY};
+use crate::pair::users::TOKEN_PREFIX;
 use crate::random;
 
 const LONGEST_PATH: usize = 1024;
@@ -28,7 +29,7 @@ pub(super) async fn check(State(front): State<Front>, mut request: Request, next
             next.run(request).await
         }
         Err(refusal) => {
-            if refusal.1 == FORGED {
+            if refusal.1.starts_with(FORGED) {
                 caller.ask(call::Request::Forged).await?;
             }
             // Or a stranger could hold all of the server's connections.
@@ -57,14 +58,18 @@ fn value<'a>(request: &'a Request, name: &str) -> Option<&'a str> {
     request.headers().get(name).map(|value| value.to_str().unwrap_or_default())
 }
 
+/// Other programs of the same domain, and a reverse proxy, add cookies and credentials of their own, which must not matter.
 fn client(request: &Request, nonce: String) -> Client {
-    let mut cookies = value(request, "cookie").unwrap_or_default().split(';');
-    Client {
-        address: value(request, "x-real-ip").and_then(|text| text.parse().ok()),
-        cookie: cookies.find_map(|it| it.trim().strip_prefix(COOKIE)).map(str::to_owned),
-        token: value(request, "authorization").map(|text| text.strip_prefix("Bearer ").unwrap_or_default().to_owned()),
-        nonce,
-    }
+    let cookie = request.headers().get_all(header::COOKIE).iter().find_map(|line| {
+        let line = String::from_utf8_lossy(line.as_bytes());
+        line.split(';').find_map(|it| it.trim().strip_prefix(COOKIE)).map(str::to_owned)
+    });
+    let token = value(request, "authorization")
+        .and_then(|text| text.split_once(' '))
+        .filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"))
+        .map(|(_, token)| token.trim().to_owned())
+        .filter(|token| cookie.is_none() || token.starts_with(TOKEN_PREFIX));
+    Client { address: value(request, "x-real-ip").and_then(|text| text.parse().ok()), cookie, token, nonce }
 }
 
 fn admit(Caller { front, client }: &Caller, request: &Request) -> Reply<()> {
@@ -90,10 +95,23 @@ fn admit(Caller { front, client }: &Caller, request: &Request) -> Reply<()> {
         }
         (scheme, needs_origin) = ("http://", acts);
     }
-    if value(request, "origin").map_or(needs_origin, |origin| origin.strip_prefix(scheme) != Some(host)) {
-        return forbid(FORGED);
+    let Some(origin) = value(request, "origin") else { return if needs_origin { forbid(FORGED) } else { Ok(()) } };
+    // Another site can't make a browser send this header, so it may come from anybody. Each proxy of a chain appends a name.
+    let forwarded = value(request, "x-forwarded-host").and_then(|hosts| hosts.split(',').next());
+    let is_origin = |host: &str| {
+        let host = host.trim();
+        let host = host.strip_suffix(":443").filter(|_| scheme == "https://").unwrap_or(host);
+        origin.strip_prefix(scheme).is_some_and(|name| name.eq_ignore_ascii_case(host))
+    };
+    match front {
+        _ if is_origin(host) => Ok(()),
+        Front::Own(_) => forbid(FORGED),
+        Front::OnNode(_) if forwarded.is_some_and(is_origin) => Ok(()),
+        Front::OnNode(_) => forbid(&format!(
+            "{FORGED} Its Origin is {origin:.200}, but its Host is {host:.200}. A reverse proxy has to serve HTTPS, and pass on the \
+             browser's Host header with its port. In nginx: proxy_set_header Host $http_host;"
+        )),
     }
-    Ok(())
 }
 
 /// With any port, since `ssh -L` may use another one. What matters is that no name in somebody else's DNS leads here.

@@ -10,6 +10,7 @@ use super::call::{Answer, Refusal, Reply, Stage};
 use super::forms::{Form, Values};
 use super::runs::Run;
 use crate::node::{child, quote};
+use crate::run::audit::{self, Entry, RUN_ID};
 use crate::run::lock::AUTHOR;
 
 pub(super) fn find<'a>(app: &'a App, id: &str) -> Reply<&'a Form> {
@@ -74,9 +75,17 @@ fn preview(visit: &Visit<'_>, form: &Form, values: &Values) -> Reply<Value> {
 
 fn start(visit: &Visit<'_>, form: &Form, values: &Values) -> Reply<Run> {
     let ((words, line), slot) = (command(visit.app, form, values)?, visit.slot()?);
-    let (poller, process) =
-        (Arc::clone(&visit.app.poller), child::start(&words, visit.author().map(|it| (AUTHOR, it)))?);
-    Ok(visit.app.runs.follow(Run::new(form.title(values), line, &visit.person), process, move || {
+    if let Some(name) = visit.person.name.as_ref().filter(|_| !visit.person.is_administrator()) {
+        super::audit::count_run(name)?;
+    }
+    let audited = visit.author().map(|author| audit::Run::new(&words, author)).transpose()?;
+    let variables = audited.iter().flat_map(|run| [(AUTHOR, run.author.clone()), (RUN_ID, run.id.clone())]).collect();
+    let (poller, process) = (Arc::clone(&visit.app.poller), child::start(&words, variables)?);
+    Ok(visit.app.runs.follow(Run::new(form.title(values), line, &visit.person), process, move |code| {
+        // The process records nothing if it is refused or has nothing to do, and no result if it is killed.
+        if let Some(run) = audited {
+            Entry::Run(audit::Run { exit_code: code.try_into().ok(), ..run }).write_here();
+        }
         poller.refresh();
         drop(slot);
     }))

@@ -9,11 +9,12 @@ use serde_json::{Value, json};
 
 use super::graphs::{self, Subject};
 use crate::answers::load::Secrets;
-use crate::command::events;
 use crate::command::status::monitor::Monitor;
 use crate::command::status::overview::Overview;
 use crate::command::vm::list;
+use crate::command::{events, report};
 use crate::judge::status::ClusterStatus;
+use crate::judge::timeline::Event;
 use crate::run::config::Source;
 use crate::run::setup::{GlobalOptions, Purpose, Setup};
 
@@ -25,7 +26,7 @@ const LONGEST_REST: Duration = Duration::from_secs(15);
 const DETAIL_INTERVAL: Duration = Duration::from_secs(60);
 /// More than the pages that anybody has open.
 const MOST_DETAILS: usize = 200;
-/// On the history's page.
+/// On the History page, of each person's activities of one kind, and of the cluster's events.
 const MOST_EVENTS: usize = 300;
 /// A node's own page asks nothing once nobody has looked for this long.
 const UNWATCHED: Duration = Duration::from_secs(20);
@@ -236,18 +237,48 @@ impl Detail {
             Self::Listing => json!(list::query(&setup.answers, &setup.connect_what_answers()?)?),
             Self::Graphs(subject) => graphs::read(&setup.connect_what_answers()?, subject),
             Self::Events => {
-                let (all, away) = events::query(setup)?;
-                let last = |is_by_people: bool| -> Vec<_> {
-                    let events = all.iter().rev().filter(|it| ["run", "web"].contains(&it.kind) == is_by_people);
-                    events.take(MOST_EVENTS).map(events::describe).collect()
-                };
-                json!({"lines": last(false), "people": last(true), "away": away})
+                let (all, away) = events::query(setup, report::DAYS)?;
+                let [lines, people] = [false, true].map(|is_by_people| {
+                    latest(all.iter().filter(|it| ["run", "web"].contains(&it.kind) == is_by_people))
+                });
+                json!({"lines": lines, "people": people, "away": away})
             }
         })
     }
 }
 
+/// The lines of the latest events, the latest first. The limit counts for each person and activity, so that nobody can push another
+/// person's lines off the page, nor their own changes with anything harmless.
+fn latest<'a>(events: impl DoubleEndedIterator<Item = &'a Event>) -> Vec<[String; 2]> {
+    let mut counts = BTreeMap::new();
+    let has_room = |event: &&'a Event| {
+        let count = counts.entry((event.kind == "run", &event.actor)).or_insert(0);
+        *count += 1;
+        *count <= MOST_EVENTS
+    };
+    events.rev().filter(has_room).map(events::describe).collect()
+}
+
 /// Looking at a pair needs no secrets.
 fn load(source: &Source, places: &GlobalOptions, purpose: Purpose) -> Result<Arc<Setup>> {
     Ok(Arc::new(Setup::open(source, places.clone(), Secrets::Leave, purpose)?))
+}
+
+#[test]
+fn a_flood_pushes_only_its_own_kind_off_the_history() {
+    use crate::judge::timeline::Activity;
+    let event = |person: &str, activity: Activity| Event {
+        time: jiff::Timestamp::UNIX_EPOCH,
+        kind: "run",
+        node: None,
+        vm: None,
+        text: format!("{person} {activity:?}"),
+        outage: None,
+        exit_code: None,
+        actor: Some((person.to_owned(), activity)),
+    };
+    let mut events = vec![event("ann", Activity::Attempt), event("bob", Activity::Change)];
+    events.extend(vec![event("bob", Activity::Attempt); 1000]);
+    let beyond_the_flood: Vec<_> = latest(events.iter()).into_iter().skip(MOST_EVENTS).map(|[_, text]| text).collect();
+    assert_eq!(beyond_the_flood, ["bob Change", "ann Attempt"]);
 }

@@ -57,12 +57,12 @@ impl Runs {
         Self(Mutex::default(), number)
     }
 
-    /// Numbers a run that has been started, and collects its output. `then` is called at its end.
+    /// Numbers a run that has been started, and collects its output. `then` is called at its end, with the exit code.
     pub(super) fn follow(
         &self,
         run: Run,
         (mut process, output): (Child, PipeReader),
-        then: impl FnOnce() + Send + 'static,
+        then: impl FnOnce(i32) + Send + 'static,
     ) -> Run {
         let mut runs = self.lock();
         let id = runs.last().map_or(self.1, |last| last.lock().id) + 1;
@@ -72,9 +72,9 @@ impl Runs {
         runs.push(run.clone());
         std::thread::spawn(move || {
             run.clone().follow(output);
-            let code = process.wait().ok().and_then(|status| status.code());
-            then();
-            run.lock().exit_code = Some(code.unwrap_or(1));
+            let code = process.wait().ok().and_then(|status| status.code()).unwrap_or(1);
+            then(code);
+            run.lock().exit_code = Some(code);
         });
         begun
     }

@@ -12,9 +12,8 @@ use super::app::{App, Door};
 use super::front::Front;
 use super::login::Logins;
 use super::poller::Poller;
-use super::{broker, routes, server, uploads, user_file};
+use super::{audit, broker, routes, server, uploads, user_file};
 use crate::command::print_json;
-use crate::node::process::Process;
 use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
 
@@ -36,10 +35,7 @@ pub enum Part {
         second_address: Option<std::net::IpAddr>,
     },
     /// Add the users on standard input to this node's, and print them all
-    Exchange {
-        /// For the journal: the run that has changed them
-        run: Option<String>,
-    },
+    Exchange,
 }
 
 /// Returns only after an exchange.
@@ -61,21 +57,22 @@ pub fn run(part: &Part, places: GlobalOptions, cli: &clap::Command) -> Result<()
             })
         }
         Part::Broker { socket, second_address } => {
-            let logins = Logins::new(user_file::UserFile::new(*second_address));
+            let peer = user_file::Peer { second_address: *second_address };
+            let logins = Logins::new(peer);
             let app = Arc::new(App::new(&Source::ThisNode, places, Door::Login(Box::new(logins)), cli)?);
             uploads::tidy()?;
             Poller::start(&app.poller);
+            std::thread::spawn(audit::sum_up_hourly);
+            // Before the first request, which must not be judged by an old list while the peer is there to ask.
+            peer.follow();
             listen(socket)?.incoming().try_for_each(|stream| {
                 let (app, stream) = (Arc::clone(&app), stream?);
                 std::thread::spawn(move || broker::serve(&app, &stream));
                 Ok(())
             })
         }
-        Part::Exchange { run } => {
+        Part::Exchange => {
             let users = user_file::merge(std::io::read_to_string(std::io::stdin())?.as_bytes())?;
-            if let Some(run) = run {
-                Process::new(["logger", "-t", "hapair", "--", run]).output();
-            }
             print_json(&serde_json::to_string(&users)?)
         }
     }

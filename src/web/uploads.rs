@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::app::{App, Visit};
 use super::call::{Answer, Refusal, Reply};
 use crate::pair::device::bytes;
+use crate::run::audit::Topic;
 
 const FOLDER: &str = "/var/lib/hapair-uploads";
 const LARGEST: u64 = 256 << 30;
@@ -77,12 +78,12 @@ pub(super) fn receive(visit: &Visit<'_>, name: &str, size: u64, stream: &UnixStr
         _ => return Err(Refusal::invalid(format!("{name} has not arrived whole; send it again."))),
     }
     file.persist_noclobber(path).map_err(|_| exists())?;
-    visit.audit(&format!("has uploaded {name}"));
+    visit.audit(Topic::Upload, &format!("has uploaded {name}"));
     Ok(Answer::json(StatusCode::CREATED, &entry(visit.app, name, size)))
 }
 
 pub(super) fn remove(visit: &Visit<'_>, name: &str) -> Reply {
     fs::remove_file(path(name)?).map_err(|why| Refusal::not_found(format!("{name}: {why}")))?;
-    visit.audit(&format!("has deleted the upload {name}"));
+    visit.audit(Topic::Upload, &format!("has deleted the upload {name}"));
     Ok(Answer::json(StatusCode::OK, &json!(list(visit.app))))
 }

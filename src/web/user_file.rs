@@ -1,75 +1,118 @@
 //! This node's list of users, and how it follows its peer's.
+//!
+//! The nodes exchange their lists whether or not anybody uses the page: when the broker starts, and whenever this node has a change that
+//! the peer has not acknowledged. So a node that was off fetches what it has missed, and one that was cut off is sent it.
 
 use std::fs::{self, File};
 use std::net::IpAddr;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use rustix::fs::{FlockOperation, flock};
 
+use crate::command::say;
 use crate::node::Output;
 use crate::node::process::Process;
-use crate::pair::users::{EXCHANGE, FILE, Users};
+use crate::pair::users::{CONFIRMED, EXCHANGE, FILE, Users};
 use crate::run::atomic;
 
-/// `hapair user` writes to both nodes, so this only matters for one that it could not reach.
-const ASKED_EVERY: Duration = Duration::from_secs(30);
+/// Between two looks at the file, and between two attempts to reach the peer.
+const RETRY_AFTER: Duration = Duration::from_secs(5);
+/// Without a change here, in case the peer has one that its own broker can't send.
+const ASKED_EVERY: Duration = Duration::from_secs(60);
 
-fn read() -> Result<Users> {
+pub(super) fn read() -> Result<Users> {
     Users::parse(&if fs::exists(FILE)? { fs::read(FILE)? } else { Vec::new() })
+}
+
+/// Changes the file under a lock, and returns the result.
+fn update(change: impl FnOnce(&mut Users)) -> Result<Users> {
+    let folder = File::open(atomic::folder(Path::new(FILE)))?;
+    flock(&folder, FlockOperation::LockExclusive)?;
+    let old = read()?;
+    let mut new = old.clone();
+    change(&mut new);
+    new.used_codes.forget_expired(jiff::Timestamp::now());
+    if new != old {
+        atomic::write(Path::new(FILE), &serde_json::to_vec(&new)?, 0o600).with_context(|| format!("writing {FILE}"))?;
+        folder.sync_all()?;
+    }
+    Ok(new)
 }
 
 /// Adds another list to the file, and returns the result.
 pub(super) fn merge(other: &[u8]) -> Result<Users> {
-    let folder = File::open(atomic::folder(Path::new(FILE)))?;
-    flock(&folder, FlockOperation::LockExclusive)?;
-    let (own, mut all) = (read()?, Users::parse(other)?);
-    all.merge(own.clone());
-    if all != own {
-        atomic::write(Path::new(FILE), &serde_json::to_vec(&all)?, 0o600).with_context(|| format!("writing {FILE}"))?;
-        folder.sync_all()?;
-    }
-    Ok(all)
+    let other = Users::parse(other)?;
+    update(|own| own.merge(other))
 }
 
-pub(super) struct UserFile {
-    asked: Mutex<Option<Instant>>,
-    second_address: Option<IpAddr>,
+/// Whether, since this node has booted, its peer or root has vouched for the list. Until then it may lack a lock-out.
+pub(super) fn is_confirmed() -> bool {
+    Path::new(CONFIRMED).exists()
 }
 
-impl UserFile {
-    pub(super) fn new(second_address: Option<IpAddr>) -> Self {
-        Self { asked: Mutex::default(), second_address }
-    }
+/// The other node, as the keeper of the second list.
+#[derive(Clone, Copy)]
+pub(super) struct Peer {
+    pub(super) second_address: Option<IpAddr>,
+}
 
-    /// A node that was away or idle asks its peer before it lets anybody in. While it is in use, nobody waits for that.
-    pub(super) fn current(&self) -> Result<Users> {
-        let mut asked = self.asked.lock().unwrap_or_else(PoisonError::into_inner);
-        let second_address = self.second_address;
-        match asked.map(|time| time.elapsed()) {
-            Some(age) if age < ASKED_EVERY => return read(),
-            Some(age) if age < ASKED_EVERY + Duration::from_secs(5) => {
-                drop(std::thread::spawn(move || ask_peer(second_address)));
+impl Peer {
+    /// Makes the first attempt at an exchange, and keeps the lists equal from then on, in the background.
+    pub(super) fn follow(self) {
+        let attempt = move || {
+            let shared = self.exchange().inspect_err(|why| say(&format!("the users can't be exchanged: {why:#}")));
+            (shared.ok().flatten(), Instant::now())
+        };
+        let (mut shared, mut asked) = attempt();
+        std::thread::spawn(move || {
+            loop {
+                std::thread::sleep(RETRY_AFTER);
+                if shared.is_none() || shared != read().ok() || asked.elapsed() >= ASKED_EVERY {
+                    (shared, asked) = attempt();
+                }
             }
-            _ => ask_peer(second_address)?,
-        }
-        *asked = Some(Instant::now());
-        read()
+        });
     }
-}
 
-fn ask_peer(second_address: Option<IpAddr>) -> Result<()> {
-    let record = fs::read_to_string("/var/lib/hapair/record")?;
-    let peer =
-        record.lines().find_map(|line| line.strip_prefix("peer=")).filter(|_| !record.contains("\nsingle=alone"));
-    let (Some(peer), own) = (peer, serde_json::to_vec(&read()?)?) else { return Ok(()) };
-    let ask = |host: String| {
-        let options = format!("-oBatchMode=yes -oConnectTimeout=3 -oHostName={host} -oHostKeyAlias={peer} root@{peer}");
-        Process::new(["timeout", "20", "ssh"].into_iter().chain(options.split(' ')).chain(EXCHANGE)).output_with(&own)
-    };
-    let links = [peer.to_owned()].into_iter().chain(second_address.map(|it| it.to_string()));
-    // The page is needed most when the peer is down.
-    links.map(ask).find(Output::ok).map_or(Ok(()), |output| merge(&output.stdout).map(drop))
+    /// Uses up a user's one-time code of this period. Returns whether this login is the only one that has used it, on either node.
+    pub(super) fn use_code(self, name: &str, period: u64) -> Result<bool> {
+        let login = crate::random::hex::<8>()?;
+        let mut is_unused = false;
+        // Each node stores its login before it asks the other. So of two logins at the same moment, at least one sees the other.
+        update(|users| is_unused = users.used_codes.add(name, period, &login))?;
+        if is_unused {
+            self.exchange()?;
+        }
+        Ok(is_unused && read()?.used_codes.is_only_use(name, period, &login))
+    }
+
+    /// Merges the lists of both nodes. Returns the list that the peer has now, or `None` if it does not answer.
+    fn exchange(self) -> Result<Option<Users>> {
+        let (record, own) = (fs::read_to_string("/var/lib/hapair/record")?, read()?);
+        let peer =
+            record.lines().find_map(|line| line.strip_prefix("peer=")).filter(|_| !record.contains("\nsingle=alone"));
+        let shared = match peer {
+            None => own,
+            Some(peer) => {
+                let Some(reply) = self.ask(peer, &serde_json::to_vec(&own)?) else { return Ok(None) };
+                merge(&reply.stdout)?;
+                Users::parse(&reply.stdout)?
+            }
+        };
+        fs::write(CONFIRMED, "").with_context(|| format!("writing {CONFIRMED}"))?;
+        Ok(Some(shared))
+    }
+
+    /// Over the first link that works.
+    fn ask(self, peer: &str, list: &[u8]) -> Option<Output> {
+        let over = |host: String| {
+            let options =
+                format!("-oBatchMode=yes -oConnectTimeout=3 -oHostName={host} -oHostKeyAlias={peer} root@{peer}");
+            Process::new(["timeout", "20", "ssh"].into_iter().chain(options.split(' ')).chain(EXCHANGE))
+                .output_with(list)
+        };
+        [peer.to_owned()].into_iter().chain(self.second_address.map(|it| it.to_string())).map(over).find(Output::ok)
+    }
 }

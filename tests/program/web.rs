@@ -1,6 +1,8 @@
 //! `hapair web`, in Chromium and with plain requests.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types, clippy::print_stdout)]
 
+mod access;
+mod audit;
 mod bench;
 mod browser;
 mod daily;

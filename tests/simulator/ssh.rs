@@ -223,8 +223,8 @@ impl Killer {
             return Ok(false);
         };
         let pid = rustix::net::sockopt::socket_peercred(client)?.pid;
-        // The lock is taken anew by each run, and renewed by the clock.
-        if killer.victim == Some(pid) || order.contains("lock.guard") {
+        // The lock is taken anew by each run, and renewed by the clock. Each run also writes its own lines of the audit log.
+        if killer.victim == Some(pid) || order.contains("lock.guard") || order.contains("hapair-audit") {
             return Ok(killer.victim == Some(pid));
         }
         // Times and ids differ from run to run.

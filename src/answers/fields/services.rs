@@ -123,4 +123,10 @@ pub(super) static FIELDS: &[Field] = &[
         "Your certificate with its chain: a PEM file on each node. Without it, each makes its own.",
     ),
     text("web.key", &form::CONFIG, When("`web.certificate`"), "Its key, without a passphrase."),
+    field(
+        "web.proxies",
+        Kind::Texts(&form::SERVER),
+        Optional,
+        "The addresses of your reverse proxies. In their requests, `X-Forwarded-For` names the client.",
+    ),
 ];

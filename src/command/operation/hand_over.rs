@@ -11,6 +11,7 @@ use crate::node::{At, Cmd};
 use crate::run::config::store::FOLDER;
 use crate::run::failure::{Failure, failed, refused, unreachable};
 use crate::run::setup::Setup;
+use crate::run::{audit, lock};
 use crate::ui::report::Format;
 
 const SCRIPT: &str = include_str!("hand_over.sh");
@@ -47,8 +48,10 @@ pub(in crate::command) fn run(setup: &Setup, words: &[&str], options: &Options<'
     let pair = setup.connect(true)?;
     let (name, peer) = (setup.answers.names()[here], pair.at(here.peer()));
     let format = if options.format == Format::Json { "json" } else { "text" };
+    let (author, id) = (lock::author(), audit::current_id());
     let ignored = setup.ignore.iter().flat_map(|check| ["--ignore", check]);
-    let start = ["start"].into_iter().chain(words.iter().copied()).chain(["--format", format]).chain(ignored);
+    let start =
+        ["start", &author, &id].into_iter().chain(words.iter().copied()).chain(["--format", format]).chain(ignored);
     let started = peer.exec(&Cmd::write_sh(SCRIPT, start)).map_err(|lost| unreachable(&peer.name, &lost))?;
     if !started.ok() {
         let what = format!("it can't take over the turn of {name}: {}", started.errors().trim());

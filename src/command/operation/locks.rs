@@ -87,6 +87,7 @@ impl Locks for RunLocks<'_> {
             return Ok(());
         }
         if self.needs_no_lock && self.catches_up().is_none() {
+            self.claim.announce();
             return Ok(());
         }
         self.claim.take()?;

@@ -80,7 +80,12 @@ fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options:
     let expired =
         older.into_iter().rev().skip(keep.saturating_sub(1)).map(|it| VmOperation::RemoveSnapshot(it.to_owned()));
     for operation in new.into_iter().chain(expired) {
-        ensure!(super::run(setup, name, &operation, options)? == exit::DONE, "see above");
+        let arguments = match &operation {
+            VmOperation::RemoveSnapshot(old) => vec!["vm", "snapshot", "--remove", name, old],
+            _ => vec!["vm", "snapshot", name, label],
+        };
+        let code = crate::run::audit::during(&arguments, || super::run(setup, name, &operation, options))?;
+        ensure!(code == exit::DONE, "see above");
     }
     Ok(())
 }

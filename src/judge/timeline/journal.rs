@@ -1,10 +1,11 @@
-//! What a node's journal says about its boots, the cluster and the VMs.
+//! What a node's journal says about its boots, the cluster and the VMs, and what its audit log says about people.
 
 use jiff::Timestamp;
 use serde::Deserialize;
 
 use crate::node::named::{Outputs, Reads};
 use crate::node::{Cmd, Output};
+use crate::run::audit::{self, Entry};
 
 /// The most lines that are read from a node: the latest.
 const MOST_LINES: &str = "20000";
@@ -40,13 +41,15 @@ pub(super) enum Sign {
     Rebooted(String),
     /// The new state of its UPS, in words.
     Ups(String),
-    /// A command of hapair has locked the node.
+    /// A line of the audit log.
+    Audit(Entry),
+    /// A command of hapair 0.3.0 or earlier, which had no audit log, has locked the node.
     Run {
         host: String,
         command: String,
         author: Option<String>,
     },
-    /// What somebody has done on its web page.
+    /// What somebody has done on the web page of such a release.
     Web(String),
 }
 
@@ -64,9 +67,10 @@ struct Boot {
     last_entry: i64,
 }
 
-/// The whole journal is read, since the cause of a start may be much older than the start.
-pub fn reads() -> Reads {
+/// The whole journal is read, since the cause of a start may be much older than the start. The audit log is read `since` then.
+pub fn reads(since: Timestamp) -> Reads {
     vec![
+        ("audit", audit::read_since(since)),
         ("now", Cmd::read(["date", "+%s%6N"])),
         ("boots", Cmd::read(["journalctl", "-q", "--list-boots", "-o", "json"])),
         ("lines", read_lines(["-n", MOST_LINES])),
@@ -113,6 +117,7 @@ pub(super) fn signs(outputs: &Outputs) -> Vec<(i64, Sign)> {
     let lines = lines(&outputs["lines"]);
     let stops: Vec<i64> = lines.iter().filter(|(_, text)| text == "Journal stopped").map(|(time, _)| *time).collect();
     let mut all: Vec<_> = lines.iter().filter_map(|(time, text)| Some((*time, sign(text)?))).collect();
+    all.extend(audit::parse(&outputs["audit"]).into_iter().map(|(time, entry)| (time, Sign::Audit(entry))));
     let boots: Vec<Boot> = serde_json::from_slice(&outputs["boots"].stdout).unwrap_or_default();
     for (earlier, later) in boots.iter().zip(boots.iter().skip(1)) {
         let is_clean = stops.iter().any(|stop| (0..LAST_WORDS).contains(&(earlier.last_entry - stop)));

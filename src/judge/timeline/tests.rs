@@ -22,6 +22,7 @@ fn journal(now: i64, boots: &[(i64, i64)], lines: &[(i64, &str)]) -> Outputs {
         ("now", json!(now * SECOND).to_string()),
         ("boots", json!(boots.iter().map(boot).collect::<Vec<_>>()).to_string()),
         ("lines", lines),
+        ("audit", String::new()),
     ];
     texts.into_iter().map(|(name, text)| (name, Output { stdout: text.into(), ..Output::default() })).collect()
 }

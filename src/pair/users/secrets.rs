@@ -1,32 +1,42 @@
 //! Passwords, codes of the second factor, and tokens.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Result, anyhow};
 use argon2::password_hash::SaltString;
 use argon2::{Argon2, PasswordHash, PasswordHasher as _, PasswordVerifier as _};
 use sha2::{Digest as _, Sha256};
 use totp_rs::{Algorithm, Secret, TOTP};
+use unicode_normalization::UnicodeNormalization as _;
 
 use crate::random;
 
 /// Seconds for which a code is shown.
-const PERIOD: u64 = 30;
+pub(super) const PERIOD: u64 = 30;
 
-/// With Argon2id, and a new salt.
+/// With Argon2id and a new salt. Devices send `ü` as one character or as two, so the composed form (NFC) is what is hashed.
 ///
 /// # Errors
 /// When the system provides no random bytes.
 pub fn hash(password: &str) -> Result<String> {
+    let password: String = password.nfc().collect();
     let salt = SaltString::encode_b64(&random::bytes::<16>()?).map_err(|why| anyhow!("{why}"))?;
     Ok(Argon2::default().hash_password(password.as_bytes(), &salt).map_err(|why| anyhow!("{why}"))?.to_string())
 }
 
+/// Releases up to 0.3.0 have hashed a password as it was typed, so the other forms of the password are tried too.
+///
 /// It takes as long without a hash, so that the time does not tell which names exist.
 pub fn is_password(hashed: Option<&str>, password: &str) -> bool {
-    let Some(hashed) = hashed.and_then(|text| PasswordHash::new(text).ok()) else {
-        let _ = std::hint::black_box(hash(password));
-        return false;
-    };
-    Argon2::default().verify_password(password.as_bytes(), &hashed).is_ok()
+    let hashed = hashed.and_then(|text| PasswordHash::new(text).ok());
+    let forms = BTreeSet::from([password.nfc().collect(), password.nfd().collect(), password.to_owned()]);
+    forms.iter().any(|form: &String| match &hashed {
+        Some(hashed) => Argon2::default().verify_password(form.as_bytes(), hashed).is_ok(),
+        None => {
+            let _ = std::hint::black_box(hash(form));
+            false
+        }
+    })
 }
 
 /// A key for an authenticator app.
@@ -47,4 +57,19 @@ pub fn period_of_code(key: &str, code: &str, now: u64) -> Option<u64> {
 /// What is kept of a token. That is long and random, so a quick hash will do.
 pub fn digest(token: &str) -> String {
     format!("{:x}", Sha256::digest(token))
+}
+
+#[test]
+fn a_password_matches_in_every_form_of_its_accents_also_with_an_earlier_hash() {
+    let [composed, decomposed, mixed] =
+        ["gr\u{fc}ne Allee \u{e9}", "gru\u{308}ne Allee e\u{301}", "gr\u{fc}ne Allee e\u{301}"];
+    let as_typed = |password: &str| {
+        let salt = SaltString::encode_b64(b"sixteen bytes...").unwrap();
+        Argon2::default().hash_password(password.as_bytes(), &salt).unwrap().to_string()
+    };
+    for hashed in [hash(mixed).unwrap(), as_typed(composed), as_typed(decomposed)] {
+        assert!([composed, decomposed, mixed].iter().all(|typed| is_password(Some(&hashed), typed)));
+        assert!(!is_password(Some(&hashed), "grune Allee e"));
+    }
+    assert!(is_password(Some(&as_typed(mixed)), mixed) && !is_password(None, composed));
 }

@@ -10,7 +10,7 @@ use crate::exit;
 use crate::node::{At, Cmd, Output, Pair};
 use crate::run::cancel::Cancel;
 use crate::run::failure::{Failure, failed, unreachable};
-use crate::run::ticker;
+use crate::run::{audit, ticker};
 
 const CLAIM: &str = include_str!("claim.sh");
 
@@ -81,6 +81,13 @@ impl Claim {
     pub fn seize(&self) {
         let results = At::both(|at| (self.gone != Some(at)).then(|| self.pair.at(at).exec(&self.order("seize", at))));
         self.taken.store(results.iter().flatten().flatten().any(Output::ok), Ordering::SeqCst);
+        self.announce();
+    }
+
+    /// Records in the nodes' audit logs that the run begins to change something. Taking the locks does this too.
+    pub fn announce(&self) {
+        let nodes = At::BOTH.into_iter().filter(|at| self.gone != Some(*at)).map(|at| self.pair.at(at));
+        audit::begin_changes(nodes.filter(|node| node.transport.is_connected()));
     }
 
     fn alone(&self) -> MutexGuard<'_, ()> {
@@ -132,6 +139,7 @@ impl Claim {
                 }
             }
         }
+        self.announce();
         Ok(())
     }
 

@@ -32,8 +32,6 @@ fi
 # Sync: after a power cut of this node, the run that is waiting for it must find its lock again.
 printf 'owner=%s\nwho=%s\nboot=%s\nuptime=%s\ndoing=%s\n' "$2" "$3" "$boot" "$uptime" "$6" >$kept/lock.new && sync $kept/lock.new &&
 	mv -f $kept/lock.new $kept/lock && sync $kept || exit 1
-# For `hapair events`.
-[ "$1" = renew ] || logger -t hapair -- "$3" 2>/dev/null
 if [ "$1" = claim ] && [ ! -e $kept/record ]; then
 	printf '%s' "$5" >$kept/record.new && sync $kept/record.new && mv $kept/record.new $kept/record && sync $kept || exit 1
 fi

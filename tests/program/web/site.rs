@@ -19,9 +19,15 @@ pub(super) struct Site {
 
 impl Site {
     pub(super) fn start(cluster: &Cluster, node: usize) -> Self {
+        Self::start_with(cluster, node, "")
+    }
+
+    /// With more keys in the section `web`.
+    pub(super) fn start_with(cluster: &Cluster, node: usize, keys: &str) -> Self {
         let (folder, port) = (tempfile::tempdir().unwrap(), free_port());
         let (place, tools) = (folder.path(), Path::new(env!("CARGO_MANIFEST_DIR")).join("target/tools/web/usr"));
-        fs::write(place.join("answers.yaml"), format!("{}\nweb: {{ port: {port} }}\n", simulator::ANSWERS)).unwrap();
+        fs::write(place.join("answers.yaml"), format!("{}\nweb: {{ port: {port}, {keys} }}\n", simulator::ANSWERS))
+            .unwrap();
         duct::cmd!(simulator::hapair(), "render", "--answers", "answers.yaml", "--out", "files")
             .dir(place)
             .stderr_null()
@@ -34,7 +40,7 @@ impl Site {
             .concat();
         let config = fs::read_to_string(files.join("nginx.conf"))
             .unwrap()
-            .replace("user www-data;", "daemon off; master_process off;")
+            .replace("user hapair-web;", "daemon off; master_process off;")
             .replace("http {", &format!("http {{ {temporary}"))
             .replace("listen ", "listen 127.0.0.1:")
             .replace("/etc/hapair/web", files.to_str().unwrap())

@@ -9,11 +9,11 @@ use super::simulated::Cluster;
 use super::site::{PASSWORD, Site, add_users, log_in};
 use crate::sshd::until;
 
-fn body((_, text): (u16, String)) -> Value {
+pub(super) fn body((_, text): (u16, String)) -> Value {
     serde_json::from_str(text.split_once("\r\n\r\n").unwrap().1).expect(&text)
 }
 
-fn assert_refused((status, text): (u16, String), wanted: u16, why: &str) {
+pub(super) fn assert_refused((status, text): (u16, String), wanted: u16, why: &str) {
     assert!(status == wanted && text.contains(why), "{wanted} {why}: {text}");
 }
 
@@ -95,7 +95,7 @@ fn every_route_with_every_role() {
     assert_refused(site.ask(&job, &[viewer], ""), 404, "not yours");
     let (_, events) = cluster.hapair(&["events"]);
     for line in [
-        "vm move web, by operator (from 127.0.0.1)",
+        "vm move web node2, by operator (from 127.0.0.1): done",
         "viewer (from 127.0.0.1) was refused",
         "opened the serial console of db",
     ] {
@@ -114,6 +114,7 @@ fn bad_input_gets_its_cause() {
         ("add anna --role operator", "need each other"),
         ("change operator --vms web,none", "no VM none"),
         ("remove anna", "no user anna"),
+        ("change viewer", "add --password"),
     ] {
         assert!(cluster.on(1, &format!("hapair user {command} 2>&1; [ $? = 2 ]")).contains(why), "{command}");
     }

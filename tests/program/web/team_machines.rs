@@ -14,8 +14,11 @@ fn each_role_logs_in_and_goes_on_at_the_other_node() {
     duct::cmd!("sh", "-c", install).run().unwrap();
     let (lab, browser) = (Lab::attach().unwrap(), Browser::start());
     add_users(|script| lab.ssh(At::First, script).unwrap(), "vm01");
-    let owner = lab.ssh(At::First, "stat -c %U /proc/$(systemctl show -P MainPID hapair-web)").unwrap();
-    assert_eq!(owner.trim(), "www-data");
+    let front_and_worker = "$(systemctl show -P MainPID hapair-web) $(pgrep -P $(cat /run/hapair-nginx.pid))";
+    let owners =
+        lab.ssh(At::First, &format!("for pid in {front_and_worker}; do ps -o user:20= -p $pid; done")).unwrap();
+    assert_eq!(owners.split_whitespace().collect::<Vec<_>>(), ["hapair-web"; 2]);
+    assert_eq!(lab.ssh(At::First, "find /var/lib/nginx -user hapair-web").unwrap().trim(), "");
     let host = if lab.status().unwrap()["vms"][0]["node"] == NODES[0] { At::First } else { At::Second };
     let work = |at: At, role: &str| {
         let origin = format!("https://198.18.77.{}", at.index() + 1);

@@ -270,7 +270,10 @@ fn a_node_that_leaves_and_a_vm_that_moves_need_no_command() {
 
 /// The troubles of a whole pair with a web page, whose nodes have these notes.
 fn noted(notes: [&'static str; 2]) -> Vec<String> {
-    let answers = Answers { web: Some(crate::answers::Web { port: 443, certificate: None, key: None }), ..answers() };
+    let answers = Answers {
+        web: Some(crate::answers::Web { port: 443, certificate: None, key: None, proxies: Vec::new() }),
+        ..answers()
+    };
     let status = look(&answers, notes.map(|notes| Some(Machine { notes, ..Machine::new(WHOLE) })), &view());
     status.troubles.into_iter().map(|trouble| trouble.what).collect()
 }

@@ -1,0 +1,110 @@
+//! What the page writes to the audit log, and the limits that keep anybody from filling the node's disk with it.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use axum::http::StatusCode;
+
+use super::call::{Client, Refusal, Reply};
+use crate::run::audit::{Entry, Topic};
+
+/// The limits below count within this time.
+const HOUR: Duration = Duration::from_secs(3600);
+/// Entries of one sort that are written out; the rest is counted.
+const MOST_ENTRIES: u32 = 20;
+/// Runs of one operator. Each run has an entry of its own, so further ones are refused.
+const MOST_RUNS: u32 = 600;
+
+/// What has happened in the current hour.
+#[derive(Default)]
+struct Tally {
+    /// By user, topic, and the sentence that sums up the entries of one sort.
+    entries: BTreeMap<(String, Topic, String), u32>,
+    runs: BTreeMap<String, u32>,
+}
+
+fn tally() -> MutexGuard<'static, Tally> {
+    static TALLY: Mutex<Tally> = Mutex::new(Tally { entries: BTreeMap::new(), runs: BTreeMap::new() });
+    TALLY.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// `anna (from 192.0.2.7)`
+pub(super) fn author(name: &str, client: &Client) -> String {
+    client.address.map_or_else(|| name.to_owned(), |address| format!("{name} (from {address})"))
+}
+
+/// Adds `what` a user did, such as "has logged in", to this node's log.
+pub(super) fn write(name: &str, client: &Client, topic: Topic, what: &str) {
+    let entry = tally().admit(name, &author(name, client), topic, what);
+    entry.iter().for_each(Entry::write_here);
+}
+
+/// Counts a run of an operator, and refuses it beyond the limit.
+pub(super) fn count_run(name: &str) -> Reply<()> {
+    tally().count_run(name)
+}
+
+/// Writes the counts at the end of each hour. Never returns.
+pub(super) fn sum_up_hourly() {
+    loop {
+        std::thread::sleep(HOUR);
+        let past = std::mem::take(&mut *tally());
+        past.sums().iter().for_each(Entry::write_here);
+    }
+}
+
+impl Tally {
+    /// The sender chooses the text and the address of a failure freely, so all failures of a user are of one sort. A success is only
+    /// counted with those that repeat it exactly, so no flood can hide a login from a new address or a console of another VM.
+    fn admit(&mut self, name: &str, author: &str, topic: Topic, what: &str) -> Option<Entry> {
+        let text = format!("{author} {what:.300}");
+        let sort = match topic {
+            Topic::FailedLogin => format!("{name} could not log in"),
+            Topic::Refusal => format!("{name} was refused"),
+            Topic::Login | Topic::Console | Topic::Upload => text.clone(),
+        };
+        let count = self.entries.entry((name.to_owned(), topic, sort)).or_default();
+        *count = count.saturating_add(1);
+        let note = if *count == MOST_ENTRIES { " (for up to an hour, further ones are only counted)" } else { "" };
+        (*count <= MOST_ENTRIES).then(|| Entry::Web { user: name.to_owned(), topic, text: text + note })
+    }
+
+    fn count_run(&mut self, name: &str) -> Reply<()> {
+        let count = self.runs.entry(name.to_owned()).or_default();
+        if *count >= MOST_RUNS {
+            let why = format!("An operator may start {MOST_RUNS} runs an hour on each node. Try again later.");
+            return Err(Refusal(StatusCode::TOO_MANY_REQUESTS, why));
+        }
+        *count += 1;
+        Ok(())
+    }
+
+    fn sums(self) -> Vec<Entry> {
+        let sum = |((user, topic, sort), count): ((String, Topic, String), u32)| Entry::Web {
+            user,
+            topic,
+            text: format!("{sort} {count} times in the last hour"),
+        };
+        self.entries.into_iter().filter(|(_, count)| *count > MOST_ENTRIES).map(sum).collect()
+    }
+}
+
+#[test]
+fn a_flood_of_any_sort_is_counted_and_hides_nothing_else() {
+    let mut tally = Tally::default();
+    let mut written = |topic: Topic, sentence: &dyn Fn(u32) -> (String, String)| {
+        (0..1000).map(sentence).filter_map(|(author, what)| tally.admit("vic", &author, topic, &what)).count()
+    };
+    for topic in [Topic::Refusal, Topic::FailedLogin] {
+        assert_eq!(written(topic, &|n| (format!("vic (from {n})"), format!("was refused: {n}"))), 20);
+    }
+    assert_eq!(written(Topic::Login, &|_| ("vic (from a)".to_owned(), "has logged in".to_owned())), 20);
+    assert!(tally.admit("vic", "vic (from b)", Topic::Login, "has logged in").is_some());
+    assert!(tally.admit("ann", "ann (from a)", Topic::Refusal, "was refused").is_some());
+    assert_eq!((0..1000).filter(|_| tally.count_run("vic").is_ok()).count(), 600);
+    assert!(tally.count_run("ann").is_ok());
+    let sums = tally.sums();
+    let text = "vic (from a) has logged in 1000 times in the last hour".to_owned();
+    assert_eq!((sums.len(), &sums[0]), (3, &Entry::Web { user: "vic".to_owned(), topic: Topic::Login, text }));
+}
