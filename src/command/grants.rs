@@ -12,7 +12,7 @@ use crate::run::setup::Setup;
 
 /// Before the pair stores answers in which VMs come or go: takes every name that does not stay from its operators, and returns a note for
 /// each operator. Answers are stored only while both nodes answer, so neither node misses this.
-pub(super) fn withdraw(next: &Setup, pair: &Pair, command: &str) -> Result<Vec<String>> {
+pub(super) fn withdraw(next: &Setup, pair: &Pair) -> Result<Vec<String>> {
     let Some(head) = next.config.as_ref().and_then(Config::head) else { return Ok(Vec::new()) };
     let stored = head.document().settings();
     let before: BTreeSet<&str> =
@@ -32,7 +32,7 @@ pub(super) fn withdraw(next: &Setup, pair: &Pair, command: &str) -> Result<Vec<S
         }
     }
     if !notes.is_empty() {
-        user::store(&nodes, &users, command)?;
+        user::store(&nodes, &users)?;
     }
     Ok(notes)
 }

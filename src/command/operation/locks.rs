@@ -62,7 +62,7 @@ impl RunLocks<'_> {
     }
 
     fn commit(&self, next: &Setup) -> Result<(), Failure> {
-        for note in grants::withdraw(next, &self.claim.pair, &self.log.command).map_err(failure)? {
+        for note in grants::withdraw(next, &self.claim.pair).map_err(failure)? {
             self.log.note(note).map_err(failure)?;
         }
         next.commit(&self.claim.pair, self.keys, &self.log.command, &|text| self.log.note(text)).map_err(failure)
@@ -92,6 +92,7 @@ impl Locks for RunLocks<'_> {
             return Ok(());
         }
         if self.needs_no_lock && self.catches_up().is_none() {
+            self.claim.announce();
             return Ok(());
         }
         self.claim.take()?;
