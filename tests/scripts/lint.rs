@@ -46,6 +46,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "alerts/run.tera",
         "drbd/copies.tera",
         "alerts/verify.tera",
+        "web/setup.tera",
     ] {
         let script = templates.render(name, &values).unwrap();
         let shellcheck = duct::cmd!("shellcheck", "--severity=warning", "-").stdin_bytes(script);

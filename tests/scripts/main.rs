@@ -2,6 +2,7 @@
 #![allow(missing_docs)]
 
 mod backup;
+mod certificate;
 mod console;
 mod crm_mon;
 mod device_time;
