@@ -68,7 +68,7 @@ pub use packages::Packages;
 pub use provisioning::{CloudInit, Os, Provisioning, UNMIRRORED_TPM};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
 pub use timing::{Timeouts, Timing};
-pub use ups::{SNMP_DRIVER, Ups, UpsLink};
+pub use ups::{SNMP_DRIVER, Ups, UpsLink, driver_option};
 pub use vms::{Disk, Firmware, Image, Interface, TextFile, Vm, VmSource};
 pub use web::Web;
 pub use witness::Witness;

@@ -4,7 +4,8 @@ section: Monitoring tool
 why: |
   A power cut takes both nodes at once, and a node that dies with its BMC can't be fenced. So each node reads the UPS with
   NUT, moves or shuts down the guests while the battery still lasts, and starts them when the mains are back. NUT's own
-  monitor is switched off, since it would shut a node down by other rules.
+  monitor is switched off, since it would shut a node down by other rules. The nodes log in to a foreign NUT server, so that it
+  waits for them before it halts.
 warnings:
   - Set both servers to switch on when the power returns. The switch between them needs the UPS too.
 trouble:
@@ -28,6 +29,13 @@ actions:
     when: *driver
   - file: { path: /etc/systemd/system/nut-server.service.d/hapair.conf, template: ups/nut-server.conf.tera }
     when: *driver
+  # Drivers run as `nut`, and Debian's rules give that user only USB devices.
+  - command:
+      title: let NUT open serial ports
+      run: [gpasswd, --add, nut, dialout]
+      unless: [sh, -c, "id -nG nut | grep -qw dialout"]
+      undo: [gpasswd, --delete, nut, dialout]
+    when: { ups_serial: set }
   - command:
       title: start NUT with these files
       run:
@@ -64,6 +72,8 @@ actions:
       unless: [sh, -c, 'echo "$1" | cat - /etc/nut/ups.conf | cksum | cmp -s - /var/lib/hapair/ups-answered', sh, "{{ ups.sources }}"]
       undo: [rm, /var/lib/hapair/ups-answered]
     when: *set
+  - file: { path: /etc/hapair/ups-login.json, content: "{{ ups.login }}", mode: "0600", secret: "true" }
+    when: *set
   - file: { path: &settings /etc/hapair/ups.json, content: "{{ ups.settings }}" }
     when: *set
   - file: { path: /etc/systemd/system/hapair-ups.service, template: ups/watch.service.tera }
@@ -78,6 +88,6 @@ actions:
         - |
           systemctl disable --now hapair-ups
           [ ! -e /var/lib/hapair/nut-started ] || { systemctl disable --now nut.target; : >/etc/nut/ups.conf; }
-          rm -f /var/lib/hapair/ups-* /var/lib/hapair/nut-started /etc/systemd/system/hapair-ups.service /etc/hapair/ups.json
+          rm -f /var/lib/hapair/ups-* /var/lib/hapair/nut-started /etc/systemd/system/hapair-ups.service /etc/hapair/ups-login.json /etc/hapair/ups.json
       unless: [test, "!", -e, *settings]
     when: { ups: removed }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use serde::Serialize;
 
-use super::load::nut::{option, server};
+use super::load::nut::{driver, finds_its_port, option, server};
 use super::load::read::{Reader, Section};
-use super::load::{form, net, value};
+use super::load::{net, value};
 use super::written::File;
 use super::{Answers, Layout, NodeAnswers, Secret, Vm, start_orders};
 
@@ -29,8 +29,15 @@ pub struct Ups {
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum UpsLink {
-    /// From a NUT server that hapair does not manage: NAME@HOST.
-    Server(String),
+    /// From a NUT server that hapair does not manage.
+    Server {
+        /// NAME@HOST, or NAME@HOST:PORT.
+        address: String,
+        /// For the login that makes the server wait for the pair.
+        user: Option<String>,
+        /// Of that user.
+        password: Option<Secret>,
+    },
     /// By a driver on the nodes.
     Driver {
         /// Its name in NUT.
@@ -52,21 +59,33 @@ impl Ups {
         if let UpsLink::Driver { cable, .. } = self.link { cable } else { None }
     }
 
+    /// NAME@HOST, if the UPS is on a NUT server that hapair does not manage.
+    pub fn server(&self) -> Option<&str> {
+        if let UpsLink::Server { address, .. } = &self.link { Some(address) } else { None }
+    }
+
     /// Its section in ups.conf.
     pub fn name(&self) -> String {
         self.feeds.map_or_else(|| "ups".to_owned(), |node| format!("ups{}", node + 1))
     }
 
     pub(super) fn secret(&mut self) -> Option<(String, &mut Secret)> {
-        let words = format!("the SNMP community of {}", self.name());
-        if let UpsLink::Driver { community, .. } = &mut self.link { Some((words, community.as_mut()?)) } else { None }
+        let name = self.name();
+        match &mut self.link {
+            UpsLink::Server { password, .. } => Some((format!("the NUT password of {name}"), password.as_mut()?)),
+            UpsLink::Driver { community, .. } => Some((format!("the SNMP community of {name}"), community.as_mut()?)),
+        }
     }
 
     pub(super) fn write(&self, file: &mut File, path: &str, nodes: &[NodeAnswers; 2]) -> Result<()> {
         let at = |key: &str| format!("{path}.{key}");
         file.optional(&at("feeds"), self.feeds.map(|node| nodes[node].name.as_str()))?;
         match &self.link {
-            UpsLink::Server(server) => file.set(&at("server"), server),
+            UpsLink::Server { address, user, password } => {
+                file.set(&at("server"), address)?;
+                file.optional(&at("user"), user.as_deref())?;
+                file.optional(&at("password"), password.as_ref().map(Secret::reveal))
+            }
             UpsLink::Driver { name, port, cable, community, options } => {
                 file.set(&at("driver"), name)?;
                 file.set(&at("port"), port)?;
@@ -76,6 +95,20 @@ impl Ups {
             }
         }
     }
+}
+
+/// The name and the value of an item of `options`. As in ups.conf, the value may be in quotes, which are not part of it.
+pub fn driver_option(option: &str) -> (&str, Option<String>) {
+    let Some((name, value)) = option.split_once('=') else { return (option.trim(), None) };
+    let value = value.trim();
+    let Some(inner) = ['"', '\''].iter().find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote)) else {
+        return (name.trim(), Some(value.to_owned()));
+    };
+    let mut characters = inner.chars();
+    let unescaped = std::iter::from_fn(|| {
+        characters.next().map(|it| if it == '\\' { characters.next().unwrap_or(it) } else { it })
+    });
+    (name.trim(), Some(unescaped.collect()))
 }
 
 impl Answers {
@@ -133,9 +166,12 @@ impl Reader<'_> {
         if section.has("server") {
             let others = ["driver", "port", "cable", "community", "options"];
             self.exclude(section, "server", &others, ", which has its own driver; delete one of the two");
-            return self.take(section, "server", server).map(UpsLink::Server);
+            let user = self.take(section, "user", value::line);
+            let password = section.entry("password").and_then(|it| self.secret(it, &section.path_of("password")));
+            return Some(UpsLink::Server { address: self.take(section, "server", server)?, user, password });
         }
-        let name = self.needed(section, "driver", |text| form::UPS_DRIVER.choice(text))?.value;
+        self.exclude(section, "driver", &["user", "password"], ", which needs no login; delete this line");
+        let name = self.needed(section, "driver", driver)?.value;
         let options = self.texts(section, "options", option).into_iter().map(|got| got.value).collect();
         let community = section.entry("community").and_then(|entry| self.secret(entry, &section.path_of("community")));
         let (port, cable) = if name == SNMP_DRIVER {
@@ -143,6 +179,13 @@ impl Reader<'_> {
             (self.needed(section, "port", net::host).map(|got| got.value), None)
         } else {
             self.exclude(section, &format!("driver: {name}"), &["community"], "; delete this line");
+            if !finds_its_port(name) && !section.has("port") {
+                self.missing(
+                    section,
+                    "port",
+                    &format!("`{name}` can't search for the UPS; name its port, such as /dev/ttyS0"),
+                );
+            }
             (self.take(section, "port", value::line), self.node_index(section, "cable").or(feeds).or(Some(0)))
         };
         Some(UpsLink::Driver { name: name.to_owned(), port: port?, cable, community, options })

@@ -1,6 +1,8 @@
 //! `hapair ups`, on a node: what it does in a power cut. `watch` decides when; each response is an operation that waits for no lock.
 
+mod login;
 mod policy;
+mod supply;
 pub mod watch;
 
 use anyhow::{Result, anyhow};

@@ -318,6 +318,7 @@ impl Source<'_> {
                 ("ups", presence(!answers.ups.is_empty(), self.found.has_ups)),
                 ("web", presence(answers.web.is_some(), self.found.has_web)),
                 ("ups_driver", presence(ups::has_driver(answers), false)),
+                ("ups_serial", presence(ups::has_serial_port(answers), false)),
                 ("backup_files", presence(answers.backup.as_ref().is_some_and(|it| it.files), false)),
                 ("witness", presence(answers.witness.is_some(), self.found.has_witness)),
                 ("watchdog", presence(answers.fencing.method.watchdog().is_some(), self.found.has_watchdog)),

@@ -13,5 +13,6 @@ mod screen;
 mod simulator;
 mod ssh;
 mod sshd;
+mod ups;
 mod web;
 mod wizard;

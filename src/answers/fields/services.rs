@@ -109,6 +109,13 @@ pub(super) static FIELDS: &[Field] = &[
     secret("ups[].community", Optional, "For `snmp-ups`; without it, `public`."),
     field("ups[].options", Kind::Texts(&form::UPS_OPTION), Optional, "More settings of the driver, as in ups.conf(5)."),
     text("ups[].server", &form::UPS_SERVER, Optional, "Instead of a driver: the UPS on another NUT server."),
+    text(
+        "ups[].user",
+        &form::UPS_USER,
+        Optional,
+        "The login that makes `server` wait for the pair; without it, `monuser`.",
+    ),
+    secret("ups[].password", Optional, "The password of that login; without it, `secret`, as on a Synology NAS."),
     field(
         "web",
         Kind::Section,
@@ -120,7 +127,7 @@ pub(super) static FIELDS: &[Field] = &[
         "web.certificate",
         &form::CONFIG,
         When("`web.key`"),
-        "Your certificate with its chain: a PEM file on each node. Without it, each makes its own.",
+        "Your certificate with its chain: a file on each node. Without it, each makes its own.",
     ),
     text("web.key", &form::CONFIG, When("`web.certificate`"), "Its key, without a passphrase."),
 ];

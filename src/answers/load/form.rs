@@ -138,9 +138,8 @@ forms! {
     DISK_RATE: "`none` or bytes per second", Any, disk_limit::rate;
     DISK_IOPS: "`none` or requests per second", Score("none"), disk_limit::iops;
     SNAPSHOTS: "a number of snapshots", Integer(1, 100), disk_limit::kept;
-    UPS_DRIVER: "a driver of NUT",
-        OneOf(&["usbhid-ups", "nutdrv_qx", "blazer_usb", "riello_usb", "tripplite_usb", "bcmxcp_usb", "apcsmart", "snmp-ups", "dummy-ups"]),
-        |text| UPS_DRIVER.choice(text);
+    UPS_DRIVER: "a driver of NUT", OneOf(nut::DRIVERS), nut::driver;
+    UPS_USER: "a user of NUT", Any, value::line;
     UPS_PORT: "`auto`, a device or an address", Any, value::line;
     UPS_OPTION: "NAME or NAME=VALUE", Any, nut::option;
     UPS_SERVER: "NAME@HOST[:PORT]", Pattern("^[A-Za-z0-9._-]+@[A-Za-z0-9._-]+(:[0-9]+)?$"), nut::server;

@@ -1,61 +1,11 @@
 //! When a node does what about its UPS; docs/power.md has the rules. Times are seconds since the node's boot.
 
 use super::Response;
-use crate::pair::ups::{Reading, Settings};
+use super::supply::Supply;
+use crate::pair::ups::Settings;
 
-/// A shorter power cut is a flicker, however weak the battery is.
-const FLICKER: u64 = 15;
-/// The mains often come and go a few times.
-const STEADY: u64 = 30;
-/// A worn battery may never hold enough again.
-const LONGEST_RECHARGE: u64 = 900;
-/// After so long without contact a UPS counts as on mains.
-const SILENCE: u64 = 120;
-/// The same if it was last seen on battery: by then that would be empty.
-const LONG_SILENCE: u64 = 3600;
 /// The VMs wait so long for a peer that is booting, so that each starts where it belongs.
 const PEER_BOOT: u64 = 300;
-
-/// One UPS over time.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Supply {
-    /// `None` without contact.
-    pub(super) reading: Option<Reading>,
-    was_on_battery: bool,
-    /// When it last went to mains, to battery or silent, and how long ago that is.
-    since: u64,
-    age: u64,
-}
-
-impl Supply {
-    /// Nothing is known of the time before `now`.
-    pub(super) fn new(now: u64) -> Self {
-        Self { since: now, ..Self::default() }
-    }
-
-    pub(super) fn update(&mut self, reading: Option<Reading>, now: u64) {
-        // Contact that comes and goes must not make a power cut look like many flickers.
-        let stays_on_battery = self.was_on_battery && reading.is_some_and(|it| it.on_battery);
-        if reading.map(|it| it.on_battery) != self.reading.map(|it| it.on_battery) {
-            self.since = if stays_on_battery { now.saturating_sub(FLICKER) } else { now };
-        }
-        self.was_on_battery = reading.map_or(self.was_on_battery, |it| it.on_battery);
-        (self.reading, self.age) = (reading, now.saturating_sub(self.since));
-    }
-
-    fn runs_out_within(&self, seconds: u64) -> bool {
-        self.age >= FLICKER && self.reading.is_some_and(|it| it.on_battery && !it.outlasts(seconds))
-    }
-
-    /// Whether the mains are back, and the battery would last for another shutdown.
-    pub(super) fn is_good(&self, settings: &Settings) -> bool {
-        let Some(reading) = self.reading else {
-            return self.age >= if self.was_on_battery { LONG_SILENCE } else { SILENCE };
-        };
-        let is_charged = reading.outlasts(settings.shutdown_time) || reading.charge >= Some(90);
-        !reading.on_battery && self.age >= if is_charged { STEADY } else { LONGEST_RECHARGE }
-    }
-}
 
 /// What a node knows beside the two readings.
 #[derive(Debug, Clone, Copy, Default)]
@@ -70,6 +20,17 @@ pub(super) struct Situation {
     pub(super) is_peer_online: bool,
     /// A guest uses a mirror on this node.
     pub(super) has_guests: bool,
+    /// A guest on the peer writes to a mirror on this node.
+    pub(super) has_peer_guests: bool,
+}
+
+impl Situation {
+    /// Whether this node's power may end now, given the responses that are `due`: all guests are off for the battery's sake, and the
+    /// node is not about to power itself off.
+    pub(super) fn is_ready_to_lose_power(self, due: &[Response]) -> bool {
+        let is_stopped = self.is_held || due.contains(&Response::Stop);
+        is_stopped && !self.has_guests && !self.has_peer_guests && !due.contains(&Response::Leave)
+    }
 }
 
 /// The decisions of one node.
@@ -108,11 +69,10 @@ impl Policy {
         }
         // The peer's load doubles.
         let needed = 2 * (settings.shutdown_time + settings.move_time);
-        let peer_lasts =
-            self.peer.reading.map_or(!self.peer.was_on_battery, |it| !it.on_battery || it.outlasts(needed));
+        let peer_lasts = self.peer.battery().is_none_or(|it| self.peer.reading().is_some() && it.outlasts(needed));
         let can_hand_over = peer_lasts && !seen.has_peer_left && !seen.is_held;
         // A battery that is low at once still leaves the moves their time, unless that would leave none for a shutdown.
-        let runtime = self.own.reading.and_then(|it| it.runtime).unwrap_or(u64::MAX);
+        let runtime = self.own.battery().and_then(|it| it.runtime).unwrap_or(u64::MAX);
         let has_time = seconds < settings.move_time && runtime > settings.shutdown_time / 2;
         let is_hopeful = self.has_drained.map_or(has_time, |has_worked| has_worked && seconds < 2 * settings.move_time);
         if self.own.runs_out_within(settings.shutdown_time) && !(can_hand_over && is_hopeful) {
@@ -124,8 +84,8 @@ impl Policy {
 
     fn on_mains(&self, settings: &Settings, seen: Situation, seconds: u64) -> Vec<Response> {
         // A UPS on the cable of a node that is off can't be read. That node is switched on to look for itself.
-        let is_unknown = self.peer.reading.is_none() && self.peer.age >= SILENCE;
-        let peer_has_mains = self.peer.reading.is_some_and(|it| !it.on_battery);
+        let is_unknown = self.peer.is_lost();
+        let peer_has_mains = self.peer.reading().is_some_and(|it| !it.on_battery);
         let may_start =
             if seen.is_peer_online { self.peer.is_good(settings) } else { !peer_has_mains || seconds >= PEER_BOOT };
         let due = [
@@ -140,19 +100,19 @@ impl Policy {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::pair::ups::Reading;
     use Response::{Drain, Leave, Start, Stop, Wake};
 
     /// Each stage lasts some seconds, and has the runtimes of both UPSes: negative on battery, and 0 without contact.
     fn after(stages: &[(u64, [i64; 2])], seen: Situation) -> Vec<Response> {
-        let settings =
-            Settings { own: "a".into(), peer: "b".into(), serves_peer: false, shutdown_time: 300, move_time: 100 };
+        let settings = Settings { shutdown_time: 300, move_time: 100, ..Settings::default() };
         let (mut policy, mut now, mut due) = (Policy::new(0), 0, Vec::new());
         for runtimes in stages.iter().flat_map(|(seconds, runtimes)| (0..*seconds).map(move |_| runtimes)) {
             now += 1;
             for (supply, runtime) in [&mut policy.own, &mut policy.peer].into_iter().zip(runtimes) {
                 let reading =
                     Reading { on_battery: *runtime < 0, runtime: Some(runtime.unsigned_abs()), ..Reading::default() };
-                supply.update((*runtime != 0).then_some(reading), now);
+                supply.update((*runtime != 0).then_some(reading), false, now);
             }
             due = policy.decide(&settings, seen, now);
         }
@@ -163,7 +123,9 @@ mod tests {
     fn guests_move_while_the_peer_lasts_and_stop_in_time_otherwise() {
         let busy = |stages: &[(u64, [i64; 2])]| after(stages, Situation { has_guests: true, ..Situation::default() });
         assert_eq!(busy(&[(60, [900, 900]), (14, [-10, -10])]), [], "a flicker");
-        assert_eq!(busy(&[(60, [-500, -500]), (9000, [0, 0])]), [], "lost contact");
+        let silent_for = |seconds| busy(&[(60, [-500, -500]), (seconds, [0, 0])]);
+        assert_eq!([190, 200].map(silent_for), [vec![], vec![Stop]], "contact is lost");
+        assert_eq!(busy(&[(60, [-500, 900]), (110, [0, 900])]), [Drain], "contact to one UPS is lost");
         assert_eq!(busy(&[(9, [-200, -200]), (9, [0, 0]), (1, [-200, -200])]), [Stop], "contact comes and goes");
         assert_eq!(busy(&[(60, [-400, 900])]), [Drain]);
         assert_eq!(busy(&[(60, [-400, -450])]), [], "the peer would not last");
@@ -179,10 +141,20 @@ mod tests {
         let alone = Situation { has_peer_left: true, is_peer_online: false, ..held };
         assert_eq!([held, alone].map(|seen| after(&[(60, [-9, -9])], seen)), [vec![Leave], vec![]]);
         assert_eq!(after(&[(60, [-9, -9]), (20, [900, 900])], held), []);
-        assert_eq!(after(&[(60, [-9, -9]), (600, [0, 0])], held), [], "the switch has gone first");
+        assert_eq!(after(&[(60, [-9, -9]), (600, [0, 0])], held), [Leave], "the switch has gone first");
         assert_eq!(after(&[(130, [0, 0])], held), [Start], "it has booted, so there is power");
         assert_eq!([600, 910].map(|seconds| after(&[(seconds, [99, 99])], held)), [vec![], vec![Start]]);
         assert_eq!([60, 340].map(|seconds| after(&[(seconds, [900, 900])], alone)), [vec![Wake], vec![Start, Wake]]);
         assert_eq!([held, alone].map(|seen| after(&[(60, [900, -9])], seen)), [vec![], vec![Start]]);
+    }
+
+    #[test]
+    fn a_foreign_server_is_kept_waiting_until_the_pair_is_down() {
+        let held = Situation { is_held: true, ..Situation::default() };
+        assert!(held.is_ready_to_lose_power(&[]));
+        assert!(!held.is_ready_to_lose_power(&[Leave]));
+        assert!(!Situation { has_guests: true, ..held }.is_ready_to_lose_power(&[Stop]));
+        assert!(!Situation { has_peer_guests: true, ..held }.is_ready_to_lose_power(&[]));
+        assert!(!Situation::default().is_ready_to_lose_power(&[]), "a guest may come at any time");
     }
 }

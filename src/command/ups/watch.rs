@@ -7,18 +7,19 @@ use std::time::Duration;
 
 use anyhow::{Context as _, Result};
 
-use super::policy::{Policy, Situation, Supply};
-use super::{LEAVING, Response};
+use super::policy::{Policy, Situation};
+use super::supply::Supply;
+use super::{LEAVING, Response, login};
 use crate::command::say;
 use crate::node::process::{Process, Running, one_line};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::health::cluster_view;
-use crate::pair::ups::{HOLD, Reading, SETTINGS, Settings};
+use crate::pair::ups::{HOLD, Reading, SETTINGS, SHUTDOWN_FLAG_ADVICE, Settings};
 
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Seconds before the same response is run again.
 const RETRY: u64 = 15;
-/// This node has left because of its battery.
+/// This node has left because of its battery. Until its next boot, the file says how: `poweroff` or `reboot`.
 const LEFT: &str = "/var/lib/hapair/ups-left";
 
 /// Anew each time: they change with the VMs.
@@ -35,14 +36,38 @@ fn read(source: &str) -> Result<Reading, String> {
     Reading::parse(&Process::new(Reading::query(source)).output())
 }
 
+/// Reads this node's UPS. If it falls silent in a power cut, the peer is asked too: a node that counted down alone would stop the
+/// guests that its peer, which sees the mains, starts again.
+fn read_own(settings: &Settings, supply: &Supply) -> Result<Reading, String> {
+    read(&settings.own).or_else(|why| {
+        let Some(peer) = settings.second_reader.as_ref().filter(|_| supply.battery().is_some()) else {
+            return Err(why);
+        };
+        let login = format!("root@{peer}");
+        let ssh = ["timeout", "6", "ssh", "-n", "-o", "BatchMode=yes", &login];
+        Reading::parse(&Process::new(ssh.into_iter().chain(Reading::query(&settings.own))).output()).map_err(|_| why)
+    })
+}
+
 /// Returns when this node may join the pair.
 ///
 /// # Errors
 /// On a machine that watches no UPS.
 pub fn wait_for_mains() -> Result<()> {
-    let (settings, mut supply) = (settings()?, Supply::new(uptime()?));
-    while Path::new(LEFT).exists() && !Path::new(LEAVING).exists() {
-        supply.update(read(&settings.own).ok(), uptime()?);
+    let (settings, is_out) = (settings()?, || Path::new(LEFT).exists() && !Path::new(LEAVING).exists());
+    if !is_out() {
+        return Ok(());
+    }
+    // A boot proves that the mains are back, except if the node has rebooted itself, or a peer on another UPS has switched it on.
+    let may_be_on_battery = match fs::read_to_string(LEFT)?.trim() {
+        "reboot" => true,
+        "poweroff" => settings.own != settings.peer,
+        _ => false,
+    };
+    fs::File::create(LEFT)?.sync_all()?;
+    let mut supply = if may_be_on_battery { Supply::after_low_battery(uptime()?) } else { Supply::new(uptime()?) };
+    while is_out() {
+        supply.update(read_own(&settings, &supply).ok(), settings.foreign.contains(&settings.own), uptime()?);
         if supply.is_good(&settings) {
             return Ok(fs::remove_file(LEFT)?);
         }
@@ -56,29 +81,44 @@ pub fn wait_for_mains() -> Result<()> {
 /// # Errors
 /// On a machine that watches no UPS.
 pub fn run() -> Result<()> {
-    let (mut policy, mut jobs, mut noted) = (Policy::new(uptime()?), Jobs::default(), Some((false, false)));
+    let (mut policy, mut jobs, mut noted) = (Policy::new(uptime()?), Jobs::default(), Some((false, false, false)));
+    let login = login::start();
     loop {
         let settings = settings()?;
-        let own = read(&settings.own);
+        let own = read_own(&settings, &policy.own);
         let peer = if settings.peer == settings.own { own.clone() } else { read(&settings.peer) };
-        let (now, state) = (uptime()?, own.as_ref().ok().map(|it| (it.on_battery, it.worn)));
+        let now = uptime()?;
+        policy.own.update(own.clone().ok(), settings.foreign.contains(&settings.own), now);
+        policy.peer.update(peer.ok(), settings.foreign.contains(&settings.peer), now);
+        let reading = policy.own.reading();
+        let state = reading.map(|it| (it.on_battery, it.worn, it.signs.says_shutdown));
         if std::mem::replace(&mut noted, state) != state {
-            let words = own.as_ref().map_or_else(|why| format!("not answering ({why})"), Reading::words);
-            Process::new(["logger", "-t", "hapair", &format!("the UPS is: {words}")]).output();
+            note(&reading.ok_or(own.err().unwrap_or_default()));
         }
-        policy.own.update(own.ok(), now);
-        policy.peer.update(peer.ok(), now);
         if let Some((Response::Drain, has_worked)) = jobs.reap(now) {
             policy.has_drained = Some(has_worked);
         }
-        let due = policy.decide(&settings, situation(), now);
-        if !Path::new(LEAVING).exists() {
+        let (seen, is_leaving) = (situation(), Path::new(LEAVING).exists());
+        let due = policy.decide(&settings, seen, now);
+        // A node that is leaving stays logged in until its shutdown ends this service, which is after the cluster.
+        login.send(is_leaving || !seen.is_ready_to_lose_power(&due))?;
+        if !is_leaving {
             jobs.start_one_of(&due, now)?;
         }
         if jobs.running.is_none() && policy.own.is_good(&settings) && !std::env::current_exe()?.exists() {
             return Ok(());
         }
         sleep(INTERVAL);
+    }
+}
+
+/// Writes a change of the UPS to the system's log, where `hapair events` finds it.
+fn note(reading: &Result<Reading, String>) {
+    let log = |text: String| Process::new(["logger", "-t", "hapair", &text]).output();
+    let words = reading.as_ref().map_or_else(|why| format!("not answering ({why})"), Reading::words);
+    log(format!("the UPS is: {words}"));
+    if reading.as_ref().is_ok_and(|it| it.signs.says_shutdown && !it.on_battery) {
+        log(format!("the shutdown flag (FSD) is ignored on mains; {SHUTDOWN_FLAG_ADVICE}"));
     }
 }
 
@@ -93,6 +133,7 @@ fn situation() -> Situation {
         has_peer_left: Path::new("/var/lib/hapair/ups-peer-left").exists(),
         is_peer_online: is_held && view().is_ok_and(|view| view.nodes.iter().all(|node| node.online)),
         has_guests: has("/proc/drbd", " ro:Primary/"),
+        has_peer_guests: has("/proc/drbd", "/Primary "),
     }
 }
 

@@ -2,10 +2,10 @@
 
 use super::CheckContext;
 use super::trouble::{Kind, Trouble};
-use crate::answers::Answers;
+use crate::answers::{Answers, UpsLink};
 use crate::node::named::{Outputs, Reads};
-use crate::node::{At, Cmd};
-use crate::pair::ups::{HOLD, Reading, Settings};
+use crate::node::{At, Cmd, Output};
+use crate::pair::ups::{HOLD, LOGIN_ADVICE, LOGIN_FAILURE, Reading, Settings};
 
 /// What a node knows about its power.
 #[derive(Debug, Clone)]
@@ -15,18 +15,26 @@ pub struct UpsStatus {
     is_watched: bool,
     /// The cluster keeps the VMs off because of a battery.
     holds_vms: bool,
+    /// Why the login that the answers give for a foreign NUT server fails.
+    login_failure: Option<String>,
 }
 
 impl UpsStatus {
     pub(super) fn reads(answers: &Answers, at: At) -> Reads {
         let Some(settings) = Settings::of(answers, at) else { return Vec::new() };
         let watcher = Cmd::read(["systemctl", "is-active", "hapair-ups"]);
-        vec![("ups", Cmd::read(Reading::query(&settings.own))), ("ups-watcher", watcher)]
+        let mut reads = vec![("ups", Cmd::read(Reading::query(&settings.own))), ("ups-watcher", watcher)];
+        // A server without a monitor has no users and halts nothing, so only `check` warns if the default login fails.
+        if answers.ups_of(at.index()).is_some_and(|ups| matches!(ups.link, UpsLink::Server { password: Some(_), .. })) {
+            reads.push(("ups-login", Cmd::read(["cat", LOGIN_FAILURE])));
+        }
+        reads
     }
 
     pub(super) fn parse(outputs: &Outputs, cib: &str) -> Option<Self> {
         let (reading, state) = (Reading::parse(outputs.get("ups")?), outputs["ups-watcher"].line());
-        Some(Self { reading, is_watched: state.starts_with("activ"), holds_vms: cib.contains(HOLD) })
+        let login_failure = outputs.get("ups-login").filter(|output| output.ok()).map(Output::line);
+        Some(Self { reading, is_watched: state.starts_with("activ"), holds_vms: cib.contains(HOLD), login_failure })
     }
 
     /// For a table.
@@ -57,6 +65,10 @@ pub(super) fn add_troubles(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
                 continue;
             }
         };
+        if let Some(why) = &ups.login_failure {
+            let what = format!("the NUT server would not wait for {name}, which {why}");
+            found.push(Trouble::new(Kind::UpsNoLogin, Some(name), what).safe("the answers", LOGIN_ADVICE));
+        }
         let (node, whose) = if is_shared { (None, "both nodes") } else { (Some(name), name) };
         for (kind, applies, advice) in [
             (Kind::UpsOnBattery, reading.on_battery, "check the mains; the nodes take care of the guests"),

@@ -70,6 +70,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("backup", &["none", "set", "removed"]),
     ("ups", &["none", "set", "removed"]),
     ("ups_driver", &["none", "set"]),
+    ("ups_serial", &["none", "set"]),
     ("web", &["none", "set", "removed"]),
     ("backup_files", &["none", "set"]),
     ("witness", &["none", "set", "removed"]),

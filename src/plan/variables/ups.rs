@@ -2,12 +2,16 @@
 
 use serde_json::{Value, json};
 
-use crate::answers::{Answers, SNMP_DRIVER, Ups, UpsLink};
+use crate::answers::{Answers, SNMP_DRIVER, Ups, UpsLink, driver_option};
 use crate::node::At;
-use crate::pair::ups::Settings;
+use crate::pair::ups::{Login, Settings, quoted};
 
 pub(super) fn has_driver(answers: &Answers) -> bool {
     answers.ups.iter().any(|ups| matches!(ups.link, UpsLink::Driver { .. }))
+}
+
+pub(super) fn has_serial_port(answers: &Answers) -> bool {
+    answers.ups.iter().any(|ups| matches!(&ups.link, UpsLink::Driver { port, .. } if port.starts_with("/dev/")))
 }
 
 pub(super) fn variables(answers: &Answers, at: At) -> Value {
@@ -23,20 +27,19 @@ pub(super) fn variables(answers: &Answers, at: At) -> Value {
         "sections": sections,
         "sources": settings.as_ref().map(|it| format!("{} {}", it.own, it.peer)).unwrap_or_default(),
         "settings": format!("{:#}\n", json!(settings)),
+        "login": format!("{:#}\n", json!(Login::of(answers, at))),
     })
 }
 
 /// For ups.conf.
 fn section(ups: &Ups) -> Option<String> {
     let UpsLink::Driver { name, port, community, options, .. } = &ups.link else { return None };
-    let line = |key: &str, value: &str| {
-        format!("    {key} = \"{}\"\n", value.replace('\\', r"\\").replace('"', "\\\"").replace('#', r"\#"))
-    };
+    let line = |key: &str, value: &str| format!("    {key} = {}\n", quoted(value));
     let mut text = format!("[{}]\n    driver = {name}\n{}", ups.name(), line("port", port));
     text.extend(community.as_ref().map(|community| line("community", community.reveal())));
-    text.extend(options.iter().map(|option| match option.split_once('=') {
-        Some((key, value)) => line(key.trim(), value.trim()),
-        None => format!("    {option}\n"),
+    text.extend(options.iter().map(|option| match driver_option(option) {
+        (key, Some(value)) => line(key, &value),
+        (flag, None) => format!("    {flag}\n"),
     }));
     Some(text)
 }

@@ -57,16 +57,28 @@ fn link(known: &Known<'_>, n: usize, is_shared: bool) -> Option<Question> {
         Some("server") if lacks("server") => {
             Some(Question::text(key("server"), PART, format!("NAME@HOST of {whose}"), None))
         }
+        Some("server") if lacks("user") => {
+            let text = "User on that NUT server, which then waits for the pair (a Synology has monuser)";
+            Some(Question::text(key("user"), PART, text, Some("monuser".to_owned())))
+        }
+        Some("server") if lacks("password") => {
+            let (file, variable) = (format!("ups{}.password", n + 1), format!("UPS{}_PASSWORD", n + 1));
+            let secret = Secret { key: key("password"), file, variable };
+            Some(secret.question(known, PART, "Password of that user (a Synology has secret)".to_owned(), check_secret))
+        }
         Some("snmp") if lacks("port") => {
             let check = move |typed: &str| Ok(vec![(key("port"), net::host(typed)?)]);
             Some(Question::checked(key("port"), PART, format!("Address of {whose}"), None, check))
         }
         Some("snmp") if lacks("community") => {
             let (file, variable) = (format!("ups{}.community", n + 1), format!("UPS{}_COMMUNITY", n + 1));
-            let check = |typed: &str| value::line(typed).map(drop).map_err(|why| format!("It {why}"));
             let secret = Secret { key: key("community"), file, variable };
-            Some(secret.question(known, PART, format!("SNMP community of {whose}"), check))
+            Some(secret.question(known, PART, format!("SNMP community of {whose}"), check_secret))
         }
         Some(_) => None,
     }
+}
+
+fn check_secret(typed: &str) -> Result<(), String> {
+    value::line(typed).map(drop).map_err(|why| format!("It {why}"))
 }

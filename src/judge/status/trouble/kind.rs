@@ -125,6 +125,7 @@ kinds! {
     Standalone "standalone" [PeerAway, VmChange, Rejoin];
     UnitFailed "unit-failed" [];
     UpsLost "ups-lost" [PeerAway, Install, Rejoin, AllowsUpdate];
+    UpsNoLogin "ups-no-login" [Install, Transient, AllowsUpdate];
     UpsOnBattery "ups-on-battery" [];
     UpsUnwatched "ups-unwatched" [NodeAway, Install, Rejoin];
     UpsWorn "ups-worn" [SurvivesReboot, AllowsUpdate];

@@ -109,6 +109,8 @@ fn a_second_cable_is_offered_as_a_bond_and_each_machine_may_have_its_ups() {
         ("@ups:1", Say("from another")),
         ("ups[1].server", Wrong("nas", "NAME@HOST")),
         ("ups[1].server", Say("ups@nas")),
+        ("ups[1].user", Say("pair")),
+        ("ups[1].password", Say("token")),
     ];
     let mut person = script(&[&logins, &leases, &IPMI, &ups]);
     let answers = run("", &mut toys, &mut person).unwrap().resolved().unwrap().answers;
