@@ -46,6 +46,32 @@ actions:
     when: { messaging: corosync, hypervisor: kvm, firmware: uefi }
     for: vms
     on_rejoin: messaging
+  # Debian's firmware trusts only Microsoft's certificates of 2011, and newer boot loaders are signed with those of 2023. The GUID is
+  # Microsoft's, as the owner of a certificate.
+  - command:
+      title: "add Microsoft's certificates of 2023 to the first UEFI variables of {{ vm.name }}"
+      run:
+        - sh
+        - -c
+        - 'file=$1; shift; mkdir -p "${file%/*}" && virt-fw-vars "$@" --output "$file.new" && sync "$file.new" && mv "$file.new" "$file"'
+        - sh
+        - "{{ vm.uefi_template }}"
+        - --input
+        - "{{ platform.paths.uefi_variables_2011 }}"
+        - --add-kek
+        - &microsoft 77fa9abd-0359-4d32-bd60-28f4e78f784b
+        - "{{ platform.paths.uefi_certificates }}/MicrosoftCorporationKEK2KCA2023.pem"
+        - --add-db
+        - *microsoft
+        - "{{ platform.paths.uefi_certificates }}/WindowsUEFICA2023.pem"
+        - --add-db
+        - *microsoft
+        - "{{ platform.paths.uefi_certificates }}/MicrosoftUEFICA2023.pem"
+      unless: [test, -s, "{{ vm.uefi_template }}"]
+      undo: [rm, -f, "{{ vm.uefi_template }}"]
+    when: { secure_boot: "true", uefi_certificates: added }
+    for: vms
+    on_rejoin: messaging
   - packages:
       names: "{{ platform.packages.uefi_xen }}"
     when: { messaging: corosync, hypervisor: xen, firmware: uefi }
@@ -319,7 +345,7 @@ actions:
         - sh
         - "{{ vm.mirror }}"
         - "{{ volume.path }}"
-        - "{% if vm.os == 'windows' %}{{ platform.paths.uefi_secure_variables }}{% else %}{{ platform.paths.uefi_variables }}{% endif %}"
+        - "{{ vm.uefi_template }}"
         - "hapair/{{ volume.backing }}"
       unless: [sh, -c, '! lvs --noheadings -o lv_tags "$1" 2>/dev/null | grep -qw hapair-empty', sh, "hapair/{{ volume.backing }}"]
       scope: pair

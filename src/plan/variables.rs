@@ -196,6 +196,8 @@ impl Source<'_> {
         variables["machine_version"] =
             json!(known.machine_version.as_deref().unwrap_or(self.platform.machine_version()));
         media::add(&mut variables, self.answers, vm);
+        let template = if self.has_secure_boot(vm) { "uefi_secure_variables" } else { "uefi_variables" };
+        variables["uefi_template"] = json!(self.platform.path(template));
         let (policy, limits) = (vm.disk_policy, iotune::element(&vm.disk_policy));
         let mut text = iotune::set(&self.own_text(vm, &variables), &limits);
         variables["iotune"] = json!(limits);
@@ -220,11 +222,19 @@ impl Source<'_> {
         vm.definition().and_then(|own| taken::read(language(self.answers), &own.text).ok()).unwrap_or_default()
     }
 
+    /// Whether new UEFI variables of this VM have Microsoft's keys, which turns Secure Boot on.
+    fn has_secure_boot(&self, vm: &Vm) -> bool {
+        self.answers.hypervisor.kind == HypervisorKind::Kvm
+            && matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. })
+            && (vm.provisioning.os == Some(Os::Windows) || self.described(vm).secure_boot)
+    }
+
     /// What the devices of a guest need, and Debian only recommends.
     fn guest_packages(&self, vm: &Vm) -> Vec<&str> {
         let (own, kind) = (&vm.provisioning, self.answers.hypervisor.kind);
         let wanted = [
             ("tpm", own.tpm && kind == HypervisorKind::Kvm),
+            ("secure_boot", self.has_secure_boot(vm)),
             ("cloud_init", own.cloud_init.is_some() && kind != HypervisorKind::StandIn),
             ("hvm", (own.os.is_some() || own.cloud_init.is_some()) && kind == HypervisorKind::Xen),
         ];
@@ -248,6 +258,7 @@ impl Source<'_> {
         let cards = vm.interfaces().iter().map(|card| card.bridge.as_str());
         let interfaces: Vec<(&str, &str)> = cards.zip(macs.iter().map(String::as_str)).collect();
         let store = variables["uefi_variables"].as_str().filter(|store| !store.is_empty());
+        let template = variables["uefi_template"].as_str().unwrap_or_default();
         let place = Place {
             name: &vm.name,
             memory_mib: *memory_mib,
@@ -259,7 +270,8 @@ impl Source<'_> {
             machine_version: variables["machine_version"].as_str().unwrap_or_default(),
             tcg: self.answers.hypervisor.tcg(),
             tpm: vm.provisioning.tpm.then(|| variables["tpm_socket"].as_str().unwrap_or_default()),
-            uefi: store.map(|store| (self.platform.path("uefi_code"), self.platform.path("uefi_variables"), store)),
+            common_cpu: self.found.common_cpu.as_deref(),
+            uefi: store.map(|store| (self.platform.path("uefi_code"), template, store)),
         };
         // An invalid one is reported before a plan is made.
         adapt(language(self.answers), &definition.text, &place).unwrap_or_default()
@@ -338,6 +350,7 @@ impl Source<'_> {
                 ("media", own.os.is_some() || own.cloud_init.is_some()),
                 ("cd", vm.devices.cd.is_some()),
                 ("tpm", answers.mirrors_tpm(vm)),
+                ("secure_boot", self.has_secure_boot(vm)),
             ];
             choices.extend(flags.map(|(key, value)| (key.to_owned(), value.to_string())));
             let uefi = matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. });

@@ -11,6 +11,7 @@ init: systemd
 # Further values that `when:` of a step can test.
 choices:
   drbd_module: shipped            # shipped: part of the kernel; built: compiled on the node
+  uefi_certificates: shipped      # shipped: Secure Boot trusts what ovmf has enrolled; added: also Microsoft's certificates of 2023
   fence_handler: shipped          # shipped: DRBD's own works with this Pacemaker; translated: it needs the CIB in older terms
   toolstack: xl                   # xl: no daemon, migration through SSH; xend: a daemon with a port of its own
 drbd_dialect: "8.4"               # if no module could be queried; otherwise the loaded one decides
@@ -36,6 +37,7 @@ packages:
   hvm: qemu-system-xen
   spice: qemu-system-common
   tpm: swtpm swtpm-tools
+  secure_boot: ""                         # no package has Microsoft's certificates of 2023
   uefi_kvm: ovmf
   uefi_xen: ovmf qemu-system-xen
   tools: busybox-static|busybox cpio      # the demo guest is built from these; the two busybox packages conflict

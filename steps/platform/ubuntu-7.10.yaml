@@ -10,6 +10,7 @@ init: sysv
 drbd_dialect: "8.0"
 choices:
   drbd_module: built              # with m-a, for the running kernel
+  uefi_certificates: shipped
   fence_handler: shipped
   toolstack: xend
 
@@ -44,6 +45,7 @@ packages:
   hvm: ""
   spice: ""
   tpm: ""
+  secure_boot: ""
   uefi_kvm: ""                    # so is `firmware: uefi`
   uefi_xen: ""
   cluster: heartbeat-2

@@ -16,5 +16,6 @@ mod recover;
 mod rejoin;
 mod released;
 mod render;
+mod settings;
 mod vmx;
 mod walk_through;

@@ -38,7 +38,7 @@ fn describe(source: &Source, guest: &mut Candidate) -> Result<()> {
         Kind::Esxi => format!("vim-cmd vmsvc/power.on $(vim-cmd solo/registervm {id})"),
     };
     match source.kind {
-        Kind::Libvirt => of_libvirt(source, guest, config)?,
+        Kind::Libvirt => of_libvirt(source, guest, &config)?,
         Kind::Proxmox => proxmox::describe(guest, &config),
         Kind::Esxi => vmx::describe_remote(guest, &config).map_err(|why| anyhow!(why))?,
     }
@@ -69,9 +69,9 @@ fn describe(source: &Source, guest: &mut Candidate) -> Result<()> {
     }
 }
 
-fn of_libvirt(source: &Source, guest: &mut Candidate, config: String) -> Result<()> {
-    guest.disks = taken::disks(&config);
-    guest.definition = config;
+fn of_libvirt(source: &Source, guest: &mut Candidate, config: &str) -> Result<()> {
+    guest.disks = taken::disks(config);
+    (guest.definition, guest.changes) = taken::prepare(Language::Libvirt, config).map_err(|why| anyhow!(why))?;
     if guest.state == "running" {
         let live = taken::disks(&source.ask(&["live_config", &guest.id])?);
         let is_same = live.iter().map(|it| &it.volume).eq(guest.disks.iter().map(|it| &it.volume));

@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::Result;
 
 use crate::answers::load::size::SMALLEST_DISK;
-use crate::answers::{HypervisorKind, Image, Machine, Origin, Vm, written};
+use crate::answers::{HypervisorKind, Image, Machine, Origin, Os, Vm, written};
 use crate::command::say;
 use crate::encoding;
 use crate::node::Cmd;
@@ -56,7 +56,8 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     };
     let Ok(output) = run(&read)? else { return Ok(None) };
     // All that matters in a descriptor is ASCII, whatever its encoding.
-    let text = encoding::decode(&output.stdout).or_else(|at| file.descriptor().map(|_| output.text().into()).ok_or(at));
+    let text = vmx::decode(&output.stdout).map_or_else(|| encoding::decode(&output.stdout), Ok);
+    let text = text.or_else(|at| file.descriptor().map(|_| output.text().into()).ok_or(at));
     let text = text.map_err(|_| {
         refuse(
             vm,
@@ -77,7 +78,8 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         // Its networks are only names. Without --bridge it has no cards, and with it at least one.
         if given.iter().any(|(key, _)| *key == "bridge") {
             described.interfaces.resize(described.interfaces.len().max(1), (None, None));
-        } else {
+        } else if !described.interfaces.is_empty() {
+            described.changes.push("without --bridge, it gets none of its network cards".to_owned());
             described.interfaces.clear();
         }
         let own = keys(vm, &described, machine, None, given)?;
@@ -97,8 +99,9 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         return Ok(Some(Existing { keys, file: None }));
     }
     let language = language(&setup.answers);
-    let described = taken::describe(language, &text)
-        .map_err(|why| refuse(vm, format!("{}: {why}", origin.path), "correct that, or name its disk image instead"))?;
+    let unfit = |why| refuse(vm, format!("{}: {why}", origin.path), "correct that, or name its disk image instead");
+    let (text, changes) = taken::prepare(language, &text).map_err(unfit)?;
+    let described = taken::describe(language, &text).map_err(unfit)?;
     for path in &described.disks {
         let format = origin.format.or_else(|| taken::declared_format(&text, path));
         if let Some(file) =
@@ -128,11 +131,11 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     }
     let ending = if text.trim_start().starts_with('<') { "xml" } else { "cfg" };
     let file = format!("{}.{ending}", vm.name);
-    for change in &described.changes {
+    for change in described.changes.iter().chain(&changes) {
         say(&format!("{}: {change}", vm.name));
     }
     let keys = keys.into_iter().chain([("definition".to_owned(), file.clone())]).collect();
-    Ok(Some(Existing { keys, file: Some((file, text.into_owned())) }))
+    Ok(Some(Existing { keys, file: Some((file, text)) }))
 }
 
 /// For a guest of another hypervisor: the keys for hardware that it has drivers for. Says what will be different.
@@ -150,6 +153,12 @@ fn known_hardware(setup: &Setup, vm: &Vm, described: &Described, given: &[(Strin
     let words: Vec<String> = keys.iter().map(|(key, value)| format!("`{key}: {value}`")).collect();
     let mut changes = described.changes.clone();
     changes.extend((is_windows && !keys.is_empty()).then(|| format!("it is Windows, so it gets {}", words.join(", "))));
+    let gets_secure_boot = is_kvm && described.uefi && (is_windows || vm.provisioning.os == Some(Os::Windows));
+    if described.secure_boot != gets_secure_boot {
+        let (old, new) = if gets_secure_boot { ("off", "on") } else { ("on", "off") };
+        changes.push(format!("Secure Boot was {old}, and will be {new}: here, only Windows under KVM has it"));
+    }
+    changes.push("its disk controllers and network cards are replaced by the pair's, and its disks get other names in /dev/disk/by-id".to_owned());
     changes.extend(
         has_tpm.then(|| "what its TPM holds is not taken over: have BitLocker's recovery key at hand".to_owned()),
     );

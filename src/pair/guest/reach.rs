@@ -40,6 +40,7 @@ pub fn of_host(language: Language, vm: &Vm) -> Vec<String> {
         uuid: "",
         machine_version: "",
         tcg: false,
+        common_cpu: None,
         tpm: vm.provisioning.tpm.then_some(""),
         uefi: (*firmware == Firmware::Uefi).then_some((OWN, OWN, OWN)),
     };

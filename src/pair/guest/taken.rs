@@ -1,8 +1,12 @@
 //! A guest that existed before the pair: what its configuration says about it, and the same configuration with the pair's own disks and
 //! network. Everything else in it stays: UUID, machine type, processor, devices.
+//!
+//! Every setting of the old configuration is kept, is listed as irrelevant, or is reported before the copy. `ledger` ensures that for the
+//! formats that are translated, and `domain::difference` for a libvirt domain. An xl file stays whole, and its replaced keys are reported.
 
 mod domain;
 mod hardware;
+mod ledger;
 pub mod ovf;
 pub mod proxmox;
 pub mod vmx;
@@ -16,6 +20,17 @@ use crate::answers::DiskFormat;
 /// The size of the UEFI variables of the firmware that the nodes have.
 pub const UEFI_VARIABLES: u64 = 528 << 10;
 
+/// A restore and a clone depend on hapair's own generation ids, so the guest's old one can't stay.
+const NEW_GENERATION: &str =
+    "it gets a new generation id, so a domain controller treats its first start here like a restore";
+
+/// The sentence about an unplugged card of a guest that gets one of hapair's own definitions.
+fn plugged_in(card: &str) -> String {
+    ledger::printable(&format!(
+        "its card {card} was unplugged, and will be connected; --bridge none leaves all cards out"
+    ))
+}
+
 /// What the answers file needs to know about a guest.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Described {
@@ -25,6 +40,8 @@ pub struct Described {
     pub vcpus: Option<u32>,
     /// It starts with UEFI.
     pub uefi: bool,
+    /// Secure Boot is on, so new UEFI variables need Microsoft's keys.
+    pub secure_boot: bool,
     /// It runs Windows, and comes from a hypervisor without virtio.
     pub is_foreign_windows: bool,
     /// It is a PV guest of Xen, which can't migrate live.
@@ -44,7 +61,7 @@ pub struct Described {
 }
 
 /// What the pair gives a guest.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub struct Place<'a> {
     /// Its name.
     pub name: &'a str,
@@ -64,6 +81,8 @@ pub struct Place<'a> {
     pub machine_version: &'a str,
     /// QEMU emulates its processor.
     pub tcg: bool,
+    /// If the nodes' processors differ: the features that both have, by libvirt's names.
+    pub common_cpu: Option<&'a [&'static str]>,
     /// If the answers give it a TPM: the socket of its swtpm, or an empty text if libvirt starts that.
     pub tpm: Option<&'a str>,
     /// Its UEFI: the firmware, a template of its variables, and the device or file that holds them.
@@ -77,6 +96,19 @@ pub struct Place<'a> {
 pub fn describe(language: Language, text: &str) -> Result<Described, String> {
     let guest = read(language, text)?;
     guest.obstacles.first().cloned().map_or(Ok(guest), Err)
+}
+
+/// The configuration to store for a guest that is being taken over, and the sentences that say what it loses or gains on the pair, beyond
+/// the [`Described::changes`] of the stored configuration.
+///
+/// # Errors
+/// As [`read`], and when it has a setting with which it would not start.
+pub fn prepare(language: Language, text: &str) -> Result<(String, Vec<String>), String> {
+    let guest = read(language, text)?;
+    match language {
+        Language::Xl => xl::require_plain_bridges(text).map(|()| (text.to_owned(), Vec::new())),
+        Language::Libvirt => domain::prepared(text, &guest),
+    }
 }
 
 /// Reads a configuration.

@@ -68,6 +68,16 @@ impl Tree {
         }
     }
 
+    /// The child with this name, which is added if there is none.
+    pub(super) fn ensure(&mut self, parent: Node, name: &str) -> Result<Node, Error> {
+        if let Some(child) = self.child(parent, name) {
+            return Ok(child);
+        }
+        let child = self.leaf(name, &[], "")?;
+        self.append(parent, child)?;
+        Ok(child)
+    }
+
     /// Moves the child elements of `old`, except for those named, into `new`, which then takes its place.
     pub(super) fn inherit(&mut self, old: Node, new: Node, except: &[&str]) -> Result<(), Error> {
         let kept =

@@ -50,6 +50,8 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("initial_sync", &["full", "skip"]),
     ("image", &["demo", "file", "from", "blank", "uefi", "config"]),
     ("firmware", &["bios", "uefi"]),
+    ("secure_boot", &["true", "false"]),
+    ("uefi_certificates", &["shipped", "added"]),
     ("guest_packages", &["true", "false"]),
     ("cloud_init", &["true", "false"]),
     ("cd", &["true", "false"]),

@@ -1,12 +1,14 @@
 //! What the domain of an existing guest of libvirt says about it.
 
 mod adapt;
+mod difference;
+pub(super) mod prepare;
 
 pub(super) use adapt::adapt;
 
 use roxmltree::Node;
 
-use super::Described;
+use super::{Described, Place};
 use crate::pair::guest::domain::{attribute, child, content, devices, has_uefi, memory};
 use crate::pair::guest::xml;
 use crate::pair::import::Disk;
@@ -43,6 +45,43 @@ pub fn disks(text: &str) -> Vec<Disk> {
         bytes: 0,
     };
     devices(document.root_element()).filter(|it| is_disk(*it)).map(disk).collect()
+}
+
+/// Whether `<firmware>` turns a feature on or off.
+fn firmware_feature(os: Node<'_, '_>, name: &str) -> Option<bool> {
+    let feature = child(os, "firmware")?.children().find(|feature| feature.attribute("name") == Some(name))?;
+    Some(feature.attribute("enabled") == Some("yes"))
+}
+
+/// Whether the name of a firmware, or of a template of its variables, is one that a distribution gives to those for Secure Boot.
+fn is_for_secure_boot(path: &str) -> bool {
+    ["secboot", ".ms.", "-ms-"].iter().any(|part| path.contains(part))
+}
+
+/// Whether it has a firmware with Secure Boot, whose variables began with Microsoft's keys.
+fn has_secure_boot(os: Node<'_, '_>) -> bool {
+    let is_capable =
+        firmware_feature(os, "secure-boot") == Some(true) || attribute(os, "loader", "secure") == Some("yes");
+    let has_keys = firmware_feature(os, "enrolled-keys").or(attribute(os, "nvram", "template").map(is_for_secure_boot));
+    is_capable && has_keys.unwrap_or(os.attribute("firmware") == Some("efi"))
+}
+
+/// The definition to store for a domain with this description, and the changes that [`describe`] can't see in that definition.
+pub(super) fn prepared(text: &str, guest: &Described) -> Result<(String, Vec<String>), String> {
+    let stored = prepare::edited(text).map_err(|error| format!("it is not a libvirt domain: {error:#}"))?;
+    let place = Place {
+        memory_mib: guest.memory_mib.unwrap_or_default(),
+        vcpus: guest.vcpus.unwrap_or(1),
+        disks: &vec!["/disk"; guest.disks.len()],
+        interfaces: &vec![("", ""); guest.interfaces.len()],
+        tpm: guest.packages.contains(&"tpm").then_some("/socket"),
+        uefi: guest.uefi.then_some(("/firmware", "/template", "/variables")),
+        ..Place::default()
+    };
+    let running = adapt(&stored, &place)?;
+    let (old, new) = (xml::parse(text)?, xml::parse(&running)?);
+    let changes = [prepare::changes(old.root_element()), difference::changes(old.root_element(), new.root_element())];
+    Ok((stored, changes.concat()))
 }
 
 pub(super) fn describe(text: &str) -> Result<Described, String> {
@@ -109,6 +148,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         memory_mib: memory(domain),
         vcpus: child(domain, "vcpu").and_then(content).and_then(|number| number.parse().ok()),
         uefi: os.is_some_and(has_uefi),
+        secure_boot: os.is_some_and(has_secure_boot),
         uefi_variables: variables
             .and_then(|file| content(file).or_else(|| attribute(file, "source", "file")))
             .map(str::to_owned),

@@ -1,20 +1,44 @@
 //! A libvirt domain for a guest of a host that has no libvirt.
 
-/// The little that such a guest's boot depends on.
+use std::collections::BTreeSet;
+
+use super::domain::prepare;
+
+/// The virtual machine that such a guest knows.
 #[derive(Debug, Default)]
 pub(super) struct Hardware {
     pub(super) uuid: Option<String>,
+    /// The fields of the SMBIOS table "System Information", by libvirt's names.
+    pub(super) system: Vec<(&'static str, String)>,
     pub(super) memory_mib: u64,
-    pub(super) vcpus: u32,
-    pub(super) is_q35: bool,
+    pub(super) sockets: u32,
+    /// In each socket.
+    pub(super) cores: u32,
+    /// `pc`, `q35`, or a version of one of the two.
+    pub(super) machine: String,
     pub(super) uefi: bool,
+    pub(super) secure_boot: bool,
     pub(super) tpm: bool,
     pub(super) is_windows: bool,
-    /// The model of its SCSI controller.
-    pub(super) scsi: Option<&'static str>,
-    /// The bus of each, and its place in the boot order.
-    pub(super) disks: Vec<(&'static str, Option<usize>)>,
+    pub(super) has_generation_id: bool,
+    pub(super) has_local_clock: bool,
+    /// The model of its SCSI controllers.
+    pub(super) scsi: &'static str,
+    pub(super) disks: Vec<Drive>,
     pub(super) cards: Vec<Card>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Drive {
+    pub(super) bus: &'static str,
+    /// Its number on that bus.
+    pub(super) number: usize,
+    /// Its place in the boot order, from 0.
+    pub(super) boot: Option<usize>,
+    /// The elements such as `serial` and `wwn`, after which Linux names the disk in `/dev/disk/by-id`.
+    pub(super) identity: Vec<(&'static str, String)>,
+    pub(super) is_read_only: bool,
+    pub(super) is_ssd: bool,
 }
 
 #[derive(Debug, Default)]
@@ -24,14 +48,33 @@ pub(super) struct Card {
     pub(super) bridge: Option<String>,
     /// On the bus where Proxmox puts it. Linux names the card after it.
     pub(super) slot: Option<usize>,
+    /// Its place in the boot order, from 0.
+    pub(super) boot: Option<usize>,
+    pub(super) is_unplugged: bool,
 }
 
-/// The element, if there is a value for it that needs no escaping.
-fn with(value: Option<&String>, element: impl FnOnce(&String) -> String) -> String {
-    value
-        .filter(|it| it.chars().all(|c| c.is_ascii_alphanumeric() || ":._-".contains(c)))
-        .map(element)
-        .unwrap_or_default()
+/// The sentence about a card that [`Card::is_unplugged`].
+pub(super) fn stays_unplugged(card: &str) -> String {
+    format!(
+        "its card {card} stays unplugged; to plug it in, delete its <link state=\"down\"/> from the VM's definition"
+    )
+}
+
+fn escaped(text: &str) -> String {
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('\'', "&apos;").replace(char::is_control, " ")
+}
+
+/// The element, if there is a value for it.
+fn with(value: Option<&String>, element: impl FnOnce(String) -> String) -> String {
+    value.map(|it| element(escaped(it))).unwrap_or_default()
+}
+
+fn when(condition: bool, text: &str) -> &str {
+    if condition { text } else { "" }
+}
+
+fn boot(place: Option<usize>) -> String {
+    place.map(|place| format!("<boot order='{}'/>", place + 1)).unwrap_or_default()
 }
 
 /// The bridge that leads to this bus in Proxmox's q35. The firmware numbers them by their addresses, so they come before libvirt's own.
@@ -46,21 +89,36 @@ fn bridge(bus: u8) -> String {
 }
 
 impl Hardware {
-    pub(super) fn domain(&self) -> String {
-        let Self { memory_mib, vcpus, .. } = self;
-        let uuid = with(self.uuid.as_ref(), |uuid| format!("\n  <uuid>{uuid}</uuid>"));
-        let (firmware, machine) =
-            (if self.uefi { " firmware='efi'" } else { "" }, if self.is_q35 { "q35" } else { "pc" });
-        let clock = if self.is_windows { "localtime" } else { "utc" };
-        let devices = self.devices().join("\n    ");
-        format!(
+    pub(super) fn is_q35(&self) -> bool {
+        self.machine.contains("q35")
+    }
+
+    /// The domain. [`prepare`] adds what Windows needs, as it does for a guest of libvirt.
+    pub(super) fn domain(&self) -> Result<String, String> {
+        let Self { memory_mib, sockets, cores, machine, .. } = self;
+        let vcpus = sockets.saturating_mul(*cores);
+        let uuid = with(self.uuid.as_ref(), |uuid| format!("<uuid>{uuid}</uuid>"));
+        let generation = when(self.has_generation_id, "<genid/>");
+        let entry = |(name, value): &(&str, String)| format!("<entry name='{name}'>{}</entry>", escaped(value));
+        let entries: String = self.system.iter().map(entry).collect();
+        let system = format!("<sysinfo type='smbios'><system>{entries}</system></sysinfo>");
+        let [system, smbios] = [&system, "<smbios mode='sysinfo'/>"].map(|it| when(!entries.is_empty(), it));
+        let firmware = when(self.uefi, " firmware='efi'");
+        let secure_boot = when(
+            self.secure_boot,
+            "<firmware><feature enabled='yes' name='secure-boot'/><feature enabled='yes' name='enrolled-keys'/></firmware>",
+        );
+        let hyperv = when(self.is_windows, "<hyperv mode='custom'/>");
+        let clock = if self.has_local_clock { "localtime" } else { "utc" };
+        let devices = self.devices().concat();
+        prepare::edited(&format!(
             "<domain type='kvm'>
-  <name>imported</name>{uuid}
+  <name>imported</name>{uuid}{generation}
   <memory unit='MiB'>{memory_mib}</memory>
-  <vcpu>{vcpus}</vcpu>
-  <os{firmware}><type arch='x86_64' machine='{machine}'>hvm</type></os>
-  <features><acpi/><apic/></features>
-  <cpu mode='host-model'/>
+  <vcpu>{vcpus}</vcpu>{system}
+  <os{firmware}><type arch='x86_64' machine='{machine}'>hvm</type>{secure_boot}{smbios}</os>
+  <features><acpi/><apic/>{hyperv}</features>
+  <cpu mode='host-model'><topology sockets='{sockets}' cores='{cores}' threads='1'/></cpu>
   <clock offset='{clock}'/>
   <devices>
     {devices}
@@ -72,25 +130,57 @@ impl Hardware {
   </devices>
 </domain>
 "
-        )
+        ))
+        .map_err(|error| format!("no libvirt domain can be made of it: {error:#}"))
+    }
+
+    /// Controller, target and unit of a SCSI disk, as on Proxmox VE. Left to itself, libvirt would put the eighth disk on a new controller
+    /// of another model, for which the guest may have no driver.
+    fn scsi_address(&self, number: usize) -> [usize; 3] {
+        match self.scsi {
+            // This model has room for only seven disks.
+            "lsilogic" => [number / 7, 0, number % 7],
+            "vmpvscsi" => [0, number, 0],
+            _ => [0, 0, number],
+        }
     }
 
     fn devices(&self) -> Vec<String> {
-        let (mut all, mut letters) = (Vec::new(), [("vd", 'a'..), ("hd", 'a'..), ("sd", 'a'..)]);
-        for (number, (bus, order)) in self.disks.iter().enumerate() {
-            let (start, letters) = &mut letters[["virtio", "ide"].iter().position(|it| it == bus).unwrap_or(2)];
-            let target = format!("<target dev='{start}{}' bus='{bus}'/>", letters.next().unwrap_or_default());
-            let boot = order.map(|place| format!("<boot order='{}'/>", place + 1)).unwrap_or_default();
-            all.push(format!("<disk type='file' device='disk'><source file='/disk{number}'/>{target}{boot}</disk>"));
+        let (mut all, mut letters) = (Vec::new(), [("vd", 0), ("hd", 0), ("sd", 0)]);
+        let mut controllers = BTreeSet::new();
+        for (index, drive) in self.disks.iter().enumerate() {
+            let Drive { bus, number, .. } = *drive;
+            let (start, count) = &mut letters[["virtio", "ide"].iter().position(|it| *it == bus).unwrap_or(2)];
+            // libvirt derives the place of an IDE disk from its letter.
+            let letter = ('a'..='z').cycle().nth(if bus == "ide" { number } else { *count }).unwrap_or_default();
+            *count += 1;
+            let ssd = when(drive.is_ssd, " rotation_rate='1'");
+            let mut inner = format!("<source file='/disk{index}'/><target dev='{start}{letter}' bus='{bus}'{ssd}/>");
+            inner.extend(drive.identity.iter().map(|(name, value)| format!("<{name}>{}</{name}>", escaped(value))));
+            inner.extend([when(drive.is_read_only, "<readonly/>"), &boot(drive.boot)]);
+            if bus == "scsi" {
+                let [controller, target, unit] = self.scsi_address(number);
+                controllers.extend(0..=controller);
+                inner += &format!(
+                    "<address type='drive' controller='{controller}' bus='0' target='{target}' unit='{unit}'/>"
+                );
+            }
+            all.push(format!("<disk type='file' device='disk'>{inner}</disk>"));
         }
-        all.extend(self.scsi.map(|model| format!("<controller type='scsi' model='{model}'/>")));
-        let bus = if self.is_q35 && self.cards.iter().any(|card| card.slot.is_some()) { 6 } else { 0 };
+        all.extend(
+            controllers.iter().map(|index| format!("<controller type='scsi' index='{index}' model='{}'/>", self.scsi)),
+        );
+        let bus = if self.is_q35() && self.cards.iter().any(|card| card.slot.is_some()) { 6 } else { 0 };
         all.extend((1..=bus).map(bridge));
-        for Card { model, mac, bridge, slot } in &self.cards {
-            let mac = with(mac.as_ref(), |mac| format!("<mac address='{mac}'/>"));
-            let bridge = with(bridge.as_ref(), |bridge| format!("<source bridge='{bridge}'/>"));
-            let slot = slot.map(|slot| format!("<address type='pci' bus='{bus}' slot='{slot}'/>")).unwrap_or_default();
-            all.push(format!("<interface type='bridge'>{mac}{bridge}<model type='{model}'/>{slot}</interface>"));
+        for card in &self.cards {
+            let mac = with(card.mac.as_ref(), |mac| format!("<mac address='{mac}'/>"));
+            let bridge = with(card.bridge.as_ref(), |bridge| format!("<source bridge='{bridge}'/>"));
+            let slot =
+                card.slot.map(|slot| format!("<address type='pci' bus='{bus}' slot='{slot}'/>")).unwrap_or_default();
+            let (model, link, boot) = (card.model, when(card.is_unplugged, "<link state='down'/>"), boot(card.boot));
+            all.push(format!(
+                "<interface type='bridge'>{mac}{bridge}<model type='{model}'/>{link}{boot}{slot}</interface>"
+            ));
         }
         all.extend(self.tpm.then(|| "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>".to_owned()));
         all

@@ -1,10 +1,12 @@
 //! The descriptor of an OVA (DMTF DSP0243), with the extensions of VMware and VirtualBox for the firmware.
 
+mod unkept;
+
 use std::collections::HashSet;
 
 use roxmltree::Node;
 
-use super::Described;
+use super::{Described, vmx};
 use crate::pair::guest::xml;
 
 /// What it says about the guest, without its disks.
@@ -20,6 +22,9 @@ pub fn describe(text: &str) -> Result<Described, String> {
         match (node.tag_name().name(), value("ResourceType")) {
             ("Config", _) if attribute(node, "key") == Some("firmware") => {
                 guest.uefi = attribute(node, "value") == Some("efi");
+            }
+            ("Config" | "ExtraConfig", _) if attribute(node, "key").is_some_and(is_secure_boot) => {
+                guest.secure_boot |= attribute(node, "value").is_some_and(|it| it.eq_ignore_ascii_case("true"));
             }
             ("Firmware", _) => guest.uefi = attribute(node, "type").is_some_and(|kind| kind.starts_with("EFI")),
             ("OperatingSystemSection", _) => {
@@ -48,7 +53,13 @@ pub fn describe(text: &str) -> Result<Described, String> {
         let bytes: Option<Vec<&str>> = (0..6).map(|index| digits?.get(2 * index..2 * index + 2)).collect();
         *mac = mac.take().or(bytes.map(|bytes| bytes.join(":").to_lowercase()));
     }
+    guest.changes = unkept::changes(document.root_element());
+    guest.changes.extend(vmx::new_hardware(&guest));
     Ok(guest)
+}
+
+fn is_secure_boot(key: &str) -> bool {
+    ["uefi.secureBoot.enabled", "bootOptions.efiSecureBootEnabled"].iter().any(|it| it.eq_ignore_ascii_case(key))
 }
 
 /// A disk of the guest.

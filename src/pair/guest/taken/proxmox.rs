@@ -1,144 +1,310 @@
-//! What `qm config` says about a guest of Proxmox VE.
+//! What `qm config` says about a guest of Proxmox VE (qm.conf(5)). Each key, and each option of a key, goes through a [`Ledger`].
 
-use std::collections::BTreeMap;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 
-use super::hardware::{Card, Hardware};
+use super::NEW_GENERATION;
+use super::hardware::{Card, Drive, Hardware, stays_unplugged};
+use super::ledger::{Ledger, printable};
 use crate::pair::import::{Candidate, Disk};
 
 /// The PCI slot of `net0`; five more follow.
 const FIRST_CARD: usize = 18;
+/// The newest version of a machine type that the QEMU of every supported release has.
+const NEWEST_MACHINE: [u32; 2] = [7, 2];
+const CARD_MODELS: &str =
+    "virtio e1000 e1000e vmxnet3 rtl8139 pcnet ne2k_pci i82551 i82557b i82559er e1000-82544gc e1000-82545em";
 
-type Settings<'a> = BTreeMap<&'a str, &'a str>;
+/// Proxmox's own bookkeeping, and values that mean what the pair does anyway. The name comes from `qm list`.
+const IRRELEVANT: &str = "name digest meta snaptime vmstatestorage migrate_downtime migrate_speed hotplug onboot=1 acpi=1 kvm=1 tablet=1
+    reboot=1 numa=0 balloon=0 freeze=0 template=0 protection=0 cpulimit=0 startdate=now serial0=socket vga=std bios=seabios arch=x86_64";
+/// These describe the volume on the old host, or how that host does its I/O.
+const IRRELEVANT_OF_DISK: &str =
+    "size format aio iothread replicate shared media=disk backup=1 discard=on cache=none snapshot=0 ro=0 ssd=0";
 
-/// Of `first,key=value`.
-fn option<'a>(value: &'a str, key: &str) -> Option<&'a str> {
-    value.split(',').find_map(|part| part.strip_prefix(key)?.strip_prefix('='))
+/// The options of a value such as `first,key=value`. `main` is the key that may be left out.
+fn options(value: &str, main: &str) -> Ledger {
+    let parts = value.split(',').map(str::trim).filter(|part| !part.is_empty());
+    let mut main = Some(main);
+    parts
+        .map(|part| part.split_once('=').unwrap_or_else(|| main.take().map_or((part, ""), |key| (key, part))))
+        .collect()
 }
 
-/// The option whose key may be left out.
-fn main_option<'a>(value: &'a str, key: &str) -> &'a str {
-    option(value, key).or(value.split(',').find(|part| !part.contains('='))).unwrap_or_default()
+fn positive<T: std::str::FromStr + Default + PartialOrd>(text: &str) -> Option<T> {
+    text.parse().ok().filter(|number| *number > T::default())
 }
 
-/// The settings `net0`, `net1` and so on.
-fn numbered<'a>(all: &Settings<'a>, kind: &str) -> Vec<(usize, &'a str)> {
-    (0..256).filter_map(|number| Some((number, *all.get(format!("{kind}{number}").as_str())?))).collect()
+/// The major and minor number of a version such as `8.1.2`.
+fn version(text: &str) -> Option<[u32; 2]> {
+    let mut numbers = text.split(['.', '+']).map(|number| number.parse().ok());
+    Some([numbers.next()??, numbers.next()??])
 }
 
 /// Fills in the definition, the disks without their sizes, the changes and the obstacles.
 pub fn describe(guest: &mut Candidate, config: &str) {
-    let current = config.lines().take_while(|line| !line.starts_with('['));
-    let all: Settings<'_> = current.filter_map(|line| line.split_once(':')).map(|(key, it)| (key, it.trim())).collect();
-    let get = |key: &str| all.get(key).copied().unwrap_or_default();
-    let count = |key: &str| get(key).parse::<u16>().map_or(1, u32::from);
-    let mut hardware = Hardware {
-        uuid: option(get("smbios1"), "uuid").map(str::to_owned),
-        memory_mib: main_option(get("memory"), "current").parse().unwrap_or(512),
-        vcpus: count("sockets") * count("cores"),
-        is_q35: get("machine").contains("q35"),
-        uefi: get("bios") == "ovmf",
-        tpm: all.contains_key("tpmstate0"),
-        is_windows: get("ostype").starts_with('w'),
-        ..Hardware::default()
+    // Snapshots and pending changes follow in sections of their own. Comments are the guest's notes.
+    let lines = config.trim_start_matches('\u{feff}').lines().map(str::trim).take_while(|line| !line.starts_with('['));
+    let settings = lines.filter(|line| !line.is_empty()).map(|line| match line.split_once(':') {
+        _ if line.starts_with('#') => ("description", ""),
+        Some((key, value)) => (key.trim(), value.trim()),
+        None => (line, ""),
+    });
+    let mut reader = Reader { all: settings.collect(), guest, hardware: Hardware::default() };
+    reader.system();
+    reader.machine();
+    reader.firmware();
+    let order = reader.boot_order();
+    reader.disks(&order);
+    reader.cards(&order);
+    reader.left_behind();
+    let Reader { all, guest, hardware } = reader;
+    guest.changes.extend(all.report("its", IRRELEVANT));
+    match hardware.domain() {
+        Ok(domain) => guest.definition = domain,
+        Err(why) => guest.obstacles.push(why),
+    }
+}
+
+struct Reader<'a> {
+    all: Ledger,
+    guest: &'a mut Candidate,
+    hardware: Hardware,
+}
+
+impl Reader<'_> {
+    fn say(&mut self, change: &str) {
+        self.guest.changes.push(printable(change));
+    }
+
+    /// Takes a key with options. The caller has to pass them to [`Self::close`].
+    fn open(&mut self, key: &str, main: &str) -> Ledger {
+        options(&self.all.take(key).unwrap_or_default(), main)
+    }
+
+    /// Reports the options that were not taken.
+    fn close(&mut self, key: &str, options: Ledger, irrelevant: &str) {
+        self.guest.changes.extend(options.report(&format!("its {key}"), irrelevant));
+    }
+
+    /// The numbers of the keys `net0`, `net1` and so on.
+    fn numbers(&self, kind: &str) -> Vec<usize> {
+        (0..256).filter(|number| self.all.peek(&format!("{kind}{number}")).is_some()).collect()
+    }
+
+    /// Memory, processors, clock and identity.
+    fn system(&mut self) {
+        let mut memory = self.open("memory", "current");
+        self.hardware.memory_mib = memory.take_with("current", positive).unwrap_or(512);
+        self.close("memory", memory, "");
+        let Self { all, hardware, .. } = self;
+        [hardware.sockets, hardware.cores] =
+            ["sockets", "cores"].map(|key| all.take_with(key, positive::<u16>).map_or(1, u32::from));
+        hardware.is_windows = all.take("ostype").is_some_and(|system| system.starts_with('w'));
+        hardware.has_local_clock = all.take_flag("localtime").unwrap_or(hardware.is_windows);
+        hardware.has_generation_id = all.take("vmgenid").is_some_and(|id| id != "0");
+        if self.hardware.is_windows && self.hardware.has_generation_id {
+            self.say(NEW_GENERATION);
+        }
+        if self.hardware.is_windows && self.hardware.sockets > 1 {
+            self.say(&format!("the cores of its {} sockets are put into one socket", self.hardware.sockets));
+        }
+        let mut cpu = self.open("cpu", "cputype");
+        if let Some(model) = cpu.take("cputype") {
+            self.say(&format!("its processor type {model} becomes the pair's processor model"));
+        }
+        self.close("cpu", cpu, "");
+        // Every imported guest has the agent's channel.
+        let agent = self.open("agent", "enabled");
+        self.close("agent", agent, "enabled fstrim_cloned_disks type=virtio");
+
+        let mut smbios = self.open("smbios1", "");
+        let is_uuid = |text: &&str| text.len() == 36 && text.chars().all(|c| c.is_ascii_hexdigit() || c == '-');
+        self.hardware.uuid = smbios.take_with("uuid", |text| Some(text).filter(is_uuid).map(str::to_owned));
+        let is_encoded = smbios.take_flag("base64") == Some(true);
+        let decoded = |text: &str| {
+            let text = if is_encoded { String::from_utf8(STANDARD.decode(text).ok()?).ok()? } else { text.to_owned() };
+            (!text.contains(char::is_control)).then_some(text)
+        };
+        for field in ["manufacturer", "product", "version", "serial", "sku", "family"] {
+            self.hardware.system.extend(smbios.take_with(field, decoded).map(|text| (field, text)));
+        }
+        self.close("smbios1", smbios, "");
+    }
+
+    fn machine(&mut self) {
+        if let Some(arch) = self.all.take_with("arch", |arch| (arch != "x86_64").then(|| printable(arch))) {
+            self.guest.obstacles.push(format!("it is a guest for {arch}, and the nodes are x86_64"));
+        }
+        let mut machine = self.open("machine", "type");
+        let given = machine.take("type").unwrap_or_default();
+        self.close("machine", machine, "");
+        let (alias, family) = if given.contains("q35") { ("q35", "pc-q35") } else { ("pc", "pc-i440fx") };
+        // Proxmox pins Windows even if its configuration names no version, because Windows takes the devices of another version for new ones.
+        let created = options(self.all.peek("meta").unwrap_or_default(), "").take_with("creation-qemu", version);
+        let implied = self.hardware.is_windows.then(|| created.filter(|it| *it >= [9, 1]).unwrap_or([5, 1]));
+        self.hardware.machine = alias.to_owned();
+        match given.rsplit('-').next().and_then(version).or(implied) {
+            Some([major, minor]) if ([2, 4]..=NEWEST_MACHINE).contains(&[major, minor]) => {
+                self.hardware.machine = format!("{family}-{major}.{minor}");
+            }
+            Some([major, minor]) => self.say(&format!(
+                "its machine type {family}-{major}.{minor} becomes the version of the nodes' QEMU; Windows may then find a new network card, \
+                 without its fixed address"
+            )),
+            None if ["", alias].contains(&given.as_str()) => {}
+            None => self.say(&format!("its machine type {given} becomes {alias}")),
+        }
+    }
+
+    fn firmware(&mut self) {
+        self.hardware.uefi = self.all.take_with("bios", |kind| (kind == "ovmf").then_some(())).is_some();
+        if self.hardware.uefi {
+            let mut store = self.open("efidisk0", "file");
+            let (volume, kind) = (store.take("file"), store.take("efitype"));
+            self.guest.uefi_variables = volume.filter(|_| kind.as_deref() == Some("4m"));
+            // Proxmox enrolls no keys in the smaller kind.
+            if store.take_flag("pre-enrolled-keys") == Some(true) && self.guest.uefi_variables.is_some() {
+                self.hardware.secure_boot = self.hardware.is_q35();
+                if !self.hardware.secure_boot {
+                    self.say(
+                        "it keeps its Secure Boot keys, but only the chipset q35 gets the firmware that protects them",
+                    );
+                }
+            }
+            self.close("efidisk0", store, "size format ms-cert");
+        }
+        self.hardware.tpm = self.all.peek("tpmstate0").is_some();
+        let state = self.open("tpmstate0", "file");
+        self.close("tpmstate0", state, "file size format version=v2.0");
+    }
+
+    /// The devices that it boots from.
+    fn boot_order(&mut self) -> Vec<String> {
+        let mut boot = self.open("boot", "legacy");
+        let disk = self.all.take("bootdisk");
+        let order = boot.take("order").or(disk).unwrap_or_default();
+        // The older notation has a letter for each kind of device: `c` is the disk, and `d` a CD, which is left behind.
+        boot.take_with("legacy", |letters| letters.trim_start_matches('d').starts_with('c').then_some(()));
+        self.close("boot", boot, "");
+        order.split(';').map(str::to_owned).collect()
+    }
+
+    fn disks(&mut self, order: &[String]) {
+        let model = |name: &str| match name {
+            "virtio-scsi-pci" | "virtio-scsi-single" => Some("virtio-scsi"),
+            "pvscsi" => Some("vmpvscsi"),
+            "megasas" => Some("lsisas1078"),
+            "lsi" => Some("lsilogic"),
+            _ => None,
+        };
+        self.hardware.scsi = self.all.take_with("scsihw", model).unwrap_or("lsilogic");
+        for bus in ["scsi", "virtio", "sata", "ide"] {
+            for number in self.numbers(bus) {
+                let device = format!("{bus}{number}");
+                let mut own = self.open(&device, "file");
+                let volume = own.take("file").or_else(|| own.take("volume")).unwrap_or_default();
+                if own.peek("media") == Some("cdrom") {
+                    self.say(&match volume.as_str() {
+                        "none" => format!("its empty CD drive {device} is removed"),
+                        _ => format!("its CD {volume} is left behind"),
+                    });
+                    continue;
+                }
+                if volume.starts_with('/') {
+                    self.guest.obstacles.push(format!("its {device} is a device of that host; move it to a storage"));
+                }
+                let boot = order.iter().position(|it| *it == device);
+                self.hardware.disks.push(Drive { boot, ..drive(bus, number, self.hardware.is_q35(), &mut own) });
+                let ending = volume.rsplit('.').next().filter(|it| ["qcow2", "vmdk"].contains(it));
+                let format = own.peek("format").or(ending).unwrap_or("raw").to_owned();
+                self.close(&device, own, IRRELEVANT_OF_DISK);
+                self.guest.disks.push(Disk { volume, format, device, bytes: 0 });
+            }
+        }
+    }
+
+    fn cards(&mut self, order: &[String]) {
+        for number in self.numbers("net") {
+            let device = format!("net{number}");
+            let mut own = self.open(&device, "model");
+            // `virtio=ADDRESS` is short for `model=virtio,macaddr=ADDRESS`.
+            let short = CARD_MODELS.split(' ').find_map(|model| Some((model, own.take(model)?)));
+            let long = own.take_with("model", |name| CARD_MODELS.split(' ').find(|model| *model == name));
+            let model = short.as_ref().map(|(model, _)| *model).or(long);
+            let is_mac = |value: &&str| value.matches(':').count() == 5;
+            let other = own.keys().iter().find_map(|key| own.peek(key).filter(is_mac)).map(str::to_owned);
+            let mac = own.take("macaddr").or(short.map(|(_, mac)| mac)).or(other);
+            if model.is_none() {
+                self.say(&format!("its card {device} becomes an e1000"));
+            }
+            let mut bridge = own.take("bridge");
+            // On a bridge of the same name, a tagged card would land in the untagged network. Without a bridge, the user has to name one.
+            if let Some(tag) = own.take("tag") {
+                let bridge = bridge.take().unwrap_or_default();
+                self.say(&format!("its card {device} was in VLAN {tag} of {bridge}; the pair adds no tag, so its bridge has to be in that VLAN"));
+            }
+            let slot = (number < 6).then_some(FIRST_CARD + number);
+            if slot.is_none() {
+                self.say(&format!("its card {device} may get another name in the guest"));
+            }
+            if own.take_flag("firewall") == Some(true) {
+                self.say(&format!("Proxmox's firewall no longer guards {device}"));
+            }
+            let is_unplugged = own.take_flag("link_down") == Some(true);
+            self.guest.changes.extend(is_unplugged.then(|| stays_unplugged(&device)));
+            self.close(&device, own, "mtu=1500");
+            let boot = order.iter().position(|it| *it == device);
+            self.hardware.cards.push(Card { model: model.unwrap_or("e1000"), mac, bridge, slot, boot, is_unplugged });
+        }
+    }
+
+    /// The keys that deserve more words than the ledger has for them.
+    fn left_behind(&mut self) {
+        for key in self.all.keys() {
+            let value = printable(self.all.peek(&key).unwrap_or_default());
+            let Candidate { id, obstacles, changes, is_disabled, .. } = &mut *self.guest;
+            match key.trim_end_matches(|c: char| c.is_ascii_digit()) {
+                "ha" => obstacles.push(format!("Proxmox would start it again: ha-manager remove vm:{id}")),
+                // A cut-over has set this lock.
+                "lock" if *is_disabled => {}
+                "lock" => obstacles.push(format!("it is locked ({value}); wait for that, or resume it")),
+                "hostpci" | "virtiofs" => obstacles.push(format!("its {key} belongs to that host; remove it")),
+                "unused" | "usb" | "args" | "hookscript" => changes.push(format!("its {key} is left behind: {value}")),
+                "parent" => changes.push("its snapshots are left behind".to_owned()),
+                "description" => changes.push("its notes are left behind".to_owned()),
+                _ => continue,
+            }
+            self.all.take(&key);
+        }
+    }
+}
+
+/// A disk with those of its options that libvirt can express on its bus.
+fn drive(bus: &'static str, number: usize, is_q35: bool, own: &mut Ledger) -> Drive {
+    // QEMU numbers all places for ATA disks in turn, two for each port. The chipset's ports come before those of Proxmox's SATA controller.
+    let ata = |place: usize| Some(format!("QM{:05}", place + 1));
+    let default_serial = match (bus, is_q35) {
+        ("scsi", _) => Some(format!("drive-scsi{number}")),
+        ("sata", true) => ata(12 + 2 * number),
+        ("sata", false) => ata(4 + 2 * number),
+        ("ide", true) => ata(2 * (number / 2 + number % 2 * 2)),
+        ("ide", false) => ata(number),
+        _ => None,
     };
-    add_disks(guest, &mut hardware, &all);
-    for (number, value) in numbered(&all, "net") {
-        let mac = value.split([',', '=']).find(|word| word.matches(':').count() == 5);
-        let model = ["virtio", "e1000e", "vmxnet3", "rtl8139"].into_iter().find(|it| option(value, it).is_some());
-        // A tagged card would land in the untagged network.
-        let bridge = option(value, "bridge").filter(|_| option(value, "tag").is_none());
-        let slot = (number < 6).then_some(FIRST_CARD + number);
-        guest.changes.extend(slot.is_none().then(|| format!("its card net{number} may get another name in the guest")));
-        let is_filtered = option(value, "firewall") == Some("1");
-        guest.changes.extend(is_filtered.then(|| format!("Proxmox's firewall no longer guards net{number}")));
-        let (mac, bridge) = (mac.map(str::to_owned), bridge.map(str::to_owned));
-        hardware.cards.push(Card { model: model.unwrap_or("e1000"), mac, bridge, slot });
-    }
-    let variables = Some(get("efidisk0")).filter(|it| hardware.uefi && option(it, "efitype") == Some("4m"));
-    guest.uefi_variables = variables.map(|it| main_option(it, "file").to_owned());
-    for (key, value) in &all {
-        match key.trim_end_matches(|c: char| c.is_ascii_digit()) {
-            "ha" => guest.obstacles.push(format!("Proxmox would start it again: ha-manager remove vm:{}", guest.id)),
-            "lock" if !guest.is_disabled => {
-                guest.obstacles.push(format!("it is locked ({value}); wait for that, or resume it"));
-            }
-            "hostpci" | "virtiofs" => guest.obstacles.push(format!("its {key} belongs to that host; remove it")),
-            "unused" | "usb" | "args" | "hookscript" => {
-                guest.changes.push(format!("its {key} is left behind: {value}"));
-            }
-            _ => {}
-        }
-    }
-    guest.definition = hardware.domain();
-}
-
-fn add_disks(guest: &mut Candidate, hardware: &mut Hardware, all: &Settings<'_>) {
-    let order = all.get("boot").and_then(|boot| option(boot, "order")).or(all.get("bootdisk").copied());
-    for bus in ["scsi", "virtio", "sata", "ide"] {
-        for (number, value) in numbered(all, bus) {
-            let (device, volume) = (format!("{bus}{number}"), main_option(value, "file"));
-            if option(value, "media") == Some("cdrom") {
-                guest.changes.extend((volume != "none").then(|| format!("its CD {volume} is left behind")));
-                continue;
-            }
-            if volume.starts_with('/') {
-                guest.obstacles.push(format!("its {device} is a device of that host; move it to a storage"));
-            }
-            if bus == "scsi" {
-                hardware.scsi = Some(match all.get("scsihw").copied().unwrap_or_default() {
-                    "virtio-scsi-pci" | "virtio-scsi-single" => "virtio-scsi",
-                    "pvscsi" => "vmpvscsi",
-                    "megasas" => "lsisas1078",
-                    _ => "lsilogic",
-                });
-            }
-            let place = order.and_then(|order| order.split(';').position(|it| it == device));
-            hardware.disks.push((if bus == "ide" && hardware.is_q35 { "sata" } else { bus }, place));
-            let ending = volume.rsplit('.').next().filter(|it| ["qcow2", "vmdk"].contains(it));
-            let format = option(value, "format").or(ending).unwrap_or("raw").to_owned();
-            guest.disks.push(Disk { volume: volume.to_owned(), format, device, bytes: 0 });
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::pair::guest::{Language, taken};
-
-    fn described(config: &str) -> Candidate {
-        let mut guest = Candidate::default();
-        describe(&mut guest, config);
-        guest
-    }
-
-    #[test]
-    fn every_disk_and_card_is_kept_or_named() {
-        let guest = described(
-            "bios: ovmf\nboot: order=ide2;scsi10\ncores: 2\nsockets: 2\nmemory: current=2048\nefidisk0: lvm:vm-7-disk-0,efitype=4m\n\
-             ide2: local:iso/a.iso,media=cdrom\nscsi10: local:7/b.qcow2,size=1G\nscsi2: file=lvm:a,backup=0\nscsihw: virtio-scsi-single\n\
-             net0: virtio=BC:24:11:00:00:01,bridge=vmbr0\nnet2: e1000=BC:24:11:00:00:02,bridge=vmbr0,tag=5\nunused0: lvm:c\n[old]\nsata0: lvm:d",
-        );
-        let disks: Vec<String> =
-            guest.disks.iter().map(|it| format!("{} {} {}", it.device, it.volume, it.format)).collect();
-        assert_eq!(disks, ["scsi2 lvm:a raw", "scsi10 local:7/b.qcow2 qcow2"]);
-        assert_eq!(guest.changes, ["its CD local:iso/a.iso is left behind", "its unused0 is left behind: lvm:c"]);
-        assert_eq!(guest.uefi_variables.as_deref(), Some("lvm:vm-7-disk-0"));
-        let read = taken::describe(Language::Libvirt, &guest.definition).unwrap();
-        assert_eq!((read.memory_mib, read.vcpus, read.uefi), (Some(2048), Some(4), true));
-        assert_eq!(read.interfaces[1], (None, Some("bc:24:11:00:00:02".to_owned())));
-        for part in
-            ["'sdb' bus='scsi'/><boot order='2'/>", "'virtio-scsi'", "'e1000'/><address type='pci' bus='0' slot='20'"]
-        {
-            assert!(guest.definition.contains(part), "{part}");
-        }
-    }
-
-    #[test]
-    fn what_belongs_to_the_host_is_an_obstacle_and_text_stays_text() {
-        for line in ["ha: 1", "lock: backup", "hostpci0: 01:00", "sata1: /dev/sdb"] {
-            assert_eq!(described(line).obstacles.len(), 1, "{line}");
-        }
-        assert!(!described("smbios1: uuid=</uuid><x/>\nnet0: bridge='/><x/>").definition.contains("<x/>"));
-    }
+    let bus = if bus == "ide" && is_q35 { "sata" } else { bus };
+    let plain = |text: &str| {
+        let text = text.replace("%20", " ");
+        text.chars().all(|c| c.is_ascii_alphanumeric() || "-_ .+".contains(c)).then_some(text)
+    };
+    let mut identity = Vec::from_iter(own.take_with("serial", plain).or(default_serial).map(|it| ("serial", it)));
+    let others: &[&'static str] = match bus {
+        "scsi" => &["wwn", "vendor", "product"],
+        "ide" => &["wwn"],
+        _ => &[],
+    };
+    identity.extend(others.iter().filter_map(|name| Some((*name, own.take_with(name, plain)?))));
+    let is_read_only = ["scsi", "virtio"].contains(&bus) && own.take_flag("ro") == Some(true);
+    let is_ssd = bus != "virtio" && own.take_flag("ssd") == Some(true);
+    Drive { bus, number, boot: None, identity, is_read_only, is_ssd }
 }

@@ -7,6 +7,9 @@ use crate::pair::guest::xl::{Assignments, is_cd, option, target};
 /// What xl does when the guest ends.
 const ON_END: [&str; 5] = ["on_poweroff", "on_reboot", "on_watchdog", "on_crash", "on_soft_reset"];
 
+/// The formats and modes of access of a disk, which may be given without their keys.
+const POSITIONAL: [&str; 10] = ["", "raw", "qcow", "qcow2", "vhd", "qed", "r", "ro", "w", "rw"];
+
 /// The settings that can't stay as they are: key, new value, and why.
 fn replaced(guest: &Assignments) -> Vec<(&'static str, String, &'static str)> {
     let mut found = Vec::new();
@@ -47,7 +50,7 @@ fn is_read_only(disk: &str) -> bool {
 fn lost_options(disk: &str) -> Vec<&str> {
     let is_lost = |word: &&str| match word.split_once('=') {
         Some((key, _)) => !["format", "vdev", "access", "devtype"].contains(&key.trim()),
-        None => word.contains('-') || ["discard", "trusted", "untrusted"].contains(word),
+        None => !(POSITIONAL.contains(word) || device(&format!(",{word}")).is_some()),
     };
     parameters(disk).filter(is_lost).collect()
 }
@@ -86,6 +89,9 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     if one("maxmem").is_some_and(|most| one("memory").is_some_and(|memory| memory != most)) {
         changes.push("its memory can't grow while it runs".to_owned());
     }
+    if one("maxvcpus").is_some_and(|most| one("vcpus") != Some(most)) {
+        changes.push("its maxvcpus is not kept: no processor can be added while it runs".to_owned());
+    }
     let paravirtual = !hvm && one("type") != Some("pvh");
     if paravirtual {
         changes.push(
@@ -110,6 +116,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
         memory_mib: one("memory").or_else(|| one("maxmem")).and_then(number),
         vcpus: one("vcpus").and_then(number).and_then(|count| count.try_into().ok()),
         uefi: ["firmware", "bios"].into_iter().filter_map(one).any(|firmware| ["uefi", "ovmf"].contains(&firmware)),
+        secure_boot: false,
         uefi_variables: None,
         is_foreign_windows: false,
         disks,
@@ -118,6 +125,17 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
             .iter()
             .map(|card| (given(card, "bridge"), given(card, "mac").map(|mac| mac.to_ascii_lowercase())))
             .collect(),
+    })
+}
+
+/// Refuses a guest that Xen would connect to Open vSwitch. The pair has plain bridges, so the guest would not start.
+pub(super) fn require_plain_bridges(text: &str) -> Result<(), String> {
+    let guest = Assignments::read(text);
+    let uses_switch = |card: &&String| option(card, "script").is_some_and(|script| script.contains("openvswitch"));
+    guest.all("vif").iter().find(uses_switch).map_or(Ok(()), |card| {
+        Err(format!(
+            "its card {card:?} uses Open vSwitch; delete its script, and name a plain bridge that is in its VLAN"
+        ))
     })
 }
 
@@ -211,6 +229,7 @@ mod tests {
             uuid,
             machine_version,
             tcg: false,
+            common_cpu: None,
             tpm: None,
             uefi: None,
         }

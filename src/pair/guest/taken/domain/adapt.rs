@@ -9,7 +9,8 @@ use crate::pair::guest::domain::{child, content, memory};
 use crate::pair::guest::taken::Place;
 use crate::pair::guest::tree::Tree;
 
-/// The same disks, network cards and TPM as in hapair's own domains.
+/// The same processor, disks, network cards and TPM as in hapair's own domains.
+const CPU: &str = include_str!("../../../../../templates/kvm/cpu.xml.tera");
 const DISK: &str = include_str!("../../../../../templates/kvm/disk.xml.tera");
 const TPM: &str = include_str!("../../../../../templates/kvm/tpm.xml.tera");
 const INTERFACE: &str = include_str!("../../../../../templates/kvm/interface.xml.tera");
@@ -44,16 +45,20 @@ fn edited(text: &str, place: &Place<'_>) -> Result<String> {
     if place.tcg {
         emulate(&mut tree, domain)?;
     }
+    // `host-model` copies the processor of the node where the guest starts, which the other node may be unable to run.
+    let mode = tree.child(domain, "cpu").and_then(|cpu| tree.get(cpu, "mode"));
+    if mode == Some("host-model") && place.common_cpu.is_some() {
+        processor(&mut tree, domain, place.common_cpu)?;
+    }
     if let Some(os) = tree.child(domain, "os") {
         firmware(&mut tree, os, place)?;
     }
     // libvirt turns this on by itself only for a firmware that it has chosen.
     let loader = tree.child(domain, "os").and_then(|os| tree.child(os, "loader"));
-    if loader.is_some_and(|loader| tree.get(loader, "secure") == Some("yes"))
-        && let Some(features) = tree.child(domain, "features").filter(|features| tree.child(*features, "smm").is_none())
-    {
-        let smm = tree.leaf("smm", &[("state", "on")], "")?;
-        tree.append(features, smm)?;
+    if loader.is_some_and(|loader| tree.get(loader, "secure") == Some("yes")) {
+        let features = tree.ensure(domain, "features")?;
+        let smm = tree.ensure(features, "smm")?;
+        tree.set(smm, "state", "on");
     }
     let devices = tree.child(domain, "devices").context("it has no <devices>")?;
     // Another distribution has its emulator elsewhere; libvirt knows where it is.
@@ -68,6 +73,26 @@ fn edited(text: &str, place: &Place<'_>) -> Result<String> {
     renew(&mut tree, devices, old, INTERFACE, cards.collect(), &["mac", "source", "target", "alias"], "model")?;
     tpm(&mut tree, devices, place)?;
     Ok(format!("{}\n", tree.text(domain)?.trim_end()))
+}
+
+pub(super) fn render(template: &str, variables: &Value) -> Result<String> {
+    Ok(Tera::new().render_str(template, &Context::from_serialize(variables)?, true)?)
+}
+
+/// The `<cpu>` of hapair's own domains. `windows` is the number of processors of a Windows guest.
+pub(super) fn cpu(common: Option<&[&str]>, windows: Option<u32>) -> Result<String> {
+    let hypervisor =
+        json!({"accelerator": "kvm", "native_tsc": false, "alike": common.is_none(), "common_cpu": common});
+    render(CPU, &json!({"hypervisor": hypervisor, "windows": windows.is_some(), "vm": {"vcpus": windows}}))
+}
+
+/// Gives it the pair's processor model. Its topology and NUMA cells stay.
+pub(super) fn processor(tree: &mut Tree, domain: Node, common: Option<&[&str]>) -> Result<()> {
+    let (old, new) = (tree.ensure(domain, "cpu")?, tree.element(&cpu(common, None)?)?);
+    let mut gone = vec!["model", "vendor", "cache", "maxphysaddr"];
+    // A feature that the guest asks for may be missing on one of two unequal nodes.
+    gone.extend(common.map(|_| "feature"));
+    Ok(tree.inherit(old, new, &gone)?)
 }
 
 /// Its memory in MiB, and its processors.
@@ -172,9 +197,11 @@ fn firmware(tree: &mut Tree, old: Node, place: &Place<'_>) -> Result<()> {
     Ok(tree.inherit(old, os, &gone)?)
 }
 
-/// A machine type of another distribution is unknown to this QEMU.
+/// Whether it is a PC's machine type that another distribution has added. QEMU's own have only a number after the chipset.
 pub(super) fn is_foreign(machine: &str) -> bool {
-    ["rhel", "ubuntu", "bionic", "focal", "jammy", "noble", "xenial"].iter().any(|name| machine.contains(name))
+    let version = ["pc-i440fx-", "pc-q35-", "pc-"].iter().find_map(|chipset| machine.strip_prefix(chipset));
+    version.is_some_and(|version| !version.chars().all(|c| c.is_ascii_digit() || c == '.'))
+        || ["rhel", "ubuntu"].iter().any(|name| machine.starts_with(name))
 }
 
 fn machine_type(given: &str, version: &str) -> String {
@@ -225,7 +252,7 @@ fn renew(
 ) -> Result<()> {
     let mut old = old.into_iter();
     for variables in values {
-        let new = tree.element(&Tera::new().render_str(template, &Context::from_serialize(&variables)?, true)?)?;
+        let new = tree.element(&render(template, &variables)?)?;
         match old.next() {
             Some(old) => {
                 tree.prune(new, &[default])?;
@@ -300,6 +327,7 @@ mod tests {
             uuid: "",
             machine_version: "",
             tcg: false,
+            common_cpu: None,
             tpm: None,
             uefi,
         }
