@@ -114,6 +114,8 @@ paths:
   uefi_variables: /usr/share/OVMF/OVMF_VARS_4M.fd
   uefi_secure_code: /usr/share/OVMF/OVMF_CODE_4M.secboot.fd
   uefi_secure_variables: /usr/share/OVMF/OVMF_VARS_4M.ms.fd
+  uefi_variables_2011: ""         # these two are for `uefi_certificates: added`
+  uefi_certificates: ""
   xend_config: /etc/xen/xend-config.sxp
 
 # Only Heartbeat needs these: Corosync uses addresses.

@@ -110,6 +110,8 @@ paths:
   uefi_variables: ""
   uefi_secure_code: ""
   uefi_secure_variables: ""
+  uefi_variables_2011: ""
+  uefi_certificates: ""
   xend_config: /etc/xen/xend-config.sxp
 
 heartbeat:

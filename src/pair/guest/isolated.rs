@@ -170,7 +170,8 @@ impl Isolation<'_> {
         match (device.tag_name().name(), attribute(device, "backend", "type")) {
             ("disk", _) => self.disk(device).unwrap_or_default(),
             ("controller", _) if device.attribute("type") == Some("scsi") => {
-                format!("<controller type='scsi'{model}/>\n")
+                let index = with(number(device.attribute("index")), |index| format!(" index='{index}'"));
+                format!("<controller type='scsi'{index}{model}/>\n")
             }
             ("video", _) => "<video><model type='vga'/></video>\n".to_owned(),
             ("rng", _) => "<rng model='virtio'><backend model='random'>/dev/urandom</backend></rng>\n".to_owned(),
@@ -199,8 +200,15 @@ impl Isolation<'_> {
         };
         let (kind, key) = if copy.starts_with("/dev/") { ("block", "dev") } else { ("file", "file") };
         let boot = with(number(attribute(disk, "boot", "order")), |order| format!("<boot order='{order}'/>"));
+        // The guest may mount the disk by these, and may have a driver only for its own controller.
+        let named = |name| with(plain(child(disk, name).and_then(content)), |it| format!("<{name}>{it}</{name}>"));
+        let names = ["serial", "wwn"].map(named).concat();
+        let part = |key| with(number(attribute(disk, "address", key)), |it| format!(" {key}='{it}'"));
+        let address = with(attribute(disk, "address", "type").filter(|kind| *kind == "drive"), |_| {
+            format!("<address type='drive'{}/>", ["controller", "bus", "target", "unit"].map(part).concat())
+        });
         Some(format!(
-            "<disk type='{kind}' device='disk'><driver name='qemu' type='raw' cache='none'/><source {key}='{copy}'/>{target}{boot}</disk>\n"
+            "<disk type='{kind}' device='disk'><driver name='qemu' type='raw' cache='none'/><source {key}='{copy}'/>{target}{boot}{names}{address}</disk>\n"
         ))
     }
 }
@@ -257,6 +265,14 @@ mod tests {
         ] {
             assert!(copy.contains(there), "{there}: {copy}");
         }
+    }
+
+    #[test]
+    fn a_disk_keeps_its_serial_number_and_its_controller() {
+        let own = "<serial>drive-scsi8</serial><address type='drive' controller='0' unit='8'/>";
+        let disk = format!("<disk><source dev='/dev/drbd1'/><target dev='sdi' bus='scsi'/>{own}</disk>");
+        let domain = format!("<domain><memory>9999</memory><os/><devices>{disk}</devices></domain>");
+        assert!(copy(Language::Libvirt, &domain).contains(own));
     }
 
     #[test]

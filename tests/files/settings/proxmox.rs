@@ -63,6 +63,7 @@ fn an_unknown_key_option_or_value_is_named_and_bookkeeping_is_not() {
     for (line, named) in [
         ("novel: 7", "novel=7"),
         ("cores: many", "cores=many"),
+        ("scsi1: lvm:b,serial=A%20B", "serial=A%20B"),
         ("numa: 1", "numa=1"),
         ("scsihw: lsi53c810", "scsihw=lsi53c810"),
         ("a line without a key", "a line without a key"),
@@ -131,11 +132,11 @@ fn an_unplugged_card_stays_unplugged_and_vlans_are_named() {
 #[test]
 fn disks_and_the_machine_keep_their_serial_numbers() {
     let (domain, said) = imported(
-        "scsi0: lvm:a\nscsi1: lvm:b,serial=LOG%201,wwn=0x5000000000000002,ro=1,ssd=1\nsata1: lvm:c\nide1: lvm:d\nsmbios1: serial=QSZC,base64=1",
+        "scsi0: lvm:a\nscsi1: lvm:b,serial=LOG-1,wwn=0x5000000000000002,ro=1,ssd=1\nsata1: lvm:c\nide1: lvm:d\nsmbios1: serial=QSZC,base64=1",
     );
     let parts = [
         "<serial>drive-scsi0</serial>",
-        "rotation_rate='1'/><serial>LOG 1</serial><wwn>0x5000000000000002</wwn><readonly/>",
+        "rotation_rate='1'/><serial>LOG-1</serial><wwn>0x5000000000000002</wwn><readonly/>",
         "bus='sata'/><serial>QM00007</serial>",
         "dev='hdb' bus='ide'/><serial>QM00002</serial>",
         "<entry name='serial'>A&amp;B</entry>",

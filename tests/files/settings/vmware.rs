@@ -107,7 +107,7 @@ fn an_unknown_section_device_or_key_of_an_ovf_descriptor_is_named() {
     for (more, named) in [
         ("<ExtraConfig key='novel' value='7'/>", "novel=7"),
         ("<NovelSection/>", "NovelSection"),
-        ("<BootOrderSection instanceId='9' type='disk'/>", "BootOrderSection.instanceId=9"),
+        ("<BootOrderSection instanceId='9' type='disk'/>", "BootOrderSection.type=disk"),
         ("<ProductSection><Property key='root' value='hush'/></ProductSection>", "setting property.root is"),
         ("<Item><ResourceType>35</ResourceType><ElementName>Sound</ElementName></Item>", "\"Sound\" is removed"),
         ("<Item><ResourceType>4</ResourceType><Reservation>512</Reservation></Item>", "memory1.Reservation=512"),

@@ -293,10 +293,9 @@ fn drive(bus: &'static str, number: usize, is_q35: bool, own: &mut Ledger) -> Dr
         _ => None,
     };
     let bus = if bus == "ide" && is_q35 { "sata" } else { bus };
-    let plain = |text: &str| {
-        let text = text.replace("%20", " ");
-        text.chars().all(|c| c.is_ascii_alphanumeric() || "-_ .+".contains(c)).then_some(text)
-    };
+    // libvirt refuses other characters, or passes them on with a backslash.
+    let plain =
+        |text: &str| text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c)).then(|| text.to_owned());
     let mut identity = Vec::from_iter(own.take_with("serial", plain).or(default_serial).map(|it| ("serial", it)));
     let others: &[&'static str] = match bus {
         "scsi" => &["wwn", "vendor", "product"],

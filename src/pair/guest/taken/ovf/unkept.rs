@@ -18,9 +18,9 @@ const READ: &str = "References.* DiskSection.* OperatingSystemSection.* firmware
 
 /// Labels and texts for people; how the old hypervisor wires its devices, which are replaced; the same facts again in VirtualBox's own
 /// section; and VMware's defaults.
-const IRRELEVANT: &str = "id lang buildId schemaLocation *Info Name *.Description *.Caption *.ElementName *.InstanceID *.ResourceType
+const IRRELEVANT: &str = "id lang buildId schemaLocation Info *.Info Name *.Description *.Caption *.ElementName *.InstanceID *.ResourceType
     *.ResourceSubType *.AllocationUnits *.VirtualQuantityUnits *.Parent *.AddressOnParent *.AutomaticAllocation *.Reservation=0
-    *.Limit=-1 *required System.* NetworkSection.* EulaSection.* AnnotationSection.* StorageGroupSection.* *.StorageSection.group
+    *.Limit=-1 required *.required System.* NetworkSection.* EulaSection.* AnnotationSection.* StorageGroupSection.* *.StorageSection.group
     ProductSection.Product* ProductSection.Vendor* ProductSection.*Version ProductSection.AppUrl controller#.* video#.* vmci#.*
     *.slotInfo.pciSlotNumber *.backing.writeThrough *.wakeOnLanEnabled *.uptCompatibilityEnabled *.connectable.allowGuestControl
     *.guestReadOnly=false processor#.CoresPerSocket=1 version uuid OSType snapshotFolder lastStateChange ExtraData.* MediaRegistry.*
