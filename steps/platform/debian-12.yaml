@@ -11,6 +11,7 @@ init: systemd
 # Further values that `when:` of a step can test.
 choices:
   drbd_module: shipped            # shipped: part of the kernel; built: compiled on the node
+  uefi_certificates: shipped      # shipped: Secure Boot trusts what ovmf has enrolled; added: also Microsoft's certificates of 2023
   fence_handler: shipped          # shipped: DRBD's own works with this Pacemaker; translated: it needs the CIB in older terms
   toolstack: xl                   # xl: no daemon, migration through SSH; xend: a daemon with a port of its own
 drbd_dialect: "8.4"               # if no module could be queried; otherwise the loaded one decides
@@ -36,6 +37,7 @@ packages:
   hvm: qemu-system-xen
   spice: qemu-system-common
   tpm: swtpm swtpm-tools
+  secure_boot: ""                         # no package has Microsoft's certificates of 2023
   uefi_kvm: ovmf
   uefi_xen: ovmf qemu-system-xen
   tools: busybox-static|busybox cpio      # the demo guest is built from these; the two busybox packages conflict
@@ -112,6 +114,8 @@ paths:
   uefi_variables: /usr/share/OVMF/OVMF_VARS_4M.fd
   uefi_secure_code: /usr/share/OVMF/OVMF_CODE_4M.secboot.fd
   uefi_secure_variables: /usr/share/OVMF/OVMF_VARS_4M.ms.fd
+  uefi_variables_2011: ""         # these two are for `uefi_certificates: added`
+  uefi_certificates: ""
   xend_config: /etc/xen/xend-config.sxp
 
 # Only Heartbeat needs these: Corosync uses addresses.

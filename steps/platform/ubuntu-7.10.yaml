@@ -10,6 +10,7 @@ init: sysv
 drbd_dialect: "8.0"
 choices:
   drbd_module: built              # with m-a, for the running kernel
+  uefi_certificates: shipped
   fence_handler: shipped
   toolstack: xend
 
@@ -44,6 +45,7 @@ packages:
   hvm: ""
   spice: ""
   tpm: ""
+  secure_boot: ""
   uefi_kvm: ""                    # so is `firmware: uefi`
   uefi_xen: ""
   cluster: heartbeat-2
@@ -108,6 +110,8 @@ paths:
   uefi_variables: ""
   uefi_secure_code: ""
   uefi_secure_variables: ""
+  uefi_variables_2011: ""
+  uefi_certificates: ""
   xend_config: /etc/xen/xend-config.sxp
 
 heartbeat:
