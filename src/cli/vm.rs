@@ -32,8 +32,8 @@ pub enum Order {
         /// A cloud image, or the disk or configuration of an existing guest: a file here, NODE:/path, or a URL
         #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["config", "image"])]
         from: Option<String>,
-        /// Accept with the VM's name that its configuration uses files or devices of the node
-        #[arg(long, value_name = "VM", requires = "from")]
+        /// Accept that its configuration uses files or devices of the node; hapair prints the checksum with their list
+        #[arg(long, value_name = "VM:CHECKSUM", requires = "from")]
         confirm: Option<String>,
         /// The checksum that the download must have
         #[arg(long, value_name = "HEX", requires = "from")]

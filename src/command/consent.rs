@@ -29,7 +29,9 @@ pub fn without_proof(cluster: &str) -> Result<bool> {
 /// # Errors
 /// When it is neither of these names.
 pub fn check_for_vm(confirm: Option<&str>, vm: &str, cluster: &str) -> Result<(), WrongUsage> {
-    confirm.filter(|word| ![vm, cluster].contains(word)).map_or(Ok(()), |word| {
+    // A checksum after the VM's name accepts files of the node, and can be checked only once the definition has been read.
+    let name = |word: &&str| word.split_once(':').map_or(*word, |(name, _checksum)| name).to_owned();
+    confirm.filter(|word| ![vm, cluster].contains(&name(word).as_str())).map_or(Ok(()), |word| {
         Err(WrongUsage(format!("--confirm {word}: the name of the VM is {vm}, and the name of this cluster is {cluster}; nothing was changed")))
     })
 }
