@@ -124,6 +124,8 @@ enum Verb {
     #[command(hide = true)]
     Guests { source: String, names: Vec<String> },
     #[command(hide = true)]
+    Login { source: String },
+    #[command(hide = true)]
     MakeRoom,
     #[command(hide = true)]
     Diagnose,
@@ -196,7 +198,10 @@ fn run(verb: Verb) -> Result<bool> {
         Verb::Succeeded { vm, taken } => save::note_success(&vm, taken)?,
         Verb::TestBoot { vm } => boot::scheduled(host, &vm)?,
         Verb::Files(request) => files::run(&request)?,
-        Verb::Guests { source, names } => print(&serde_json::to_string(&import::inventory::list(&source, &names)?)?)?,
+        Verb::Guests { source, names } => {
+            print(&serde_json::to_string(&import::inventory::list(host, &source, &names)?)?)?;
+        }
+        Verb::Login { source } => import::source::authorize(&source)?,
         Verb::MakeRoom => base::make_room()?,
         Verb::Diagnose => print(&diagnose::explain(&std::io::read_to_string(std::io::stdin())?))?,
         Verb::Connect => connect::run(host)?,

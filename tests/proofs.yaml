@@ -207,7 +207,7 @@ proofs:
     minutes: 45
   - name: import-identity
     claim: from libvirt and both stand-ins, a guest keeps its UUID, and its card the address and the name that udev gives it; from the first
-      two also its UEFI variables
+      two also its UEFI variables, and from Proxmox the state of its TPM
     pair: saved
     command: tests/lab/run import-identity
     inputs: [src/backup, src/pair/import, src/pair/guest, src/command/vm]

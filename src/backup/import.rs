@@ -5,8 +5,10 @@ pub(super) mod inventory;
 mod nbd;
 mod qemu;
 mod replica;
-mod source;
+pub(super) mod source;
+mod tpm;
 mod transfer;
+mod zeros;
 
 use std::fs;
 use std::sync::atomic::Ordering;
@@ -66,7 +68,14 @@ fn copy(job: &Job<'_>, source: &Source, order: &Order) -> Result<String> {
 
 fn release(source: &Source, guest: &Candidate) -> Result<()> {
     remove_trackers(source, guest)?;
-    if source.ask(&["state", &guest.id])? == "running" { Qemu::attach(source, guest)?.forget() } else { Ok(()) }
+    if source.ask(&["state", &guest.id])? != "running" {
+        return Ok(());
+    }
+    // A cut-over has been given up before the shutdown.
+    if source.affirms("is_disabled", &guest.id)? {
+        source.enable(&guest.id)?;
+    }
+    Qemu::attach(source, guest)?.forget()
 }
 
 fn remove_trackers(source: &Source, guest: &Candidate) -> Result<()> {

@@ -4,12 +4,14 @@
 #![allow(clippy::disallowed_methods)]
 
 use std::fs::File;
-use std::io::{self, BufReader, Read as _, Seek as _, Write as _};
+use std::io::{self, BufReader, PipeReader, Read as _, Seek as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::{Result, ensure};
+use rustix::event::{PollFd, PollFlags, poll};
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::Output;
@@ -27,7 +29,58 @@ pub struct Running {
     pub input: Option<ChildStdin>,
     /// Its standard output.
     pub output: BufReader<ChildStdout>,
-    errors: File,
+    errors: Errors,
+}
+
+/// Where the error output of a running program goes.
+#[derive(Debug)]
+enum Errors {
+    All(File),
+    Last(Arc<Tail>),
+}
+
+/// The last [`Tail::BYTES`] that were written into a pipe.
+#[derive(Debug)]
+struct Tail {
+    pipe: PipeReader,
+    bytes: Mutex<Vec<u8>>,
+}
+
+impl Tail {
+    /// This is also the capacity of a pipe, so one read empties the pipe.
+    const BYTES: usize = 64 << 10;
+
+    /// Reads the pipe in the background, until its last writer has closed it.
+    fn follow(pipe: PipeReader) -> io::Result<Arc<Self>> {
+        rustix::io::ioctl_fionbio(&pipe, true)?;
+        let tail = Arc::new(Self { pipe, bytes: Mutex::default() });
+        let shared = Arc::clone(&tail);
+        std::thread::Builder::new().spawn(move || {
+            while shared.read_more() {
+                let _ = poll(&mut [PollFd::new(&shared.pipe, PollFlags::IN)], None);
+            }
+        })?;
+        Ok(tail)
+    }
+
+    /// Never waits. Returns false at the end of the pipe.
+    fn read_more(&self) -> bool {
+        let (mut bytes, mut more) = (self.bytes.lock().unwrap_or_else(PoisonError::into_inner), vec![0; Self::BYTES]);
+        let count = match (&self.pipe).read(&mut more) {
+            Ok(count) => count,
+            Err(error) => return matches!(error.kind(), io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted),
+        };
+        bytes.extend(&more[..count]);
+        let excess = bytes.len().saturating_sub(Self::BYTES);
+        bytes.drain(..excess);
+        count > 0
+    }
+
+    /// Does not wait for the end of the pipe, because a daemon may hold it open.
+    fn content(&self) -> Vec<u8> {
+        self.read_more();
+        self.bytes.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
 }
 
 impl Process {
@@ -81,9 +134,23 @@ impl Process {
     ///
     /// # Errors
     /// When it can't be started.
-    pub fn start(mut self) -> io::Result<Running> {
-        let errors = nameless()?;
-        let started = self.0.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(errors.try_clone()?).spawn();
+    pub fn start(self) -> io::Result<Running> {
+        // A file and not a pipe, so that a program that outlives this one can still write, and tidy up.
+        let file = nameless()?;
+        self.spawn(file.try_clone()?.into(), Errors::All(file))
+    }
+
+    /// Starts a program whose error output is written by a machine that is not trusted. Only the last 64 KiB of that output are kept.
+    ///
+    /// # Errors
+    /// When it can't be started.
+    pub fn start_untrusted(self) -> io::Result<Running> {
+        let (reader, writer) = io::pipe()?;
+        self.spawn(writer.into(), Errors::Last(Tail::follow(reader)?))
+    }
+
+    fn spawn(mut self, stderr: Stdio, errors: Errors) -> io::Result<Running> {
+        let started = self.0.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr).spawn();
         let mut child = started.map_err(|error| self.failed(&error))?;
         let output = child.stdout.take().ok_or_else(|| io::Error::other("there is no pipe"))?;
         Ok(Running { input: child.stdin.take(), output: BufReader::with_capacity(1 << 16, output), child, errors })
@@ -120,7 +187,12 @@ impl Running {
     pub fn finish(&mut self) -> io::Result<Output> {
         self.input = None;
         io::copy(&mut self.output, &mut io::sink())?;
-        Ok(Output { code: code(self.child.wait()?), stdout: Vec::new(), stderr: content(&mut self.errors)? })
+        let code = code(self.child.wait()?);
+        let stderr = match &mut self.errors {
+            Errors::All(file) => content(file)?,
+            Errors::Last(tail) => tail.content(),
+        };
+        Ok(Output { code, stdout: Vec::new(), stderr })
     }
 }
 
@@ -175,5 +247,16 @@ mod tests {
         let pid = (&mut cat.output).lines().next().unwrap().unwrap();
         drop(cat);
         assert!(!Path::new("/proc").join(pid).exists());
+    }
+
+    #[test]
+    fn only_the_end_of_an_untrusted_error_output_is_kept_and_a_daemon_is_not_waited_for() {
+        // The daemon lives as long as the folder.
+        let folder = tempfile::tempdir().unwrap();
+        let script = r#"while [ -d "$1" ]; do sleep 0.1; done >&2 & head -c 5000000 /dev/zero >&2; echo cause >&2"#;
+        let words = ["sh", "-c", script, "sh", folder.path().to_str().unwrap()];
+        let errors = Process::new(words).start_untrusted().unwrap().finish().unwrap().stderr;
+        assert_eq!(errors.len(), 64 << 10);
+        assert!(errors.ends_with(b"\0cause\n"));
     }
 }

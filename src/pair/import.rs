@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::cluster::ClusterView;
+
 /// The word after `hapair` that leads to the jobs of an import.
 pub const COMMAND: &str = "import-node";
 /// With the program.
@@ -28,6 +30,9 @@ pub struct Candidate {
     pub disks: Vec<Disk>,
     /// Where its UEFI variables are, if they fit the nodes' firmware.
     pub uefi_variables: Option<String>,
+    /// The volume or file with the state of its TPM, if the nodes' swtpm can use that state.
+    #[serde(default)]
+    pub tpm_state: Option<String>,
     /// The MAC address and the name in Linux of each card whose name the new hardware would change.
     #[serde(default)]
     pub card_names: Vec<(String, String)>,
@@ -87,10 +92,35 @@ pub struct Order {
     pub targets: Vec<(u32, String)>,
 }
 
+impl Order {
+    /// The device of the volume with this number, if the VM has one.
+    pub fn target(&self, volume: u32) -> Option<&str> {
+        self.targets.iter().find(|(number, _)| *number == volume).map(|(_, device)| device.as_str())
+    }
+}
+
+/// Why the cluster would not start a new VM now. A cut-over would then leave its guest off.
+pub fn why_nothing_starts(cluster: &ClusterView) -> Option<String> {
+    let why = if !cluster.quorum {
+        "it has no quorum"
+    } else if cluster.maintenance {
+        "it is in maintenance mode"
+    } else if cluster.stop_all {
+        "it has been told to stop all resources"
+    } else if cluster.fencing_enabled && cluster.nodes.iter().any(|node| node.unclean) {
+        "a node has to be fenced first"
+    } else if !cluster.nodes.iter().any(|node| node.is_ready() && !node.standby && !node.maintenance) {
+        "each node is off, in standby or in maintenance"
+    } else {
+        return None;
+    };
+    Some(format!("the cluster would not start the VM: {why}"))
+}
+
 /// How far an import is; docs/node-record.md has the format.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Record {
-    /// 1.
+    /// [`Self::FORMAT`], or that of an earlier release.
     pub format: u32,
     /// From where.
     pub import: Import,
@@ -105,6 +135,9 @@ pub struct Record {
 }
 
 impl Record {
+    /// Format 1 lacks the guest's `tpm_state`.
+    pub const FORMAT: u32 = 2;
+
     /// Its name in the first node's record.
     pub fn name(vm: &str) -> String {
         format!("import-of-{vm}")

@@ -31,6 +31,7 @@ use crate::plan::platform::Platform;
 use crate::plan::secrets::Secrets;
 use crate::plan::step::when::Choices;
 
+pub(crate) use vm::TPM_VOLUME;
 pub(crate) use vm::{UEFI_VOLUME, UPLOADS, backing, card_mac, vm_folder, vm_macs, volume_mib, volumes};
 use vm::{image, mirrored, vm_variables};
 pub use vm::{mirror, uuid, vm_disk};

@@ -1,10 +1,12 @@
 usage: hapair vm import HOST VM --cut-over
 title: "Move {{ vm }} here from {{ host }}"
 why: |
-  Brings the copy up to date, keeps the original from starting again, shuts it down, and copies what it has
-  written last. Then the VM is added to the cluster and the answers. Nothing of the original is deleted.
+  Brings the copy up to date, and rehearses all that follows while the original still runs. Then keeps the original
+  from starting again, shuts it down, copies what it has written last, and adds the VM to the cluster and the
+  answers. Nothing of the original is deleted.
 refused:
   - "`hapair vm import HOST VM` would be refused"
+  - the cluster would not start a VM now
 example: { host: old, token: "1", order: "", way_back: qm unlock 100 }
 consent: "{{ vm }} is shut down on {{ host }}, kept from starting there, and started here."
 actions:

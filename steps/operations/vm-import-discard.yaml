@@ -12,4 +12,4 @@ actions:
       backup-job: { title: "let {{ host }} forget the import", kind: import, vm: "{{ vm }}", token: "{{ token }}", input: "{{ order }}" }
   - script: { title: "keep {{ vm }} from starting", files: [mark.sh], args: ["importing-{{ vm }}"] }
   - script: { title: forget what was copied, files: [unmark.sh], args: ["{{ record }}"] }
-summary: "The copy is deleted. If a cut-over had begun, the original starts only after this, on {{ host }}: {{ way_back }}"
+summary: "The copy is deleted. If a cut-over has shut the original down, it starts only after this, on {{ host }}: {{ way_back }}"

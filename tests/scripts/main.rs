@@ -12,6 +12,7 @@ mod fence_peer;
 mod fencing_agent;
 mod firewall;
 mod heuristics;
+mod import;
 mod libvirt_hook;
 mod link_speed;
 mod lint;

@@ -6,11 +6,22 @@ own=/var/lib/hapair-import
 
 kind() { for tool in qm vim-cmd virsh; do ! type $tool >/dev/null 2>&1 || { echo $tool && return; }; done; }
 
+# authorize KEY: lets root log in with this public key.
+authorize() {
+	# ESXi reads no key from root's home folder.
+	if [ -d /etc/ssh/keys-root ]; then folder=/etc/ssh/keys-root; else folder=$HOME/.ssh; fi
+	mkdir -p "$folder" || return
+	# The last line of the file may lack its line break.
+	grep -qsxF "$1" "$folder/authorized_keys" || printf '\n%s\n' "$1" >>"$folder/authorized_keys" || return
+	! type restorecon >/dev/null 2>&1 || restorecon -R "$folder"
+}
+
 # serve SOCKET OPTION...: until its input ends.
 serve() {
 	mkdir -p "${1%/*}" || return
-	qemu-nbd --read-only --persistent --shared 2 --socket "$@" >&2 &
-	until [ -S "$1" ]; do { sleep 0.05 && kill -0 $! 2>/dev/null; } || return; done
+	qemu-nbd --read-only --persistent --shared 4 --socket "$@" >&2 &
+	# qemu-nbd listens before it opens the image.
+	until qemu-img info -f raw "nbd+unix://?socket=$1" >/dev/null 2>&1; do { sleep 0.05 && kill -0 $! 2>/dev/null; } || return; done
 	echo ready
 	read -r _
 	kill $!
@@ -25,10 +36,12 @@ tracker() {
 		chown --reference "${1%/*}" "$1" && ln "$1" "$2"
 }
 
-# variables PATH
-variables() {
+# contents PATH BYTES: the beginning of a small volume or file.
+contents() {
 	mkdir -p $own && file=$(mktemp -p $own) || return
-	case $1 in *.qcow2) format=qcow2 ;; *) format=raw ;; esac
-	qemu-img convert -U -f $format -O raw "$1" "$file" && head -c 540672 "$file"
+	case $1 in *.qcow2) format=qcow2 ;; *.vmdk) format=vmdk ;; *) format=raw ;; esac
+	qemu-img convert -U -f $format -O raw "$1" "$file" && head -c "$2" "$file"
+	code=$?
 	rm "$file"
+	return $code
 }

@@ -5,7 +5,12 @@
 registered() { vim-cmd vmsvc/getallvms | sed -n 's|^\([0-9][0-9]*\)  *.*\[\([^]]*\)\] \(.*\.vmx\)  *.*|\1 /vmfs/volumes/\2/\3|p'; }
 number() { registered | while read -r id path; do [ "$path" != "$1" ] || echo "$id"; done; }
 
-list() { { registered | cut -d ' ' -f 2-; cat /vmfs/volumes/*/*/*.vmx.moved-by-hapair 2>/dev/null; } | sort -u; }
+# The path of each guest, a tab, and the line of that file that has the guest's name.
+list() {
+	{ registered | cut -d ' ' -f 2-; cat /vmfs/volumes/*/*/*.vmx.moved-by-hapair 2>/dev/null; } | sort -u | while read -r path; do
+		printf '%s\t%s\n' "$path" "$(sed -n '/^ *[Dd]isplay[Nn]ame *=/p' "$path" | tail -n 1)"
+	done
+}
 config() { cat "$1"; }
 state() {
 	! is_disabled "$1" || { echo off && return; }

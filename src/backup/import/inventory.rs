@@ -1,20 +1,32 @@
 //! The guests of a source, and what stands in the way of each.
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use super::source::{FOLDER, Kind, Source};
+use super::source::{Kind, Source};
+use super::tpm;
+use crate::backup::host::Host;
 use crate::node::quote;
+use crate::pair::device::bytes;
 use crate::pair::guest::Language;
 use crate::pair::guest::taken::{self, UEFI_VARIABLES, proxmox, vmx};
 use crate::pair::import::Candidate;
 
+/// What a link of 1 Gbit/s carries through SSH.
+const BYTES_PER_MINUTE: u64 = 60 * 110_000_000;
+
 /// All, or those with these names or ids.
-pub(in crate::backup) fn list(host: &str, wanted: &[String]) -> Result<Vec<Candidate>> {
+pub(in crate::backup) fn list(node: &Host, host: &str, wanted: &[String]) -> Result<Vec<Candidate>> {
+    limit_memory(node)?;
     let source = Source::connect(host)?;
     let entry = |line: &str| {
         let (id, name) = match source.kind {
-            Kind::Esxi => (line, line.rsplit('/').next()?.strip_suffix(".vmx")?),
-            _ => line.split_once(' ')?,
+            Kind::Esxi => {
+                let (path, setting) = line.split_once('\t').unwrap_or((line, ""));
+                let file = path.rsplit('/').next()?.strip_suffix(".vmx")?;
+                (path, display_name(setting).unwrap_or_else(|| file.to_owned()))
+            }
+            _ => line.split_once(' ').map(|(id, name)| (id, name.to_owned()))?,
         };
         Some(Candidate { id: id.to_owned(), name: name.trim().to_owned(), ..Candidate::default() })
     };
@@ -28,17 +40,33 @@ pub(in crate::backup) fn list(host: &str, wanted: &[String]) -> Result<Vec<Candi
     Ok(guests)
 }
 
+/// The source decides how many guests there are, and how long their definitions. So this process gets no more memory than a job,
+/// and the kernel ends it before any guest.
+fn limit_memory(node: &Host) -> Result<()> {
+    let most = getrlimit(Resource::Data).current.unwrap_or(u64::MAX).min(node.pair.memory_mib << 20);
+    setrlimit(Resource::Data, Rlimit { current: Some(most), maximum: Some(most) })?;
+    Ok(std::fs::write("/proc/self/oom_score_adj", "1000")?)
+}
+
+/// The name that ESXi shows, from the line `displayName = "…"`. The files of a guest keep their names when the guest is renamed.
+fn display_name(setting: &str) -> Option<String> {
+    let name = setting.split('"').nth(1).filter(|name| !name.is_empty())?;
+    let escapes = [("|22", "\""), ("|23", "#"), ("|7C", "|"), ("%2f", "/"), ("%5c", "\\"), ("%25", "%")];
+    Some(escapes.iter().fold(name.to_owned(), |name, (code, character)| name.replace(code, character)))
+}
+
 fn describe(source: &Source, guest: &mut Candidate) -> Result<()> {
     guest.state = source.ask(&["state", &guest.id])?;
     guest.is_disabled = source.affirms("is_disabled", &guest.id)?;
     let (config, id) = (source.ask(&["config", &guest.id])?, quote::word(&guest.id));
+    let enabling = source.enabling(&guest.id);
     guest.way_back = match source.kind {
-        Kind::Libvirt => format!("virsh define {FOLDER}/{id}.xml && virsh start {id}"),
-        Kind::Proxmox => format!("qm unlock {id} && qm start {id}"),
-        Kind::Esxi => format!("vim-cmd vmsvc/power.on $(vim-cmd solo/registervm {id})"),
+        Kind::Libvirt => format!("{enabling} && virsh start {id}"),
+        Kind::Proxmox => format!("{enabling} && qm start {id}"),
+        Kind::Esxi => format!("vim-cmd vmsvc/power.on $({enabling})"),
     };
     match source.kind {
-        Kind::Libvirt => of_libvirt(source, guest, config)?,
+        Kind::Libvirt => of_libvirt(source, guest, config.clone())?,
         Kind::Proxmox => proxmox::describe(guest, &config),
         Kind::Esxi => vmx::describe_remote(guest, &config).map_err(|why| anyhow!(why))?,
     }
@@ -55,8 +83,19 @@ fn describe(source: &Source, guest: &mut Candidate) -> Result<()> {
             bytes.with_context(|| format!("{} is no disk that can be copied", disk.volume))?.next_multiple_of(512);
     }
     if let Some(volume) = guest.uefi_variables.take().or(described.uefi_variables) {
-        let fits = source.output(&["variables", &source.open(&volume)?])?.stdout.len() as u64 == UEFI_VARIABLES;
+        let fits = source.contents_if_any(&volume, UEFI_VARIABLES)?.len() as u64 == UEFI_VARIABLES;
         guest.uefi_variables = fits.then_some(volume);
+    }
+    if described.packages.contains(&"tpm") {
+        tpm::describe(source, guest, &config)?;
+    }
+    if source.kind == Kind::Esxi {
+        let all: u64 = guest.disks.iter().map(|disk| disk.bytes).sum();
+        guest.changes.push(format!(
+            "ESXi does not tell which blocks are empty, so up to {} cross the link while it is off: {} min at 1 Gbit/s",
+            bytes(all),
+            all.div_ceil(BYTES_PER_MINUTE)
+        ));
     }
     if described.uefi && guest.uefi_variables.is_none() {
         let next = "if it does not start, choose its boot file in the firmware's menu once";

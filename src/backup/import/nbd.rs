@@ -18,7 +18,10 @@ const BROKEN: &str = "the connection to the source has broken, or its guest has 
 /// A disk that a server offers.
 #[derive(Debug, Clone)]
 pub(super) struct Export {
+    /// On this node.
     pub(super) socket: String,
+    /// The server's own socket, if the server runs on the source.
+    pub(super) remote_socket: Option<String>,
     pub(super) name: String,
 }
 

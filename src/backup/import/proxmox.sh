@@ -24,5 +24,16 @@ folder() { mkdir -p "$own/$1" && echo "$own/$1"; }
 
 is_disabled() { [ -e "$own/$1.moved" ] && qm config "$1" | grep -qx 'lock: migrate'; }
 disable() { is_disabled "$1" || { mkdir -p "$own" && : >"$own/$1.moved" && qm set "$1" --lock migrate; }; }
-# It waits for the guest, which hapair does itself.
-shut_down() { setsid qm shutdown "$1" --skiplock --timeout "$2" </dev/null >/dev/null 2>&1 & }
+
+# shut_down GUEST SECONDS: qm waits for the guest, which hapair does itself. If qm fails, `refusal` prints why.
+shut_down() {
+	mkdir -p "$own" && rm -f "$own/$1.refusal" || return
+	# Proxmox VE 7 asks only the guest agent if one is configured, even if none runs.
+	if qm config "$1" --current | grep -Eiq '^agent: (.*enabled=)?(1|on|yes|true)' && ! qm guest cmd "$1" ping >/dev/null 2>&1; then
+		qmp "$1" '{"execute": "system_powerdown"}'
+		return
+	fi
+	setsid sh -c 'said=$(qm shutdown "$1" --skiplock --keepActive --timeout "$2" 2>&1) || echo "${said:-qm has failed}" >"$3"' \
+		sh "$1" "$2" "$own/$1.refusal" </dev/null >/dev/null 2>&1 &
+}
+refusal() { [ ! -e "$own/$1.refusal" ] || cat "$own/$1.refusal"; }

@@ -52,14 +52,7 @@ impl<'a> Qemu<'a> {
     }
 
     fn run(&self, command: &str, arguments: Value) -> Result<Value> {
-        let request = Value::from_iter([("execute", command.into()), ("arguments", arguments)]).to_string();
-        let mut reply: Value = serde_json::from_str(&self.source.ask(&["qmp", &self.guest.id, &request])?)?;
-        if let Some(why) = reply["error"]["desc"].as_str() {
-            bail!(
-                "its QEMU refuses {command}: {why}; wait for its backup or move, or shut the guest down for the import"
-            );
-        }
-        reply.get_mut("return").map(Value::take).context("its QEMU has not replied")
+        execute(self.source, self.guest, command, arguments)
     }
 
     /// Changes the bitmaps of all disks at one moment. `each` gets a disk's number and node, and gives verbs with their arguments.
@@ -110,7 +103,7 @@ impl<'a> Qemu<'a> {
                 "block-export-add",
                 json!({"type": "nbd", "id": name, "name": name, "node-name": node, "bitmaps": [PENDING]}),
             )?;
-            Ok(Export { socket: socket.clone(), name })
+            Ok(Export { socket: socket.clone(), remote_socket: Some(self.socket()), name })
         };
         self.nodes.iter().enumerate().map(add).collect()
     }
@@ -141,7 +134,8 @@ impl<'a> Qemu<'a> {
         })
     }
 
-    fn untrack(&self) -> Result<()> {
+    /// Takes [`Self::track`] back.
+    pub(super) fn untrack(&self) -> Result<()> {
         let own = |query: &str, arguments: Value, key: &str| -> Result<Vec<String>> {
             Ok(items(&self.run(query, arguments)?)
                 .map(|it| text(&it[key]))
@@ -162,11 +156,24 @@ impl<'a> Qemu<'a> {
     }
 }
 
+fn execute(source: &Source, guest: &Candidate, command: &str, arguments: Value) -> Result<Value> {
+    let request = Value::from_iter([("execute", command.into()), ("arguments", arguments)]).to_string();
+    let mut reply: Value = serde_json::from_str(&source.ask(&["qmp", &guest.id, &request])?)?;
+    if let Some(why) = reply["error"]["desc"].as_str() {
+        bail!("its QEMU refuses {command}: {why}; wait for its backup or move, or shut the guest down for the import");
+    }
+    reply.get_mut("return").map(Value::take).context("its QEMU has not replied")
+}
+
+/// QEMU's word for the state of the guest, such as `running`, `paused` or `suspended`.
+pub(super) fn run_state(source: &Source, guest: &Candidate) -> Result<String> {
+    Ok(text(&execute(source, guest, "query-status", json!({}))?["status"]))
+}
+
 /// What a guest that is off now has written last. It fails if QEMU was killed, since the bitmap is then missing.
 pub(super) fn last_writes(source: &Source, guest: &Candidate, number: usize, bitmap: &str) -> Result<Vec<Range<u64>>> {
-    let server =
-        source.serve(tracker(&tracker_path(source, guest, number), guest.disks[number].bytes), &["-B", bitmap])?;
-    Export { socket: server.socket.clone(), name: String::new() }.marked(bitmap)
+    let image = tracker(&tracker_path(source, guest, number), guest.disks[number].bytes);
+    source.serve_file(image, &["-B", bitmap])?.export.marked(bitmap)
 }
 
 /// On the file system of QEMU's own folder.

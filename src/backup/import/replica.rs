@@ -2,25 +2,26 @@
 //!
 //! The rule: what was copied earlier counts only if the source can tell every write since then. Otherwise all is read again.
 
+mod cut_over;
+
 use std::fs::File;
 use std::io::Write as _;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
-use serde_json::json;
+use anyhow::{Context as _, Result, bail, ensure};
 
 use super::nbd::Export;
 use super::qemu::{self, PENDING, PREFIX, Qemu};
 use super::source::{Kind, Source};
-use super::transfer;
+use super::transfer::{self, Work};
+use super::{tpm, zeros};
 use crate::backup::job::Job;
 use crate::backup::pieces::PIECE;
 use crate::backup::{host, note, restore};
 use crate::pair::guest::taken::UEFI_VARIABLES;
 use crate::pair::import::{Candidate, Order, Record};
-use crate::plan::variables::UEFI_VOLUME;
+use crate::plan::variables::{TPM_VOLUME, UEFI_VOLUME};
 use crate::random;
 use crate::run::atomic;
 
@@ -41,9 +42,9 @@ impl<'a> Replica<'a> {
     pub(super) fn open(job: &'a Job<'a>, source: &'a Source, order: &'a Order) -> Self {
         let (import, guest) = (order.import.clone(), &order.import.guest);
         let record = match serde_json::from_str(&note::read(&Record::name(job.vm))) {
-            Ok(earlier) => Record { import, ..earlier },
+            Ok(earlier) => Record { format: Record::FORMAT, import, ..earlier },
             Err(_) => Record {
-                format: 1,
+                format: Record::FORMAT,
                 import,
                 basis: String::new(),
                 copied: Vec::new(),
@@ -77,59 +78,29 @@ impl<'a> Replica<'a> {
     }
 
     pub(super) fn update(&mut self) -> Result<()> {
-        if self.is_running()? { self.follow().map(drop) } else { self.copy_stopped() }?;
-        self.copy_variables()
+        if self.is_running()? {
+            // So that the user learns it long before the day of the cut-over.
+            self.try_disks()?;
+            self.follow()?;
+        } else {
+            self.copy_stopped()?;
+        }
+        self.copy_firmware_state()
     }
 
-    pub(super) fn cut_over(&mut self) -> Result<()> {
-        let (source, id) = (self.source, self.guest.id.as_str());
-        if self.is_running()? {
-            self.track()?;
-            self.shut_down()?;
-        } else if !source.affirms("is_disabled", id)? {
-            self.record.is_tracked = false;
-            self.save()?;
-            source.ask(&["disable", id])?;
-        }
-        self.copy_stopped()?;
-        self.copy_variables()
+    /// Opens each disk in the way of [`Self::copy_stopped`], and reads its first and its last sector.
+    fn try_disks(&self) -> Result<()> {
+        let attempt = |disk| {
+            let server = self.source.serve_disk(disk)?;
+            server.export.open(disk.bytes)?.read(&[0..512, disk.bytes - 512..disk.bytes], |_, _| Ok(()))
+        };
+        self.guest.disks.iter().try_for_each(attempt).context("a cut-over could not read the disks after the shutdown")
     }
 
     /// From now on the guest may run here.
     pub(super) fn complete(&mut self) -> Result<()> {
         self.record.is_complete = true;
         self.save()
-    }
-
-    /// Prepares a running guest for its shutdown, unless an interrupted job has.
-    fn track(&mut self) -> Result<()> {
-        let (source, id) = (self.source, self.guest.id.as_str());
-        if self.record.is_tracked && source.affirms("is_disabled", id)? {
-            return Ok(());
-        }
-        if source.affirms("has_snapshots", id)? {
-            self.record.basis.clear();
-        }
-        self.record.is_tracked = false;
-        self.save()?;
-        let qemu = self.follow()?;
-        // First, or the tracked QEMU might not be the guest's last one.
-        source.ask(&["disable", id])?;
-        qemu.track(&self.record.basis)?;
-        self.record.is_tracked = true;
-        self.save()
-    }
-
-    fn shut_down(&self) -> Result<()> {
-        let (began, limit) = (Instant::now(), self.order.timeout);
-        // It may have ended just now.
-        self.source.output(&["shut_down", &self.guest.id, &limit.to_string()])?;
-        while self.is_running()? {
-            let next = "shut it down from inside, and repeat the command";
-            ensure!(began.elapsed().as_secs() < limit, "the original still runs after {limit} s; {next}");
-            std::thread::sleep(Duration::from_millis(300));
-        }
-        Ok(())
     }
 
     /// Catches up with the running guest.
@@ -141,7 +112,9 @@ impl<'a> Replica<'a> {
         }
         for _ in 0..MOST_PASSES {
             let bytes = qemu.offer(&self.record.basis.clone(), |exports| {
-                self.copy(exports, exports.iter().map(|export| export.marked(PENDING)).collect::<Result<_>>()?)
+                self.expect_first_copies();
+                let copy = |(number, export): (usize, &Export)| self.copy(number, export, export.marked(PENDING)?);
+                exports.iter().enumerate().map(copy).sum::<Result<u64>>()
             })?;
             if bytes < LITTLE {
                 break;
@@ -150,72 +123,89 @@ impl<'a> Replica<'a> {
         Ok(qemu)
     }
 
+    /// Copies from a guest that is off, one disk after the other.
     fn copy_stopped(&mut self) -> Result<()> {
-        let (source, guest) = (self.source, self.guest);
-        let paths: Vec<String> = guest.disks.iter().map(|disk| source.open(&disk.volume)).collect::<Result<_>>()?;
-        let (is_disabled, mut written) = (source.affirms("is_disabled", &guest.id)?, None);
-        if self.record.is_tracked && is_disabled {
-            let all = (0..paths.len()).map(|number| qemu::last_writes(source, guest, number, &self.record.basis));
+        let (source, guest, mut written) = (self.source, self.guest, None);
+        if self.record.is_tracked && source.affirms("is_disabled", &guest.id)? {
+            let all = (0..guest.disks.len()).map(|number| qemu::last_writes(source, guest, number, &self.record.basis));
             written =
                 all.collect::<Result<_>>().inspect_err(|why| host::log(&format!("all is read again: {why:#}"))).ok();
         }
         if written.is_none() {
-            let stamps =
-                paths.iter().map(|path| source.output(&["stamp", &guest.id, path])).collect::<Result<Vec<_>>>()?;
+            let ask = |path: &str| source.output(&["stamp", &guest.id, path]);
+            let stamps: Vec<_> =
+                guest.disks.iter().map(|disk| source.with_volume(&disk.volume, ask)).collect::<Result<_>>()?;
             let stamp: Option<String> = stamps.iter().map(|it| it.ok().then(|| it.text())).collect();
             if stamp.as_ref() != Some(&self.record.basis) || self.record.basis.is_empty() {
                 self.begin_again(stamp.unwrap_or_default())?;
             }
         }
-        let servers = paths.iter().zip(&guest.disks).map(|(path, disk)| match source.kind {
-            Kind::Esxi => source.serve_vmdk(path),
-            _ => source.serve(json!({"driver": disk.format, "file": {"filename": path}}), &[]),
-        });
-        let servers = servers.collect::<Result<Vec<_>>>()?;
-        let exports: Vec<_> =
-            servers.iter().map(|it| Export { socket: it.socket.clone(), name: String::new() }).collect();
-        self.copy(&exports, written.unwrap_or_else(|| vec![Vec::new(); paths.len()]))?;
+        self.expect_first_copies();
+        let written: Vec<_> = written.unwrap_or_else(|| vec![Vec::new(); guest.disks.len()]);
+        for (number, (disk, written)) in guest.disks.iter().zip(written).enumerate() {
+            if !written.is_empty() || self.record.copied[number] < disk.bytes {
+                self.copy(number, &source.serve_disk(disk)?.export, written)?;
+            }
+        }
         ensure!(!self.is_running()?, "the original has been started meanwhile; repeat the command");
         Ok(())
     }
 
-    /// Copies what was `written`, and what has never been copied. Returns the bytes.
-    fn copy(&mut self, exports: &[Export], written: Vec<Vec<Range<u64>>>) -> Result<u64> {
-        let (job, order, mut all) = (self.job, self.order, Vec::new());
-        for (number, written) in written.into_iter().enumerate() {
-            let (copied, bytes) = (self.record.copied[number], self.guest.disks[number].bytes);
-            let mut parts = transfer::parts(written, &(0..copied));
-            if copied < bytes {
-                // An earlier copy may have data where the source has a hole by now.
-                let used = restore::used(job.vm, &number.to_string(), bytes);
-                let stale =
-                    (0..bytes.div_ceil(PIECE)).filter(|piece| used.has(*piece)).map(|it| it * PIECE..(it + 1) * PIECE);
-                parts.extend(transfer::parts(stale.chain(exports[number].allocated()?).collect(), &(copied..bytes)));
-            }
-            all.push(parts);
+    /// Adds all that has never been copied to the job's progress. [`Self::copy`] corrects that estimate for its disk.
+    fn expect_first_copies(&self) {
+        let rest = self.guest.disks.iter().zip(&self.record.copied).map(|(disk, copied)| disk.bytes - copied);
+        self.job.total.fetch_add(rest.sum(), Ordering::Relaxed);
+    }
+
+    /// Copies what was `written` to a disk, and what has never been copied of it. Returns the bytes.
+    fn copy(&mut self, number: usize, export: &Export, written: Vec<Range<u64>>) -> Result<u64> {
+        let (job, source, order) = (self.job, self.source, self.order);
+        let (copied, bytes) = (self.record.copied[number], self.guest.disks[number].bytes);
+        let (mut parts, mut scanner) = (transfer::parts(written, &(0..copied)), None);
+        if copied < bytes {
+            // An earlier copy may have data where the source has a hole by now.
+            let (used, allocated) = (restore::used(job.vm, &number.to_string(), bytes), export.allocated()?);
+            let tells_holes = transfer::length(&allocated) < bytes;
+            let stale =
+                (0..bytes.div_ceil(PIECE)).filter(|piece| used.has(*piece)).map(|it| it * PIECE..(it + 1) * PIECE);
+            parts.extend(transfer::parts(stale.chain(allocated).collect(), &(copied..bytes)));
+            scanner = zeros::Scanner::new(source, export, used).filter(|_| !tells_holes);
         }
-        let total = all.iter().flatten().map(|part| part.end - part.start).sum();
+        let total = transfer::length(&parts);
         job.total.fetch_add(total, Ordering::Relaxed);
+        job.total.fetch_sub(bytes - copied, Ordering::Relaxed);
+        let sift = |batch: &[Range<u64>]| {
+            let work = scanner.as_mut().map_or_else(|| Work::read_all(batch), |scanner| scanner.sift(batch));
+            job.total.fetch_sub(transfer::length(batch) - transfer::length(&work.to_read), Ordering::Relaxed);
+            work
+        };
         let count = |bytes: u64| _ = job.done.fetch_add(bytes, Ordering::Relaxed);
-        for (number, parts) in all.iter().enumerate() {
-            let bytes = self.guest.disks[number].bytes;
-            let mut safe = |end: u64| {
-                let is_further = end > self.record.copied[number];
-                self.record.copied[number] = end.max(self.record.copied[number]);
-                if is_further { self.save() } else { Ok(()) }
-            };
-            transfer::run(&mut exports[number].open(bytes)?, parts, &order.targets[number].1, count, &mut safe)?;
-            safe(bytes)?;
-        }
+        let mut safe = |end: u64| {
+            let is_further = end > self.record.copied[number];
+            self.record.copied[number] = end.max(self.record.copied[number]);
+            if is_further { self.save() } else { Ok(()) }
+        };
+        transfer::run(&mut export.open(bytes)?, &parts, &order.targets[number].1, sift, count, &mut safe)?;
+        safe(bytes)?;
         Ok(total)
     }
 
-    fn copy_variables(&self) -> Result<()> {
-        let target = self.order.targets.iter().find(|(number, _)| *number == UEFI_VOLUME);
-        let Some((volume, (_, target))) = self.guest.uefi_variables.as_ref().zip(target) else { return Ok(()) };
-        let output = self.source.output(&["variables", &self.source.open(volume)?])?;
-        ensure!(output.stdout.len() as u64 == UEFI_VARIABLES, "{volume} can't be read: {}", output.errors());
-        let mut file = File::options().write(true).open(target)?;
-        Ok(file.write_all(&output.stdout).and_then(|()| file.sync_all())?)
+    /// Copies the UEFI variables and the state of the TPM, where the guest keeps them.
+    fn copy_firmware_state(&self) -> Result<()> {
+        if let Some((volume, target)) = self.guest.uefi_variables.as_ref().zip(self.order.target(UEFI_VOLUME)) {
+            let variables = self.source.contents(volume, UEFI_VARIABLES)?;
+            ensure!(variables.len() as u64 == UEFI_VARIABLES, "{volume} has become shorter; repeat the command");
+            overwrite(target, &variables)?;
+        }
+        if let Some((volume, target)) = self.guest.tpm_state.as_ref().zip(self.order.target(TPM_VOLUME)) {
+            let state = tpm::read(self.source, volume).context("the state of its TPM can't be copied")?;
+            overwrite(target, &state)?;
+        }
+        Ok(())
     }
+}
+
+fn overwrite(device: &str, bytes: &[u8]) -> Result<()> {
+    let write = |mut file: File| file.write_all(bytes).and_then(|()| file.sync_all());
+    File::options().write(true).open(device).and_then(write).with_context(|| format!("{device} can't be written"))
 }

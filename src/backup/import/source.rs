@@ -2,15 +2,17 @@
 
 use std::io::{BufRead as _, Read as _};
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail, ensure};
-use serde_json::Value;
+use anyhow::{Context as _, Result, bail, ensure};
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use super::nbd::Export;
 use crate::backup::host;
 use crate::node::process::{Process, Running, succeeded};
 use crate::node::{Output, quote};
+use crate::pair::import::{Disk, PROGRAM};
 use crate::random;
 
 /// Where hapair keeps files on the source.
@@ -34,17 +36,33 @@ pub(super) struct Source {
     sockets: TempDir,
 }
 
-/// An NBD server, as long as this exists.
+/// An NBD server, as long as this exists. It holds an SSH session, and sshd allows ten by default, so only one exists at a time.
 pub(super) struct Server {
-    /// On this node.
-    pub(super) socket: String,
+    pub(super) export: Export,
     process: Running,
 }
 
 impl Drop for Server {
     fn drop(&mut self) {
+        // The session should be over before the next one begins. A server whose storage hangs is interrupted instead.
         self.process.input = None;
+        let began = Instant::now();
+        while !self.process.has_ended() && began.elapsed() < Duration::from_secs(10) {
+            std::thread::sleep(Duration::from_millis(5));
+        }
     }
+}
+
+/// Lets this node log in to a host, and asks for that host's password. The key is ECDSA, because ESXi accepts no Ed25519.
+pub(in crate::backup) fn authorize(name: &str) -> Result<()> {
+    let folder = std::env::home_dir().context("there is no home folder")?.join(".ssh");
+    let key = folder.join("id_ecdsa").display().to_string();
+    if !Path::new(&key).exists() {
+        std::fs::create_dir_all(folder)?;
+        host::run(&["ssh-keygen", "-q", "-t", "ecdsa", "-N", "", "-f", &key])?;
+    }
+    let request = remote_command("", &["authorize", &host::run(&["ssh-keygen", "-y", "-f", &key])?]);
+    Err(Process::new(["ssh", "-o", "ForwardAgent=no", &format!("ssh://{name}"), &request]).replace_this().into())
 }
 
 impl Source {
@@ -52,12 +70,12 @@ impl Source {
         let sockets = tempfile::Builder::new().prefix("hapair-import-").tempdir_in("/run")?;
         let ciphers = fastest_ciphers_first(&Process::new(ssh(name, sockets.path(), &["-G"])).output().text());
         let options: Vec<_> = ["-M", "-N", "-oControlPersist=no"].into_iter().chain(ciphers.as_deref()).collect();
-        let connection = Process::new(ssh(name, sockets.path(), &options)).start()?;
+        let connection = Process::new(ssh(name, sockets.path(), &options)).start_untrusted()?;
         let mut source = Self { name: name.to_owned(), kind: Kind::Libvirt, connection, sockets };
         while !source.sockets.path().join("ssh").exists() {
             if source.connection.has_ended() {
                 let (node, said) = (host::name(), host::one_line(&source.connection.finish()?.errors()));
-                bail!("{node} can't log in to {name}: {said}; try it there, and let it in: ssh-copy-id ssh://{name}");
+                bail!("{node} can't log in to {name}: {said}; run this on {node}: {} login {name}", PROGRAM.join(" "));
             }
             std::thread::sleep(Duration::from_millis(20));
         }
@@ -91,13 +109,12 @@ impl Source {
             Kind::Proxmox => include_str!("proxmox.sh"),
             Kind::Esxi => include_str!("esxi.sh"),
         };
-        let script = format!("{}{own}\"$@\"", include_str!("any.sh"));
-        [self.ssh(&[]), vec![quote::line(&owned(&[&["sh", "-c", &script, "sh"], words].concat()))]].concat()
+        [self.ssh(&[]), vec![remote_command(own, words)]].concat()
     }
 
     /// Fails only if the host does not answer.
     pub(super) fn output(&self, words: &[&str]) -> Result<Output> {
-        let mut running = Process::new([owned(&["timeout", "180"]), self.request(words)].concat()).start()?;
+        let mut running = Process::new([owned(&["timeout", "180"]), self.request(words)].concat()).start_untrusted()?;
         running.input = None;
         let mut stdout = Vec::new();
         let bytes = (&mut running.output).take(LONGEST_REPLY).read_to_end(&mut stdout)?;
@@ -118,9 +135,49 @@ impl Source {
         Ok(self.output(&[question, guest])?.ok())
     }
 
-    /// The path of a volume, which is then active.
-    pub(super) fn open(&self, volume: &str) -> Result<String> {
-        if self.kind == Kind::Proxmox { self.ask(&["open", volume]) } else { Ok(volume.to_owned()) }
+    /// The command for the host that lets a disabled guest start again.
+    pub(super) fn enabling(&self, guest: &str) -> String {
+        let guest = quote::word(guest);
+        match self.kind {
+            Kind::Libvirt => format!("virsh define {FOLDER}/{guest}.xml"),
+            Kind::Proxmox => format!("qm unlock {guest}"),
+            Kind::Esxi => format!("vim-cmd solo/registervm {guest}"),
+        }
+    }
+
+    pub(super) fn enable(&self, guest: &str) -> Result<()> {
+        self.ask(&["sh", "-c", &self.enabling(guest)]).map(drop)
+    }
+
+    /// Calls `open` with the path of a volume that is active.
+    ///
+    /// Proxmox VE deactivates a guest's volumes shortly after its QEMU has ended, which may be between the activation and `open`. So
+    /// both are repeated there. A volume that is open can't be deactivated.
+    pub(super) fn with_volume<T>(&self, volume: &str, open: impl Fn(&str) -> Result<T>) -> Result<T> {
+        if self.kind != Kind::Proxmox {
+            return open(volume);
+        }
+        let attempt = || open(&self.ask(&["open", volume])?);
+        let again = |_| {
+            std::thread::sleep(Duration::from_secs(1));
+            attempt()
+        };
+        attempt().or_else(again).or_else(again)
+    }
+
+    /// The first bytes of a small volume or file; fewer if it is shorter.
+    pub(super) fn contents(&self, volume: &str, bytes: u64) -> Result<Vec<u8>> {
+        self.with_volume(volume, |path| {
+            let output = self.output(&["contents", path, &bytes.to_string()])?;
+            succeeded("qemu-img", &output).with_context(|| format!("{volume} can't be read"))?;
+            Ok(output.stdout)
+        })
+    }
+
+    /// Like [`Self::contents`], but a file that libvirt has not created yet is empty.
+    pub(super) fn contents_if_any(&self, volume: &str, bytes: u64) -> Result<Vec<u8>> {
+        let is_missing = self.kind == Kind::Libvirt && !self.output(&["test", "-e", volume])?.ok();
+        if is_missing { Ok(Vec::new()) } else { self.contents(volume, bytes) }
     }
 
     fn new_socket(&self) -> Result<String> {
@@ -138,28 +195,53 @@ impl Source {
         Ok(near)
     }
 
-    /// Offers an image of the host for reading. It takes no lock: one that a broken link leaves behind would keep the guest off.
-    pub(super) fn serve(&self, mut image: Value, options: &[&str]) -> Result<Server> {
-        image["force-share"] = true.into();
-        let (far, image) = (format!("{FOLDER}/{}", random::hex::<4>()?), format!("json:{image}"));
-        let process = ready(self.request(&[&["serve", &far, &image], options].concat()))?;
-        Ok(Server { process, socket: self.forward(&far)? })
+    /// Offers a disk for reading without the help of the guest's own QEMU.
+    pub(super) fn serve_disk(&self, disk: &Disk) -> Result<Server> {
+        let serve = |path: &str| match self.kind {
+            Kind::Esxi => self.serve_vmdk(path),
+            _ if path.starts_with('/') => {
+                self.serve_file(json!({"driver": disk.format, "file": {"filename": path}}), &[])
+            }
+            // Inside `json:`, QEMU takes an address such as `rbd:` or `iscsi://` for the name of a file.
+            _ => self.serve(&["-f", &disk.format, "--", path]),
+        };
+        self.with_volume(&disk.volume, serve).with_context(|| format!("{} can't be read", disk.volume))
     }
 
-    /// The same for ESXi, which has no QEMU, so this node reads the files.
-    pub(super) fn serve_vmdk(&self, path: &str) -> Result<Server> {
+    /// Offers an image of the host for reading. It takes no lock: one that a broken link leaves behind would keep the guest off.
+    pub(super) fn serve_file(&self, mut image: Value, options: &[&str]) -> Result<Server> {
+        image["force-share"] = true.into();
+        self.serve(&[options, &[&format!("json:{image}")]].concat())
+    }
+
+    fn serve(&self, arguments: &[&str]) -> Result<Server> {
+        let far = format!("{FOLDER}/{}", random::hex::<4>()?);
+        let process = ready(self.request(&[&["serve", &far], arguments].concat()))?;
+        let export = Export { socket: self.forward(&far)?, remote_socket: Some(far), name: String::new() };
+        Ok(Server { export, process })
+    }
+
+    /// ESXi has no QEMU, so this node reads the files.
+    fn serve_vmdk(&self, path: &str) -> Result<Server> {
         let (folder, ssh) = (self.new_socket()?, quote::line(&self.ssh(&["-s"])));
         let script = include_str!("vmdk.sh");
         let process = ready(owned(&["unshare", "--mount", "sh", "-c", script, "sh", &folder, &ssh, path]))?;
-        Ok(Server { process, socket: format!("{folder}/nbd") })
+        let export = Export { socket: format!("{folder}/nbd"), remote_socket: None, name: String::new() };
+        Ok(Server { export, process })
     }
+}
+
+/// The command line that calls a function of `any.sh`, or of the script for one kind of host.
+fn remote_command(own: &str, words: &[&str]) -> String {
+    let script = format!("{}{own}\"$@\"", include_str!("any.sh"));
+    quote::line(&owned(&[&["sh", "-c", &script, "sh"], words].concat()))
 }
 
 /// Starts a server, and waits for its first line.
 fn ready(words: Vec<String>) -> Result<Running> {
-    let mut process = Process::new(words).start()?;
+    let mut process = Process::new(words).start_untrusted()?;
     if process.output.fill_buf()?.is_empty() {
-        bail!("the disk can't be read: {}", host::one_line(&process.finish()?.errors()));
+        bail!("{}", host::one_line(&process.finish()?.errors()));
     }
     Ok(process)
 }

@@ -31,11 +31,32 @@ pub(super) fn parts(mut ranges: Vec<Range<u64>>, bounds: &Range<u64>) -> Vec<Ran
     parts
 }
 
-/// `count` gets the bytes of each part, and `safe` the place up to which all is on the disk.
+/// The bytes in ranges that do not overlap.
+pub(super) fn length(ranges: &[Range<u64>]) -> u64 {
+    ranges.iter().map(|range| range.end - range.start).sum()
+}
+
+/// What has to be done for some parts. A part that is empty on both sides is in neither list.
+#[derive(Debug, Default)]
+pub(super) struct Work {
+    pub(super) to_read: Vec<Range<u64>>,
+    /// These have only zeros at the source.
+    pub(super) to_clear: Vec<Range<u64>>,
+}
+
+impl Work {
+    pub(super) fn read_all(parts: &[Range<u64>]) -> Self {
+        Self { to_read: parts.to_vec(), to_clear: Vec::new() }
+    }
+}
+
+/// `sift` gets each batch of parts before it is read, `count` the bytes of each part that was read, and `safe` the place up to which all is
+/// on the disk.
 pub(super) fn run(
     reader: &mut Reader,
     parts: &[Range<u64>],
     target: &str,
+    mut sift: impl FnMut(&[Range<u64>]) -> Work,
     count: impl Fn(u64),
     mut safe: impl FnMut(u64) -> Result<()>,
 ) -> Result<()> {
@@ -43,8 +64,12 @@ pub(super) fn run(
     let mut disk = Disk::open(target, OFlags::RDWR)?;
     let unwritable = || format!("{target} can't be written");
     for batch in parts.chunks(BATCH) {
+        let Work { to_read, to_clear } = sift(batch);
+        for part in to_clear {
+            put(&mut disk, part.start, &vec![0; index(part.end - part.start)]).with_context(unwritable)?;
+        }
         // Meanwhile ssh receives the next parts.
-        reader.read(batch, |start, data| {
+        reader.read(&to_read, |start, data| {
             count(data.len() as u64);
             put(&mut disk, start, data).with_context(unwritable)
         })?;
@@ -106,16 +131,16 @@ mod tests {
             places.into_iter().try_for_each(|at| file.write_all_at(b"data", at))?;
         }
         let server = Process::new(["qemu-nbd", "-rtf", "raw", "-k", &socket, &from]).start()?;
-        let export = Export { socket, name: String::new() };
+        let export = Export { socket, remote_socket: None, name: String::new() };
         let mut ranges = (0..1000).find_map(|_| export.allocated().ok()).context("no server")?;
         assert!(export.open(bytes + 512).is_err());
         ranges.push(PIECE..6 * PIECE);
         let (parts, mut reader) = (parts(ranges, &(0..bytes)), export.open(bytes)?);
-        run(&mut reader, &parts, &to, drop, |_| Ok(()))?;
+        run(&mut reader, &parts, &to, Work::read_all, drop, |_| Ok(()))?;
         assert!(std::fs::read(&to)?.starts_with(&std::fs::read(&from)?));
         assert!(std::fs::metadata(&to)?.blocks() * 512 < PIECE);
         drop(server);
-        assert!(run(&mut reader, &parts, &to, drop, |_| panic!("it counts as safe")).is_err());
+        assert!(run(&mut reader, &parts, &to, Work::read_all, drop, |_| panic!("it counts as safe")).is_err());
         Ok(())
     }
 

@@ -115,7 +115,10 @@ fn record(pair: &Pair, vm: &str) -> Result<Option<Record>> {
 /// The guest as its host has it now, if that can be imported and fits what has been copied.
 fn current(pair: &Pair, request: &Request, name: &str, record: Option<&Record>) -> Result<Import> {
     let host = request.source.clone();
-    let guest = guests::one(pair, &host, name)?;
+    let copied = record.map(|it| &it.import).filter(|it| it.host == host).map(|it| &it.guest);
+    // Release 0.3.0 named a guest of ESXi after its file.
+    let copied = copied.filter(|it| it.id.ends_with(&format!("/{name}.vmx")));
+    let guest = guests::one(pair, &host, name, copied)?;
     let mut import = Import { host, guest, bridges: request.bridge.clone() };
     let Some(Record { import: earlier, is_complete, .. }) = record else { return Ok(import) };
     if import.bridges.is_empty() {
@@ -123,7 +126,10 @@ fn current(pair: &Pair, request: &Request, name: &str, record: Option<&Record>) 
     }
     let disks = |it: &Import| it.guest.disks.iter().map(|disk| (disk.volume.clone(), disk.bytes)).collect::<Vec<_>>();
     let what = if (&import.host, &import.guest.id) != (&earlier.host, &earlier.guest.id) {
-        format!("the copy of that name is of {} on {}", earlier.guest.name, earlier.host)
+        format!(
+            "the copy of that name is of {} on {}, with the id {}",
+            earlier.guest.name, earlier.host, earlier.guest.id
+        )
     } else if disks(&import) != disks(earlier) {
         format!("{name} has other disks by now than those that were copied")
     } else if *is_complete && !(import.guest.is_disabled && import.guest.state == "off") {

@@ -16,6 +16,9 @@ use crate::answers::DiskFormat;
 /// The size of the UEFI variables of the firmware that the nodes have.
 pub const UEFI_VARIABLES: u64 = 528 << 10;
 
+/// The change for a guest with a TPM. `vm import` replaces it where the host hands the TPM's state out.
+pub const EMPTY_TPM: &str = "its TPM starts empty: have the recovery key of BitLocker or a similar program at hand";
+
 /// What the answers file needs to know about a guest.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Described {

@@ -164,7 +164,7 @@ pub(crate) fn backing(vm: &str, number: u32) -> String {
 pub(crate) const UEFI_VOLUME: u32 = 16;
 
 /// The DRBD volume of a VM's TPM; its agent knows this number too.
-const TPM_VOLUME: u32 = 17;
+pub(crate) const TPM_VOLUME: u32 = 17;
 const TPM_BYTES: u64 = 4 << 20;
 
 /// Numbers of the volumes of a VM's DRBD resource.

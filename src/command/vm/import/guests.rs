@@ -29,14 +29,21 @@ pub(super) fn ask(pair: &Pair, host: &str, names: &[&str]) -> Result<Vec<Candida
     let (what, next) = match output.code {
         0 => return Ok(serde_json::from_slice(&output.stdout)?),
         1 => said.trim().rsplit_once("; ").unwrap_or((said.trim(), "correct that")),
+        // An allocation has failed (SIGABRT), or the kernel has ended the process (SIGKILL).
+        134 | 137 => ("the first node has run out of memory for the list of guests", "check that it is the right host"),
         _ => ("the nodes have no hapair that can import", "run hapair install first; it restarts no guest"),
     };
     Err(refused(None, what.to_owned(), next).into())
 }
 
-/// The one with this name or id, if nothing stands in its way.
-pub(super) fn one(pair: &Pair, host: &str, name: &str) -> Result<Candidate> {
-    let [guest] = <[Candidate; 1]>::try_from(ask(pair, host, &[name])?).map_err(|found| {
+/// The one with this name or id, if nothing stands in its way. `copied` is the guest that an earlier run has taken for this name, and
+/// counts if no guest has the name any more.
+pub(super) fn one(pair: &Pair, host: &str, name: &str, copied: Option<&Candidate>) -> Result<Candidate> {
+    let mut found = ask(pair, host, &[name])?;
+    if let Some(copied) = copied.filter(|_| found.is_empty()) {
+        found = ask(pair, host, &[&copied.id])?;
+    }
+    let [guest] = <[Candidate; 1]>::try_from(found).map_err(|found| {
         let ids: Vec<&str> = found.iter().map(|it| it.id.as_str()).collect();
         WrongUsage(match ids.join(" or ") {
             _ if found.is_empty() => format!("{host} has no guest {name}; `hapair vm import {host}` lists them"),

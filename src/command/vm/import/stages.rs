@@ -11,16 +11,18 @@ use crate::command::{install, undo};
 use crate::exit;
 use crate::node::{At, Cmd};
 use crate::pair::backup::{Job, TPM_FILE};
+use crate::pair::cluster::CRM_MON;
 use crate::pair::device::bytes;
 use crate::pair::guest::isolated::{self, Isolation};
 use crate::pair::guest::{Language, masked};
-use crate::pair::import::{Goal, Import, JOB, Order, PROGRAM, Record};
+use crate::pair::health::cluster_view;
+use crate::pair::import::{Goal, Import, JOB, Order, PROGRAM, Record, why_nothing_starts};
 use crate::plan::Plan;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::secrets::Secrets;
 use crate::plan::variables::{Source, UEFI_VOLUME, backup, uuid};
 use crate::plan::vm::disk_is_gone;
-use crate::run::failure::refused;
+use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 
@@ -150,6 +152,7 @@ impl<'a> Stages<'a> {
     }
 
     fn cut_over(&self, runner: &Runner<'_>, session: &Session<'_>) -> Result<Operation<'a>> {
+        require_startable(session)?;
         let mut operation = self.with_job("vm-import-cut-over", session, Goal::CutOver)?;
         let (results, usual) = (results(&operation.plan), operation.summary);
         operation.summary = Box::new(move |changed| {
@@ -188,6 +191,14 @@ impl<'a> Stages<'a> {
         operation.plan.steps.extend(disk_is_gone(&self.next.answers, name).steps);
         Ok(operation)
     }
+}
+
+/// Refuses a cut-over before its question. The job asks the cluster again, right before the shutdown.
+fn require_startable(session: &Session<'_>) -> Result<()> {
+    let read = Cmd::read(CRM_MON);
+    let outputs = session.pair.read_one([&read, &read]).map_err(unanswered(&session.pair))?;
+    let why = outputs.iter().find_map(|output| cluster_view(output).ok()).as_ref().and_then(why_nothing_starts);
+    why.map_or(Ok(()), |what| Err(refused(None, what, "run hapair status, which says what helps").into()))
 }
 
 /// A plan without its beginning. The guest is off meanwhile, so nothing is checked twice.

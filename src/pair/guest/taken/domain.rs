@@ -163,9 +163,7 @@ fn changes(domain: Node<'_, '_>) -> Vec<String> {
         } else if device.has_tag_name("disk") && !is_disk(device) && child(device, "source").is_some() {
             changes.push(format!("its drive {name} is emptied"));
         } else if device.has_tag_name("tpm") {
-            changes.push(
-                "its TPM starts empty: have the recovery key of BitLocker or a similar program at hand".to_owned(),
-            );
+            changes.push(super::EMPTY_TPM.to_owned());
         }
     }
     changes
