@@ -31,6 +31,9 @@ fn plugged_in(card: &str) -> String {
     ))
 }
 
+/// The change for a guest with a TPM. `vm import` replaces it where the host hands the TPM's state out.
+pub const EMPTY_TPM: &str = "its TPM starts empty: have the recovery key of BitLocker or a similar program at hand";
+
 /// What the answers file needs to know about a guest.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Described {
