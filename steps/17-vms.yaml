@@ -225,6 +225,7 @@ actions:
       source: "{{ vm.source }}"
       path: "{{ vm.config }}"
       mount: "{{ storage.mount }}"
+      xm: "{{ platform.xen.vm_config == 'vm.xm' }}"
     when: { layout: ocfs2, hypervisor: xen, image: config }
     for: vms
   - vm-config:

@@ -8,6 +8,7 @@ mod domain;
 pub mod generation;
 pub mod iotune;
 pub mod isolated;
+pub mod listeners;
 pub mod live;
 mod password;
 pub mod reach;

@@ -3,6 +3,8 @@
 if [ "$1" = xen ]; then
 	console=/local/domain/$(xl domid "$2")/console
 	port=$(xenstore-read "$console/vnc-port" 2>/dev/null) || exit 0
+	# For a socket, QEMU reports its path as the port.
+	[ "$port" != "/var/run/xen/vnc-$2" ] || { echo "$port"; exit; }
 	host=$(xenstore-read "$console/vnc-listen")
 else
 	display=$(virsh -q -c qemu:///system domdisplay --type vnc --domain "$2" 2>/dev/null)

@@ -375,7 +375,7 @@ fn needed(e: &Evidence<'_>, own: &Own, need: &Need, found: &mut Vec<Finding>) {
             "vm-config",
             None,
             format!("{vm} listens on {address}, which only one node can have: the VM does not start on the other"),
-            "use 127.0.0.1 and connect to its screen through SSH, or use 0.0.0.0 with a password",
+            "use 127.0.0.1 or 0.0.0.0; `hapair vm console --vnc` reaches a screen on either",
         ),
         Need::Bound(what) => error(
             "vm-config",

@@ -192,15 +192,10 @@ fn of_device(device: Node<'_, '_>, needs: &mut Vec<Need>) {
                 "keep that key at hand; with `layout: drbd-per-vm`, `tpm: true` mirrors it",
             )),
         },
-        "graphics" => {
+        // A screen without a password gets a socket, whatever address it names.
+        "graphics" if device.attribute("passwd").is_some_and(|password| !password.is_empty()) => {
             let listens = device.attribute("listen").or_else(|| attribute(device, "listen", "address"));
             needs.extend(listens.map(|address| Need::Address(address.to_owned())));
-            if matches!(listens, Some("0.0.0.0" | "::")) && device.attribute("passwd").is_none() {
-                needs.push(Need::Advice(
-                    "its screen is open to the whole network, without a password".to_owned(),
-                    "listen on 127.0.0.1; a password that it had is only in `virsh dumpxml --inactive --security-info`",
-                ));
-            }
         }
         "serial" | "parallel" | "console" | "channel" | "redirdev" | "smartcard" => {
             let sources = device.children().filter(|child| child.has_tag_name("source"));
@@ -352,9 +347,10 @@ mod tests {
             [Need::Interface("eth0".to_owned())]
         );
         assert_eq!(
-            of("<graphics type='vnc'><listen type='address' address='192.0.2.1'/></graphics>"),
+            of("<graphics type='vnc' passwd='hush'><listen type='address' address='192.0.2.1'/></graphics>"),
             [Need::Address("192.0.2.1".to_owned())]
         );
+        assert_eq!(of("<graphics type='vnc' listen='0.0.0.0'/>"), []);
         assert!(matches!(
             &of("<tpm model='tpm-crb'><backend type='emulator' version='2.0'/></tpm>")[..],
             [Need::Advice(..)]

@@ -10,7 +10,7 @@ mod xl;
 
 pub use self::domain::disks;
 pub(super) use self::domain::repeated;
-use super::Language;
+use super::{Language, listeners};
 use crate::answers::DiskFormat;
 
 /// The size of the UEFI variables of the firmware that the nodes have.
@@ -100,6 +100,7 @@ pub fn read(language: Language, text: &str) -> Result<Described, String> {
         Language::Xl => xl::describe(text),
         Language::Libvirt => domain::describe(text),
     }
+    .map(|guest| Described { changes: [guest.changes, listeners::changes(language, text)].concat(), ..guest })
 }
 
 /// How a configuration has the disk at this path read; `None` if it has no such disk. Neither libvirt nor xl looks into a disk: without
@@ -118,6 +119,7 @@ pub fn adapt(language: Language, text: &str, place: &Place<'_>) -> Result<String
         Language::Xl => Ok(xl::adapt(text, place)),
         Language::Libvirt => domain::adapt(text, place),
     }
+    .map(|text| listeners::close(language, &text, listeners::Scope::All, &listeners::xen_socket(place.name)))
 }
 
 #[cfg(test)]

@@ -65,9 +65,13 @@ pub(super) fn read(text: &str) -> Guest {
             needs.push(Need::File("serial port", port.clone()));
         }
     }
-    let screens = all("vfb").iter().filter_map(|screen| option(screen, "vnclisten"));
-    let listens = ["vnclisten", "spicehost"].into_iter().filter_map(one).chain(screens);
-    needs.extend(listens.map(|address| Need::Address(without_port(address).to_owned())));
+    // A screen without a password gets a socket, whatever address it names.
+    let protected = [("vnclisten", "vncpasswd"), ("spicehost", "spicepasswd")];
+    let screens = all("vfb").iter().filter_map(|screen| option(screen, "vncpasswd").and(option(screen, "vnclisten")));
+    let listens =
+        protected.into_iter().filter_map(|(address, password)| one(password).and(one(address))).chain(screens);
+    let addresses = listens.filter(|address| !address.starts_with("unix:"));
+    needs.extend(addresses.map(|address| Need::Address(without_port(address).to_owned())));
     Guest {
         name: one("name").map(str::to_owned),
         uuid: one("uuid").map(str::to_ascii_lowercase),
@@ -258,7 +262,7 @@ mod tests {
              root = '/dev/xvda2 ro'\nbootloader = 'pygrub'\nmemory  = '65536'\nuuid = \"C0FFEE00-0000-4000-8000-000000000001\"\n\
              disk = [ '/srv/iso/debian.iso,raw,hdc,cdrom', ]\n\
              vif = [ 'mac=00:16:3E:00:00:01,bridge=br7', 'ip=192.0.2.9,script=vif-route', '' ]\n\
-             pci = [ '03:00.0' ]\nserial = [ 'file:/var/log/vm.log', 'pty' ]\nvnclisten = '192.0.2.1:0'\nvcpus = 2",
+             pci = [ '03:00.0' ]\nserial = [ 'file:/var/log/vm.log', 'pty' ]\nvnclisten = '192.0.2.1:0'\nvncpasswd = 'hush'\nvcpus = 2",
         );
         assert_eq!((guest.name.as_deref(), guest.memory_mib), (Some("web.example.lan"), Some(65536)));
         assert_eq!(guest.uuid.as_deref(), Some("c0ffee00-0000-4000-8000-000000000001"));

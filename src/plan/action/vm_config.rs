@@ -2,7 +2,8 @@
 //!
 //! Its disks must be where both nodes see them, and its name must be the VM's, since the cluster finds the domain by it. Whatever
 //! else of the host it refers to is compared on both nodes by the preflight. It keeps its mode and its owner, and a password in
-//! it is never shown. A file that already exists at its destination is backed up, and restored by `undo`, as for a
+//! it is never shown. In the copy, a screen without a password listens on a local socket.
+//! A file that already exists at its destination is backed up, and restored by `undo`, as for a
 //! [`super::shared_file`].
 
 use anyhow::{Context, Result};
@@ -12,11 +13,13 @@ use super::command::Command;
 use super::file::before::put_back_shared;
 use super::file::whole::{self, Whole};
 use super::file::with_diff;
+use super::given::flag;
 use super::shared_file::{self, STAYS, from_when, mounted, not_mounted};
 use super::undoing::Undoing;
 use super::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
 use crate::change::Change;
 use crate::node::{At, Cmd, Output};
+use crate::pair::guest::listeners::{self, Scope};
 use crate::pair::guest::{Guest, Language, masked};
 
 /// Your own configuration.
@@ -34,6 +37,9 @@ pub struct VmConfig {
     pub path: String,
     /// The shared mount: all its disks must be under it.
     pub mount: String,
+    /// The nodes have Xen 3 and its `xm`, where a screen can't listen on a socket.
+    #[serde(default, deserialize_with = "flag")]
+    pub xm: bool,
 }
 
 /// Mode and owner of a file, from the output of `stat`.
@@ -57,7 +63,10 @@ impl VmConfig {
             None => (mode, owner),
         };
         let secret = [source, copy].iter().any(|text| masked(&text.text()).is_some());
-        let bytes = source.stdout.as_slice().into();
+        let address = if self.xm { "127.0.0.1".to_owned() } else { listeners::xen_socket(&self.name) };
+        let (text, original) = (source.text(), source.stdout.as_slice());
+        let closed = listeners::close(self.language, &text, Scope::OpenScreens, &address);
+        let bytes = if closed == text { original.into() } else { closed.into_bytes().into() };
         Whole { path: &self.path, bytes, mode: Some(mode), owner, secret, guard: &self.mount }
     }
 
@@ -172,6 +181,7 @@ mod tests {
             source: "/srv/vm02.cfg".to_owned(),
             path: "/drbd0/xen/vm02/vm02.cfg".to_owned(),
             mount: "/drbd0".to_owned(),
+            xm: false,
         }
     }
 
@@ -203,6 +213,16 @@ mod tests {
         assert!(matches!(&state, State::Drift(change) if change.summary.starts_with("set the mode")), "{state:?}");
         let (state, _) = judge(["600 root:root regular file", TEXT], ["644 root:root", TEXT]);
         assert_eq!(state, State::Satisfied);
+    }
+
+    #[test]
+    fn a_screen_without_a_password_gets_a_socket_also_in_a_copy_that_exists() {
+        let open = "name = 'vm02'\ntype = 'hvm'\nvnclisten = '0.0.0.0'\n";
+        let (state, orders) = judge(["600 root:root regular file", open], ["600 root:root", open]);
+        assert!(matches!(state, State::Drift(_)), "{state:?}");
+        let copy = std::str::from_utf8(&orders[0].cmd.stdin).expect("text");
+        assert!(copy.starts_with(open) && copy.contains("vnclisten = \"unix:/var/run/xen/vnc-vm02\""), "{copy}");
+        assert_eq!(judge(["600 root:root regular file", copy], ["600 root:root", open]).0, State::Satisfied);
     }
 
     #[test]

@@ -82,7 +82,7 @@ fn whatever_ties_a_vm_to_its_node_is_refused() {
             "folder:/var/log/vm",
             "there is no folder for /var/log/vm/a",
         ),
-        ("<graphics type='vnc' listen='192.0.2.1'/>", "", "vm01 listens on 192.0.2.1"),
+        ("<graphics type='vnc' listen='192.0.2.1' passwd='hush'/>", "", "vm01 listens on 192.0.2.1"),
         (
             "<disk type='file'><source file='/drbd0/gone.img'/></disk>",
             "file:/drbd0/gone.img",
