@@ -53,7 +53,7 @@ impl NicModel {
     }
 }
 
-/// The keys `disk_bus`, `nic_model` and `cd`.
+/// The keys `disk_bus`, `nic_model`, `cd` and `cd_sha256`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Devices {
     /// Of all its disks.
@@ -65,6 +65,9 @@ pub struct Devices {
     /// What is in its CD drive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cd: Option<Origin>,
+    /// Tells apart CDs that came from the same path. It means nothing without `cd`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cd_sha256: Option<String>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -76,7 +79,8 @@ impl Devices {
         for (key, word) in [("disk_bus", self.disk_bus.word()), ("nic_model", self.nic_model.word())] {
             file.optional(&format!("{path}.{key}"), Some(word).filter(|word| *word != "virtio"))?;
         }
-        file.optional(&format!("{path}.cd"), self.cd.as_ref().map(|cd| cd.written(nodes)).as_deref())
+        file.optional(&format!("{path}.cd"), self.cd.as_ref().map(|cd| cd.written(nodes)).as_deref())?;
+        file.optional(&format!("{path}.cd_sha256"), self.cd.as_ref().and(self.cd_sha256.as_deref()))
     }
 }
 
@@ -112,7 +116,8 @@ impl Reader<'_> {
         if cd.is_some() && !section.has("os") && !section.has("definition") {
             self.missing(section, "os", "`linux` or `windows`, so that the VM keeps its hardware when the CD is gone");
         }
-        Some(Devices { disk_bus: disk_bus?, nic_model: nic_model?, cd })
+        let cd_sha256 = self.take(section, "cd_sha256", value::sha256);
+        Some(Devices { disk_bus: disk_bus?, nic_model: nic_model?, cd, cd_sha256 })
     }
 }
 
@@ -121,7 +126,7 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for (index, vm) in answers.vms.iter().enumerate() {
         let mut report = |key: &str, message: &str| found.push((format!("vms[{index}].{key}"), message.to_owned()));
-        let Devices { disk_bus, nic_model, cd } = &vm.devices;
+        let Devices { disk_bus, nic_model, cd, .. } = &vm.devices;
         let given = [("disk_bus", !is_default(disk_bus)), ("nic_model", !is_default(nic_model)), ("cd", cd.is_some())];
         let mut of_kvm: Vec<String> = given.iter().filter(|(_, is)| *is).map(|(key, _)| (*key).to_owned()).collect();
         let mut next = 0;

@@ -1,5 +1,6 @@
 //! `hapair vm`: manages the VMs of a running pair.
 
+mod cd;
 pub mod clone;
 pub mod console;
 pub(super) mod copy;
@@ -65,10 +66,11 @@ pub fn run(setup: &Setup, name: &str, request: &VmOperation, options: &Options<'
     if let Some(consent) = &mut operation.consent {
         consent.replan = Some(Box::new(|| Ok(prepare(&query(&session, name)?)?.plan)));
     }
-    if *request == VmOperation::Stop {
+    if matches!(request, VmOperation::Stop | VmOperation::PowerOff | VmOperation::Restart { .. }) {
         let usual = operation.summary;
-        operation.summary =
-            Box::new(|changed| Ok(usual(changed)?.into_iter().chain(forced_off(&session.pair, &vm)).collect()));
+        operation.summary = Box::new(|changed| {
+            Ok(usual(changed)?.into_iter().chain(forced_off(&session.pair, &vm, request)).collect())
+        });
     }
     // Only now: the preconditions say better what is wrong with a size.
     let grown = grown.transpose()?;
@@ -77,11 +79,14 @@ pub fn run(setup: &Setup, name: &str, request: &VmOperation, options: &Options<'
     runner.execute(&session, operation)
 }
 
-/// What to say if the VM's agent had to cut the guest's power, on the node where it ran.
-fn forced_off(pair: &Pair, vm: &VmState<'_>) -> Option<String> {
-    let name = vm.name;
-    let marker = Cmd::read(["test", "-e", &format!("/run/hapair/forced-stop-{name}")]);
-    pair.at(vm.runs_on()?).exec(&marker).ok()?.ok().then(|| {
+/// What to say if the guest's power was cut: on request, or by the VM's agent on the node where the guest ran.
+fn forced_off(pair: &Pair, vm: &VmState<'_>, request: &VmOperation) -> Option<String> {
+    let (name, host) = (vm.name, vm.runs_on()?);
+    if matches!(request, VmOperation::PowerOff | VmOperation::Restart { force: true }) {
+        return Some(format!("The power of {name} was cut; what it had not synced is lost."));
+    }
+    let marker = Cmd::read_sh(r#"[ -e "/run/hapair/forced-stop-$1" ] || [ -e "/run/hapair/was-forced-$1" ]"#, [name]);
+    pair.at(host).exec(&marker).ok()?.ok().then(|| {
         format!(
             "{name} did not shut down within {} s and was forced off; what it had not synced is lost. To give it more time: \
              hapair vm change {name} --shutdown-timeout SECONDS",

@@ -90,6 +90,26 @@ fn a_xen_guest_without_drivers_gets_the_power_button() {
 }
 
 #[test]
+fn with_ocfs2_a_stop_that_has_run_out_of_time_is_noted_until_the_next_stop() {
+    let folder = tempfile::tempdir().unwrap();
+    let root = folder.path().to_str().unwrap();
+    let wrapper = Templates::load(None).unwrap().render("kvm/virtual-domain.tera", &json!({})).unwrap();
+    let program = |name: &str, text: &str| executable::write(&folder.path().join(name), text);
+    program("wrapper", &wrapper.replace("/run/hapair", root).replace("/usr/lib/ocf/lib/heartbeat", root));
+    // The clock stands still, except while the cluster's agent waits for the guest.
+    program("VirtualDomain", "#!/bin/sh\necho $SECONDS_TO_STOP >clock\nexit 3\n");
+    program("date", "#!/bin/sh\ncat clock\n");
+    for (seconds, is_forced) in [("200", true), ("199", false)] {
+        fs::write(folder.path().join("clock"), "0").unwrap();
+        let mut stop = Command::new(folder.path().join("wrapper"));
+        stop.arg("stop").current_dir(root).env("PATH", format!("{root}:/usr/bin:/bin")).env("SECONDS_TO_STOP", seconds);
+        stop.env("OCF_RESOURCE_INSTANCE", "web").env("OCF_RESKEY_CRM_meta_timeout", "300000");
+        assert_eq!(stop.env("OCF_RESKEY_CRM_meta_hapair_reserve", "100").status().unwrap().code(), Some(3));
+        assert_eq!(folder.path().join("was-forced-web").exists(), is_forced, "{seconds}");
+    }
+}
+
+#[test]
 fn only_an_io_error_that_is_over_resumes_a_guest() {
     for (reason, disks, resumed) in [
         ("ioerror", "Diskless/UpToDate", true),

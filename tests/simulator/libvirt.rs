@@ -16,7 +16,7 @@ use crate::world::{self, World};
 
 const OPTIONS: &str = "-c= -q -r|--readonly --auto-converge --domain= --event= --file= --list-active --listen-address= --live --loop --mac= \
                        --name --rawstats --reason --state --state-running --target= --timeout= --timeout-suspend --type= \
-                       --details --group-name= --total-bytes-sec= --total-iops-sec=";
+                       --details --group-name= --total-bytes-sec= --total-iops-sec= --path= --source= --eject --update --force";
 
 fn error(why: impl std::fmt::Display) -> Reply {
     Reply::failure(1, format!("error: {why}"))
@@ -107,7 +107,22 @@ fn of_guest(
         }
         ("domblklist", []) => {
             let kind = if options.has("--details") { " block disk" } else { "" };
-            return Ok(Reply::lines(memory.disks.iter().map(|disk| format!("{kind} {} {}", disk.target, path(disk)))));
+            let disks = memory.disks.iter().map(|disk| format!("{kind} {} {}", disk.target, path(disk)));
+            let xml = Document::parse(&memory.xml)?;
+            let cds = xml.descendants().filter(|it| it.attribute("device") == Some("cdrom")).filter_map(|drive| {
+                let kind = if options.has("--details") { " file cdrom" } else { "" };
+                let file = attribute(drive, "source", "file").unwrap_or("-");
+                Some(format!("{kind} {} {file}", attribute(drive, "target", "dev")?))
+            });
+            return Ok(Reply::lines(disks.chain(cds)));
+        }
+        ("change-media", []) => {
+            let (target, xml) = (options.require("--path")?, Document::parse(&memory.xml)?);
+            let drive = xml.descendants().find(|it| attribute(*it, "target", "dev") == Some(target));
+            let range = drive.context("no such drive")?.range();
+            let source = options.get("--source").map(|file| format!("<source file='{file}'/>")).unwrap_or_default();
+            let new = format!("<disk type='file' device='cdrom'>{source}<target dev='{target}' bus='sata'/></disk>");
+            memory.xml.replace_range(range, &new);
         }
         ("blkdeviotune", [_]) => {
             let [disk_rate, disk_iops] = ["--total-bytes-sec", "--total-iops-sec"]

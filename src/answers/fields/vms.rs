@@ -87,6 +87,7 @@ pub(super) static FIELDS: &[Field] = &[
     text("vms[].disk_bus", &form::DISK_BUS, Default("virtio"), "With KVM: `sata` if it lacks virtio drivers."),
     text("vms[].nic_model", &form::NIC_MODEL, Default("virtio"), "The same for its network cards."),
     text("vms[].cd", &form::FROM, Optional, "With KVM: a CD in its drive, from which it does not boot."),
+    text("vms[].cd_sha256", &form::SHA256, Optional, "Set by `vm change --cd`. When it changes, `cd` is copied again."),
     text(
         "vms[].os",
         &form::OS,

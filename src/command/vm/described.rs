@@ -99,7 +99,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             let text = (0..cds).try_fold(text, |text, _| edit::remove(&text, &format!("vms[{number}].iso[0]")))?;
             let text = match (&vms[number], keys::get(keys, "cd")) {
                 (own, None) if *eject && own.devices.cd.is_some() => {
-                    edit::remove_key(&text, &format!("vms[{number}].cd"))?
+                    super::cd::ejected(&text, number)?
                 }
                 (own, Some(_)) if own.provisioning.os.is_none() && own.definition().is_none() => {
                     with_vm(&text, number, &[("os", "linux".to_owned())])?
@@ -107,8 +107,10 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
                 _ => text,
             };
             let written = |key: &str, value: &str| if key == "cd" { load::with_machine(value) } else { value.to_owned() };
+            let has_new_cd = keys::get(keys, "cd").is_some();
             let keys = keys.iter().map(|(key, value)| Ok((key_of_card(&text, number, key, value)?, written(key, value))));
-            apply(&request, &with_vm(&text, number, &keys.collect::<Result<Vec<_>>>()?)?, None)
+            let text = with_vm(&text, number, &keys.collect::<Result<Vec<_>>>()?)?;
+            apply(&request, &if has_new_cd { super::cd::with_checksum(setup, &text, number)? } else { text }, None)
         }
         (VmEdit::Remove { disk }, Some(number)) => {
             if let Some(other) = vms.iter().find(|other| other.order.after.iter().any(|name| name == vm)) {
@@ -163,9 +165,6 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
     }
     if let (VmEdit::Add(..), Some(new)) = (change, next.answers.vms.last()) {
         next.inspect_images(new)?;
-    }
-    if before.is_some_and(|before| before.devices.cd != after.devices.cd) {
-        next.inspect_cds(after, &after.devices.cd)?;
     }
     let next = install::with_sizes(next)?;
     let options = definition::resumed_by_install(&next, options);

@@ -28,18 +28,20 @@ pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
         (_, DiskBus::Virtio) => "abcd",
         (_, DiskBus::Sata) => "detu",
     };
-    let in_drive = vm.devices.cd.iter().zip(CD_DRIVE.chars().next_back());
-    let cds = own.iso.iter().zip(letters.chars()).chain(in_drive).map(|(iso, letter)| {
-        // Another CD is another file, which the running guest does not have open.
-        let name = format!("{:x}", Sha256::digest(iso.written(&answers.nodes)));
-        json!({
-            "path": format!("{folder}/cd-{}.iso", &name[..8]),
-            "source": iso.path,
-            "on_second": iso.machine == Machine::Second,
-            "here": iso.machine == Machine::Here,
-            "letter": letter,
-        })
-    });
+    let checksum = vm.devices.cd_sha256.as_deref().unwrap_or_default();
+    let in_drive = vm.devices.cd.iter().map(|iso| (iso, checksum)).zip(CD_DRIVE.chars().next_back());
+    let cds =
+        own.iso.iter().map(|iso| (iso, "")).zip(letters.chars()).chain(in_drive).map(|((iso, checksum), letter)| {
+            // Another path or another content makes another file, which the running guest does not have open.
+            let name = format!("{:x}", Sha256::digest(iso.written(&answers.nodes) + checksum));
+            json!({
+                "path": format!("{folder}/cd-{}.iso", &name[..8]),
+                "source": iso.path,
+                "on_second": iso.machine == Machine::Second,
+                "here": iso.machine == Machine::Here,
+                "letter": letter,
+            })
+        });
     variables["cds"] = cds.collect();
     let cd = variables["cds"].as_array().and_then(|cds| cds.last()).filter(|_| vm.devices.cd.is_some());
     variables["cd"] = cd.map_or(json!(""), |cd| cd["path"].clone());

@@ -19,6 +19,8 @@ const NOTES: &[&str] = &[
     "/run/hapair/sent-",
     "/run/hapair/verdict-",
     "/run/hapair/forced-stop-",
+    "/run/hapair/was-forced-",
+    "/run/hapair/snapshot-missed-",
     "/var/lib/hapair/copies-vm-",
     "/var/lib/hapair/repaired-vm-",
     "/var/lib/hapair/crashed-",
