@@ -49,7 +49,8 @@ actions:
   - file: { path: /etc/systemd/system/hapair-snapshots.timer, template: health/snapshots.timer.tera }
     when: *per-vm
     on_rejoin: messaging
-  - service: { name: hapair-snapshots.timer, enabled: "{{ supervision.has_snapshots }}", active: "{{ supervision.has_snapshots }}" }
+  # Also without a schedule: the snapshots that an earlier one has left must still give way when the pool fills.
+  - service: { name: hapair-snapshots.timer, enabled: "true", active: "true" }
     when: *per-vm
   - own-program: { path: /usr/local/bin/hapair }
     when: &set { checks: set }

@@ -22,6 +22,7 @@ pub mod proof;
 mod replicas;
 mod sbd;
 pub mod single;
+mod snapshots;
 mod split_brain;
 pub mod stability;
 pub mod trouble;
@@ -248,6 +249,7 @@ impl ClusterStatus {
         troubles.extend(guest::troubles(seen));
         troubles.extend(stability::troubles(seen));
         troubles.extend(hardware::troubles(seen));
+        troubles.extend(snapshots::troubles(seen));
         troubles.extend(placement::troubles(seen));
         troubles.extend(loss::troubles(seen));
         troubles.extend(left::troubles(seen));

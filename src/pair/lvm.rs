@@ -1,8 +1,10 @@
 //! The state of LVM on a node, for pairs where each VM has its own mirror: who owns a device, the thin pool, and its volumes.
 
+pub mod snapshots;
 pub mod usage;
 
-use super::device::Device;
+use self::snapshots::Commitment;
+use super::device::{Device, bytes};
 use super::refusal::RefusalKind;
 use crate::node::{Cmd, Output};
 
@@ -25,11 +27,6 @@ const LOOK: &str = include_str!("lvm.sh");
 /// Tag that identifies the cluster to which a volume group belongs.
 pub fn tag(cluster: &str) -> String {
     format!("hapair:{cluster}")
-}
-
-/// Whether disks with this total size leave enough room for snapshots in a pool of this size, both in bytes.
-pub fn fits(disks: u64, pool: u64) -> bool {
-    disks <= pool / 100 * PROMISED
 }
 
 /// The snapshot of a volume of a VM. The name of a VM never contains a `+`.
@@ -79,6 +76,15 @@ impl Volume {
     /// Whether it has no DRBD metadata yet.
     pub fn is_new(&self) -> bool {
         self.has_tag(NEW)
+    }
+
+    /// The bytes that it has allocated, rounded up. LVM does not tell that of an inactive volume, which therefore counts in full.
+    pub fn allocated(&self) -> u64 {
+        if self.attributes.chars().nth(4) == Some('a') {
+            self.bytes.div_ceil(100) * u64::from(self.used)
+        } else {
+            self.bytes
+        }
     }
 
     /// Whether it has this tag.
@@ -154,10 +160,30 @@ impl Lvm {
         self.volumes.iter().find(|volume| volume.name == name)
     }
 
-    /// The space in the pool that the disks of the VMs take when they are full, in bytes.
-    pub fn promised(&self) -> u64 {
-        let disks = self.volumes.iter().filter(|volume| volume.name.starts_with("vm-") && !volume.is_new());
-        disks.map(|volume| volume.bytes).sum()
+    /// What the pool has to be able to hold.
+    pub fn commitment(&self) -> Commitment {
+        let volumes = self.volumes.iter().filter(|volume| !volume.is_new());
+        Commitment::of(volumes.map(|volume| (volume.name.as_str(), volume.bytes, volume.allocated())))
+    }
+
+    /// Checks that the VMs' disks can become larger by `more` bytes.
+    ///
+    /// # Errors
+    /// Why they can't, as a sentence about the pool on `node`.
+    pub fn require_room_for_disks(&self, more: u64, node: &str) -> Result<(), String> {
+        let (Commitment { disks, snapshots }, pool) = (self.commitment(), self.pool().map_or(0, |pool| pool.bytes));
+        let limit = if disks + more > pool / 100 * PROMISED {
+            format!("they may take at most {PROMISED} %: the rest is for snapshots, and a full pool stops all VMs")
+        } else if disks + more + snapshots > pool {
+            format!("{} are reserved for the snapshots that `hapair vm list` shows", bytes(snapshots))
+        } else {
+            return Ok(());
+        };
+        Err(format!(
+            "the VMs' disks would take {} of the {} in the pool on {node}, but {limit}",
+            bytes(disks + more),
+            bytes(pool)
+        ))
     }
 
     /// Names of a VM's snapshots.
@@ -249,6 +275,14 @@ mod tests {
 
     #[test]
     fn disks_leave_room_for_snapshots() {
-        assert!(fits(80 << 20, 100 << 20) && !fits(81 << 20, 100 << 20));
+        let pool = "volume=pool|1000|twi-aotz--||30|1\nvolume=vm-db|500|Vwi-aotz--||60|\n";
+        let fits = |volumes: &str, more| lvm(&format!("{pool}{volumes}")).require_room_for_disks(more, "node1");
+        assert!(fits("", 300).is_ok() && fits("", 301).is_err_and(|why| why.contains("at most 80 %")));
+        let kept = "volume=db+old|500|Vwi-a-tz--||60|\n";
+        assert!(
+            fits(kept, 200).is_ok() && fits(kept, 201).is_err_and(|why| why.contains("reserved for the snapshots"))
+        );
+        assert!(fits("volume=db+auto-2027-01-01-0000|500|Vwi-a-tz--||60|\n", 300).is_ok());
+        assert!(fits("volume=db+inactive|500|Vwi---tz--|||\n", 1).is_err());
     }
 }

@@ -6,7 +6,7 @@ why: |
 refused:
   - the VM has no mirror of its own, a node is down, or the two copies are not equal
   - the disk is already larger
-  - the disks of all VMs would take more than 80 % of the pool (--ignore pool-reserve)
+  - the disks of all VMs would take more than 80 % of the pool, or room that is reserved for snapshots (--ignore pool-reserve)
 example: { size: 20 GiB, mib: 20480, volume: vm-NAME, volume_mib: 20484, number: 0, minor: 1, mode: clean }
 actions:
   - script:

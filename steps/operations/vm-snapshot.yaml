@@ -7,6 +7,8 @@ refused:
   - the VM has no mirror of its own, a node is down, or the two copies are not equal
   - the label is in use
   - the pool is 90 % full (--ignore pool-reserve)
+  - the pool could not hold all disks in full, and all that this snapshot and the earlier ones can grow to (--ignore pool-reserve)
+  - the VM has 10 snapshots beside the scheduled ones (--ignore pool-reserve)
 example: { label: backup, several: false, volumes: [] }
 actions:
   - on: "{{ node }}"

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::os::unix::fs::{FileExt as _, PermissionsExt as _};
+use std::os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -272,6 +272,15 @@ pub(crate) fn device_mapper(call: &Call) -> Result<Reply> {
                     .count();
                 let used = 10 + snapshots * machine.read("/run/snapshot-size").trim().parse().unwrap_or(0);
                 Reply::line(format!("0 {} thin-pool 1 41/4096 {used}/1000 - rw", group.pool_bytes() / 512))
+            }
+            ["status", "--noflush"] => {
+                let volume = |(name, volume): (&String, &Volume)| {
+                    let allocated = fs::metadata(file(machine, name))?.blocks();
+                    Ok(format!("hapair-{}: 0 {} thin {allocated} -", name.replace('-', "--"), volume.bytes / 512))
+                };
+                let pool =
+                    format!("hapair-pool-tpool: 0 {} thin-pool 1 41/4096 10/1000 - rw", group.pool_bytes() / 512);
+                Reply::lines(group.volumes.iter().map(volume).chain([Ok(pool)]).collect::<Result<Vec<_>>>()?)
             }
             ["status", name] => {
                 let used = chunks(&file(machine, &name.trim_start_matches("hapair-").replace("--", "-")))?.len();

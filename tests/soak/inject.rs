@@ -95,7 +95,8 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
         Event::Grow => grow(lab, before),
         Event::Snapshot => {
             let label = format!("soak{}", jiff::Timestamp::now().as_second());
-            operate(lab, before, &format!("vm snapshot {name} {label}")).map(drop)
+            // A long history takes more snapshots than a VM may have.
+            operate(lab, before, &format!("vm snapshot {name} {label} --ignore pool-reserve")).map(drop)
         }
         Event::VmRestart => daily::restart(lab, before, &[format!("vm restart {name}")]),
         Event::VmKill => daily::restart(lab, before, &[format!("vm stop {name} --force"), format!("vm start {name}")]),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, anyhow, ensure};
 use jiff::ToSpan as _;
 use jiff::civil::DateTime;
 
@@ -13,6 +13,7 @@ use crate::command::operation::{Options, Runner};
 use crate::command::say;
 use crate::exit;
 use crate::node::process::{self, Process};
+use crate::pair::lvm::snapshots::{self, LABEL, is_scheduled};
 use crate::pair::lvm::{self, GROUP, Lvm, PROMISED, usage};
 use crate::plan::vm::VmOperation;
 use crate::run::session::Needs;
@@ -21,8 +22,8 @@ use crate::run::setup::Setup;
 const SCHEDULES: &str = "/etc/hapair/snapshots.json";
 /// Has the label with which each VM was last dealt with, so that most runs ask no node.
 const DONE: &str = "/run/hapair/snapshots-done";
-/// Only snapshots with exactly such a label are ever removed.
-const LABEL: &str = "auto-%Y-%m-%d-%H%M";
+/// With the name of a VM appended: since when its snapshot is overdue, in seconds since 1970, and why. `hapair status` reports that.
+const MISSED: &str = "/run/hapair/snapshot-missed-";
 /// From so many percent of a pool on, none is taken: it would soon have to give way.
 const TOO_FULL: u8 = 75;
 
@@ -36,12 +37,24 @@ pub fn run(load: Option<impl FnOnce() -> Result<Setup>>, options: &Options<'_>) 
     let now = jiff::Zoned::now().datetime();
     let note = |schedule: &SnapshotSchedule| format!("{} {}", label(schedule.every, now), schedule.keep);
     due.retain(|vm, schedule| fs::read_to_string(format!("{DONE}/{vm}")).ok() != Some(note(schedule)));
-    let Some(setup) = load.filter(|_| !due.is_empty()).map(|load| load()).transpose()? else { return Ok(exit::DONE) };
+    let Some(setup) = load.filter(|_| !due.is_empty()).map(|load| load()) else { return Ok(exit::DONE) };
     fs::create_dir_all(DONE)?;
     for (vm, schedule) in &due {
-        match take_and_expire(&setup, vm, &label(schedule.every, now), schedule.keep, options) {
-            Ok(()) => fs::write(format!("{DONE}/{vm}"), note(schedule))?,
-            Err(why) => say(&format!("the snapshot of {vm} is tried again: {why:#}")),
+        let setup = setup.as_ref().map_err(|why| anyhow!("{why:#}"));
+        let missed = format!("{MISSED}{vm}");
+        match setup.and_then(|setup| take_and_expire(setup, vm, &label(schedule.every, now), schedule.keep, options)) {
+            Ok(()) => {
+                fs::write(format!("{DONE}/{vm}"), note(schedule))?;
+                if fs::exists(&missed)? {
+                    fs::remove_file(missed)?;
+                }
+            }
+            Err(why) => {
+                say(&format!("the snapshot of {vm} is tried again: {why:#}"));
+                let earlier = fs::read_to_string(&missed).ok().and_then(|it| it.split(' ').next()?.parse().ok());
+                let since = earlier.unwrap_or_else(|| jiff::Timestamp::now().as_second());
+                fs::write(missed, format!("{since} {why:#}\n"))?;
+            }
         }
     }
     Ok(exit::DONE)
@@ -54,10 +67,6 @@ fn label(every: Schedule, now: DateTime) -> String {
     now.date().saturating_sub(days.days()).at(hour, 0, 0, 0).strftime(LABEL).to_string()
 }
 
-fn is_scheduled(label: &str) -> bool {
-    DateTime::strptime(LABEL, label).is_ok_and(|time| time.strftime(LABEL).to_string() == label)
-}
-
 fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options: &Options<'_>) -> Result<()> {
     let looking = Options { dry_run: true, ..options.clone() };
     let session = Runner::begin(setup, "vm snapshot", &looking)?
@@ -68,19 +77,16 @@ fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options:
     if vm.view.resources.iter().any(|it| it.id == name && it.is_to_stop()) {
         return Ok(());
     }
-    ensure!(vm.runs_on().is_some(), "it does not run");
+    ensure!(vm.runs_on().is_some(), "the VM does not run");
     let mut older: Vec<&str> = vm.snapshots().into_iter().map(|(_, it)| it).filter(|it| is_scheduled(it)).collect();
     let new = (!older.contains(&label)).then(|| VmOperation::Snapshot(label.to_owned()));
-    if new.is_some() && is_full {
-        say(&format!("{name} gets no snapshot {label}: a pool is {TOO_FULL} % full or more"));
-        return Ok(());
-    }
+    ensure!(new.is_none() || !is_full, "a pool is {TOO_FULL} % full or more");
     older.retain(|it| *it != label);
     older.sort_unstable();
     let expired =
         older.into_iter().rev().skip(keep.saturating_sub(1)).map(|it| VmOperation::RemoveSnapshot(it.to_owned()));
     for operation in new.into_iter().chain(expired) {
-        ensure!(super::run(setup, name, &operation, options)? == exit::DONE, "see above");
+        ensure!(super::run(setup, name, &operation, options)? == exit::DONE, "`hapair vm snapshot` has failed");
     }
     Ok(())
 }
@@ -95,7 +101,7 @@ fn make_room() {
     }
     let (pool, mut snapshots) = (Lvm::parse(&Process::new(lvm::look("").argv).output()), BTreeMap::<_, Vec<_>>::new());
     for volume in &pool.volumes {
-        if let [vm, label, ..] = volume.name.split('+').collect::<Vec<_>>()[..] {
+        if let Some((vm, label)) = snapshots::of_volume(&volume.name) {
             snapshots.entry((label, vm)).or_default().push(format!("{GROUP}/{}", volume.name));
         }
     }

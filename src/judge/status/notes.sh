@@ -2,11 +2,13 @@
 # What the VMs' agent, the backups and unfinished commands have noted on this node: each file's name and first line.
 for file in /run/hapair/forced-stop-* /run/hapair/backup-paused-* /run/hapair/hung-* /run/hapair/metrics /var/lib/hapair/crashed-* \
 	/var/lib/hapair/split-brain-* /var/lib/hapair/backup-* /var/lib/hapair/restore-* /var/lib/hapair/turn-* /var/lib/hapair/replacing-* \
-	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-*; do
+	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-* /run/hapair/snapshot-missed-*; do
 	[ -r "$file" ] || continue
 	read -r line <"$file"
 	printf '%s %s\n' "${file##*/}" "$line"
 done
+# The pool and its volumes. Without a flush, because that would wait for a pool that is full.
+[ ! -d /dev/hapair ] || dmsetup status --noflush 2>/dev/null | sed -n 's/^hapair-/device-&/p'
 # The last revision of the configuration.
 for file in /etc/hapair/config/[0-9]*.json; do :; done
 [ ! -e "$file" ] || echo "revision ${file##*/}"

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::given::words;
 use crate::node::{At, Cmd};
 use crate::pair::device::bytes;
-use crate::pair::lvm::{self, GROUP, Lvm, POOL, PROMISED};
+use crate::pair::lvm::{self, GROUP, Lvm, POOL};
 use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, says};
 
 /// Sees both nodes: the two sides of a mirror must have the same size.
@@ -92,14 +92,11 @@ impl ThinVolumes {
             let lvm = &found[at];
             let new = missing.iter().filter(|missing| missing.at == at);
             let more: u64 = new.map(|missing| missing.bytes).sum();
-            let all = more + lvm.promised();
-            let size = lvm.pool().map_or(0, |pool| pool.bytes);
-            if more > 0 && !lvm::fits(all, size) {
-                let (node, all, size) = (&self.nodes[at], bytes(all), bytes(size));
+            if more > 0
+                && let Err(why) = lvm.require_room_for_disks(more, &self.nodes[at])
+            {
                 return Err(State::preflight(
-                    format!(
-                        "{node}: the VMs' disks take {all}, but the pool on {node} has {size}, of which {PROMISED} % may be promised to disks: the rest is for snapshots, and a full pool stops all VMs"
-                    ),
+                    why,
                     "give the VMs smaller disks, leave some out, or add a disk with `hapair pool grow DEVICE`",
                 ));
             }

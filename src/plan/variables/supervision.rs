@@ -21,7 +21,6 @@ pub(super) fn variables(answers: &Answers, number: impl Fn(&str) -> u32) -> Valu
         "orders": orders.collect::<Vec<_>>().join(" "),
         "evacuation": answers.evacuation_time(),
         "snapshots": format!("{:#}\n", json!(snapshots)),
-        "has_snapshots": !snapshots.is_empty(),
         "checks": format!("{:#}\n", json!(checks)),
     })
 }

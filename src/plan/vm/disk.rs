@@ -2,12 +2,13 @@
 
 use serde_json::json;
 
-use super::{Disks, VmState, refuse};
+use super::{Disks, POOL_RESERVE, VmState, refuse};
 use crate::node::At;
 use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
 use crate::pair::drbd::{Role, VOLUMES};
-use crate::pair::lvm::{self, GROUP, POOL, PROMISED};
+use crate::pair::lvm::snapshots::is_scheduled;
+use crate::pair::lvm::{self, GROUP, POOL};
 use crate::pair::refusal::Refusal;
 use crate::plan::action::disk_copy::COPY;
 use crate::plan::operation::{Invocation, run_id};
@@ -15,6 +16,10 @@ use crate::plan::variables::{self, backing};
 
 /// Fill level in percent from which a pool takes no new snapshots. A full pool stops all VMs.
 const FULL: u8 = 90;
+/// How many kept snapshots a VM may have, so that the operator of one VM can't use up the room of all.
+const MOST_KEPT: usize = 10;
+/// The largest `keep_snapshots`, and the new snapshot that is taken before the oldest expires.
+const MOST_SCHEDULED: usize = 101;
 
 impl VmState<'_> {
     /// The VM's disks, if both copies of each are equal. `why` says what needs that.
@@ -85,15 +90,8 @@ impl VmState<'_> {
                 "choose another name, or omit it: then the current time is the name",
             );
         }
-        let used = disks.lvm[at].pool().map_or(0, |pool| pool.used);
-        if self.keep_reserve && used >= FULL {
-            return refuse(
-                format!(
-                    "the pool {GROUP}/{POOL} on {} is {used} % full, and a full pool stops all VMs",
-                    self.nodes[at]
-                ),
-                "remove a snapshot (`hapair vm list` shows them), or add a disk to the pool",
-            );
+        if self.keep_reserve {
+            self.require_room_for_snapshot(disks, at, label)?;
         }
         let pairs = disks
             .volumes
@@ -102,6 +100,40 @@ impl VmState<'_> {
         let (volumes, several) = (pairs.collect::<Vec<_>>(), disks.volumes.len() > 1);
         let variables = json!({"label": label, "node": self.nodes[at], "volumes": volumes, "several": several});
         Ok(Invocation::new("vm-snapshot", variables))
+    }
+
+    /// See [`lvm::snapshots`] for the rule.
+    fn require_room_for_snapshot(&self, disks: &Disks, at: At, label: &str) -> Result<(), Refusal> {
+        let (name, node, lvm) = (self.name, self.nodes[at], &disks.lvm[at]);
+        let next =
+            "remove a snapshot (`hapair vm list` shows them), or add a disk to the pool with `hapair pool grow DEVICE`";
+        let (used, pool) = lvm.pool().map_or((0, 0), |pool| (pool.used, pool.bytes));
+        if used >= FULL {
+            return refuse(
+                format!("the pool {GROUP}/{POOL} on {node} is {used} % full, and a full pool stops all VMs"),
+                next,
+            );
+        }
+        let count = self.snapshots().iter().filter(|(_, known)| is_scheduled(known) == is_scheduled(label)).count();
+        if count >= if is_scheduled(label) { MOST_SCHEDULED } else { MOST_KEPT } {
+            return refuse(
+                format!("{name} has {count} snapshots of this kind already, and may not have more"),
+                format!("remove one with `hapair vm snapshot {name} LABEL --remove`; `hapair vm list` shows them"),
+            );
+        }
+        let volumes = disks.volumes.iter().filter_map(|number| lvm.volume(&backing(name, *number)));
+        let (needed, free) = (volumes.map(lvm::Volume::allocated).sum(), pool.saturating_sub(lvm.commitment().total()));
+        if !is_scheduled(label) && needed > free {
+            let (needed, free) = (bytes(needed), bytes(free));
+            return refuse(
+                format!(
+                    "a snapshot of {name} can grow to {needed}, but only {free} of the pool on {node} are not reserved for disks and \
+                     other snapshots"
+                ),
+                format!("{next}; for a snapshot that you will remove soon: --ignore {POOL_RESERVE}"),
+            );
+        }
+        Ok(())
     }
 
     pub(super) fn remove_snapshot(&self, label: &str) -> Result<Invocation, Refusal> {
@@ -185,17 +217,10 @@ impl VmState<'_> {
                     "choose a larger size",
                 );
             }
-            let pool = lvm.pool().map_or(0, |pool| pool.bytes);
-            let all = (lvm.promised() + (wanted << 20)).saturating_sub(there.bytes);
-            if self.keep_reserve && !lvm::fits(all, pool) {
-                return refuse(
-                    format!(
-                        "the disks of all VMs would then take {} of the {} in the pool on {node}, and they may take at most {PROMISED} %",
-                        bytes(all),
-                        bytes(pool),
-                    ),
-                    "add a disk to the pool with `hapair pool grow DEVICE`, or choose a smaller size",
-                );
+            if self.keep_reserve
+                && let Err(why) = lvm.require_room_for_disks((wanted << 20).saturating_sub(there.bytes), node)
+            {
+                return refuse(why, "add a disk to the pool with `hapair pool grow DEVICE`, or choose a smaller size");
             }
         }
         let variables = json!({

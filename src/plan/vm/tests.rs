@@ -101,6 +101,36 @@ fn a_snapshot_is_taken_where_the_vm_does_not_run() {
 }
 
 #[test]
+fn a_snapshot_is_refused_if_it_could_grow_into_the_room_of_the_disks() {
+    // A pool of 10 GiB that is almost empty, with disks of 8 GiB. The 1 GiB of web is full.
+    let with = |snapshots: &[&str], label: &str, keep_reserve| {
+        let snapshots: String =
+            snapshots.iter().map(|it| format!("volume={it}|1077936128|Vwi-a-tz--||100|\n")).collect();
+        let mut disks = disk("Primary/Secondary", &format!("volume=vm-db|7516192768|Vwi-aotz--||0|\n{snapshots}"));
+        disks.lvm[1].volumes[1].used = 100;
+        plan(&VmState { keep_reserve, ..found(Some(disks), "node1") }, &VmOperation::Snapshot(label.to_owned()))
+    };
+    assert!(with(&[], "new", true).is_ok());
+    for other in ["web+old", "db+old", "db+old+volume_1"] {
+        assert!(with(&[other], "new", true).is_err_and(|why| why.contains("not reserved for disks")), "{other}");
+    }
+    assert!(with(&["web+old"], "new", false).is_ok());
+    // Scheduled snapshots and those of backups give way, so they neither need nor take a reservation.
+    assert!(with(&["web+old"], "auto-2027-01-01-0000", true).is_ok());
+    assert!(with(&["web+auto-2027-01-01-0000", "_backup+web+0+7"], "new", true).is_ok());
+}
+
+#[test]
+fn a_vm_has_at_most_ten_snapshots_beside_the_scheduled_ones() {
+    let with = |count: usize, label: &str| {
+        let volumes: String = (0..count).map(|it| format!("volume=web+{it}|1077936128|Vwi-a-tz--||1|\n")).collect();
+        plan(&found(Some(disk("Primary/Secondary", &volumes)), "node1"), &VmOperation::Snapshot(label.to_owned()))
+    };
+    assert!(with(9, "new").is_ok() && with(10, "auto-2027-01-01-0000").is_ok());
+    assert!(with(10, "new").is_err_and(|why| why.contains("has 10 snapshots")));
+}
+
+#[test]
 fn a_disk_is_rolled_back_on_the_node_with_its_snapshot_while_the_vm_is_off() {
     let there = || Some(disk("Secondary/Secondary", "volume=web+old|1077936128|Vri---tz-k||1|\n"));
     let operation = VmOperation::Rollback("old".to_owned());

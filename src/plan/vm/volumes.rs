@@ -6,9 +6,8 @@ use serde_json::json;
 
 use super::{VmState, refuse};
 use crate::node::At;
-use crate::pair::device::bytes;
 use crate::pair::drbd::VOLUMES;
-use crate::pair::lvm::{self, CLONING, GROUP, PROMISED, Volume};
+use crate::pair::lvm::{self, CLONING, GROUP, Volume};
 use crate::pair::refusal::Refusal;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::{UEFI_VOLUME, backing, mirror};
@@ -58,13 +57,9 @@ impl VmState<'_> {
                 let next = format!("choose another name, or delete it on both nodes: lvremove {GROUP}/{}", old.name);
                 return refuse(format!("{node} has the disk of an earlier VM {new}"), next);
             }
-            let (all, pool) = (lvm.promised() + total, lvm.pool().map_or(0, |pool| pool.bytes));
-            if !lvm::fits(all, pool) {
-                let (all, pool) = (bytes(all), bytes(pool));
+            if let Err(why) = lvm.require_room_for_disks(total, node) {
                 return refuse(
-                    format!(
-                        "with the clone, the disks would take {all} of the {pool} in the pool on {node}, and they may take at most {PROMISED} %"
-                    ),
+                    format!("with the clone, {why}"),
                     "add a disk to the pool with `hapair pool grow DEVICE`",
                 );
             }

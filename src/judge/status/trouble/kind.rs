@@ -106,6 +106,7 @@ kinds! {
     NotUpToDate "not-up-to-date" [PeerAway, VmChange, Rejoin];
     PoolFilling "pool-filling" [SurvivesReboot, AllowsUpdate];
     PoolFull "pool-full" [SurvivesReboot, BlocksShutdown];
+    PoolOvercommitted "pool-overcommitted" [SurvivesReboot, AllowsUpdate];
     PrintedKey "printed-key" [];
     RaidDegraded "raid-degraded" [SurvivesReboot];
     ResourceDown "resource-down" [VmChange, Transient];
@@ -121,6 +122,7 @@ kinds! {
     SbdUnknown "sbd-unknown" [NodeAway, Install];
     SbdUnwatched "sbd-unwatched" [];
     SbdWatchdog "sbd-watchdog" [];
+    SnapshotMissed "snapshot-missed" [PeerAway, VmChange, AllowsUpdate];
     SplitBrain "split-brain" [];
     Standalone "standalone" [PeerAway, VmChange, Rejoin];
     UnitFailed "unit-failed" [];

@@ -1,0 +1,94 @@
+//! Snapshots that could take the room of the VMs' disks, and scheduled snapshots that were not taken.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::CheckContext;
+use super::trouble::{Kind, PAIR_OPTIONS, Trouble};
+use crate::pair::device::bytes;
+use crate::pair::lvm::snapshots::{self, Commitment};
+use crate::pair::lvm::{GROUP, POOL};
+
+/// Seconds for which a scheduled snapshot may fail before that is reported: it waits for a resync, a move or another command.
+const PATIENCE: i64 = 15 * 60;
+
+pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
+    let mut found = Vec::new();
+    for (name, node) in seen.reached() {
+        found.extend(overcommitted(name, &node.notes));
+        for vm in seen.answers.vms.iter().filter(|vm| vm.disk_policy.snapshots.is_some()).map(|vm| &vm.name) {
+            let note = node.notes.get(&format!("snapshot-missed-{vm}")).and_then(|note| note.split_once(' '));
+            let Some((seconds, why)) = note.and_then(|(since, why)| Some((node.seconds_since(since)?, why))) else {
+                continue;
+            };
+            if seconds >= PATIENCE {
+                let what =
+                    format!("the scheduled snapshot of {vm} has been overdue for {} minutes: {why}", seconds / 60);
+                let trouble = Trouble::new(Kind::SnapshotMissed, None, what).about(vm);
+                found.push(trouble.look(name, "journalctl -u hapair-snapshots -n 20"));
+            }
+        }
+    }
+    found
+}
+
+/// hapair refuses such a snapshot. But a pool can have them from an earlier release, a recovery or `--ignore`, and they are a person's to remove.
+fn overcommitted(node: &str, notes: &BTreeMap<String, String>) -> Option<Trouble> {
+    // `dmsetup status`: `hapair-vm--web: 0 2105344 thin 12800 2105343`, with the size and the allocated sectors.
+    let (prefix, mut pool, mut volumes) = (format!("device-{GROUP}-"), None, Vec::new());
+    for (device, status) in notes {
+        let Some(name) = device.strip_prefix(&prefix).filter(|name| !name.starts_with('-')) else { continue };
+        let name = name.trim_end_matches(':').replace("--", "-");
+        let words: Vec<&str> = status.split(' ').collect();
+        let number = |place: usize| Some(words.get(place)?.parse::<u64>().ok()? * 512);
+        if name == format!("{POOL}-tpool") {
+            pool = number(1);
+        } else if words.get(2) == Some(&"thin") {
+            volumes.extend(number(1).zip(number(3)).map(|(size, allocated)| (name, size, allocated)));
+        }
+    }
+    let promised = Commitment::of(volumes.iter().map(|(name, size, allocated)| (name.as_str(), *size, *allocated)));
+    let pool = pool.filter(|pool| promised.snapshots > 0 && promised.total() > *pool)?;
+    let all = volumes.iter().filter_map(|(name, ..)| snapshots::of_volume(name));
+    let kept: BTreeSet<String> = all
+        .filter(|(_, label)| !snapshots::is_scheduled(label))
+        .map(|(vm, label)| format!("{label} of {vm}"))
+        .collect();
+    let what = format!(
+        "the pool on {node} has {}, but the VMs' disks can take {} and their snapshots can grow to {}: a full pool stops the VMs. The \
+         snapshots are {}",
+        bytes(pool),
+        bytes(promised.disks),
+        bytes(promised.snapshots),
+        Vec::from_iter(kept).join(", ")
+    );
+    let grow = format!("hapair pool grow DISK {PAIR_OPTIONS}");
+    let trouble = Trouble::new(Kind::PoolOvercommitted, Some(node), what);
+    let trouble = trouble.hapair("vm snapshot VM LABEL --remove", "that snapshot is lost");
+    Some(trouble.mend("or here, with a new DISK in each node", grow, "none: a disk that holds anything is refused"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with(snapshot: &str, allocated: u64) -> Option<String> {
+        let devices = [
+            ("hapair-pool-tpool", "0 1000 thin-pool 1 10/4096 1/10 - rw".to_owned()),
+            ("hapair-pool", "0 1000 linear".to_owned()),
+            ("hapair-vm--web", "0 800 thin 300 799".to_owned()),
+            ("hapair--2-db+old", "0 800 thin 800 799".to_owned()),
+            (snapshot, format!("0 800 thin {allocated} 799")),
+        ];
+        let notes = devices.map(|(name, status)| (format!("device-{name}:"), status)).into();
+        overcommitted("node2", &notes).map(|trouble| trouble.what)
+    }
+
+    #[test]
+    fn a_snapshot_is_reported_long_before_it_fills_the_pool() {
+        let what = with("hapair-web+before--upgrade", 300).expect("a trouble");
+        assert!(what.ends_with("The snapshots are before-upgrade of web"), "{what}");
+        assert_eq!(with("hapair-web+before--upgrade", 200), None);
+        assert_eq!(with("hapair-web+auto--2027--01--01--0000", 300), None);
+        assert_eq!(with("hapair-_backup+web+0+7", 300), None);
+    }
+}
