@@ -219,6 +219,6 @@ mod tests {
     #[test]
     fn disks_for_which_the_pool_is_too_small_are_refused() {
         let State::Refused(refusal) = judge("vm-web 900", ["", ""]).0 else { panic!("not refused") };
-        assert!(refusal.what.contains("take 900 MiB") && refusal.what.contains("has 1 GiB"), "{refusal:?}");
+        assert!(refusal.what.contains("take 900 MiB of the 1 GiB"), "{refusal:?}");
     }
 }
