@@ -3,7 +3,7 @@
 for file in /run/hapair/forced-stop-* /run/hapair/backup-paused-* /run/hapair/hung-* /run/hapair/metrics /var/lib/hapair/crashed-* \
 	/var/lib/hapair/split-brain-* /var/lib/hapair/backup-* /var/lib/hapair/restore-* /var/lib/hapair/turn-* /var/lib/hapair/replacing-* \
 	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-* /run/hapair/bmc-certificate-* \
-	/var/lib/hapair/vm-id-*; do
+	/var/lib/hapair/vm-id-* /run/hapair/snapshot-missed-*; do
 	[ -r "$file" ] || continue
 	read -r line <"$file"
 	printf '%s %s\n' "${file##*/}" "$line"
@@ -14,6 +14,8 @@ if [ -s $updates ]; then
 	echo "security-updates $(dpkg-query -W -f '${Package}=${Version}\n' | grep -Fxf $updates | cut -d = -f 1 | tr '\n' ' ')"
 	! grep -qx stale $updates || echo "security-updates-stale yes"
 fi
+# The pool and its volumes. Without a flush, because that would wait for a pool that is full.
+[ ! -d /dev/hapair ] || dmsetup status --noflush 2>/dev/null | sed -n 's/^hapair-/device-&/p'
 # The last revision of the configuration.
 for file in /etc/hapair/config/[0-9]*.json; do :; done
 [ ! -e "$file" ] || echo "revision ${file##*/}"

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::answers::design::Design;
 use super::revision::{Damaged, Forget, Revision, number};
+use crate::answers::design::Design;
 use crate::node::{At, Cmd, Lost, Node, Output, Pair};
 use crate::run::failure::{Failure, failed, refused, unreachable};
 
