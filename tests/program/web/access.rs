@@ -3,6 +3,7 @@
 use super::simulated::Cluster;
 use super::site::{PASSWORD, Site, add_users};
 use super::team::assert_refused;
+use crate::simulator;
 use crate::sshd::until;
 
 fn switch_on(cluster: &Cluster, node: usize) {
@@ -118,5 +119,23 @@ fn logins_work_behind_a_reverse_proxy() {
         ["somebody (from 198.51.100.7) could not", "(from 203.0.113.9) has", "node2: viewer (from 127.0.0.1) has"]
     {
         assert!(events.contains(line), "{line}: {events}");
+    }
+}
+
+#[test]
+fn the_page_runs_as_a_user_of_its_own_and_a_bad_proxy_is_refused() {
+    let folder = tempfile::tempdir().unwrap();
+    let hapair = |web: &str, words: &[&str]| {
+        std::fs::write(folder.path().join("hapair.yaml"), format!("{}\nweb: {web}\n", simulator::ANSWERS)).unwrap();
+        let command = duct::cmd(simulator::hapair(), words).dir(folder.path()).env("XDG_STATE_HOME", folder.path());
+        command.stderr_to_stdout().unchecked().read().unwrap()
+    };
+    let script = hapair("{}", &["plan", "--offline", "--step", "web", "--format", "sh"]);
+    let places = ["useradd --system", "User=hapair-web", "user hapair-web;", "-g hapair-web /run/hapair-broker"];
+    let places = places.map(|line| script.find(line).expect(line));
+    assert!(places.is_sorted() && !script.contains("www-data"), "{script}");
+    for proxy in ["0.0.0.0", "10.0.0.0/8", "'proxy; deny all'"] {
+        let said = hapair(&format!("{{ proxies: [{proxy}] }}"), &["plan", "--offline"]);
+        assert!(said.contains("web.proxies[0]") && said.contains("IPv4 address"), "{said}");
     }
 }

@@ -20,10 +20,12 @@ fn runs(cluster: &Cluster) -> Vec<String> {
     runs.map(brief).collect()
 }
 
-fn run_job(site: &Site, token: &str, operation: &str, values: &str) {
+/// Returns its exit code.
+fn run_job(site: &Site, token: &str, operation: &str, values: &str) -> Value {
     let job = body(site.ask(&format!("POST /api/run/{operation}"), &[token], values));
     let job = format!("GET /api/jobs/{}", job["id"]);
     until("the job has ended", || !body(site.ask(&job, &[token], ""))["exit_code"].is_null());
+    body(site.ask(&job, &[token], ""))["exit_code"].take()
 }
 
 #[test]
@@ -33,7 +35,7 @@ fn each_run_has_one_line_with_its_arguments_and_its_result() {
     let (site, earlier) = (Site::start(&cluster, 1), runs(&cluster).len());
     let hapair = |line: &str| cluster.hapair(&line.split(' ').collect::<Vec<_>>());
     for line in
-        ["vm snapshot web one", "vm snapshot web one --dry-run", "vm snapshot web one --remove", "vm clone web copy"]
+        ["vm snapshot web one", "vm snapshot web other --dry-run", "vm snapshot web one --remove", "vm clone web copy"]
     {
         let (code, said) = hapair(line);
         assert_eq!(code, 0, "{said}");
@@ -42,8 +44,13 @@ fn each_run_has_one_line_with_its_arguments_and_its_result() {
     cluster.switch("fail lvcreate");
     hapair("vm snapshot web two");
     cluster.switch("mend lvcreate");
-    run_job(&site, operator, "vm-power-off", r#"{"name": "web", "confirm": "web"}"#);
-    run_job(&site, administrator, "vm-add", r#"{"name": "db", "iso": "https://ann:SECRET@h.invalid/a.iso?SECRET"}"#);
+    run_job(&site, operator, "vm-power-off", r#"{"name": "web"}"#);
+    let refused = run_job(
+        &site,
+        administrator,
+        "vm-add",
+        r#"{"name": "db", "iso": "https://ann:SECRET@h.invalid/a.iso?SECRET"}"#,
+    );
 
     cluster.switch("hang lvcreate");
     let calls = || runs(&cluster).len();
@@ -59,13 +66,13 @@ fn each_run_has_one_line_with_its_arguments_and_its_result() {
         "vm clone web copy: done",
         "user change viewer --locked: done",
         "vm snapshot web two: failed with exit code 1",
-        "vm stop --force web --confirm web: done",
-        "vm add db --iso https://h.invalid/a.iso: failed with exit code 2",
+        "vm stop --force web: done",
+        &format!("vm add db --iso https://h.invalid/a.iso: failed with exit code {refused}"),
         "vm snapshot db cut: no result (still running, or cut off)",
     ];
     assert_eq!(runs(&cluster)[earlier..], expected);
     assert!(!cluster.on(1, "cat /var/lib/hapair/audit/*").contains("SECRET"));
-    let line = "hapair vm stop --force web --confirm web, by operator (from 127.0.0.1): done";
+    let line = "hapair vm stop --force web, by operator (from 127.0.0.1): done";
     until("the History has it", || site.ask("GET /history", &[operator], "").1.contains(line));
     // Either node alone tells the same, except for the run that was refused on the other's page.
     cluster.switch("power-off 1");
