@@ -31,6 +31,7 @@ mod packages;
 mod provisioning;
 pub mod schema;
 pub mod settings;
+mod spelling;
 mod storage;
 mod timing;
 pub mod tree;

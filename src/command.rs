@@ -43,6 +43,7 @@ pub mod undo;
 pub mod update;
 pub mod ups;
 pub mod user;
+mod user_list;
 pub mod vm;
 pub mod witness;
 

@@ -14,9 +14,10 @@ use Need::{Default, Optional, Required, When};
 pub use self::field::{Field, Kind, Need};
 use self::field::{field, secret, text};
 pub(super) use self::lookup::named;
-pub use self::lookup::{children, find, items, join, nearest};
+pub use self::lookup::{children, find, items, join};
 use super::load::form;
 pub use super::load::form::{Form, Shape};
+pub use super::spelling::nearest;
 
 const BY_METHOD: Need = When("`method: ipmi` or `method: agent`");
 const NOT_LATER: Need = When("there is no `later`");

@@ -1,6 +1,7 @@
 //! Loads an answers file and reports every problem at once, each with its line and column.
 
 mod build;
+mod design;
 pub(super) mod disk_limit;
 pub(crate) mod form;
 mod mend;

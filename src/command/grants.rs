@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 
-use super::user;
+use super::user_list;
 use crate::node::Pair;
 use crate::pair::users::{Role, User};
 use crate::run::config::Config;
@@ -21,7 +21,7 @@ pub(super) fn withdraw(next: &Setup, pair: &Pair) -> Result<Vec<String>> {
     if before == after {
         return Ok(Vec::new());
     }
-    let ((mut users, nodes), mut notes) = (user::read(pair)?, Vec::new());
+    let ((mut users, nodes), mut notes) = (user_list::read(pair)?, Vec::new());
     for (name, user) in users.clone().all() {
         let stays = |vm: &String| before.contains(vm.as_str()) && after.contains(vm.as_str());
         let (vms, lost): (BTreeSet<String>, _) = user.vms.iter().cloned().partition(stays);
@@ -32,7 +32,7 @@ pub(super) fn withdraw(next: &Setup, pair: &Pair) -> Result<Vec<String>> {
         }
     }
     if !notes.is_empty() {
-        user::store(&nodes, &users)?;
+        user_list::store(&nodes, &users)?;
     }
     Ok(notes)
 }

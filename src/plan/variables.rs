@@ -5,6 +5,7 @@
 mod alerts;
 pub mod backup;
 mod fencing;
+mod guest;
 mod media;
 mod supervision;
 mod ups;
@@ -25,7 +26,6 @@ use crate::pair::drbd::VOLUMES;
 use crate::pair::facts::presence::USUAL_SSH_PORT;
 use crate::pair::facts::setup::{SOURCES, WATCHDOG_DRIVERS};
 use crate::pair::facts::vm_identity::VmIdentity;
-use crate::pair::guest::taken::{self, Described, Place, adapt};
 use crate::pair::guest::{Language, generation, iotune, masked};
 use crate::pair::vm_id::VmId;
 use crate::plan::platform::Platform;
@@ -224,66 +224,6 @@ impl Source<'_> {
         variables["packages"] = json!(self.guest_packages(vm).join(" "));
         variables["backup"] = backup::of_vm(self.answers, vm, &id, &variables);
         variables
-    }
-
-    /// What the definition of an existing guest says; nothing for any other.
-    fn described(&self, vm: &Vm) -> Described {
-        vm.definition().and_then(|own| taken::read(language(self.answers), &own.text).ok()).unwrap_or_default()
-    }
-
-    /// Whether new UEFI variables of this VM have Microsoft's keys, which turns Secure Boot on.
-    fn has_secure_boot(&self, vm: &Vm) -> bool {
-        self.answers.hypervisor.kind == HypervisorKind::Kvm
-            && matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. })
-            && (vm.provisioning.os == Some(Os::Windows) || self.described(vm).secure_boot)
-    }
-
-    /// What the devices of a guest need, and Debian only recommends.
-    fn guest_packages(&self, vm: &Vm) -> Vec<&str> {
-        let (own, kind) = (&vm.provisioning, self.answers.hypervisor.kind);
-        let wanted = [
-            ("tpm", own.tpm && kind == HypervisorKind::Kvm),
-            ("secure_boot", self.has_secure_boot(vm)),
-            ("cloud_init", own.cloud_init.is_some() && kind != HypervisorKind::StandIn),
-            ("hvm", (own.os.is_some() || own.cloud_init.is_some()) && kind == HypervisorKind::Xen),
-        ];
-        let mut groups = self.described(vm).packages;
-        groups.extend(wanted.into_iter().filter(|(_, needed)| *needed).map(|(group, _)| group));
-        self.platform.packages(&groups)
-    }
-
-    /// The configuration of an existing guest, with the pair's disks and network; empty if the VM has none.
-    fn own_text(&self, vm: &Vm, variables: &Value) -> String {
-        let (Some(definition), VmSource::Made { memory_mib, vcpus, .. }) = (vm.definition(), &vm.source) else {
-            return String::new();
-        };
-        let volumes = variables["volumes"].as_array().into_iter().flatten();
-        let mut disks = Vec::new();
-        for ((number, _), volume) in vm.numbered_disks().zip(volumes) {
-            disks.resize(number as usize, "");
-            disks.extend(volume["path"].as_str());
-        }
-        let macs = vm_macs(self.answers, vm, &self.id(vm));
-        let cards = vm.interfaces().iter().map(|card| card.bridge.as_str());
-        let interfaces: Vec<(&str, &str)> = cards.zip(macs.iter().map(String::as_str)).collect();
-        let store = variables["uefi_variables"].as_str().filter(|store| !store.is_empty());
-        let template = variables["uefi_template"].as_str().unwrap_or_default();
-        let place = Place {
-            name: &vm.name,
-            memory_mib: *memory_mib,
-            vcpus: *vcpus,
-            disks: &disks,
-            block: self.answers.storage.layout == Layout::DrbdPerVm,
-            interfaces: &interfaces,
-            uuid: variables["uuid"].as_str().unwrap_or_default(),
-            machine_version: variables["machine_version"].as_str().unwrap_or_default(),
-            tcg: self.answers.hypervisor.tcg(),
-            tpm: vm.provisioning.tpm.then(|| variables["tpm_socket"].as_str().unwrap_or_default()),
-            common_cpu: self.found.common_cpu.as_deref(),
-            uefi: store.map(|store| (self.platform.path("uefi_code"), template, store)),
-        };
-        // An invalid one is reported before a plan is made.
-        adapt(language(self.answers), &definition.text, &place).unwrap_or_default()
     }
 
     /// The number of each VM with a mirror of its own: the minor number of its device, and the offset of its port from `storage.port`.

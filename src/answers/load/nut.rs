@@ -1,7 +1,7 @@
 //! Values that go into the files of NUT.
 
 use super::value;
-use crate::answers::{driver_option, fields};
+use crate::answers::{driver_option, spelling};
 
 /// The drivers of Debian's packages `nut-server` and `nut-snmp`. Debian 12 lacks `sms_ser`.
 #[rustfmt::skip]
@@ -17,7 +17,7 @@ pub(super) const DRIVERS: &[&str] = &[
 
 pub(in crate::answers) fn driver(text: &str) -> Result<&'static str, String> {
     value::choice(text, DRIVERS).map_err(|_| {
-        let near = fields::nearest(text, DRIVERS.iter().copied()).map(|it| format!("did you mean `{it}`? "));
+        let near = spelling::nearest(text, DRIVERS.iter().copied()).map(|it| format!("did you mean `{it}`? "));
         format!(
             "{} is not a driver of Debian's nut-server or nut-snmp; {}`nut-scanner -U` names the driver of a UPS on USB, mostly \
              `usbhid-ups` or `nutdrv_qx`. For any other driver, run a NUT server, and name it as `server`",

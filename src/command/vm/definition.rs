@@ -2,7 +2,6 @@
 
 use anyhow::{Context as _, Result};
 
-pub(in crate::command) use super::kept_disk::has_disk;
 use super::{kept_disk, no_cluster};
 use crate::answers::{HypervisorKind, Interface};
 use crate::command::install;
@@ -49,7 +48,7 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
     let (mut session, _) = runner.survey()?;
     let next = session.setup;
     session.refuse_restoring(vm)?;
-    refuse_importing(&session, vm)?;
+    kept_disk::refuse_importing(&session, vm)?;
     if !matches!(subject, Subject::Existing) && session.survey.found.defined.contains(vm) {
         let why = format!("there is already a VM {vm} in the cluster, which the answers lack; choose another name");
         return Err(WrongUsage(why).into());
@@ -82,18 +81,6 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
     let mut plan = whole.of_vm(vm);
     plan.steps.extend(steps_for_all_vms(next, &whole));
     Ok((session, plan))
-}
-
-/// Whether the disks of this name belong to an import that has not been cut over.
-pub(super) fn is_importing(session: &Session<'_>, vm: &str) -> bool {
-    session.survey.records.iter().flat_map(|record| &record.importing).any(|name| name == vm)
-}
-
-/// No other VM may get those.
-pub(in crate::command) fn refuse_importing(session: &Session<'_>, vm: &str) -> Result<()> {
-    let next = "choose another name, or end that: hapair vm import, with --cut-over or --discard";
-    anyhow::ensure!(!is_importing(session, vm), refused(None, format!("{vm} is being imported"), next));
-    Ok(())
 }
 
 /// The part of an install's plan that gives a VM its disks and files, without telling the cluster.

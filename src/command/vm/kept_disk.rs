@@ -5,7 +5,6 @@
 
 use anyhow::{Result, ensure};
 
-use super::definition::refuse_importing;
 use crate::answers::{Image, Vm};
 use crate::command::operation::{Consent, Operation, Options, Runner};
 use crate::exit::WrongUsage;
@@ -20,6 +19,18 @@ use crate::run::setup::Setup;
 pub(in crate::command) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
     let read = disk_is_there(&setup.answers, vm);
     Ok(pair.read_one([&read, &read]).map_err(unanswered(pair))?.iter().any(Output::ok))
+}
+
+/// Whether the disks of this name belong to an import that has not been cut over.
+pub(super) fn is_importing(session: &Session<'_>, vm: &str) -> bool {
+    session.survey.records.iter().flat_map(|record| &record.importing).any(|name| name == vm)
+}
+
+/// No other VM may get the disks of an import.
+pub(in crate::command) fn refuse_importing(session: &Session<'_>, vm: &str) -> Result<()> {
+    let next = "choose another name, or end that: hapair vm import, with --cut-over or --discard";
+    ensure!(!is_importing(session, vm), refused(None, format!("{vm} is being imported"), next));
+    Ok(())
 }
 
 /// Why a new VM can't have this name, with the ways to go on.

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::Request;
 use crate::command::job_results::results;
 use crate::command::operation::{Edit, Operation, Options, Runner};
-use crate::command::vm::{definition, trust};
+use crate::command::vm::{definition, kept_disk, trust};
 use crate::command::{install, undo};
 use crate::exit;
 use crate::node::{At, Cmd};
@@ -71,9 +71,9 @@ impl<'a> Stages<'a> {
     /// Gives the VM its empty disks.
     fn prepare(&self, runner: &Runner<'_>, session: &Session<'_>) -> Result<Operation<'a>> {
         let (name, guest) = (self.name, &self.import.guest);
-        let has_disk = definition::has_disk(self.next, &session.pair, name)?;
+        let has_disk = kept_disk::has_disk(self.next, &session.pair, name)?;
         let is_taken =
-            session.survey.found.defined.contains(name) || (has_disk && !definition::is_importing(session, name));
+            session.survey.found.defined.contains(name) || (has_disk && !kept_disk::is_importing(session, name));
         let what = format!("the pair has the disk or the resource of another VM {name}");
         ensure!(self.is_complete || !is_taken, refused(None, what, "choose another name with --as"));
         definition::require_cluster(&session.pair)?;
@@ -175,7 +175,7 @@ impl<'a> Stages<'a> {
 
     fn discard(&self, runner: &Runner<'_>, session: &Session<'_>) -> Result<Operation<'a>> {
         let name = self.name;
-        let is_copy = self.is_complete || definition::is_importing(session, name);
+        let is_copy = self.is_complete || kept_disk::is_importing(session, name);
         ensure!(is_copy, exit::WrongUsage(format!("there is no copy {name}")));
         let what = format!("the cluster has {name} already");
         ensure!(!session.survey.found.defined.contains(name), refused(None, what, "finish that with --cut-over"));
