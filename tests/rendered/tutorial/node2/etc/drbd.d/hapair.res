@@ -3,10 +3,9 @@ resource r0 {
     net {
         protocol C;
         allow-two-primaries yes;
-        # After a split brain: who wrote nothing follows the other, a Secondary follows a Primary, and where both
-        # wrote as Primary nobody decides but a person.
+        # After a split brain, a node that has written nothing follows its peer. If both have written, only a person decides.
         after-sb-0pri discard-zero-changes;
-        after-sb-1pri discard-secondary;
+        after-sb-1pri consensus;
         after-sb-2pri disconnect;
         rr-conflict disconnect;
         cram-hmac-alg sha256;
