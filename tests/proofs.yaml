@@ -355,7 +355,7 @@ proofs:
     command: |
       tests/lab/packages web nginx,node-xterm,novnc
       tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::team_machines
-    inputs: [src/web, src/command/user, src/command/grants, src/pair/users, src/time.rs, steps/17i*, templates/web, tests/program/web]
+    inputs: [src/web, src/command/user*, src/command/grants, src/pair/users, src/time.rs, steps/17i*, templates/web, tests/program/web]
     minutes: 20
   - name: web-api
     claim: schemathesis finds nothing against the OpenAPI description, on the simulated pair; only an operator starts runs
