@@ -891,9 +891,10 @@ not_proved:
     SELinux."
   - "Hardware: a real server, BMC, watchdog or other fence device; SMART of a real disk; an alert to a chat
     service."
-  - "OCFS2: `node replace`, a restore, `vm show`, `vm restart`, `vm stop --force` and `events`; the manual's steps for a larger disk."
+  - "OCFS2: `node replace`, `vm show`, `vm restart`, `vm stop --force` and `events`; the manual's steps for a larger disk."
   - "Xen: those, and updates, `shutdown`, backups, alerts, `own-configuration`, a guest that keeps crashing, and live migration through
     hapair's nftables table."
+  - "Xen: a screen on a socket; the login prompt of a backup's test boot."
   - "Backups of format 2: Debian 13, a node that stays down or in standby, an interrupted restore from the copy, `backup files` on anything
     but ext4."
   - "Devices: a guest with a `definition`, an agent or `initial_sync: full`; the soak's device events with several guests; the timer that

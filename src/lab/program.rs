@@ -186,7 +186,8 @@ mod tests {
         assert_eq!(program_file().unwrap(), myself);
         let folder = tempfile::tempdir().unwrap();
         let copy = folder.path().join("copy");
-        std::fs::copy(&myself, &copy).unwrap();
+        // A file that this process has open for writing can't be run while another test's child has inherited it (ETXTBSY).
+        duct::cmd!("cp", &myself, &copy).run().unwrap();
         duct::cmd!(&copy, "a_program_whose_file_was_replaced").env(COPY, "1").stdout_null().run().unwrap();
         assert!(!copy.exists());
     }

@@ -9,7 +9,6 @@ mod fetch;
 mod open;
 mod uploads;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -322,8 +321,7 @@ impl Setup {
             Found { is_joining: records[0].single.is_some() && !self.answers.is_single(), ..self.found(&facts) };
         // The survey does not tell which VMs Heartbeat 2 has, so there all VMs go by their names.
         for vm in self.answers.vms.iter().filter(|_| platform.messaging == "corosync") {
-            let known = facts::vm_identity::id_of(facts.each_ref().map(|facts| &facts.vm_identities), &vm.name);
-            found.vm_ids.insert(vm.name.clone(), known.map_or_else(VmId::random, Ok)?);
+            found.vm_ids.entry(vm.name.clone()).or_insert(VmId::random()?);
         }
         Ok(Survey { facts, platform, found, records })
     }
@@ -366,6 +364,7 @@ impl Setup {
             let ours = facts.presence.messaging().is(&self.answers.cluster, &self.answers.names());
             facts.presence.cib_primitives.filter(|_| ours)
         });
+        let id_of = |vm: &str| facts::vm_identity::id_of(facts.each_ref().map(|facts| &facts.vm_identities), vm);
         Found {
             new_node: At::BOTH.into_iter().find(|at| resources[*at].is_none() && resources[at.peer()] > Some(0)),
             vm_identities: facts::vm_identity::of_pair(facts.each_ref().map(|facts| &facts.vm_identities)),
@@ -381,7 +380,7 @@ impl Setup {
             lacks_nftables: facts.iter().any(|facts| facts.virtualization == "uml"),
             processor: if facts[0].cpu.like(&facts[1].cpu) { facts[0].cpu.signature.clone() } else { String::new() },
             is_joining: false,
-            vm_ids: BTreeMap::new(),
+            vm_ids: self.answers.vms.iter().filter_map(|vm| Some((vm.name.clone(), id_of(&vm.name)?))).collect(),
             has_same_uuid: !self.answers.is_single() && facts[0].has_host_uuid_of(&facts[1]),
             ssh_ports: At::BOTH.map(port),
             // Both nodes have the same files, but in the middle of an install only one may have them.

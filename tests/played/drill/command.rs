@@ -41,7 +41,10 @@ fn child_that_drills() {
     let mut confirm = Some("xencluster".to_owned());
     match scene.as_str() {
         "unhealthy" => stage.model.lock().unwrap().standby = Some(1),
-        "drifted" => hapair::run::state::keep(&setup.state, "secrets.json", &Secrets::placeholders()).unwrap(),
+        "drifted" => {
+            stage.model.lock().unwrap().has_record = true;
+            hapair::run::state::keep(&setup.state, "secrets.json", &Secrets::placeholders()).unwrap();
+        }
         "nobody consents" => confirm = None,
         "at work" => {
             confirm = None;

@@ -69,6 +69,8 @@ pub struct Model {
     pub forbidden: bool,
     /// How often the nodes are asked until the order of a run that was ended is over there.
     pub at_work: u32,
+    /// The nodes have the record of an install, so the keys in the state folder count as theirs.
+    pub has_record: bool,
     /// Numbers that the disk has lost.
     pub swallowed: Vec<u64>,
     /// How often each node has booted, and until when it does not answer.
@@ -309,7 +311,14 @@ impl Model {
             ["sh", ..] if script.contains("A node's record") => {
                 let busy = self.at_work > 0;
                 self.at_work = self.at_work.saturating_sub(1);
-                says(if busy { "order 4711\n" } else { "" })
+                let record = format!(
+                    "record hapair-record=1\nrecord cluster=xencluster\nrecord install=played\nrecord node=node{}\n",
+                    node + 1
+                );
+                says(
+                    [if self.has_record { record.as_str() } else { "" }, if busy { "order 4711\n" } else { "" }]
+                        .concat(),
+                )
             }
             ["sh", ..] if script.contains("exec awk") => says(self.on_disk()),
             ["sh", ..] if script.contains("/proc/drbd") => says(self.drbd(node)),

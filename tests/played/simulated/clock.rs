@@ -76,7 +76,8 @@ fn no_script_for_a_node_counts_by_the_time_of_day() {
     for path in scripts {
         let text = std::fs::read_to_string(&path).unwrap();
         for line in text.lines().filter(|line| line.contains("date +%s") || line.contains("EPOCHSECONDS")) {
-            assert!(line.contains("now - $(date +%s) + ${last:-0}"), "{}: {line}", path.display());
+            let is_timestamp = line.contains(r#""time":%s"#);
+            assert!(is_timestamp || line.contains("now - $(date +%s) + ${last:-0}"), "{}: {line}", path.display());
         }
     }
 }
