@@ -1317,13 +1317,14 @@ sync "$1"
 END-OF-PROGRAM
 
 keep ssh-trust <<'END-OF-PROGRAM'
-# Prints authorized_keys with the key $1 added, unless it is already there, with or without options.
+# Prints authorized_keys with the key $1 added, unless it is already there, with or without options. The comment $2 tells
+# whose key it is, once that machine is gone.
 [ -n "$1" ] || { echo 'root of the other node has no key yet' >&2; exit 1; }
-key=$1 awk '
+key=$1 comment=$2 awk '
 BEGIN { split(ENVIRON["key"], word, " ") }
 { print }
 $1 !~ /^#/ { for (i = 1; i <= NF; i++) if ($i == word[2]) there = 1 }
-END { if (!there) print ENVIRON["key"] }'
+END { if (!there) print word[1], word[2], ENVIRON["comment"] }'
 END-OF-PROGRAM
 
 keep ssh-trust-look <<'END-OF-PROGRAM'
@@ -1667,7 +1668,7 @@ resource r0 {
     net {
         allow-two-primaries;
         after-sb-0pri discard-zero-changes;
-        after-sb-1pri discard-secondary;
+        after-sb-1pri consensus;
         after-sb-2pri disconnect;
         rr-conflict disconnect;
         cram-hmac-alg sha1;
@@ -1794,11 +1795,11 @@ on 2 sh -c "$(program ssh-key)" sh /root/.ssh root@node2 rsa
 
 # let root of node1 and node2 log in to the other node without a prompt
 on 1 install -d -m 0700 -o root -g root /root/.ssh
-on 1 sh -c "$(program host-names)" sh /root/.ssh/authorized_keys %2Froot%2F.ssh%2Fauthorized_keys "$(program file)" "$(program ssh-trust)" "$(look 2 sh -c "$(program ssh-trust-look)" sh /root/.ssh rsa)"
+on 1 sh -c "$(program host-names)" sh /root/.ssh/authorized_keys %2Froot%2F.ssh%2Fauthorized_keys "$(program file)" "$(program ssh-trust)" "$(look 2 sh -c "$(program ssh-trust-look)" sh /root/.ssh rsa)" root@node2
 on 1 chmod 0600 /root/.ssh/authorized_keys
 on 1 sh -c "$(program host-names)" sh /root/.ssh/known_hosts %2Froot%2F.ssh%2Fknown_hosts "$(program file)" "$(program ssh-trust-2)" "$(look 2 sh -c 'cat /etc/ssh/ssh_host_*_key.pub' sh)" node2 192.0.2.2
 on 2 install -d -m 0700 -o root -g root /root/.ssh
-on 2 sh -c "$(program host-names)" sh /root/.ssh/authorized_keys %2Froot%2F.ssh%2Fauthorized_keys "$(program file)" "$(program ssh-trust)" "$(look 1 sh -c "$(program ssh-trust-look)" sh /root/.ssh rsa)"
+on 2 sh -c "$(program host-names)" sh /root/.ssh/authorized_keys %2Froot%2F.ssh%2Fauthorized_keys "$(program file)" "$(program ssh-trust)" "$(look 1 sh -c "$(program ssh-trust-look)" sh /root/.ssh rsa)" root@node1
 on 2 chmod 0600 /root/.ssh/authorized_keys
 on 2 sh -c "$(program host-names)" sh /root/.ssh/known_hosts %2Froot%2F.ssh%2Fknown_hosts "$(program file)" "$(program ssh-trust-2)" "$(look 1 sh -c 'cat /etc/ssh/ssh_host_*_key.pub' sh)" node1 192.0.2.1
 
