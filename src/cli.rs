@@ -463,13 +463,16 @@ pub enum Command {
     /// On a node: let scheduled snapshots give way if the pool fills; a timer runs this
     #[command(hide = true)]
     ScheduledSnapshots {
-        /// Also take those that are due, and remove those that have expired
+        /// Take and expire the snapshots also while the other node is up
         #[arg(long)]
         take: bool,
     },
     /// On a node: note the guests that have crashed, and move one that keeps crashing; a timer runs this
     #[command(hide = true)]
     CrashCheck,
+    /// On a node: apply on the peer what was changed while the peer was down; a timer runs this
+    #[command(hide = true)]
+    CatchUp,
     /// On a node: compare and repair the copies of the mirrors; hapair-copies runs this
     #[command(hide = true)]
     Copies(crate::copies::Options),

@@ -1,6 +1,7 @@
 //! The commands of the command line, one per file.
 
 pub mod alerts;
+pub mod alone;
 pub mod answers_file;
 pub mod ask;
 pub mod backup;

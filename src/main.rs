@@ -241,8 +241,14 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             command::crash_check::run(|| load_live(&Source::ThisNode, places, Vec::new(), &[])).map(|()| exit::DONE)
         }
         Command::ScheduledSnapshots { take } => {
-            let load = take.then_some(|| load_live(&Source::ThisNode, places, Vec::new(), &[]));
-            command::vm::scheduled::run(load, &Options::new(&Cancel::listen()?, typed(&Source::ThisNode)))
+            let load = || load_live(&Source::ThisNode, places, Vec::new(), &[]);
+            command::vm::scheduled::run(take, load, &Options::new(&Cancel::listen()?, typed(&Source::ThisNode)))
+        }
+        Command::CatchUp if !command::alone::is_peer_back() => Ok(exit::DONE),
+        Command::CatchUp => {
+            let (setup, cancel) = (load(&Source::ThisNode, places)?, Cancel::listen()?);
+            let whole = install::Run::whole("catch-up", Options::new(&cancel, setup.command("install")));
+            install::run(&setup, &install::Run { extent: install::Extent::CatchUp, ..whole })
         }
         Command::Copies(options) => hapair::copies::run(&options).map(|()| exit::DONE),
         Command::Sample => command::sample::run().map(|()| exit::DONE),
@@ -369,9 +375,10 @@ fn backup(args: &OperationArgs, places: &GlobalOptions, ignore: &[String], order
             }
             files::run(&live()?, &backup.into(), &files::Request { path, out, filesystem }).map(|()| exit::DONE)
         }
-        BackupCommand::Restore { vm: Some(vm), id, from, name, bridge, confirm, .. } => {
+        BackupCommand::Restore { vm: Some(vm), id, date, from, name, bridge, confirm, .. } => {
             let (setup, name) = (whole()?, name.unwrap_or_else(|| vm.clone()));
-            let request = restore::Request { name, choice: Choice { vm, id, which: from.into() }, bridge };
+            let request =
+                restore::Request { name, choice: Choice { vm, id, before: date, which: from.into() }, bridge };
             operate(&source, args, confirm, |how| restore::run(&setup, &request, how))
         }
         BackupCommand::Restore { vm: None, id, from, bridge, .. } => {
@@ -434,6 +441,7 @@ fn install(
     setup.config()?.notes.iter().for_each(|note| say(note));
     let (step, with_needs) = step.unzip();
     let run = install::Run {
+        extent: if step.is_none() { install::Extent::PairOrAlone } else { install::Extent::Pair },
         command: step.as_ref().map_or_else(|| "install".to_owned(), |id| format!("step {id}")),
         steps: step.map(|id| vec![id]),
         with_needs: with_needs.unwrap_or_default(),

@@ -265,6 +265,14 @@ pub enum Lost {
     Refused(String),
 }
 
+impl Lost {
+    /// Whether work that one node can do goes on without this one. A machine with an unknown host key, such as a replacement that is
+    /// not set up yet, is not the node and gets no command. A refused login is a fault of the setup, and must not go unnoticed.
+    pub fn is_absence(&self) -> bool {
+        matches!(self, Self::Unreachable(_) | Self::Dropped(_) | Self::HostKey(_))
+    }
+}
+
 impl fmt::Display for Lost {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -442,14 +450,19 @@ impl Pair {
         &self.0[at]
     }
 
-    /// Whether the second node has not joined yet.
-    pub fn is_single(&self) -> bool {
-        self.at(At::Second).transport.is_absent()
+    /// The node that is down or has not joined yet, and for which its peer answers.
+    pub fn absent(&self) -> Option<At> {
+        At::BOTH.into_iter().find(|at| self.at(*at).transport.is_absent())
     }
 
-    /// The nodes that there are.
-    pub fn present(&self) -> &[Node] {
-        &self.0[..if self.is_single() { 1 } else { 2 }]
+    /// The nodes that are not absent.
+    pub fn present(&self) -> impl Iterator<Item = (At, &Node)> {
+        At::BOTH.into_iter().map(|at| (at, self.at(at))).filter(|(_, node)| !node.transport.is_absent())
+    }
+
+    /// This node, or its peer if this node is absent.
+    pub fn acting_for(&self, at: At) -> At {
+        if self.absent() == Some(at) { at.peer() } else { at }
     }
 
     /// Like [`Pair::read_both`], with one read for each node.
@@ -463,8 +476,8 @@ impl Pair {
     /// # Errors
     /// The first node that could not be reached.
     pub fn read_both(&self, reads: [&[Cmd]; 2]) -> Result<[Vec<Output>; 2], (At, Lost)> {
-        if self.is_single() {
-            return absent::read_for_both(self.at(At::First), reads).map_err(|lost| (At::First, lost));
+        if let Some(at) = self.absent().map(At::peer) {
+            return absent::read_for_both(self.at(at), at, reads).map_err(|lost| (at, lost));
         }
         let [first, second] = At::both(|at| self.at(at).read_all(reads[at]));
         Ok([first.map_err(|lost| (At::First, lost))?, second.map_err(|lost| (At::Second, lost))?])

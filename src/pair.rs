@@ -17,6 +17,7 @@ pub mod lvm;
 pub mod metrics;
 pub mod network;
 pub mod refusal;
+pub mod unfinished;
 pub mod unfit;
 pub mod ups;
 pub mod users;

@@ -1,6 +1,7 @@
 //! The plan: steps x answers x facts, rendered, ordered and hashed. It holds no unrendered template.
 
 pub mod action;
+pub mod alone;
 pub mod operation;
 pub mod platform;
 pub mod recover;

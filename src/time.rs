@@ -1,7 +1,8 @@
 //! The one way in which a time is written for people.
 
-use jiff::Timestamp;
+use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
+use jiff::{Timestamp, ToSpan as _};
 
 /// In the reader's zone: `2026-12-31 15:32:20 CET`.
 pub fn show(time: Timestamp) -> String {
@@ -10,9 +11,42 @@ pub fn show(time: Timestamp) -> String {
 
 /// The same for a time that a node has written with its offset. Any other text stays as it is.
 pub fn reword(text: &str) -> String {
+    of_node(text).map_or_else(|| text.to_owned(), show)
+}
+
+/// A time that a node has written with its offset.
+pub fn of_node(text: &str) -> Option<Timestamp> {
     let pacemakers = |format: &str| Timestamp::strptime(format, text).ok();
-    let time = text.parse().ok().or_else(|| ["%a %b %e %T %Y %z", "%F %T%.f %:z"].into_iter().find_map(pacemakers));
-    time.map_or_else(|| text.to_owned(), show)
+    text.parse().ok().or_else(|| ["%a %b %e %T %Y %z", "%F %T%.f %:z"].into_iter().find_map(pacemakers))
+}
+
+/// A limit that a user has typed, in that user's zone unless it has an offset. The limit includes all of the day, the minute or the
+/// second that it names.
+///
+/// # Errors
+/// What to type instead.
+pub fn parse_limit(text: &str) -> Result<Timestamp, String> {
+    let local = || text.parse::<DateTime>()?.to_zoned(TimeZone::system());
+    let span = match text.split_once([' ', 'T']) {
+        None => 1.day(),
+        Some((_, time)) if time.get(5..6) == Some(":") => 1.second(),
+        Some(_) => 1.minute(),
+    };
+    let start = text.parse::<Timestamp>().map(|time| time.to_zoned(TimeZone::system())).or_else(|_| local());
+    let end = start.and_then(|start| start.checked_add(span)?.checked_sub(1.nanosecond()));
+    end.map(|end| end.timestamp())
+        .map_err(|_| "write a date such as 2027-01-31, or a time such as '2027-01-31 14:30'".to_owned())
+}
+
+#[test]
+fn a_limit_includes_all_of_what_it_names() {
+    let limit =
+        |text: &str| parse_limit(text).map(|time| time.to_zoned(TimeZone::system()).strftime("%F %T").to_string());
+    assert_eq!(limit("2027-01-31").as_deref(), Ok("2027-01-31 23:59:59"));
+    assert_eq!(limit("2027-01-31 14:30").as_deref(), Ok("2027-01-31 14:30:59"));
+    assert_eq!(limit("2027-01-31T14:30:05").as_deref(), Ok("2027-01-31 14:30:05"));
+    assert_eq!(parse_limit("2027-01-31T14:30:05+01:00").map(Timestamp::as_second), Ok(1_801_402_205));
+    assert!(["yesterday", "31.1.2027", "2027-02-30", ""].iter().all(|text| limit(text).is_err()));
 }
 
 #[test]

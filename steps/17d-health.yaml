@@ -60,6 +60,13 @@ actions:
   # Also without a schedule: the snapshots that an earlier one has left must still give way when the pool fills.
   - service: { name: hapair-snapshots.timer, enabled: "true", active: "true" }
     when: *per-vm
+  # The timer runs only on a node that has changed the pair while its peer was down.
+  - file: { path: /etc/systemd/system/hapair-catch-up.service, template: health/catch-up.service.tera }
+    when: *per-vm
+    on_rejoin: messaging
+  - file: { path: /etc/systemd/system/hapair-catch-up.timer, template: health/catch-up.timer.tera }
+    when: *per-vm
+    on_rejoin: messaging
   - own-program: { path: /usr/local/bin/hapair }
     when: &set { checks: set }
   # Written first and removed last: by it, an install knows that there is something to remove.

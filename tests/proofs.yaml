@@ -158,6 +158,12 @@ proofs:
     command: tests/lab/run own-configuration
     inputs: [ENGINE, OPERATIONS, src/command/config, src/command/update]
     minutes: 40
+  - name: survivor
+    claim: one node adds, grows, clones, rolls back, removes and restores VMs; its peer returns, catches up by itself, and takes them over
+    pair: saved
+    command: tests/lab/run survivor
+    inputs: [VMS, OPERATIONS, PER_VM, BACKUP, INSTALL, src/command/alone, src/pair/unfinished, templates/health]
+    minutes: 45
   - name: real-servers
     claim: a pool comes up after its check was killed; `install` repairs equal UUIDs under a running guest; no ordinary user can forge an event
     pair: saved

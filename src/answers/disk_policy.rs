@@ -68,12 +68,6 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
             let why = || format!("needs {needs}a mirror for each VM (`drbd-per-vm`); delete this line");
             found.extend(is_refused.then(|| (format!("vms[{index}].{key}"), why())));
         }
-        if own.snapshots.is_some() && answers.is_single() {
-            found.push((
-                format!("vms[{index}].snapshots"),
-                "needs both nodes; add it when the second has joined".to_owned(),
-            ));
-        }
     }
     found
 }

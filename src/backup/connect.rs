@@ -46,10 +46,10 @@ fn connect(host: &Host, which: Which, restic: &Restic, init: &[&str]) -> Result<
     let question: &[&str] = if which == Which::Copy { &["repository_id", "copy"] } else { &["repository_id"] };
     let ids = || {
         let own = repository_id(which)?;
-        anyhow::Ok([
-            own.clone(),
-            if host::is_single() { own } else { host::succeeded("ssh", &host.ask_peer(question))? },
-        ])
+        let peers = host.ask_peer(question);
+        // That node checks its own repository when it catches up.
+        let is_down = peers.code == 255 && host::works_alone();
+        anyhow::Ok([own.clone(), if is_down { own } else { host::succeeded("ssh", &peers)? }])
     };
     let mut found = ids()?;
     if found == [NONE; 2] {

@@ -29,6 +29,11 @@ pub(super) fn is_single() -> bool {
     fs::read_to_string(format!("{NOTES}/record")).is_ok_and(|record| record.lines().any(|line| line == "single=alone"))
 }
 
+/// Whether this node changes the pair without its peer, which is down or has not joined yet.
+pub(super) fn works_alone() -> bool {
+    is_single() || Path::new(NOTES).join(crate::pair::unfinished::CATCH_UP).exists()
+}
+
 #[derive(Debug, Clone)]
 pub(super) struct Host {
     pub(super) peer: String,

@@ -44,11 +44,11 @@ pub(super) fn used(vm: &str, number: &str, bytes: u64) -> PieceSet {
     allocated(vm, number, bytes).unwrap_or_else(|| PieceSet::all(bytes))
 }
 
-/// What is allocated below a mirror. The peer's copy is equal, so elsewhere it has zeros too.
+/// What is allocated below a mirror. Elsewhere the peer's copy has zeros too, or gets them with its resync.
 fn allocated(vm: &str, number: &str, bytes: u64) -> Option<PieceSet> {
     let volume = format!("{}/{number}", mirror(vm));
-    let is_equal = host::is_single() || host::run(&["drbdadm", "dstate", &volume]).ok()? == "UpToDate/UpToDate";
-    let backing = host::run(&["drbdadm", "sh-ll-dev", &volume]).ok().filter(|_| is_equal)?;
+    let is_good = host::run(&["drbdadm", "dstate", &volume]).ok()?.starts_with("UpToDate/");
+    let backing = host::run(&["drbdadm", "sh-ll-dev", &volume]).ok().filter(|_| is_good)?;
     let thin = thin::volumes().ok()?.into_iter().find(|it| thin::path(&it.name) == backing)?;
     thin::compare(&thin, &thin, bytes)
         .inspect_err(|error| host::log(&format!("{error:#}")))

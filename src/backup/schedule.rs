@@ -1,5 +1,6 @@
 //! What the timer does every hour, so that whatever has failed or was missed is made up for.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
@@ -70,11 +71,13 @@ fn is_older(note: &str, seconds: i64) -> bool {
 
 fn back_up(host: &Host) -> Result<()> {
     let (now, mut has_waited) = (Zoned::now(), false);
-    for name in vm::names() {
+    let mut tried = BTreeSet::new();
+    // Twice: a VM that was moving at first may have come to rest while the others were saved.
+    for name in vm::names().into_iter().chain(vm::names()) {
         let (Ok(vm), job) = (Vm::read(&name), Job::of(host, &name)) else { continue };
         let Some(due) = last_due(vm.schedule.unwrap_or(host.pair.schedule), host.pair.at, &now) else { continue };
         let is_open = || note::time(&format!("backup-done-{name}")) < Some(due) && reader::side(host, &vm).is_some();
-        if !is_open() {
+        if !is_open() || !tried.insert(name.clone()) {
             continue;
         }
         if !has_waited && is_prune_overdue(host) {

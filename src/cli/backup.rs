@@ -38,6 +38,9 @@ pub enum BackupCommand {
         /// Id of the backup, as `hapair backup list` shows it; with --all, any of that pair [default: the latest]
         #[arg(long)]
         id: Option<String>,
+        /// The latest backup that was taken on that day or earlier; or until a time, such as '2027-01-31 14:30'
+        #[arg(long, value_name = "DATE", value_parser = crate::time::parse_limit, conflicts_with_all = ["id", "all"])]
+        date: Option<jiff::Timestamp>,
         /// The repository
         #[command(flatten)]
         from: RepositoryArg,
@@ -103,13 +106,16 @@ pub struct BackupArg {
     /// Id of the backup, as `hapair backup list` shows it [default: the latest]
     #[arg(long)]
     id: Option<String>,
+    /// The latest backup that was taken on that day or earlier; or until a time, such as '2027-01-31 14:30'
+    #[arg(long, value_name = "DATE", value_parser = crate::time::parse_limit, conflicts_with_all = ["id"])]
+    date: Option<jiff::Timestamp>,
     /// The repository
     #[command(flatten)]
     from: RepositoryArg,
 }
 
 impl From<BackupArg> for Choice {
-    fn from(BackupArg { vm, id, from }: BackupArg) -> Self {
-        Self { vm, id, which: from.into() }
+    fn from(BackupArg { vm, id, date, from }: BackupArg) -> Self {
+        Self { vm, id, before: date, which: from.into() }
     }
 }

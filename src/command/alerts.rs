@@ -23,7 +23,7 @@ use super::operation::{Operation, Options, Runner};
 use crate::answers::Alerts;
 use crate::exit::WrongUsage;
 use crate::judge::status::ClusterStatus;
-use crate::judge::status::trouble::{Kind, PAIR_OPTIONS, Property, Trouble};
+use crate::judge::status::trouble::{PAIR_OPTIONS, Property, Trouble};
 use crate::node::{At, Cmd, Pair};
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
@@ -189,8 +189,7 @@ fn changes(
     due: &[&Trouble],
     reported: &[Problem],
 ) -> (Option<Message>, Vec<Problem>) {
-    // An earlier release has reported stopped VMs.
-    let all: Vec<Problem> = status.troubles.iter().filter(|it| it.kind != Kind::VmStopped).map(Problem::of).collect();
+    let all: Vec<Problem> = status.troubles.iter().map(Problem::of).collect();
     let causes: Vec<_> = due.iter().filter(|it| !Problem::of(it).is_among(reported)).collect();
     // A problem that has become the consequence of another one is not over.
     let (resolved, mut current): (Vec<Problem>, Vec<Problem>) =
@@ -206,8 +205,16 @@ fn changes(
             return (None, reported.to_vec());
         }
     }
-    let subject = format!("{cluster}: {}", new.first().map_or("healthy again", |first| &first.what));
-    let mut text = format!("{cluster} is {}.\n", if all.is_empty() { "healthy again" } else { "degraded" });
+    // A VM that a command has stopped for a moment is no outage.
+    let mut excused = status.clone();
+    excused.excuse_passing_states();
+    let (subject, mut text) = match excused.outage() {
+        Some(outage) => (format!("{cluster}: {outage}"), format!("{cluster}: {outage}\n")),
+        None => (
+            format!("{cluster}: {}", new.first().map_or("healthy again", |first| &first.what)),
+            format!("{cluster} is {}.\n", if all.is_empty() { "healthy again" } else { "degraded" }),
+        ),
+    };
     for trouble in causes {
         let _ = writeln!(text, "\nNew: {} [{}]", trouble.what, trouble.kind);
         for mend in &trouble.mend {
@@ -331,9 +338,6 @@ mod tests {
     #[test]
     fn a_vm_that_starts_is_news_only_if_that_takes_long() {
         assert_eq!(subjects(&["starting", "starting", "", "starting", ""]), [""; 5]);
-        assert_eq!(
-            subjects(&["starting", "starting", "starting", ""])[2..],
-            ["vm01 is starting on node1", "healthy again"]
-        );
+        assert_eq!(subjects(&["starting", "starting", "starting", ""])[2..], ["OUTAGE", "healthy again"]);
     }
 }

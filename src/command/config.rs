@@ -121,7 +121,7 @@ pub fn forget_secrets(setup: &Setup, dry_run: bool) -> Result<u8> {
     if let Some(failure) = store.conflict().or_else(|| store.behind().map(behind)) {
         return Err(failure.into());
     }
-    crate::run::audit::begin_changes(pair.present().iter().filter(|_| !dry_run));
+    crate::run::audit::begin_changes(pair.present().map(|(_, node)| node).filter(|_| !dry_run));
     let numbers: Vec<String> =
         store.forget_secrets(&pair, Forget::SecretsAndComments, dry_run)?.iter().map(u64::to_string).collect();
     say(&if numbers.is_empty() {
@@ -267,5 +267,6 @@ fn edit_draft(setup: &Setup, old: &Document, draft: &Path, options: &Options<'_>
         return Ok(exit::USAGE);
     }
     let options = Options { resume: next.command("install"), retry: Some(options.resume.clone()), ..options.clone() };
-    install::run_with_images(next, &install::Run::whole("config edit", options))
+    let run = install::Run { extent: install::Extent::PairOrAlone, ..install::Run::whole("config edit", options) };
+    install::run_with_images(next, &run)
 }

@@ -256,6 +256,10 @@ fn check_healthy(setup: &Setup, pair: &Pair, status: &ClusterStatus) -> Result<(
         let what = format!("the pair is not healthy, and a drill would make it worse: {}", what.join("; "));
         return Err(refused(None, what, &format!("hapair status; {}", mends(&status.troubles))));
     }
+    if let Some(vm) = status.vms.iter().find(|vm| vm.to_stop) {
+        let what = format!("{} is stopped, and a drill checks that every VM comes back", vm.name);
+        return Err(refused(None, what, &format!("hapair vm start {}", vm.name)));
+    }
     if let Drift::Found(found) = Drift::look(setup, pair)
         && !found.is_empty()
     {

@@ -7,7 +7,7 @@ use serde_json::json;
 use super::{print, print_json, say};
 use crate::exit::WrongUsage;
 use crate::judge::timeline::{self, Cause, Event, Outage, journal};
-use crate::node::{At, Cmd, Lost};
+use crate::node::{At, Cmd};
 use crate::pair::cluster::{CRM_MON, DRILL_COUNTER};
 use crate::pair::health::cluster_view;
 use crate::run::failure::{refused, unreachable};
@@ -65,7 +65,7 @@ pub fn query(setup: &Setup, days: u16) -> Result<(Vec<Event>, Vec<&str>)> {
                 let what = format!("its journal can't be read: {}", outputs["lines"].errors().trim());
                 return Err(refused(Some(node), what, "check there that `journalctl` works, and try again").into());
             }
-            Err(Lost::Unreachable(_) | Lost::Dropped(_)) if away.is_empty() => away.push(node),
+            Err(lost) if lost.is_absence() && away.is_empty() => away.push(node),
             Err(lost) => return Err(unreachable(node, lost).into()),
         }
     }

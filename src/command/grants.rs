@@ -11,7 +11,7 @@ use crate::run::config::Config;
 use crate::run::setup::Setup;
 
 /// Before the pair stores answers in which VMs come or go: takes every name that does not stay from its operators, and returns a note for
-/// each operator. Answers are stored only while both nodes answer, so neither node misses this.
+/// each operator. A node that is down gets the change with the list of users, before it admits anyone but viewers.
 pub(super) fn withdraw(next: &Setup, pair: &Pair) -> Result<Vec<String>> {
     let Some(head) = next.config.as_ref().and_then(Config::head) else { return Ok(Vec::new()) };
     let stored = head.document().settings();

@@ -6,15 +6,16 @@ use crate::answers::{Layout, Vm};
 use crate::command::answers_file::with_disk;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::command::plan::NOTHING_TO_DO;
-use crate::command::{first_login, readdress, step};
+use crate::command::{alone, first_login, readdress, step};
 use crate::exit;
 use crate::judge::preflight;
 use crate::node::At;
 use crate::pair::guest::taken;
-use crate::plan::Plan;
+use crate::pair::unfinished::ADDRESSES;
 use crate::plan::action::Action;
 use crate::plan::action::own_program::OwnProgram;
 use crate::plan::variables::language;
+use crate::plan::{self, Plan, PlannedStep};
 use crate::run::continuation;
 use crate::run::event::Event;
 use crate::run::failure::{Failure, refused, unanswered};
@@ -24,8 +25,21 @@ use crate::run::record;
 use crate::run::session::Session;
 use crate::run::setup::{Setup, Survey};
 
+/// Which nodes an install needs, and how much it does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Extent {
+    /// Its steps, on both nodes.
+    Pair,
+    /// The same; but while a node is down, the daily part of them on the other node.
+    PairOrAlone,
+    /// The daily part of its steps, on both nodes, if one of them has to catch up.
+    CatchUp,
+}
+
 /// What to run, and how to show it.
 pub struct Run<'a> {
+    /// Which nodes it needs, and how much it does.
+    pub extent: Extent,
     /// `install`, `step drbd-sync`.
     pub command: String,
     /// Ids of the steps; all if `None`.
@@ -46,6 +60,7 @@ impl<'a> Run<'a> {
     /// All steps, as part of this command.
     pub fn whole(command: &str, options: Options<'a>) -> Self {
         Self {
+            extent: Extent::Pair,
             command: command.to_owned(),
             steps: None,
             with_needs: false,
@@ -88,9 +103,10 @@ pub(super) fn with_sizes(mut setup: Setup) -> Result<Setup> {
 /// # Errors
 /// What ended it before the first event: a held lock (7), a journal that can't be read.
 pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
-    let may_prepare = run.steps.is_none() && !run.options.dry_run;
+    let may_prepare = run.steps.is_none() && !run.options.dry_run && run.extent != Extent::CatchUp;
     match attempt(setup, run, may_prepare)? {
         Pass::Prepared => Ok(attempt(setup, run, false)?.exit()),
+        Pass::Replayed => self::run(setup, run),
         Pass::Joins => super::join::run(setup, &run.command, &run.options, &|setup, options, is_part_of_join| {
             self::run(setup, &Run { is_part_of_join, ..Run::whole(&run.command, options.clone()) })
         }),
@@ -102,6 +118,8 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
 /// for that get these in a run of their own, and are then surveyed anew.
 enum Pass {
     Prepared,
+    /// A node has run the commands that it had missed, so the survey is out of date.
+    Replayed,
     /// Nothing was done: the second node has to join one that has begun alone.
     Joins,
     Ended(u8),
@@ -123,7 +141,7 @@ fn attempt(setup: &Setup, run: &Run<'_>, may_prepare: bool) -> Result<Pass> {
     let mut failure = error.downcast::<Failure>()?;
     // The engine shows its own failures; those from before it started have no step.
     if failure.step.is_none() {
-        failure.resume.get_or_insert_with(|| run.options.resume.clone());
+        failure.resume.get_or_insert_with(|| run.options.retry.as_ref().unwrap_or(&run.options.resume).clone());
         log.say(&Event::Failed(failure.clone()))?;
     }
     Ok(Pass::Ended(failure.exit))
@@ -148,19 +166,29 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     if let Some(why) = setup.answers.refusals().first() {
         return Err(refused(None, why.clone(), "change `fencing` in the answers file").into());
     }
-    let (mut session, mut settled) = runner.survey()?;
+    let connect = if run.extent == Extent::PairOrAlone { alone::connect_to_install } else { Setup::connect };
+    let (mut session, mut settled) = runner.survey_with(&connect)?;
+    if let Some(pass) = replay(&session, run, runner)? {
+        return Ok(pass);
+    }
     settled.extend(super::vm::kept_disk::admit_new_entries(&mut session)?);
     let (pair, survey, single) = (&session.pair, &session.survey, run.steps.is_some());
     if survey.found.is_joining && !single && !run.is_part_of_join {
         return Ok(Pass::Joins);
     }
     let (mut plan, taken) = runner.install_plan(&session)?;
-    if may_prepare && preflight::preparation::is_due(&setup.answers, &survey.facts) {
+    let is_daily = session.lost().is_some() || run.extent == Extent::CatchUp;
+    if is_daily {
+        plan = plan::alone::daily_part(&plan);
+    } else if may_prepare && preflight::preparation::is_due(&setup.answers, &survey.facts) {
         return prepare(&session, runner, &plan);
     }
     let packages = plan.packages();
     if let Some(wanted) = steps(&session, run, &plan)? {
         plan.steps.retain(|step| wanted.contains(&step.step.id));
+    }
+    if !single && session.absent.is_none() {
+        plan.steps.extend(last_steps(&session, is_daily));
     }
     let continues_on = setup.local().filter(|_| run.continue_after_reboot);
     let warn = |text: String| match runner.show() {
@@ -176,14 +204,17 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     let mut operation = Operation { edit: run.stores.then_some(Edit::Before(setup)), ..Operation::new(plan, None) };
     operation.preflight = Some(Box::new(|| {
         if let Some(log) = runner.show() {
-            for (node, facts) in pair.present().iter().zip(&survey.facts) {
-                log.say(&Event::NodeReached { node: node.name.clone(), summary: facts.summary() })?;
+            for (at, node) in pair.present() {
+                log.say(&Event::NodeReached { node: node.name.clone(), summary: survey.facts[at].summary() })?;
             }
         }
         for text in settled.into_iter().chain(taken).chain(notes(setup, survey, &history)) {
             warn(text)?;
         }
-        check(&session, single, &packages, &warn)?;
+        // Nobody is there to give `--ignore`, and the node that is ahead has passed the checks for these changes.
+        if run.extent != Extent::CatchUp {
+            check(&session, single || is_daily, &packages, &warn)?;
+        }
         measure::download_images(new.iter().filter(|_| downloads).flat_map(|vm| vm.disks()))?;
         if let Some(at) = continues_on.filter(|_| std::env::var_os("SSH_AUTH_SOCK").is_some()) {
             runner.note(format!(
@@ -200,7 +231,7 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
         if changed > 0 {
             learn(&session)?;
         }
-        let mut lines = summary(setup, &survey.platform.messaging, changed, single || run.is_part_of_join);
+        let mut lines = summary(setup, &survey.platform.messaging, changed, single || is_daily || run.is_part_of_join);
         lines.extend(without_program(&session, &program));
         let is_new = |vm: &&Vm| is_continued || !survey.found.defined.contains(&vm.name);
         for vm in setup.answers.vms.iter().filter(is_new).filter(|_| changed > 0 && !single) {
@@ -210,6 +241,27 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
         Ok(lines)
     });
     runner.execute(&session, operation).map(Pass::Ended)
+}
+
+/// Runs the commands that a node has missed, if it is back and there are any. Returns what the attempt comes to, unless it goes on.
+fn replay(session: &Session<'_>, run: &Run<'_>, runner: &Runner<'_>) -> Result<Option<Pass>> {
+    let Some(ahead) = session.ahead.filter(|_| session.absent.is_none()) else {
+        return Ok((run.extent == Extent::CatchUp).then_some(Pass::Ended(exit::DONE)));
+    };
+    if !session.survey.records[ahead].has_missed_work {
+        return Ok(None);
+    }
+    let steps = vec![plan::alone::replay(ahead, &session.pair.at(ahead.peer()).name)];
+    let code = runner.execute(session, Operation::new(Plan { steps, hash: plan::operation::run_id() }, None))?;
+    Ok(Some(if code == exit::DONE && !run.options.dry_run { Pass::Replayed } else { Pass::Ended(code) }))
+}
+
+/// The steps that end what this install finishes.
+fn last_steps(session: &Session<'_>, is_daily: bool) -> Vec<PlannedStep> {
+    let has_new_addresses = session.survey.records.iter().any(|record| record.unfinished.contains_key(ADDRESSES));
+    let addresses = (has_new_addresses && !is_daily).then(readdress::last_step);
+    let caught_up = session.ahead.map(|ahead| plan::alone::release(ahead, &session.pair.at(ahead.peer()).name));
+    addresses.into_iter().chain(caught_up).collect()
 }
 
 /// What is missing on the nodes where this build of hapair does not run. `program` is the part of the plan that copies it.
@@ -265,6 +317,9 @@ pub(super) fn check(
         preflight::gather(pair, answers, facts, &platforms, packages).map_err(unanswered(pair))?
     };
     let mut findings = preflight::findings(&evidence);
+    if let Some(lost) = session.lost() {
+        preflight::leave_out(&mut findings, answers.names()[lost]);
+    }
     for finding in preflight::ignored(&mut findings, &setup.ignore) {
         warn(format!("ignored by --ignore {}: {}", finding.name, finding.sentence()))?;
     }

@@ -13,13 +13,14 @@ use anyhow::Result;
 
 use self::locks::RunLocks;
 use self::sequence::Sequence;
-use super::{consent, say};
+use super::{alone, consent, say};
 use crate::answers::Answers;
 use crate::exit::{self, WrongUsage};
 use crate::node::{At, Cmd, Pair};
 use crate::pair::facts::Depth;
 use crate::plan::action::Action;
-use crate::plan::operation::{Invocation, Library};
+use crate::plan::alone::{defer, leave_out};
+use crate::plan::operation::{Invocation, Library, run_id};
 use crate::plan::secrets::Secrets;
 use crate::plan::{Plan, PlannedAction};
 use crate::run::cancel::Cancel;
@@ -142,7 +143,9 @@ impl<'a> Operation<'a> {
         for (action, at) in
             self.plan.steps.iter_mut().flat_map(|step| &mut step.actions).filter_map(|it| Some((it, absent?)))
         {
-            action.instances[at] = None;
+            if !action.is_pair() {
+                action.instances[at] = None;
+            }
         }
         self
     }
@@ -213,7 +216,23 @@ impl<'a> Runner<'a> {
 
     /// A session with the survey of both nodes, and notes about the install.
     pub(super) fn survey(&self) -> Result<(Session<'a>, Vec<String>)> {
-        self.survey_on(self.setup.connect(self.log.is_some())?)
+        let surveyed = self.survey_with(&Setup::connect)?;
+        surveyed.0.refuse_behind()?;
+        Ok(surveyed)
+    }
+
+    /// A session for daily work, which does without a node that is down.
+    pub(super) fn survey_even_one(&self) -> Result<Session<'a>> {
+        let (session, _) = self.survey_with(&alone::connect)?;
+        session.refuse_behind()?;
+        Ok(session)
+    }
+
+    /// [`Runner::survey`] for a command that can deal with a node that has not caught up.
+    pub(super) fn survey_with(&self, connect: Connect<'_>) -> Result<(Session<'a>, Vec<String>)> {
+        let (mut session, notes) = self.survey_on(connect(self.setup, self.log.is_some())?)?;
+        alone::recall_peer(&mut session)?;
+        Ok((session, notes))
     }
 
     /// The same over these connections.
@@ -227,8 +246,17 @@ impl<'a> Runner<'a> {
         Ok((session, Vec::new()))
     }
 
-    /// The plan of the install, and notes about its keys. A dry run makes no keys.
+    /// The plan of the install for the nodes of the session, and notes about its keys. A dry run makes no keys.
     pub(super) fn install_plan(&self, session: &Session<'_>) -> Result<(Plan, Vec<String>)> {
+        let (mut plan, notes) = self.plan_of_pair(session)?;
+        if let Some(lost) = session.lost() {
+            leave_out(&mut plan, lost);
+        }
+        Ok((plan, notes))
+    }
+
+    /// [`Runner::install_plan`] with the actions of a node that is down.
+    pub(super) fn plan_of_pair(&self, session: &Session<'_>) -> Result<(Plan, Vec<String>)> {
         if self.log.is_none() {
             return Ok((session.plan()?, Vec::new()));
         }
@@ -277,7 +305,11 @@ impl<'a> Runner<'a> {
     /// Runs an operation, or shows it in a dry run, and returns the exit code. The failure of a step has been shown by then.
     pub(super) fn execute<S>(&self, session: &Session<'_, S>, mut operation: Operation<'_>) -> Result<u8> {
         let Options { confirm, format, .. } = self.options;
-        operation = operation.without(session.pair.is_single().then_some(At::Second));
+        let lost = session.lost().filter(|lost| {
+            let has_missed = defer(&mut operation.plan, *lost, self.setup.answers.names()[*lost], &run_id());
+            has_missed || operation.edit.is_some()
+        });
+        operation = operation.without(session.pair.absent());
         if let Some(preview) = &operation.preview {
             say(preview);
         }
@@ -309,7 +341,7 @@ impl<'a> Runner<'a> {
             log.keep_note(preview)?;
         }
         call(operation.preflight)?;
-        match self.run(session, log, &operation.plan, operation.edit, operation.continuation)? {
+        match self.run(session, log, &operation.plan, operation.edit, operation.continuation, lost)? {
             Ok(Ended::Interrupted | Ended::Rebooting) => Ok(exit::INTERRUPTED),
             Err(failure) => Ok(failure.exit),
             Ok(Ended::Done { changed }) => {
@@ -321,7 +353,8 @@ impl<'a> Runner<'a> {
     }
 
     /// Runs a plan and stores the answers. Both nodes are locked before the first change, until the end of the run or of its sequence.
-    /// The inner failure has been shown; the outer one says that another run has taken over a node.
+    /// `lost` is a node that will have to catch up on this run. The inner failure has been shown; the outer one says that another run
+    /// has taken over a node.
     fn run<S>(
         &self,
         session: &Session<'_, S>,
@@ -329,6 +362,7 @@ impl<'a> Runner<'a> {
         plan: &Plan,
         edit: Option<Edit<'_>>,
         continuation: Option<Cmd>,
+        lost: Option<At>,
     ) -> Result<Result<Ended, Box<Failure>>, Failure> {
         let Self { setup, options, is_urgent, .. } = *self;
         let claim = session.claim(log);
@@ -344,6 +378,7 @@ impl<'a> Runner<'a> {
             log,
             claim: &claim,
             both,
+            lost,
             edit,
             keys,
             is_urgent,

@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::Result;
 use serde_json::json;
 
-use super::operation::sequence::Sequence;
+use super::operation::sequence::{Sequence, on_both, remove_mark, set_mark};
 use super::operation::{Consent, Edit, Operation, Options, Runner};
 use super::{power, say};
 use crate::answers::load::{self, Secrets};
@@ -15,7 +15,10 @@ use crate::exit;
 use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd};
 use crate::pair::drbd::mirror::Mirror;
+use crate::pair::unfinished::ADDRESSES;
+use crate::plan::PlannedStep;
 use crate::plan::operation::{Invocation, run_id};
+use crate::plan::step::Step;
 use crate::run::failure::{Failure, refused};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
@@ -157,7 +160,11 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     let code = Sequence::run(setup, "install", &[], options, |options| {
         let stage = |name: &str, edit: Option<Edit<'_>>| {
             let runner = Runner::begin(setup, "install", options)?;
-            let operation = Operation::load(setup, &Invocation::new(name, variables.clone()))?;
+            let mut operation = Operation::load(setup, &Invocation::new(name, variables.clone()))?;
+            if let (Some(first), true) = (operation.plan.steps.first_mut(), edit.is_some()) {
+                let mark = set_mark("note that the addresses are being changed".to_owned(), ADDRESSES, "begun");
+                first.actions.insert(0, on_both("begin", mark));
+            }
             runner.execute(&runner.live(&Setup::connect_even_one, BOTH)?, Operation { edit, ..operation })
         };
         if has_guests {
@@ -178,6 +185,14 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
             .map_or_else(|| stage("readdress", Some(Edit::After(setup))), Ok)
     })?;
     Ok((code != exit::DONE || options.dry_run).then_some(code))
+}
+
+/// For the end of the install that has changed the addresses.
+pub(super) fn last_step() -> PlannedStep {
+    let step =
+        Step { id: "new-addresses".to_owned(), title: "Finish the change of addresses".to_owned(), ..Step::default() };
+    let unmark = remove_mark("note that the addresses have been changed".to_owned(), ADDRESSES);
+    PlannedStep { step, skipped: None, actions: vec![on_both("end", unmark)] }
 }
 
 /// Logs in as hapair will once the old addresses are gone.

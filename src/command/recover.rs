@@ -14,6 +14,7 @@ use crate::answers::Answers;
 use crate::exit;
 use crate::judge::status::ClusterStatus;
 use crate::node::At;
+use crate::pair::unfinished::KEYS;
 use crate::plan::operation::run_id;
 use crate::plan::{Plan, PlannedStep};
 use crate::run::failure::{Failure, refused, unreachable};
@@ -112,7 +113,10 @@ fn require_control(status: &ClusterStatus, answers: &Answers, gone: Option<At>) 
         let name = answers.names()[at];
         status.nodes[at].as_ref().map_err(|lost| unreachable(name, lost))?;
         let view = status.view.as_ref();
-        if view.is_some_and(|view| view.maintenance || view.node(name).is_some_and(|node| node.maintenance)) {
+        // `recover alone` ends the maintenance mode of a key rotation itself.
+        let is_ours = gone.is_some() && status.nodes[at].as_ref().is_ok_and(|node| node.notes.contains_key(KEYS));
+        if view.is_some_and(|view| view.maintenance && !is_ours || view.node(name).is_some_and(|node| node.maintenance))
+        {
             let what = "in maintenance mode the cluster neither stops nor starts VMs".to_owned();
             return Err(refused(Some(name), what, "end it first: `hapair status` shows the command"));
         }

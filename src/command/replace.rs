@@ -16,7 +16,7 @@ use super::{former_keys, install, prove, root_key, rotate_keys, say, vm};
 use crate::answers::edit;
 use crate::exit;
 use crate::judge::status::ClusterStatus;
-use crate::node::{At, Lost, host_key};
+use crate::node::{At, Cmd, Lost, host_key};
 use crate::pair::device::bytes;
 use crate::pair::drbd::DiskState;
 use crate::pair::drbd::mirror::{Mirror, Replica};
@@ -26,7 +26,7 @@ use crate::plan::action::command::Command;
 use crate::plan::operation::Invocation;
 use crate::plan::vm::VmOperation;
 use crate::plan::{Plan, PlannedAction, PlannedStep};
-use crate::run::failure::{Failure, refused, unreachable};
+use crate::run::failure::{Failure, failed, refused, unreachable};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 use crate::ui::report::style::Style;
@@ -146,9 +146,19 @@ fn stages(
         Plan { steps: vec![PlannedStep { actions, ..step.clone() }], hash: hash.clone() }
     };
     if in_standby || !options.dry_run {
-        let text = if proves_both { PROVES_BOTH } else { "begun" };
+        let text = match new.part {
+            _ if proves_both => PROVES_BOTH,
+            Part::Machine => "begun",
+            Part::Disk => "disk",
+        };
         let mut plan = on_peer(set_mark(format!("note that {name} is being replaced"), &mark, text));
         plan.steps[0].step.title = format!("Begin to replace {name}");
+        if new.part == Part::Machine && session.ahead == Some(at.peer()) {
+            let discard = on_peer(crate::plan::alone::discard()).steps.remove(0).actions;
+            plan.steps[0]
+                .actions
+                .extend(discard.into_iter().map(|action| PlannedAction { id: "discard".to_owned(), ..action }));
+        }
         plan.steps[0].actions.extend(step.actions.iter().filter(|_| in_standby).cloned());
         let code = runner.execute(&session, Operation { plan, summary: Box::new(|_| Ok(Vec::new())), ..unstandby })?;
         // The install's own preview would stop at the standby.
@@ -161,6 +171,7 @@ fn stages(
     let changes_keys = new.part == Part::Machine && !options.dry_run;
     if changes_keys {
         former_keys::revoke(&next, at)?;
+        copy_disk_marks(&next, &status, at)?;
     }
 
     next.answers.fencing.skip_proof = proves_both;
@@ -185,6 +196,18 @@ fn stages(
     plan.steps[0].step.title = format!("Finish replacing {name}");
     let advice = if changes_keys { secrets_to_change(&next, name)? } else { Vec::new() };
     runner.execute(&session, Operation { summary: Box::new(|_| Ok(advice)), ..Operation::new(plan, None) })
+}
+
+/// Gives a new machine the marks that keep a VM from starting on half-written disks.
+fn copy_disk_marks(setup: &Setup, status: &ClusterStatus, at: At) -> Result<()> {
+    const COPY: &str = r#"mkdir -p -m 700 /var/lib/hapair && echo "$2" >"/var/lib/hapair/$1" && sync"#;
+    let notes = status.nodes[at.peer()].iter().flat_map(|node| &node.notes);
+    for (name, text) in notes.filter(|(name, _)| name.starts_with("restore-") || name.starts_with("rollback-")) {
+        let node = setup.connect(true)?.at(at).clone();
+        let output = node.exec(&Cmd::write_sh(COPY, [name, text])).map_err(|lost| unreachable(&node.name, &lost))?;
+        anyhow::ensure!(output.ok(), failed(Some(&node.name), output.errors(), "correct that, and repeat the command"));
+    }
+    Ok(())
 }
 
 /// What else the old machine knew, and only the user can change.

@@ -3,12 +3,14 @@
 use anyhow::Result;
 use serde_json::json;
 
-use super::former_keys;
+use super::operation::sequence::{on_both, remove_mark, set_mark};
 use super::operation::{Edit, Operation, Options, Runner};
+use super::{former_keys, install};
 use crate::exit;
 use crate::judge::status::ClusterStatus;
 use crate::node::At;
 use crate::pair::drbd::mirror::Mirror;
+use crate::pair::unfinished::KEYS;
 use crate::plan::action::Action;
 use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
@@ -19,6 +21,11 @@ use crate::run::setup::Setup;
 /// # Errors
 /// A pair that is not whole (4), a node that does not answer (5), a held lock (7).
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+    rotate(setup, options, !options.dry_run)
+}
+
+/// `may_repair`: an install may first give both nodes the keys of a rotation that was interrupted.
+fn rotate(setup: &Setup, options: &Options<'_>, may_repair: bool) -> Result<u8> {
     let refuse = |what: &str, next: &str| Err(refused(None, what.to_owned(), next).into());
     let own = setup.config()?;
     // The files with a key have other settings too, which only an install may change.
@@ -36,7 +43,12 @@ pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let (status, _) = ClusterStatus::quick_look(&setup.answers, &session.pair, None);
     let are_members = status.view.is_some_and(|view| view.nodes.iter().all(|node| node.online));
     if !are_members || !status.mirrors.iter().all(Mirror::healthy) {
-        let next = "`hapair status` says what to do; `hapair install` finishes a replacement that was interrupted";
+        if may_repair && session.survey.records.iter().any(|record| record.unfinished.contains_key(KEYS)) {
+            drop((session, runner));
+            let code = install::run(setup, &install::Run::whole("config rotate-keys", options.clone()))?;
+            return if code == exit::DONE { rotate(setup, options, false) } else { Ok(code) };
+        }
+        let next = "`hapair status` says what to do";
         return refuse("keys are replaced only while both nodes are in the cluster and all mirrors are healthy", next);
     }
     let keyed = runner.install_plan(&session)?.0.only(|action| match action.any() {
@@ -46,6 +58,15 @@ pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let variables = json!({"nodes": setup.answers.names(), "run": run_id()});
     let mut operation = Operation::load(setup, &Invocation::new("config-rotate-keys", variables))?;
     operation.plan.steps.splice(..0, keyed.steps);
+    let steps = &mut operation.plan.steps;
+    if let Some(first) = steps.first_mut() {
+        first
+            .actions
+            .insert(0, on_both("begin", set_mark("note that the keys are being replaced".to_owned(), KEYS, "begun")));
+    }
+    if let Some(last) = steps.last_mut() {
+        last.actions.push(on_both("end", remove_mark("note that the keys have been replaced".to_owned(), KEYS)));
+    }
     operation.edit = Some(Edit::Before(setup));
     let code = runner.execute(&session, operation)?;
     if code != exit::DONE || options.dry_run {

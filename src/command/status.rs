@@ -107,7 +107,7 @@ fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>
         Drift::NotLooked("--health".to_owned())
     } else if status.under_way.iter().any(|run| !run.passing.is_empty()) {
         Drift::NotLooked("a change is under way".to_owned())
-    } else if status.nodes[..pair.present().len()].iter().all(Result::is_ok) {
+    } else if pair.present().all(|(at, _)| status.nodes[at].is_ok()) {
         Drift::look(setup, pair)
     } else {
         Drift::NotLooked("a node can't be reached".to_owned())

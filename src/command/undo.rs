@@ -31,7 +31,7 @@ pub fn run(setup: &Setup, until: Option<&str>, options: &Options<'_>) -> Result<
     // An undo that was cut off may have removed it from one node.
     root_key::install(setup, options.dry_run)?;
     let runner = Runner::begin(setup, "undo", options)?;
-    let (session, _) = runner.survey()?;
+    let (session, _) = runner.survey_with(&Setup::connect)?;
     let Undo { mut plan, left } = prepared(&session.pair, &session.plan()?, until, &runner.history()?)?;
     if until.is_none() {
         root_key::remove_last(&mut plan, &setup.answers);

@@ -3,7 +3,7 @@
 use anyhow::{Context as _, Result, ensure};
 
 use super::say;
-use crate::node::{At, Cmd, Lost, Node, Pair};
+use crate::node::{At, Cmd, Node, Pair};
 use crate::pair::users::{EXCHANGE, FILE, Users};
 use crate::run::audit;
 use crate::run::failure::{failed, refused, unreachable};
@@ -12,13 +12,13 @@ use crate::run::failure::{failed, refused, unreachable};
 pub(super) fn read(pair: &Pair) -> Result<(Users, Vec<&Node>)> {
     let read = Cmd::read_sh(r#"[ ! -e "$1" ] || cat "$1""#, [FILE]).secret(true);
     let (mut users, mut nodes, replies) = (Users::parse(b"")?, Vec::new(), At::both(|at| pair.at(at).exec(&read)));
-    for (node, reply) in pair.present().iter().zip(&replies) {
-        match reply {
+    for (at, node) in pair.present() {
+        match &replies[at] {
             Ok(output) => {
                 users.merge(Users::parse(&output.stdout).context(node.name.clone())?);
                 nodes.push(node);
             }
-            Err(Lost::Unreachable(_) | Lost::Dropped(_)) if replies.iter().any(Result::is_ok) => {
+            Err(lost) if lost.is_absence() && replies.iter().any(Result::is_ok) => {
                 say(&format!(
                     "warning: {} can't be reached; it asks its peer for the users when it is back",
                     node.name

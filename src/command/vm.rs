@@ -23,7 +23,7 @@ use anyhow::Result;
 
 use super::operation::{Edit, Operation, Options, Runner};
 use crate::answers::{HypervisorKind, Layout, Vm};
-use crate::command::answers_file;
+use crate::command::{alone, answers_file};
 use crate::exit::WrongUsage;
 use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd, Pair};
@@ -55,7 +55,18 @@ pub fn run(setup: &Setup, name: &str, request: &VmOperation, options: &Options<'
         _ => None,
     };
     let runner = Runner::begin(setup, &format!("vm {} {name}", request.verb()), options)?;
-    let session = runner.live(&Setup::connect_even_one, request.needs_both().map_or(Needs::Either, Needs::Both))?;
+    let session = if request.changes_disks() {
+        let session =
+            runner.live(&alone::connect, Needs::Present("a change to a disk needs each node of the cluster"))?;
+        session.refuse_behind()?;
+        session
+    } else {
+        let is_move = matches!(request, VmOperation::Move(_));
+        runner.live(
+            &Setup::connect_even_one,
+            if is_move { Needs::Both("a move needs both nodes") } else { Needs::Either },
+        )?
+    };
     if !matches!(request, VmOperation::Stop | VmOperation::PowerOff) {
         session.refuse_restoring(name)?;
     }

@@ -242,11 +242,15 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
         group(evidence, &mut found);
     }
     if evidence.answers.is_single() {
-        // The first node has answered for both, and its cable to the second may lead nowhere yet.
-        let needs_peer = |name: &str| name.starts_with("same-") || name.starts_with("fencing") || name == "link-down";
-        found.retain(|it| it.node.as_deref() != Some(evidence.name(At::Second)) && !needs_peer(it.name));
+        leave_out(&mut found, evidence.name(At::Second));
     }
     found
+}
+
+/// Removes the findings about a node that is absent. Its peer has answered for both, and the cable between them may lead nowhere.
+pub fn leave_out(findings: &mut Vec<Finding>, node: &str) {
+    let needs_peer = |name: &str| name.starts_with("same-") || name.starts_with("fencing") || name == "link-down";
+    findings.retain(|it| it.node.as_deref() != Some(node) && !needs_peer(it.name));
 }
 
 /// Removes the findings to ignore and returns them.

@@ -17,6 +17,7 @@ mod mirror;
 pub mod move_proof;
 pub mod node;
 pub mod notice;
+pub mod outage;
 pub mod pending;
 mod placement;
 mod pool;
@@ -29,6 +30,7 @@ mod split_brain;
 pub mod stability;
 pub mod trouble;
 pub mod under_way;
+mod unfinished;
 pub mod ups;
 pub mod vm;
 mod web;
@@ -243,13 +245,18 @@ impl ClusterStatus {
         );
         let names = answers.names();
         let seen = CheckContext { answers, names, nodes: &nodes, view: view.as_ref(), vms: &placed, mirrors: &mirrors };
-        let judged = |vm: &VmStatus| VmStatus { bound: placement::migration_obstacle(seen, vm), ..vm.clone() };
+        let judged = |vm: &VmStatus| VmStatus {
+            bound: placement::migration_obstacle(seen, vm),
+            downtime: outage::downtime(seen, vm),
+            ..vm.clone()
+        };
         let vms = placed.iter().map(judged).collect();
         let proved = if answers.is_single() { Vec::new() } else { proof::all(seen) };
         let unproved = proof::troubles(&proved);
         let fencing = fencing(answers, view.as_ref(), proved);
         let losses = At::BOTH.map(|lost| loss::judge(seen, lost));
-        let mut troubles = checks::all(seen);
+        let mut troubles = unfinished::troubles(seen);
+        troubles.extend(checks::all(seen));
         troubles.extend(guest::troubles(seen));
         troubles.extend(stability::troubles(seen));
         troubles.extend(hardware::troubles(seen));
@@ -357,7 +364,7 @@ fn fencing(answers: &Answers, view: Option<&ClusterView>, proved: Vec<Proved>) -
     Fencing {
         method: if answers.is_single() { "none" } else { method.name() },
         last_level: method.ends_in_a_person().then(|| {
-            "manual: if every device fails, nothing is taken over from a lost node until you confirm that it is off. Do so only when you have SEEN that it is off, on the other node: stonith_admin --confirm NODE (if it is still running, both nodes write to the same disks and the data is destroyed)".to_owned()
+            "manual: if every device fails, nothing is taken over from a lost node until you confirm that it is off. Do so only when you have SEEN that it is off, with `hapair recover alone SURVIVOR` (if it is still running, both nodes write to the same disks and the data is destroyed)".to_owned()
         }),
         enabled: view.map(|view| view.fencing_enabled),
         devices,

@@ -1,13 +1,14 @@
-//! A second node that has not joined yet. Its machine may still run another system's guests, so it gets no connection.
+//! A node that a command does without: it is down, or has not joined yet. A machine that has not joined may still run another system's
+//! guests, so it gets no connection.
 
-use super::{Cmd, Lost, Node, Output, Transport};
+use super::{At, Cmd, Lost, Node, Output, Transport};
 
-/// Fails like a node that is down.
-pub struct Absent;
+/// Fails like a node that is down, with this reason.
+pub struct Absent(pub &'static str);
 
 impl Transport for Absent {
     fn exec(&self, _cmd: &Cmd) -> Result<Output, Lost> {
-        Err(Lost::Unreachable("it has not joined yet".to_owned()))
+        Err(Lost::Unreachable(self.0.to_owned()))
     }
 
     fn is_absent(&self) -> bool {
@@ -15,11 +16,12 @@ impl Transport for Absent {
     }
 }
 
-/// The one node answers for both, so whatever compares the two finds them alike.
-pub(super) fn read_for_both(node: &Node, [own, other]: [&[Cmd]; 2]) -> Result<[Vec<Output>; 2], Lost> {
+/// The node `at` answers for both, so whatever compares the two finds them alike.
+pub(super) fn read_for_both(node: &Node, at: At, reads: [&[Cmd]; 2]) -> Result<[Vec<Output>; 2], Lost> {
+    let (own, other) = (reads[at], reads[at.peer()]);
     let all: Vec<Cmd> = own.iter().chain(other.iter().filter(|read| !own.contains(read))).cloned().collect();
     let mut outputs = node.read_all(&all)?;
-    let second = other.iter().filter_map(|read| outputs.get(all.iter().position(|it| it == read)?).cloned()).collect();
+    let peers = other.iter().filter_map(|read| outputs.get(all.iter().position(|it| it == read)?).cloned()).collect();
     outputs.truncate(own.len());
-    Ok([outputs, second])
+    Ok(if at == At::First { [outputs, peers] } else { [peers, outputs] })
 }

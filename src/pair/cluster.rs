@@ -6,6 +6,7 @@ mod elements;
 mod operation;
 pub mod scheduler;
 
+use jiff::SignedDuration;
 use roxmltree::Document;
 
 use self::elements::{child, children, failure, node, resource, text, truth};
@@ -205,6 +206,9 @@ pub struct FencingView {
 impl FencingView {
     /// The event as text.
     pub fn words(&self) -> String {
+        if self.status == "pending" {
+            return format!("{} of {}: under way", self.action, self.target);
+        }
         format!(
             "{} of {} by {}: {}, {}",
             self.action,
@@ -290,6 +294,20 @@ impl ClusterView {
                 && node.is_none_or(|node| operation.node == node)
                 && tasks.contains(&operation.task.as_str())
         })
+    }
+
+    /// The last attempt to fence a node, if that has failed and still matters. Attempts that are under way don't count.
+    pub fn failed_fencing(&self, node: &str) -> Option<&FencingView> {
+        /// An attempt that was under way when a person confirmed the node as off ends within this time.
+        const UNDER_WAY: SignedDuration = SignedDuration::from_mins(15);
+        let mut ended = self.fencings.iter().filter(|it| it.target == node && it.status != "pending");
+        let failed = ended.next().filter(|it| it.status == "failed")?;
+        let time = |event: &FencingView| crate::time::of_node(&event.completed);
+        let since_success =
+            ended.find(|it| it.status == "success").and_then(|it| Some(time(failed)?.duration_since(time(it)?)));
+        let is_settled =
+            self.node(node).is_some_and(|it| !it.unclean) && since_success.is_some_and(|it| it < UNDER_WAY);
+        (!is_settled).then_some(failed)
     }
 
     /// A node by its name.

@@ -74,10 +74,15 @@ impl User {
         if later.lineage().any(|time| time == earlier.changed) {
             return later;
         }
+        let ancestors = later.lineage().chain(earlier.lineage()).collect();
+        // Both nodes have made the same change, so there is nothing to decide.
+        if later == (Self { changed: later.changed, ancestors: later.ancestors.clone(), ..earlier.clone() }) {
+            return Self { changed: later.changed + 1, ancestors, ..later };
+        }
         later.tokens.retain(|label, token| earlier.tokens.get(label) == Some(token));
         Self {
             changed: later.changed + 1,
-            ancestors: later.lineage().chain(earlier.lineage()).collect(),
+            ancestors,
             is_removed: later.is_removed || earlier.is_removed,
             is_locked: true,
             is_in_conflict: true,
@@ -187,4 +192,22 @@ fn a_change_on_a_node_that_has_missed_a_lock_out_does_not_undo_it() {
         current.merge(both);
         assert!(!current.get("a").unwrap().is_locked);
     }
+}
+
+#[test]
+fn equal_changes_on_both_nodes_are_no_conflict() {
+    let locked = |role| {
+        let mut users = Users::parse(b"").unwrap();
+        let entry = serde_json::json!({"changed": 0, "is_removed": false, "is_locked": true, "role": role, "vms": [], "tokens": {}});
+        users.set("ann", serde_json::from_value(entry).unwrap());
+        std::thread::sleep(std::time::Duration::from_millis(1));
+        users
+    };
+    let is_in_conflict = |roles: [Role; 2]| {
+        let [mut first, second] = roles.map(locked);
+        first.merge(second);
+        first.get("ann").unwrap().is_in_conflict
+    };
+    assert!(!is_in_conflict([Role::Viewer; 2]));
+    assert!(is_in_conflict([Role::Viewer, Role::Administrator]));
 }

@@ -7,15 +7,7 @@ use anyhow::{Context as _, Result};
 use super::action::Action;
 use super::action::command::{Command, script};
 use super::{ONLY_WITH, Plan, PlannedAction};
-
-/// Only a volume that has never held data may be forced.
-const FIRST_USE: &str = r#"
-case $(drbdadm get-gi "$1" </dev/null) in 0000000000000004:*) ;; *) echo "$1 has been in use before: nothing was done" >&2; exit 1 ;; esac
-drbdadm primary --force "$1" || exit
-for _ in $(seq 60); do drbdadm secondary "$1" && exit; sleep 1; done
-exit 1
-"#;
-const IS_USABLE: &str = r#"grep -qsE "^ *$2: .* ds:(UpToDate|Consistent)/" /proc/drbd"#;
+use crate::node::At;
 
 pub(super) fn leave_peer_out(plan: &mut Plan) {
     for step in plan.steps.iter_mut().filter(|step| step.skipped.is_none()) {
@@ -29,25 +21,8 @@ pub(super) fn leave_peer_out(plan: &mut Plan) {
             "boot" => (step.step.title, step.step.takes) = ("Bring up the storage at each boot".to_owned(), None),
             _ => {}
         }
-        step.actions.retain_mut(|action| {
-            action.instances = [action.instances[0].take().and_then(without_peer), None];
-            action.any().is_some()
-        });
     }
-}
-
-fn without_peer(mut action: Action) -> Option<Action> {
-    match &mut action {
-        Action::SshTrust(_) | Action::SshLogin(_) => return None,
-        Action::DrbdConnection(it) => it.is_single = true,
-        Action::Wait(it) => it.is_single = true,
-        Action::DrbdSync(it) => {
-            let title = format!("declare the only copy of {} up to date", it.resource);
-            return Some(Action::Command(script(title, FIRST_USE, IS_USABLE, [&it.resource, &it.minor.to_string()])));
-        }
-        _ => {}
-    }
-    Some(action).filter(|it| !it.kind().starts_with("fencing-"))
+    super::alone::leave_out(plan, At::Second);
 }
 
 /// The second node gets its copies only once the cluster can fence. That is switched on only once it has devices, or no VM could start.

@@ -130,7 +130,7 @@ fn commands(
 
 /// Releases a node from its pair. Its notes about DRBD's metadata and the file system stay, as do these themselves.
 fn leave() -> Command {
-    const LEAVE: &str =
-        "rm -rf /etc/hapair/config && rm -f /var/lib/hapair/record /var/lib/hapair/turn-* && sync /var/lib/hapair";
+    const LEAVE: &str = "rm -rf /etc/hapair/config /var/lib/hapair/missed /var/lib/hapair/unfinished-* && \
+        rm -f /var/lib/hapair/record /var/lib/hapair/turn-* && sync /var/lib/hapair";
     script("release the node from its pair", LEAVE, "[ ! -e /var/lib/hapair/record ]", [""; 0])
 }

@@ -12,6 +12,7 @@ use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::Device;
 use crate::pair::lvm::{GROUP, Lvm};
 use crate::pair::refusal::{Refusal, RefusalKind};
+use crate::pair::unfinished::BEHIND;
 use crate::plan::action::join_ban;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::mirror;
@@ -62,15 +63,9 @@ impl VmOperation {
         }
     }
 
-    /// Why it needs both nodes; `None` if one is enough.
-    pub fn needs_both(&self) -> Option<&'static str> {
-        match self {
-            Self::Start | Self::Stop | Self::PowerOff | Self::Restart { .. } | Self::RemoveSnapshot(_) => None,
-            Self::Move(_) => Some("a move needs both nodes"),
-            Self::Snapshot(_) => Some("a snapshot needs two equal copies"),
-            Self::Rollback(_) => Some("a rollback writes to both copies"),
-            Self::Grow(..) => Some("a disk has to grow on both nodes"),
-        }
+    /// Whether it changes the VM's disks, and so needs each node that is in the cluster.
+    pub fn changes_disks(&self) -> bool {
+        matches!(self, Self::Snapshot(_) | Self::Rollback(_) | Self::Grow(..))
     }
 }
 
@@ -127,6 +122,12 @@ impl VmState<'_> {
         At::BOTH.into_iter().find(|at| resource.nodes.iter().any(|node| node == self.nodes[*at]))
     }
 
+    /// The nodes that can be reached.
+    pub fn present(&self) -> impl Iterator<Item = At> + use<> {
+        let absent = self.absent;
+        At::BOTH.into_iter().filter(move |at| absent != Some(*at))
+    }
+
     /// Its snapshots: node and name.
     pub fn snapshots(&self) -> Vec<(At, &str)> {
         let Some(disks) = &self.disks else { return Vec::new() };
@@ -155,6 +156,7 @@ impl VmState<'_> {
             "mirror": mirror(self.name),
             "group": GROUP,
             "kvm": self.kvm,
+            "absent": self.absent.map_or("", |at| self.nodes[at]),
             "cluster_node": self.nodes[self.cluster_node],
         })))
     }
@@ -248,6 +250,10 @@ impl VmState<'_> {
         if let Some(ban) = self.view.bans.iter().find(|ban| ban.resource == name && ban.node == target) {
             let next = if ban.id.starts_with("drbd-fence-by-handler-") {
                 format!("DRBD set it because the copy on {target} may be old; it goes away once that has caught up")
+            } else if ban.id == BEHIND {
+                format!(
+                    "{target} first applies what was changed while it was down; `hapair status` shows how far that is"
+                )
             } else if ban.id.starts_with(join_ban::PREFIX) {
                 format!("finish the replacement of {target}: hapair install")
             } else {

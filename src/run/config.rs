@@ -14,6 +14,7 @@ use crate::answers::Reach;
 use crate::answers::design::Design;
 use crate::answers::document::Document;
 use crate::answers::load::Secrets;
+use crate::node::At;
 
 /// Where a command finds the pair.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -84,6 +85,8 @@ pub(super) struct Known {
     pub(super) head: Option<Revision>,
     /// A node lacks that revision.
     pub(super) is_behind: bool,
+    /// The node that has not answered.
+    pub(super) silent: Option<At>,
     pub(super) file: Option<(FileVersion, Document)>,
 }
 
@@ -91,6 +94,11 @@ impl Config {
     /// The pair's last revision; `None` if it keeps none yet, or was not asked.
     pub fn head(&self) -> Option<Revision> {
         self.known().head.clone()
+    }
+
+    /// The node that did not answer when the pair's revisions were read from its peer.
+    pub fn silent(&self) -> Option<At> {
+        self.known().silent
     }
 
     /// Whether the answers are those of the pair, and not those of a file.

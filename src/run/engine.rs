@@ -252,7 +252,7 @@ impl<'a> Engine<'a> {
                             let one = self.look(Some(step), &[action])?;
                             here += self.instance(step, action, at, &one)?;
                         }
-                        if here > 0 && !self.pair.is_single() {
+                        if here > 0 && self.pair.absent().is_none() {
                             self.until_healthy(step, at)?;
                         }
                         changed += here;

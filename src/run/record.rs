@@ -70,6 +70,10 @@ pub struct NodeRecord {
     pub restoring: Vec<String>,
     /// The VMs whose import has not been cut over.
     pub importing: Vec<String>,
+    /// The marks of [`crate::pair::unfinished`] that it has, with their texts.
+    pub unfinished: std::collections::BTreeMap<String, String>,
+    /// It keeps commands that its peer has missed.
+    pub has_missed_work: bool,
     /// It is a throw-away machine of a rehearsal.
     pub lab: bool,
     /// It has begun without its peer, and that has not finished joining.
@@ -155,6 +159,12 @@ pub fn parse(output: &Output) -> NodeRecord {
         orders: text.lines().filter(|line| line.starts_with("order ")).count(),
         restoring: text.lines().filter_map(|line| line.strip_prefix("restoring ")).map(str::to_owned).collect(),
         importing: text.lines().filter_map(|line| line.strip_prefix("importing ")).map(str::to_owned).collect(),
+        unfinished: text
+            .lines()
+            .filter_map(|line| line.strip_prefix("unfinished ")?.split_once(' '))
+            .map(|(name, text)| (name.to_owned(), text.to_owned()))
+            .collect(),
+        has_missed_work: text.lines().any(|line| line == "missed"),
         single: value("record single=").map(|word| if word == "alone" { Single::Alone } else { Single::Joining }),
         design: format.map(|_| Design::stored(Some(&of("layout")), Some(&of("hypervisor")))),
         lab: text.lines().any(|line| line == "lab"),

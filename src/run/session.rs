@@ -7,9 +7,10 @@ use std::sync::Arc;
 use anyhow::Result;
 
 use crate::exit;
-use crate::node::{At, Lost, Pair};
+use crate::node::{At, Pair};
 use crate::pair::backup::Job;
 use crate::pair::facts::Depth;
+use crate::pair::unfinished::CATCH_UP;
 use crate::plan::action::Memory;
 use crate::plan::secrets::Secrets;
 use crate::plan::{Plan, PlannedAction};
@@ -28,6 +29,8 @@ use crate::run::setup::{Setup, Survey};
 pub enum Needs {
     /// Both, for this reason.
     Both(&'static str),
+    /// Each node that the connections do not leave out as absent, for this reason.
+    Present(&'static str),
     /// At least one.
     Either,
     /// This one; the other is neither identified nor locked.
@@ -50,6 +53,8 @@ pub struct Session<'a, S = Survey> {
     pub memory: Memory,
     /// A node had a lock, perhaps of a run that is long dead.
     pub was_locked: bool,
+    /// The node that has changed the pair while its peer was down, until that peer has caught up.
+    pub ahead: Option<At>,
     restoring: Vec<String>,
 }
 
@@ -110,16 +115,8 @@ impl<'a> Session<'a> {
     fn knowing(setup: &'a Setup, pair: Pair, survey: Survey, install: Install, lines: &[Line]) -> Self {
         let memory = Memory { rebooted: journal::rebooted(lines, &setup.names()), ..install.memory() };
         let (was_locked, restoring) = (is_locked(&survey.records), restoring(&survey.records));
-        Self {
-            setup,
-            pair,
-            survey,
-            install,
-            memory,
-            absent: setup.answers.is_single().then_some(At::Second),
-            was_locked,
-            restoring,
-        }
+        let (absent, ahead) = (pair.absent(), ahead(&survey.records));
+        Self { setup, pair, survey, absent, install, memory, was_locked, ahead, restoring }
     }
 
     /// The plan to compare with the nodes. It has the pair's keys, or placeholders for those that don't exist yet.
@@ -154,7 +151,7 @@ impl<'a> Session<'a, ()> {
         let mut absent = match needs {
             Needs::Both(why) => setup.require_pair(why).map(|()| None)?,
             Needs::Only(at) => setup.require_pair("this is for a pair").map(|()| Some(at.peer()))?,
-            Needs::Either => answers.is_single().then_some(At::Second),
+            Needs::Present(_) | Needs::Either => pair.absent(),
         };
         let replies = At::both(|at| (absent != Some(at)).then(|| pair.at(at).exec(&record::read(resource))));
         let mut records: [NodeRecord; 2] = Default::default();
@@ -165,8 +162,7 @@ impl<'a> Session<'a, ()> {
                     records[at] = record::parse(&output);
                     records[at].refuse_unfit_answers(answers, at)?;
                 }
-                // A wrong host key or a refused login is no outage, and must not go unnoticed.
-                (Some(Err(lost @ (Lost::Unreachable(_) | Lost::Dropped(_)))), Needs::Either) if absent.is_none() => {
+                (Some(Err(lost)), Needs::Either) if lost.is_absence() && absent.is_none() => {
                     tell(format!("warning: {}: {lost}", pair.at(at).name))?;
                     // Each further attempt would wait for the timeout again.
                     pair.0[at].transport = Arc::new(lost);
@@ -174,7 +170,7 @@ impl<'a> Session<'a, ()> {
                 }
                 (Some(Err(lost)), _) => {
                     let mut failure = unreachable(&pair.at(at).name, &lost);
-                    if let Needs::Both(why) = needs {
+                    if let Needs::Both(why) | Needs::Present(why) = needs {
                         failure.what.push_str(&format!("\n  {why}; nothing was changed"));
                     }
                     return Err(failure.into());
@@ -188,8 +184,8 @@ impl<'a> Session<'a, ()> {
         } else {
             Install::verified(&setup.state, answers, &records)?
         };
-        let (was_locked, restoring) = (is_locked(&records), restoring(&records));
-        Ok(Self { setup, pair, survey: (), memory: install.memory(), install, absent, was_locked, restoring })
+        let (was_locked, ahead, restoring) = (is_locked(&records), ahead(&records), restoring(&records));
+        Ok(Self { setup, pair, survey: (), memory: install.memory(), install, absent, was_locked, ahead, restoring })
     }
 }
 
@@ -202,6 +198,22 @@ impl<S> Session<'_, S> {
         let mut claim = Claim::new(&self.pair, &self.setup.answers, &self.install, owner, &lock::who(&log.command));
         claim.doing = log.doing();
         claim.without(self.absent)
+    }
+
+    /// The node of the pair that is down, and that has to catch up on what this session changes.
+    pub fn lost(&self) -> Option<At> {
+        self.pair.absent().filter(|_| !self.setup.answers.is_single())
+    }
+
+    /// Refuses a change on both nodes while one of them has not applied the earlier changes, since their order matters.
+    ///
+    /// # Errors
+    /// A [`Failure`] with exit code 7.
+    pub fn refuse_behind(&self) -> Result<(), Failure> {
+        let Some(behind) = self.ahead.map(At::peer).filter(|at| self.absent != Some(*at)) else { return Ok(()) };
+        let what = "it has not yet caught up on what was changed while it was down".to_owned();
+        let next = "it does so by itself soon after it has joined the cluster; to do it now: hapair install";
+        Err(Failure::new(exit::LOCKED, Some(&self.pair.at(behind).name), what, next))
     }
 
     /// Refuses work on the disks of a VM that a restore is writing.
@@ -254,6 +266,10 @@ impl<S> Session<'_, S> {
 
 fn is_locked(records: &[NodeRecord; 2]) -> bool {
     records.iter().any(|record| record.held.is_some())
+}
+
+fn ahead(records: &[NodeRecord; 2]) -> Option<At> {
+    At::BOTH.into_iter().find(|at| records[*at].unfinished.contains_key(CATCH_UP))
 }
 
 fn restoring(records: &[NodeRecord; 2]) -> Vec<String> {

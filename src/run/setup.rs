@@ -304,10 +304,9 @@ impl Setup {
             let record = record::parse(&outputs.pop().unwrap_or_default());
             record.refuse_unfit_answers(&self.answers, at)?;
             let facts = facts::judge_of(depth, &outputs).with_context(|| format!("surveying {}", pair.at(at).name))?;
-            Ok((facts, record))
+            Ok((facts, if pair.absent() == Some(at) { NodeRecord::default() } else { record }))
         };
         let ((first, first_record), (second, second_record)) = (parsed(At::First, first)?, parsed(At::Second, second)?);
-        let second_record = if pair.is_single() { NodeRecord::default() } else { second_record };
         Ok(([first, second], [first_record, second_record]))
     }
 

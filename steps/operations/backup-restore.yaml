@@ -5,7 +5,7 @@ why: |
   the cluster. If the VM exists, its disks are overwritten and its definition stays; you have to type its
   name for that. If this is interrupted, the same command continues.
 refused:
-  - a node is down, or the pool has no room
+  - the pool has no room
   - the VM exists and is running, lacks one of the disks, or has a smaller one
 example: { id: 0123abcd, source: vm01, token: "1", generation: ID, volumes: "", peer_volumes: "", from_copy: false, is_new: false, overwrites: true }
 actions:

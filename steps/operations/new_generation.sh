@@ -10,7 +10,8 @@ apply() {
 		# Or it would count as a change by hand.
 		written=/var/lib/hapair/written/$(printf %s "$config" | sed 's/%/%25/g; s|/|%2F|g')
 		! grep -qsxF "${old%% *}" "$written" || echo "${new%% *}" >>"$written"
-		case $config in /etc/*) crm_resource --resource "$1" --set-parameter checksum --parameter-value "${new%% *}" >/dev/null || return ;; esac
+		# A node that catches up may have an old definition, which must not become the cluster's.
+		case ${MISSED-}$config in /etc/*) crm_resource --resource "$1" --set-parameter checksum --parameter-value "${new%% *}" >/dev/null || return ;; esac
 		;;
 	# A VM that is restored as a new one is defined later.
 	105) ;;

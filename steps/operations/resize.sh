@@ -1,11 +1,12 @@
-# Comes after as_primary.sh. Lets DRBD use all of an enlarged volume: $1 resource, $2 minor, $3 MiB, $4 RESOURCE/VOLUME, $5 `clean` or `sync`.
+# Comes after as_primary.sh. Lets DRBD use all of an enlarged volume: $1 resource, $2 minor, $3 MiB, $4 RESOURCE/VOLUME, $5 `clean` or `sync`;
+# $6 is an option for a node whose peer is down.
 #
 # A resync of the new part makes the peer's whole copy Inconsistent until it ends. New space in a thin pool reads as zeros on both nodes,
 # so only the old place of DRBD's metadata differs. `clean` zeroes that through DRBD instead; the guest must not see the new size yet.
 resize() {
-	[ "$mode" = clean ] || { drbdadm resize "$volume"; return; }
+	[ "$mode" = clean ] || { drbdadm -- ${alone:+"$alone"} resize "$volume"; return; }
 	read -r old <"/sys/block/drbd$minor/size"
-	drbdadm -- --assume-clean resize "$volume" || return 1
+	drbdadm -- --assume-clean ${alone:+"$alone"} resize "$volume" || return 1
 	# The device grows once both nodes agree.
 	tries=0
 	while read -r new <"/sys/block/drbd$minor/size" && [ "$new" -le "$old" ]; do
@@ -21,7 +22,7 @@ resize() {
 }
 
 apply() {
-	minor=$2 volume=$4 mode=$5
+	minor=$2 volume=$4 mode=$5 alone=$6
 	trap '' HUP
 	case $(drbdadm role "$1" | head -n 1) in
 	Primary/*) resize ;;

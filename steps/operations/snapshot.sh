@@ -1,7 +1,9 @@
-# Takes a snapshot of each disk of a VM: $1 is the volume group, $2 the DRBD resource; then VOLUME SNAPSHOT of each.
+# Comes after pause.sh. Takes a snapshot of each disk of a VM: $1 is the volume group, $2 the DRBD resource, $3 `disconnect`, `pause` or
+# nothing; then VOLUME SNAPSHOT of each.
 end() {
 	[ "$ended" -eq 0 ] || for volume in $taken; do lvremove -q -y "$volume"; done
-	[ -n "$alone" ] || return
+	[ -z "$paused" ] || resume_guest "$vm"
+	[ "$how" = disconnect ] || return
 	drbdadm connect "$resource" || ended=1
 	# What the VM has written meanwhile is copied.
 	tries=0
@@ -13,24 +15,24 @@ end() {
 
 apply() {
 	export LVM_SUPPRESS_FD_WARNINGS=1
-	group=$1 resource=$2
-	shift 2
+	group=$1 resource=$2 vm=${2#vm-} how=$3
+	shift 3
 	taken=
 	ended=1
-	alone=
 	trap 'end; exit $ended' EXIT
 	trap 'exit 1' HUP INT TERM
-	if [ $# -gt 2 ]; then
-		# What the VM writes to one disk may depend on what it wrote to another, so all snapshots have to be of the same moment: this copy stands
-		# still, while the VM goes on with the other one.
-		alone=yes
-		drbdadm disconnect "$resource" || exit 1
-	fi
+	# What the VM writes to one disk may depend on what it wrote to another, so all snapshots have to be of the same moment. This copy stands
+	# still while the VM goes on with the other one; without another copy, the VM stands still.
+	case $how in
+	disconnect) drbdadm disconnect "$resource" || exit 1 ;;
+	pause) keep_here "$vm" && { is_paused "$vm" || pause_guest "$vm"; } || exit 1 ;;
+	esac
 	while [ $# -ge 2 ]; do
 		lvcreate -q -s -kn -n "$2" "$group/$1" || exit 1
 		taken="$taken $group/$2"
 		shift 2
 	done
+	[ "$how" != pause ] || is_paused "$vm" || { echo "$vm has been resumed meanwhile: try again" >&2 && exit 1; }
 	ended=0
 }
 

@@ -6,7 +6,7 @@ why: |
   outside the cluster for the mains.
 refused:
   - it still runs a VM, or the peer's VMs can't do without it
-  - the peer is away, or is leaving too
+  - the peer is away, does not watch its UPS, or is leaving too
 example: { how: poweroff }
 actions:
   - on: "{{ node }}"

@@ -5,11 +5,12 @@ leaving=/run/hapair-ups-leaving
 
 apply() {
 	: >$leaving
-	ssh -n -o BatchMode=yes -o ConnectTimeout=10 "root@$1" "[ ! -e $leaving ] && : >/var/lib/hapair/ups-peer-left && sync /var/lib/hapair" &&
+	ssh -n -o BatchMode=yes -o ConnectTimeout=10 "root@$1" "systemctl -q is-active hapair-ups && [ ! -e $leaving ] &&
+		: >/var/lib/hapair/ups-peer-left && sync /var/lib/hapair" &&
 		: >/var/lib/hapair/ups-left && { echo "$2" >/var/lib/hapair/ups-left; sync /var/lib/hapair/ups-left /var/lib/hapair; } &&
 		systemd-run --quiet --collect --unit hapair-ups-leave sh -c "sleep 5; systemctl $2" && return
 	rm -f $leaving
-	echo "$1 does not answer, or is leaving itself" >&2
+	echo "$1 does not answer, does not watch its UPS, or is leaving itself" >&2
 	exit 1
 }
 

@@ -5,8 +5,8 @@ why: |
   interrupted, the VM can't start until you have run the command again.
 consent: "Everything that {{ vm }} has written since the snapshot {{ label }} is lost."
 refused:
-  - the VM has no mirror of its own, a node is down, or the two copies are not equal
-  - the VM has not been stopped
+  - the VM has no mirror of its own, or the two copies are not equal
+  - the VM has not been stopped, or the snapshot is on a node that is down
   - a disk was added or has grown since the snapshot
 example: { label: backup, run: "1", generation: ID, copy_program: "", volumes: [] }
 actions:

@@ -106,8 +106,9 @@ fn the_page_of_the_checks_is_current() {
 fn the_manual_tells_of_each_trouble_that_status_names() {
     let known: BTreeSet<String> = Kind::ALL.iter().map(Kind::to_string).collect();
     let page = std::fs::read_to_string(root().join("docs/troubles.md")).unwrap();
-    let (_, tables) = page.split_once("\n| trouble | asks for |").unwrap();
-    let rows = tables.lines().filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
+    let (_, tables) = page.split_once("\n| trouble | finished by |").unwrap();
+    let tables = tables.split("\n\n").filter(|block| !block.starts_with("| it says |"));
+    let rows = tables.flat_map(str::lines).filter_map(|line| line.strip_prefix("| ")?.split(" | ").next());
     let listed = rows.flat_map(|cell| cell.split('`').skip(1).step_by(2)).map(str::to_owned);
     assert_eq!(listed.collect::<BTreeSet<_>>(), known, "docs/troubles.md lists them all");
 }

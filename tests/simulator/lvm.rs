@@ -176,6 +176,12 @@ fn change(machine: &mut Machine, program: &str, options: &Options<'_>, names: &[
             volume.set_len(bytes)?;
             volume.set_modified(written)?;
         }
+        ("lvrename", ["hapair", old, new], _) => {
+            let volume = group.volumes.remove(*old).context("there is no such volume")?;
+            group.volumes.insert((*new).to_owned(), volume);
+            machine.remove(&format!("/dev/hapair/{old}"));
+            fs::rename(file(machine, old), file(machine, new))?;
+        }
         ("lvchange", ..) if options.has("--deltag") => {
             for name in names {
                 group.volumes.get_mut(*name).unwrap().tags.retain(|tag| options.all("--deltag").all(|it| it != tag));

@@ -19,7 +19,10 @@ const PROGRAMS: [(&str, Model); 18] = [
     ("journalctl logger", journal::run),
     ("upsc", nut::upsc),
     ("virsh", libvirt::virsh),
-    ("lvchange lvcreate lvextend lvmconfig lvremove lvs pvcreate pvs vgchange vgcreate vgextend vgs", lvm::run),
+    (
+        "lvchange lvcreate lvextend lvmconfig lvremove lvrename lvs pvcreate pvs vgchange vgcreate vgextend vgs",
+        lvm::run,
+    ),
     ("dmsetup thin_delta", lvm::device_mapper),
     // These only get the cluster's state, and are then the real ones.
     ("cibadmin crm_attribute crm_mon crm_resource crm_simulate crmadmin", pacemaker::tools::run),

@@ -16,7 +16,7 @@ use crate::{corosync, guest, journal, pacemaker};
 use unit::Unit;
 
 /// Of the timers in files, only these ever run out. The others take samples and keep schedules, which would only cost time.
-const TIMERS: [&str; 2] = ["hapair-alerts.timer", "hapair-guest-check.timer"];
+const TIMERS: [&str; 3] = ["hapair-alerts.timer", "hapair-catch-up.timer", "hapair-guest-check.timer"];
 const PACEMAKER: &str = "pacemaker.service";
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -52,7 +52,7 @@ impl Told {
     }
 
     fn check_nothing_missing(&self, status: &Value) -> Result<()> {
-        let causes = problems(&status["troubles"], |it| it["because"].is_null() && it["name"] != "vm-stopped");
+        let causes = problems(&status["troubles"], |it| it["because"].is_null());
         let missing: Vec<_> = causes.difference(&self.open).collect();
         ensure!(missing.is_empty(), "rule 5: no alert for {missing:?}");
         Ok(())

@@ -53,10 +53,14 @@ impl Snapshot {
         }
         let cut = [Link::Cluster, Link::Second].into_iter().any(|link| self.faults.has(Fault::Cut(link)));
         let full = At::BOTH.into_iter().any(|at| self.faults.has(Fault::FullRoot(at)));
-        let sound = self.pair.redundant() && self.guest.is_some() && !cut && !full && !self.faults.has(Fault::Witness);
+        let works = self.guest.is_some() || self.said()["to_stop"] == true;
+        let sound = self.pair.redundant() && works && !cut && !full && !self.faults.has(Fault::Witness);
         ensure!(sound || self.status["healthy"] != true, "rule 3: status says healthy");
         let (said, host) = (self.said()["node"].as_str(), self.pair.host().map(|at| NODES[at]));
         ensure!(said == host, "rule 3: status has the guest on {said:?}, but it is on {host:?}");
+        let is_named =
+            self.status["outage"]["off"].as_array().is_some_and(|off| off.iter().any(|vm| vm == self.vm.name));
+        ensure!(!(is_named && self.guest.is_some()), "rule 3: status says that a guest is off, but it answers");
         Ok(())
     }
 }

@@ -26,8 +26,7 @@ pub(super) fn is_planned(status: &ClusterStatus, locks: &[Held], trouble: &Troub
     let mut commands =
         locks.iter().filter(|lock| lock.age < DEAD_AFTER).filter_map(|lock| lock.who.split_once(": hapair "));
     let has_job = |vm: &String| status.nodes.iter().flatten().any(|node| node.notes.contains_key(&format!("job-{vm}")));
-    trouble.kind == Kind::VmStopped
-        || (trouble.kind == Kind::RestoreUnfinished && trouble.resource.as_ref().is_some_and(has_job))
+    (trouble.kind == Kind::RestoreUnfinished && trouble.resource.as_ref().is_some_and(has_job))
         || is_maintenance(status, trouble)
         || status.under_way.iter().any(|run| is_caused_by(&run.command, status, trouble))
         || commands.any(|(_, command)| is_caused_by(command, status, trouble))

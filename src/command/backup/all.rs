@@ -33,7 +33,7 @@ pub struct Request {
 pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Options<'_>) -> Result<u8> {
     let setup = load()?;
     configured(&setup)?;
-    let pair = setup.connect(false)?;
+    let pair = crate::command::alone::connect(&setup, false)?;
     let (mut all, owner) = catalog(&setup, &pair, request.which)?;
     all.retain(|saved| !is_future(saved.time, jiff::Timestamp::now()));
     let newest = newest_of_pair(&all, &owner, request.id.as_deref())?;
@@ -67,7 +67,7 @@ pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Option
             say(&describe(saved));
             continue;
         }
-        let choice = Choice { vm: vm.to_owned(), id: Some(saved.id.clone()), which: request.which };
+        let choice = Choice { vm: vm.to_owned(), id: Some(saved.id.clone()), before: None, which: request.which };
         match restore::run(
             &load()?,
             &restore::Request { choice, name: vm.to_owned(), bridge: request.bridge.clone() },

@@ -21,6 +21,8 @@ pub struct Choice {
     pub vm: String,
     /// The backup's id; `None`: the latest.
     pub id: Option<String>,
+    /// Without an id, only the backups that were taken until then count.
+    pub before: Option<Timestamp>,
     /// Its repository.
     pub which: Which,
 }
@@ -87,6 +89,14 @@ impl Choice {
             return of_vm
                 .find(|saved| id.starts_with(&saved.id))
                 .ok_or_else(|| WrongUsage(format!("{vm} has no backup {id}; {list}")));
+        }
+        let is_in_time = |saved: &&Saved| self.before.is_none_or(|limit| saved.time <= limit);
+        let (first, of_vm) = (of_vm.clone().next_back(), of_vm.filter(is_in_time));
+        if let Some(first) = first.filter(|first| !is_in_time(first)) {
+            return Err(WrongUsage(format!(
+                "the first backup of {vm} is of {}; {list}",
+                crate::time::show(first.time)
+            )));
         }
         let has_any = of_vm.clone().next().is_some();
         let of_vm = of_vm.filter(|saved| present.is_none_or(|id| saved.vm_id == *id));
@@ -167,7 +177,7 @@ mod tests {
             volumes: Vec::new(),
         };
         let all: Vec<Saved> = all.iter().zip(1..).map(saved).collect();
-        let choice = Choice { vm: "web".to_owned(), id: id.map(str::to_owned), which: Which::First };
+        let choice = Choice { vm: "web".to_owned(), id: id.map(str::to_owned), before: None, which: Which::First };
         choice.select(&all, &owner(asks), present).map_or_else(|_| "none".to_owned(), |saved| saved.id.clone())
     }
 

@@ -12,7 +12,7 @@ use crate::command::vm::copy::{self, Naming};
 use crate::command::vm::definition::{disks_and_files, steps_for_all_vms};
 use crate::command::vm::described::refuse_other_file;
 use crate::command::vm::kept_disk::{self, has_disk, refuse_importing};
-use crate::command::{install, say, vm};
+use crate::command::{alone, install, say, vm};
 use crate::exit;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::backup::catalog::Saved;
@@ -20,7 +20,6 @@ use crate::pair::backup::manifest::Manifest;
 use crate::pair::backup::{TPM_FILE, Which};
 use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
-use crate::pair::drbd::Device;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::vm_id::VmId;
 use crate::plan::operation::{Invocation, run_id};
@@ -83,10 +82,10 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     configured(setup)?;
     let name = request.name.as_str();
     value::vm_name(name).map_err(exit::WrongUsage)?;
-    let pair = setup.connect(false)?;
+    let pair = alone::connect(setup, false)?;
     let note = Note::read(&pair, name)?.filter(|note| note.source == request.choice.vm);
     // A backup that was made meanwhile must not take the place of the one that was begun.
-    let begun = note.as_ref().filter(|note| note.which == request.choice.which);
+    let begun = note.as_ref().filter(|note| note.which == request.choice.which && request.choice.before.is_none());
     let id = request.choice.id.clone().or(begun.map(|note| note.id.clone()));
     let (saved, manifest) = Choice { id, ..request.choice.clone() }.find(setup, &pair)?;
     let note = note.filter(|note| note.id == saved.id);
@@ -175,7 +174,12 @@ impl Restore<'_> {
         let at = At::BOTH
             .into_iter()
             .find(|at| jobs[*at].as_ref().is_some_and(|job| job.token == token))
-            .unwrap_or(At::First);
+            .unwrap_or(pair.acting_for(At::First));
+        if let Some(lost) = session.lost().filter(|_| !peer_volumes.is_empty()) {
+            let what =
+                format!("each node has its own copy of the TPM of {name}, and {} is down", answers.names()[lost]);
+            return Err(refused(None, what, "restore it when that node is back").into());
+        }
         let variables = json!({
             "vm": name,
             "id": self.saved.id,
@@ -215,25 +219,18 @@ impl Restore<'_> {
             .into());
         }
         let runner = Runner::begin(setup, &self.command(), self.options)?;
-        let (session, _) = runner.survey()?;
+        let session = runner.survey_even_one()?;
         let state = vm::query(&session, name)?;
         let resource = state.view.resources.iter().find(|resource| resource.id == *name);
         if state.runs_on().is_some() || !resource.is_some_and(ResourceView::is_to_stop) {
             let next = format!("to overwrite it, first: hapair vm stop {name}; to keep it, {as_new}");
             return Err(refused(None, format!("there is a VM {name}, and it has not been stopped"), &next).into());
         }
-        if let Some(disks) = &state.disks {
-            if !setup.answers.is_single()
-                && !disks.drbd.iter().flatten().all(|device| device.as_ref().is_some_and(Device::whole))
-            {
-                return Err(refused(
-                    None,
-                    format!("the two copies of {name} are not equal"),
-                    "`hapair status` says what to do",
-                )
-                .into());
-            }
-            let size = |number: u32| Some(disks.lvm[0].volume(&backing(name, number))?.bytes);
+        if state.disks.is_some() {
+            let disks =
+                state.synced_disks("a restore").map_err(|refusal| refused(None, refusal.what, &refusal.next))?;
+            let size =
+                |number: u32| Some(disks.lvm[session.pair.acting_for(At::First)].volume(&backing(name, number))?.bytes);
             if let Some(larger) =
                 self.manifest.volumes.iter().find(|it| size(it.number).is_some_and(|size| size <= it.bytes))
             {
@@ -253,7 +250,7 @@ impl Restore<'_> {
     fn create(&self, next: &Setup, before: &Setup) -> Result<u8> {
         let (name, description) = (self.request.name.as_str(), &self.manifest.description);
         let runner = Runner::begin(next, &self.command(), self.options)?;
-        let (mut session, _) = runner.survey()?;
+        let mut session = runner.survey_even_one()?;
         refuse_importing(&session, name)?;
         if session.survey.found.defined.contains(name) {
             let what = format!("the cluster has a resource {name}, which is not in the answers");
@@ -308,7 +305,7 @@ impl Restore<'_> {
     fn start(&self, next: &Setup) -> Result<u8> {
         let name = self.request.name.as_str();
         let runner = Runner::begin(next, &self.command(), self.options)?;
-        let (session, _) = runner.survey()?;
+        let session = runner.survey_even_one()?;
         let cluster_node = next.answers.names()[vm::query(&session, name)?.cluster_node];
         let (whole, _) = runner.install_plan(&session)?;
         let mut operation = Operation::load(

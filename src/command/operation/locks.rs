@@ -8,10 +8,11 @@ use anyhow::Result;
 use super::{Edit, Options};
 use crate::command::grants;
 use crate::exit;
-use crate::node::Pair;
+use crate::node::{At, Cmd, Pair};
+use crate::plan::alone;
 use crate::plan::secrets::Secrets;
 use crate::run::engine::Locks;
-use crate::run::failure::{Failure, failed};
+use crate::run::failure::{Failure, failed, unreachable};
 use crate::run::lock::Held;
 use crate::run::log::Log;
 use crate::run::record::Claim;
@@ -27,6 +28,8 @@ pub(super) struct RunLocks<'a> {
     pub(super) claim: &'a Claim,
     /// `None` if a node is down.
     pub(super) both: Option<&'a Pair>,
+    /// A node that is down, and that will have to catch up on this run.
+    pub(super) lost: Option<At>,
     pub(super) edit: Option<Edit<'a>>,
     pub(super) keys: Option<&'a Secrets>,
     /// It takes the locks from any other run.
@@ -55,6 +58,20 @@ impl RunLocks<'_> {
             _ => return Ok(()),
         }
         self.setup.forget_replaced_secrets(&self.claim.pair, &|text| self.log.note(text)).map_err(failure)
+    }
+
+    /// Before the answers are stored, which is the first thing that the node misses.
+    fn hold(&self, lost: At) -> Result<(), Failure> {
+        let (survivor, command) = (self.claim.pair.at(lost.peer()), alone::hold(&self.setup.answers, lost));
+        let output = survivor.exec(&Cmd::write(command.run)).map_err(|why| unreachable(&survivor.name, &why))?;
+        if !output.ok() {
+            let what = format!("it can't {}: {}", command.title, output.errors().trim());
+            return Err(failed(Some(&survivor.name), what, "`hapair status` says what to do"));
+        }
+        let name = self.setup.answers.names()[lost];
+        self.log
+            .note(format!("{name} is down; when it is back, it applies this change before it runs any VM"))
+            .map_err(failure)
     }
 
     fn catches_up(&self) -> Option<&Pair> {
@@ -96,6 +113,7 @@ impl Locks for RunLocks<'_> {
             return Ok(());
         }
         self.claim.take()?;
+        self.lost.map_or(Ok(()), |lost| self.hold(lost))?;
         if let Some(Edit::Before(next)) = self.edit {
             // Unless it was refused, the file or one node may have the edit by now.
             let is_refusal = |failure: &Failure| [exit::LOCKED, exit::PREFLIGHT].contains(&failure.exit);

@@ -130,11 +130,6 @@ impl<'a> Turns<'a> {
         }
         let mut operation = prepare(&Turn { at, status, is_resumed, is_last: self.nodes.last() == Some(&at) })?;
         let mark = format!("turn-{}", self.work);
-        let on_both = |id: &str, command: Command| PlannedAction {
-            id: id.to_owned(),
-            vm: None,
-            instances: At::BOTH.map(|_| Some(Action::Command(command.clone()))),
-        };
         if let Some(first) = operation.plan.steps.first_mut() {
             first
                 .actions
@@ -179,6 +174,12 @@ impl<'a> Turns<'a> {
         }
         Ok(exit::DONE)
     }
+}
+
+/// The action that runs a command on both nodes.
+pub(in crate::command) fn on_both(id: &str, command: Command) -> PlannedAction {
+    let instances = [Some(Action::Command(command.clone())), Some(Action::Command(command))];
+    PlannedAction { id: id.to_owned(), vm: None, instances }
 }
 
 /// Writes a mark of unfinished work into a node's record.

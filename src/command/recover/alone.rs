@@ -17,7 +17,7 @@ pub(super) fn propose(answers: &Answers, status: &ClusterStatus, survivor: &Node
     }
     if status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
         let what = format!("{name} is in standby, so it would run nothing");
-        return Err(refused(None, what, &format!("on {name}: crm_standby -D -N {name}")));
+        return Err(refused(None, what, &format!("hapair node resume {name}")));
     }
     let mirrors: Vec<_> = status.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty()).collect();
     let reads: Vec<_> = mirrors.iter().map(|mirror| alone::objection(mirror, name)).collect();

@@ -72,7 +72,8 @@ fn either_node_recovers_alone_and_a_second_run_changes_nothing() {
         nodes[at] = survivor(LONE, "");
         assert_eq!(recover_alone(&nodes, name, gone).unwrap(), exit::DONE);
         let written = writes(&nodes[at]);
-        let order = "attach_copy start_cluster confirm_off ban_peer accept_copy grant_quorum start_resources";
+        let order =
+            "attach_copy start_cluster confirm_off end_hold ban_peer accept_copy admit grant_quorum start_resources";
         assert_eq!(written.iter().filter_map(function).collect::<Vec<_>>().join(" "), order);
         assert_eq!(written[0].argv[4], "claim");
         assert_eq!(recover_alone(&nodes, name, gone).unwrap(), exit::DONE);

@@ -19,6 +19,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
     json!({
         "cluster": answers.cluster,
         "healthy": shown.code() == crate::exit::DONE,
+        "outage": status.outage(),
         "nodes": nodes,
         "pacemaker": status.view.as_ref().map(of_view),
         "vms": status.vms,

@@ -11,7 +11,7 @@ use crate::judge::status::notice::Notice;
 use crate::judge::status::proof::{Proved, State};
 use crate::judge::status::trouble::Trouble;
 use crate::judge::status::under_way::Activity;
-use crate::judge::status::vm::VmStatus;
+use crate::judge::status::vm::{Downtime, VmStatus};
 use crate::node::At;
 use crate::pair::cluster::NodeView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
@@ -160,6 +160,7 @@ impl Overview {
             Grade::Warning
         } else if status.nodes.iter().zip(&answers.nodes).any(|(it, node)| it.is_err() && !node.later)
             || status.view.is_none()
+            || status.outage().is_some()
         {
             Grade::Bad
         } else {
@@ -263,6 +264,8 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
     });
     let (loss, other) = (&status.losses[at], &status.losses[at.peer()]);
     let is_alone = loss.lost_already || other.lost_already;
+    let obstacles: Vec<String> = loss.obstacles.iter().chain(&loss.without_power).cloned().collect();
+    let is_certain = obstacles.is_empty();
     NodeOverview {
         name: name.to_owned(),
         state,
@@ -272,14 +275,14 @@ fn of_node(status: &ClusterStatus, name: &str, at: At) -> NodeOverview {
         loss: match status.view {
             None => Grade::Idle.with(format!("if {name} is lost: unknown, since the cluster does not answer")),
             Some(_) if is_alone => Grade::Bad.with(text::of_loss(loss, other)),
-            Some(_) if loss.obstacles.is_empty() && loss.would_start.len() > MOST_NAMED => Grade::Good.with(format!(
+            Some(_) if is_certain && loss.would_start.len() > MOST_NAMED => Grade::Good.with(format!(
                 "if {name} is lost: all its {} VMs would start on {}",
                 loss.would_start.len(),
                 other.node
             )),
-            Some(_) => Grade::good_if(loss.obstacles.is_empty(), Grade::Warning).with(text::of_loss(loss, other)),
+            Some(_) => Grade::good_if(is_certain, Grade::Warning).with(text::of_loss(loss, other)),
         },
-        obstacles: if is_alone || status.view.is_none() { Vec::new() } else { loss.obstacles.clone() },
+        obstacles: if is_alone || status.view.is_none() { Vec::new() } else { obstacles },
         fencing: status.fencing.proved.iter().find(|proved| proved.node == name).map_or_else(
             || Grade::Idle.with("unknown"),
             |proved| Grade::good_if(proved.state == State::Proved, Grade::Warning).with(proved.words()),
@@ -344,6 +347,7 @@ pub(in crate::command) fn of_vm(
     // Until a lost node is fenced, Pacemaker goes on calling its VMs started.
     let is_silent = |at: At| status.nodes[at].is_err() || member(status, names[at]).is_some_and(|node| node.unclean);
     let state = match (vm.role.as_str(), vm.guest.and_then(GuestState::fault)) {
+        ("Started", None) if vm.downtime == Some(Downtime::Frozen) => Grade::Bad.with("frozen"),
         _ if host.is_some_and(is_silent) => Grade::Bad.with("unknown"),
         (_, Some(fault)) => Grade::Bad.with(fault),
         ("Started", None) => Grade::Good.with("runs"),

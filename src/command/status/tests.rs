@@ -59,12 +59,12 @@ fn a_trouble_is_exit_code_1_with_its_commands_and_their_risk() {
     let (code, text, json) = told(&shown(&setup, [sick(), sick()], Drift::Found(Vec::new())));
     assert_eq!(code, exit::STEP_FAILED);
     assert!(text.contains("degraded, 1 problem\n"), "{text}");
-    for part in ["1. node2 is in standby", "[node-standby]", "on either node: crm_standby -D -N node2", "risk: none"] {
+    for part in ["1. node2 is in standby", "[node-standby]", "hapair node resume node2", "risk: none"] {
         assert!(text.contains(part), "{part}: {text}");
     }
     assert_eq!(json["healthy"], false);
     assert_eq!(json["troubles"][0]["name"], "node-standby");
-    assert_eq!(json["troubles"][0]["mend"][0]["command"], "crm_standby -D -N node2");
+    assert!(json["troubles"][0]["mend"][0]["command"].as_str().unwrap().starts_with("hapair node resume node2"));
 }
 
 #[test]

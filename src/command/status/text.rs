@@ -10,7 +10,7 @@ use crate::judge::status::loss::Loss;
 use crate::judge::status::node::NodeStatus;
 use crate::judge::status::trouble::Trouble;
 use crate::judge::status::ups::UpsStatus;
-use crate::judge::status::vm::VmStatus;
+use crate::judge::status::vm::{Downtime, VmStatus};
 use crate::judge::status::witness::Connection;
 use crate::pair::drbd::{Device, Sync};
 
@@ -78,7 +78,7 @@ fn redundancy(shown: &Shown<'_>) -> String {
     for (loss, other) in [(first, second), (second, first)] {
         let _ = writeln!(text, "{}", of_loss(loss, other));
         if !loss.lost_already && !other.lost_already {
-            text.extend(loss.obstacles.iter().map(|obstacle| format!("    {obstacle}\n")));
+            text.extend(loss.obstacles.iter().chain(&loss.without_power).map(|obstacle| format!("    {obstacle}\n")));
         }
     }
     text.extend(status.witness.iter().map(|witness| format!("{}\n", witness.loss)));
@@ -88,6 +88,9 @@ fn redundancy(shown: &Shown<'_>) -> String {
 pub(super) fn headline(shown: &Shown<'_>) -> String {
     let cluster = &shown.setup.answers.cluster;
     let status = &shown.status;
+    if let Some(outage) = status.outage() {
+        return format!("{cluster}: {outage}");
+    }
     match status.causes().count() {
         _ if status.unreachable() => format!("{cluster}: neither node can be reached"),
         0 if status.is_busy() => format!("{cluster}: being worked on"),
@@ -204,7 +207,12 @@ pub(super) fn of_sync(sync: &Sync) -> String {
 }
 
 fn of_vm(vm: &VmStatus) -> String {
-    let Some(node) = &vm.node else { return vm.role.to_lowercase() };
+    let Some(node) = &vm.node else { return vm.role.to_lowercase() + if vm.to_stop { " on request" } else { "" } };
+    match vm.downtime.filter(|_| vm.guest.and_then(GuestState::fault).is_none() && vm.role == "Started") {
+        Some(Downtime::Off) => return format!("off: it ran on {node}, which is lost"),
+        Some(Downtime::Frozen) => return format!("frozen on {node}: its disk takes no writes"),
+        None => {}
+    }
     let since = vm.started.as_ref().map(|since| format!(" since {since}")).unwrap_or_default();
     let moves = match &vm.bound {
         None => "can move".to_owned(),
@@ -268,7 +276,7 @@ pub(super) fn of_loss(loss: &Loss, other: &Loss) -> String {
     let starting = loss.would_start.join(", ");
     let stuck: Vec<&str> =
         loss.taken_over.iter().filter(|vm| !loss.would_start.contains(vm)).map(String::as_str).collect();
-    let but = if loss.obstacles.is_empty() { "" } else { ", but" };
+    let but = if loss.obstacles.is_empty() && loss.without_power.is_none() { "" } else { ", but" };
     let what = match (starting.as_str(), stuck.join(", ").as_str()) {
         ("", "") => format!("no VM is affected{but}"),
         (starting, "") => format!("{starting} would start on {left}{but}"),

@@ -7,6 +7,9 @@ use crate::pair::ups::Settings;
 /// The VMs wait so long for a peer that is booting, so that each starts where it belongs.
 const PEER_BOOT: u64 = 300;
 
+/// Seconds of battery that a node needs to power itself off.
+const POWER_OFF: u64 = 90;
+
 /// What a node knows beside the two readings.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Situation {
@@ -22,6 +25,8 @@ pub(super) struct Situation {
     pub(super) has_guests: bool,
     /// A guest on the peer writes to a mirror on this node.
     pub(super) has_peer_guests: bool,
+    /// `hapair update` is installing packages on this node.
+    pub(super) is_upgrading: bool,
 }
 
 impl Situation {
@@ -56,7 +61,12 @@ impl Policy {
         self.good_since = self.own.is_good(settings).then(|| self.good_since.unwrap_or(now));
         self.has_drained = self.has_drained.filter(|_| is_low);
         match (self.low_since, self.good_since) {
-            (Some(since), _) => Vec::from_iter(self.on_low_battery(settings, seen, now - since)),
+            (Some(since), _) => {
+                // A node that is switched off in the middle of an upgrade may not boot again.
+                let can_wait = seen.is_upgrading && !self.own.runs_out_within(POWER_OFF);
+                let due = self.on_low_battery(settings, seen, now - since);
+                Vec::from_iter(due.filter(|response| *response != Response::Leave || !can_wait))
+            }
             (_, Some(since)) => self.on_mains(settings, seen, now - since),
             _ => Vec::new(),
         }
@@ -146,6 +156,12 @@ mod tests {
         assert_eq!([600, 910].map(|seconds| after(&[(seconds, [99, 99])], held)), [vec![], vec![Start]]);
         assert_eq!([60, 340].map(|seconds| after(&[(seconds, [900, 900])], alone)), [vec![Wake], vec![Start, Wake]]);
         assert_eq!([held, alone].map(|seen| after(&[(60, [900, -9])], seen)), [vec![], vec![Start]]);
+    }
+
+    #[test]
+    fn a_node_stays_on_for_an_upgrade_while_its_battery_allows() {
+        let upgrading = Situation { is_held: true, is_peer_online: true, is_upgrading: true, ..Situation::default() };
+        assert_eq!([200, 80].map(|left| after(&[(60, [-left, -left])], upgrading)), [vec![], vec![Leave]]);
     }
 
     #[test]

@@ -134,6 +134,7 @@ fn situation() -> Situation {
         is_peer_online: is_held && view().is_ok_and(|view| view.nodes.iter().all(|node| node.online)),
         has_guests: has("/proc/drbd", " ro:Primary/"),
         has_peer_guests: has("/proc/drbd", "/Primary "),
+        is_upgrading: Path::new("/run/systemd/units/invocation:hapair-upgrade.service").is_symlink(),
     }
 }
 

@@ -8,6 +8,7 @@ use super::described::refuse_other_file;
 use super::{query, unknown};
 use crate::answers::load::value;
 use crate::answers::{HypervisorKind, Layout, Vm, written};
+use crate::command::alone;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::exit::{self, WrongUsage};
 use crate::pair::backup::manifest::Description;
@@ -52,7 +53,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     let (command, snapshot) = (format!("vm clone {name} {new}"), snapshot.as_deref());
     let sizes = {
         let runner = Runner::begin(setup, &command, options)?;
-        let session = runner.live(&Setup::connect, Needs::Both("a clone needs both nodes"))?;
+        let session = runner.live(&alone::connect, Needs::Present("a clone needs each node of the cluster"))?;
         query(&session, name)?.copy_disks(new, snapshot).map_err(refusal)?.0
     };
     let naming = Naming { name: new, bridge: bridge.as_deref(), is_same_computer: false };

@@ -4,8 +4,8 @@ use anyhow::{Context as _, Result};
 
 use super::{kept_disk, no_cluster};
 use crate::answers::{HypervisorKind, Interface};
-use crate::command::install;
 use crate::command::operation::{Options, Runner};
+use crate::command::{alone, install};
 use crate::exit::WrongUsage;
 use crate::node::{Cmd, Output, Pair};
 use crate::pair::cluster::CRM_MON;
@@ -45,7 +45,7 @@ pub(super) fn resumed_by_install<'a>(next: &Setup, options: &Options<'a>) -> Opt
 
 /// Checks the runner's answers against the pair, and returns the steps for this VM.
 pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Result<(Session<'a>, Plan)> {
-    let (mut session, _) = runner.survey()?;
+    let mut session = runner.survey_even_one()?;
     let next = session.setup;
     session.refuse_restoring(vm)?;
     kept_disk::refuse_importing(&session, vm)?;
@@ -136,7 +136,7 @@ pub(super) fn live(setup: &Setup, vm: &str) -> Result<Option<Live>> {
     if setup.answers.hypervisor.kind != HypervisorKind::Kvm {
         return Ok(None);
     }
-    let (pair, read) = (setup.connect(false)?, Live::read(vm));
+    let (pair, read) = (alone::connect(setup, false)?, Live::read(vm));
     let outputs = pair.read_one([&read, &read]).map_err(unanswered(&pair))?;
     if let Some(failed) = outputs.iter().find(|output| !output.ok()) {
         let what = format!("libvirt does not tell the devices of {vm}: {}", failed.errors().trim());

@@ -10,7 +10,7 @@ use crate::answers::load::{self, LoadError};
 use crate::answers::{UNMIRRORED_TPM, Vm, edit};
 use crate::command::answers_file::with_vm;
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
-use crate::command::{first_login, install, say, undo};
+use crate::command::{alone, first_login, install, say, undo};
 use crate::encoding;
 use crate::exit::{self, WrongUsage};
 use crate::plan::secrets::Secrets;
@@ -76,7 +76,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             let next = setup.edited(&written, user_data.as_ref())?;
             // Otherwise it would be a demo guest, which writes to its disk.
             if !change.names_source()
-                && kept_disk::has_disk(setup, &setup.connect(false)?, vm)?
+                && kept_disk::has_disk(setup, &alone::connect(setup, false)?, vm)?
                 && !kept_disk::was_demo(setup, vm)?
             {
                 keys.push(("image".to_owned(), "blank".to_owned()));
@@ -138,7 +138,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
         }
         (VmEdit::Change { .. }, None) => Err(super::unknown(setup, vm).into()),
         (VmEdit::Remove { disk: true }, None)
-            if load::value::vm_name(vm).is_ok() && kept_disk::has_disk(setup, &setup.connect(false)?, vm)? =>
+            if load::value::vm_name(vm).is_ok() && kept_disk::has_disk(setup, &alone::connect(setup, false)?, vm)? =>
         {
             kept_disk::delete(setup, vm, options)
         }
@@ -220,16 +220,19 @@ fn apply(request: &Request<'_>, text: &str, beside: Option<&Beside>) -> Result<u
 fn remove(request: &Request<'_>, disk: bool, next: &Setup) -> Result<u8> {
     let Request { setup, vm, options, .. } = *request;
     let runner = Runner::begin(setup, &format!("vm remove {vm}"), options)?;
-    let (session, _) = runner.survey()?;
+    let session = runner.survey_even_one()?;
     query(&session, vm)?.refuse_full_pool("removed").map_err(|refusal| refused(None, refusal.what, &refusal.next))?;
     session.refuse_restoring(vm)?;
-    let (whole, _) = runner.install_plan(&session)?;
+    let (whole, _) = runner.plan_of_pair(&session)?;
     let plan = whole.of_vm(vm);
     // With the whole plan, more would be undone than what belongs to the VM.
     let first = plan.steps.first().map(|step| step.step.id.clone()).unwrap_or_default();
     let mut back = undo::prepared(&session.pair, &plan, Some(&first), &runner.history()?)?.plan;
     // First, since the cluster keeps a VM that an order names. These steps use no key.
-    let without = next.plan(&session.survey.platform, &session.survey.found, &Secrets::placeholders())?;
+    let mut without = next.plan(&session.survey.platform, &session.survey.found, &Secrets::placeholders())?;
+    if let Some(lost) = session.lost() {
+        crate::plan::alone::leave_out(&mut without, lost);
+    }
     back.steps.splice(..0, steps_for_all_vms(next, &without));
     if disk {
         back.steps.extend(disk_is_gone(&setup.answers, vm).steps);

@@ -12,7 +12,7 @@ use crate::answers::{Answers, HypervisorKind, Layout, PCI_PORTS, Vm, written};
 use crate::command::operation::{Consent, Edit, Operation, Options, Runner};
 use crate::command::say;
 use crate::exit::{self, WrongUsage};
-use crate::node::At;
+use crate::node::{At, Lost};
 use crate::pair::drbd::VOLUMES;
 use crate::pair::guest::live::{Device, Live};
 use crate::pair::vm_id::VmId;
@@ -21,7 +21,7 @@ use crate::plan::action::Action;
 use crate::plan::operation::Invocation;
 use crate::plan::variables::{card_mac, vm_macs};
 use crate::run::atomic;
-use crate::run::failure::refused;
+use crate::run::failure::{refused, unreachable};
 use crate::run::setup::Setup;
 
 /// A removal ends with the answers file, and then the nodes' copy of it.
@@ -103,7 +103,7 @@ impl Request<'_> {
     }
 
     fn id(&self) -> Result<VmId> {
-        Ok(VmId::recorded(&self.setup.connect(false)?, &self.vm.name))
+        Ok(VmId::recorded(&crate::command::alone::connect(self.setup, false)?, &self.vm.name))
     }
 
     fn live(&self) -> Result<Option<Live>> {
@@ -150,7 +150,7 @@ impl Request<'_> {
         let device = device(state.disks.as_ref().map_or(0, |disks| disks.minor));
         let path = format!("/{name}/{name}.xml");
         let text = plan
-            .files(At::First)
+            .files(session.pair.acting_for(At::First))
             .into_iter()
             .find(|file| file.path.ends_with(&path))
             .and_then(|file| String::from_utf8(file.content).ok());
@@ -239,6 +239,10 @@ impl Request<'_> {
         let next = setup.edited(&entry.without_disk(place)?, None)?;
         let runner = Runner::begin(&next, &self.command(), options)?;
         let (session, rest) = definition::plan(&runner, name, Subject::Existing)?;
+        if let Some(absent) = session.absent {
+            let why = Lost::Unreachable("a disk is removed only while both nodes are up".to_owned());
+            return Err(unreachable(setup.answers.names()[absent], &why).into());
+        }
         session.refuse_during_job(name)?;
         let state = query(&session, name)?;
         let (minor, deletion) = state.delete_disk(number - 1).map_err(|it| refused(None, it.what, &it.next))?;

@@ -89,7 +89,7 @@ pub(in crate::command) fn admit_new_entries(session: &mut Session<'_>) -> Result
 /// Deletes the disk that a removed VM has left, and returns the exit code.
 pub(super) fn delete(setup: &Setup, vm: &str, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::begin(setup, &format!("vm remove {vm}"), options)?;
-    let (session, _) = runner.survey()?;
+    let session = runner.survey_even_one()?;
     session.refuse_restoring(vm)?;
     refuse_importing(&session, vm)?;
     let in_use = format!("the cluster has a VM {vm} that the answers lack; to remove it, first put it back into them");

@@ -10,13 +10,21 @@ use crate::command::steps::columns;
 use crate::command::{print, print_json, say};
 use crate::judge::status::vm;
 use crate::node::named::{Outputs, Reads};
-use crate::node::{At, Cmd, Lost, Output, Pair};
+use crate::node::{At, Cmd, Output, Pair};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::health::cluster_view;
 use crate::pair::lvm::{GROUP, Lvm, Volume};
 use crate::run::failure::{Failure, unreachable};
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
+
+/// Prints the resource file of each VM whose disk takes no writes on this node, or `all` for the shared mirror.
+const FROZEN: &str = r#"while read -r minor _ _ _ flags; do
+	case $minor.${flags#? } in
+	0:.s*) echo all ;;
+	[1-9]*:.s*) grep -ls " minor ${minor%:};" /etc/drbd.d/vm-*.res ;;
+	esac
+done </proc/drbd"#;
 
 /// The VMs, as `vm list --format json` prints them.
 #[derive(Debug, Serialize)]
@@ -106,7 +114,7 @@ pub fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failu
 
 /// What the list needs from a node; without answers, from any kind of pair.
 pub fn reads(answers: Option<&Answers>) -> Reads {
-    let mut reads = vec![("cluster", Cmd::read(CRM_MON))];
+    let mut reads = vec![("cluster", Cmd::read(CRM_MON)), ("frozen", Cmd::read_sh(FROZEN, [""; 0]))];
     if answers.is_none_or(|it| it.storage.layout == Layout::DrbdPerVm) {
         reads.push(("volumes", Cmd::read(["lvs", "--noheadings", "-o", "lv_name", GROUP])));
     }
@@ -120,14 +128,16 @@ pub fn reads(answers: Option<&Answers>) -> Reads {
 fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2]) -> Result<Listing<'a>, Failure> {
     let ask = |at: At| ahead[at].clone().map_or_else(|| pair.at(at).read_named(reads(Some(answers))), Ok);
     let (mut views, mut pools, mut down, mut reported) = (Vec::new(), Vec::new(), Vec::new(), String::new());
+    let mut frozen = Vec::new();
     for (node, reply) in answers.names().into_iter().zip(At::both(ask)) {
         match &reply {
             Ok(outputs) => {
+                frozen.extend(outputs["frozen"].text().lines().map(|file| (node, file.to_owned())));
                 views.push(cluster_view(&outputs["cluster"]));
                 reported.extend(outputs.get("addresses").map(Output::text));
                 pools.extend(outputs.get("volumes").map(|names| (node, pool(names))));
             }
-            Err(Lost::Unreachable(_) | Lost::Dropped(_)) if down.is_empty() => down.push(node),
+            Err(lost) if lost.is_absence() && down.is_empty() => down.push(node),
             Err(lost) => return Err(unreachable(node, lost)),
         }
     }
@@ -139,8 +149,11 @@ fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2
         let node = resource.and_then(|resource| resource.nodes.first().cloned());
         // Until a lost node is fenced, Pacemaker goes on calling its VMs started.
         let lost = node.as_ref().and_then(|node| view.node(node)).is_some_and(|node| node.unclean);
+        let is_its = |file: &str| file == "all" || file.ends_with(&format!("/vm-{name}.res"));
+        let is_frozen = frozen.iter().any(|(host, file)| node.as_deref() == Some(*host) && is_its(file));
         let state = resource.map_or("not defined", |resource| match resource.role.as_str() {
             _ if lost => "unknown",
+            "Started" if is_frozen => "frozen",
             "Started" => "runs",
             "Stopped" if resource.is_to_stop() => "off",
             other => other,

@@ -1,7 +1,9 @@
-//! Scheduled snapshots, on a node. The first node takes and expires them as `hapair vm snapshot` would; each makes room in its own pool.
+//! Scheduled snapshots, on a node. The first node takes and expires them as `hapair vm snapshot` would, and the second one does so
+//! while the first is down. Each node makes room in its own pool.
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::path::Path;
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use jiff::ToSpan as _;
@@ -10,7 +12,7 @@ use jiff::civil::DateTime;
 use super::query;
 use crate::answers::{Schedule, SnapshotSchedule};
 use crate::command::operation::{Options, Runner};
-use crate::command::say;
+use crate::command::{alone, say};
 use crate::exit;
 use crate::node::process::{self, Process};
 use crate::pair::lvm::snapshots::{self, LABEL, is_scheduled};
@@ -27,17 +29,27 @@ const MISSED: &str = "/run/hapair/snapshot-missed-";
 /// From so many percent of a pool on, none is taken: it would soon have to give way.
 const TOO_FULL: u8 = 75;
 
-/// One run of the timer. `load` gives the pair's answers, on the node that takes the snapshots.
+/// One run of the timer. `load` gives the pair's answers.
 ///
 /// # Errors
 /// On a machine that is no node.
-pub fn run(load: Option<impl FnOnce() -> Result<Setup>>, options: &Options<'_>) -> Result<u8> {
+pub fn run(is_first_node: bool, load: impl FnOnce() -> Result<Setup>, options: &Options<'_>) -> Result<u8> {
     let mut due: BTreeMap<String, SnapshotSchedule> = serde_json::from_slice(&fs::read(SCHEDULES).context(SCHEDULES)?)?;
     make_room();
     let now = jiff::Zoned::now().datetime();
     let note = |schedule: &SnapshotSchedule| format!("{} {}", label(schedule.every, now), schedule.keep);
     due.retain(|vm, schedule| fs::read_to_string(format!("{DONE}/{vm}")).ok() != Some(note(schedule)));
-    let Some(setup) = load.filter(|_| !due.is_empty()).map(|load| load()) else { return Ok(exit::DONE) };
+    if due.is_empty() {
+        return Ok(exit::DONE);
+    }
+    if !is_first_node && !alone::is_peer_off() {
+        // The first node takes the snapshots again, and reports those that it misses.
+        for missed in due.keys().map(|vm| format!("{MISSED}{vm}")).filter(|path| Path::new(path).exists()) {
+            fs::remove_file(missed)?;
+        }
+        return Ok(exit::DONE);
+    }
+    let setup = load();
     fs::create_dir_all(DONE)?;
     for (vm, schedule) in &due {
         let setup = setup.as_ref().map_err(|why| anyhow!("{why:#}"));
@@ -70,7 +82,7 @@ fn label(every: Schedule, now: DateTime) -> String {
 fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options: &Options<'_>) -> Result<()> {
     let looking = Options { dry_run: true, ..options.clone() };
     let session = Runner::begin(setup, "vm snapshot", &looking)?
-        .live(&Setup::connect_even_one, Needs::Both("it needs two equal copies"))?;
+        .live(&alone::connect, Needs::Present("it needs two equal copies"))?;
     let vm = query(&session, name)?;
     let is_full = vm.disks.iter().flat_map(|disks| &disks.lvm).filter_map(Lvm::pool).any(|pool| pool.used >= TOO_FULL);
     // Snapshots of a guest that is off would push out those from before its trouble.

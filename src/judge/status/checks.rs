@@ -115,7 +115,7 @@ fn read_only(answers: &Answers, name: &str) -> Trouble {
     let what = format!("{folder} is read-only on {name}: OCFS2 switches to read-only after a disk error");
     Trouble::new(Kind::MountReadOnly, Some(name), what)
         .look(name, "dmesg | grep -i ocfs2")
-        .mend(name, format!("crm_standby -v on -N {name}"), "the VMs of this node move to the other node")
+        .hapair(&format!("node drain {name}"), "the VMs of this node move to the other node")
         .mend(
             "either node, with the file system unmounted on both",
             "fsck.ocfs2 -f /dev/drbd0",
@@ -174,11 +174,8 @@ fn check_fencing(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Tro
             ),
         );
     }
-    let mut targets = HashSet::new();
-    for event in &view.fencings {
-        // The latest comes first: a later success outweighs an older failure.
-        if targets.insert(&event.target) && event.status == "failed" {
-            let target = &event.target;
+    for target in seen.names {
+        if let Some(event) = view.failed_fencing(target) {
             let what =
                 format!("fencing of {target} failed ({}, {})", event.action, crate::time::reword(&event.completed));
             let mut trouble = Trouble::new(Kind::FencingFailed, Some(target), what)
@@ -251,14 +248,6 @@ fn check_resources(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<T
                     .about(&vm.name)
                     .mend("here", "hapair install --answers FILE", "none: it adds what is missing"),
             );
-        } else if vm.to_stop {
-            let name = &vm.name;
-            let trouble = Trouble::new(Kind::VmStopped, None, format!("{name} is stopped on request")).about(name);
-            found.push(if seen.answers.vm(name).is_some() {
-                trouble.hapair(&format!("vm start {name}"), "none")
-            } else {
-                trouble.safe("either node", format!("crm_resource -r {name} -m -p target-role -v Started"))
-            });
         }
     }
     for ban in view.bans.iter().filter(|ban| ban.id.starts_with("cli-ban-") && ban.weight < 0) {

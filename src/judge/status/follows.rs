@@ -1,9 +1,9 @@
 //! Troubles that are caused by another one and disappear with it: an inactive node takes its side of everything down with it.
 
 use super::corosync::REPLICATION_LINK;
-use super::trouble::{Cause, Kind, Trouble};
+use super::trouble::{Cause, Kind, Property, Trouble};
 use super::vm::ban;
-use super::{CheckContext, guest};
+use super::{CheckContext, guest, unfinished};
 use crate::answers::{Answers, Layout, Start};
 use crate::node::At;
 use crate::pair::cluster::{ClusterView, ResourceView};
@@ -11,6 +11,7 @@ use crate::pair::cluster::{ClusterView, ResourceView};
 /// Marks each trouble that is caused by another one with the root cause.
 pub(super) fn mark(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
     mark_inactive_nodes(seen, troubles);
+    mark_effects(troubles, |cause, effect| unfinished::explains(seen, cause, effect));
     mark_effects(troubles, |cause, effect| leads_to(seen, cause, effect));
     mark_effects(troubles, |cause, effect| is_part_of_takeover(seen, cause, effect));
     // Last, so that it also takes over what follows from a disconnected mirror.
@@ -46,7 +47,7 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
             cluster_runs_storage(seen.answers)
         }
         (Kind::Standalone | Kind::DrbdDown, Kind::Disconnected)
-        | (Kind::RestoreUnfinished, Kind::VmStopped)
+        | (Kind::RestoreUnfinished | Kind::RollbackUnfinished, Kind::ResourceDown | Kind::ActionFailed)
         | (Kind::VmUnstable, Kind::ActionFailed | Kind::ResourceDown | Kind::VmNoFailover | Kind::VmCrashed) => {
             same_resource
         }
@@ -73,6 +74,9 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
             effect.resource.as_ref().is_some_and(|id| fencing(id) && is_its_device(id))
         }
         (Kind::PoolFull, Kind::HypervisorDown) => same_node,
+        (Kind::UpsWaiting, effect) => {
+            effect.has(Property::PeerAway) || same_node && effect.has(Property::NodeAway) || effect == Kind::ClusterDown
+        }
         _ => false,
     }
 }
@@ -155,16 +159,32 @@ impl Away<'_> {
     fn explains(&self, cause: Kind, trouble: &Trouble) -> bool {
         let on = |node: &str| trouble.node.as_deref() == Some(node);
         let storage = cause == Kind::NodeUnreachable || cluster_runs_storage(self.answers);
+        let is_off = cause == Kind::NodeUnreachable && self.view.node(self.name).is_some_and(|node| !node.unclean);
         match trouble.kind {
             Kind::NodeOffline => on(self.name),
+            Kind::NodeBehind => cause != Kind::NodeStandby && on(self.name),
+            // A server that has lost its power has also lost its BMC. That matters only until the node is known to be off.
+            Kind::FencingFailed => is_off && on(self.name),
+            Kind::ActionFailed => is_off && self.is_about_its_device(trouble),
             // A node that boots brings its mirrors up first, and connects them later.
             Kind::DrbdDown | Kind::Standalone | Kind::NotMounted => storage && on(self.name),
             Kind::Disconnected => storage && on(self.peer),
             Kind::LinkDown => cause != Kind::NodeStandby && on(self.peer),
             Kind::FencingUntold => cause == Kind::NodeUnreachable && self.peer_tells_sbd,
-            Kind::ResourceDown => self.view.fencing_devices().any(|device| self.needs(device, trouble)),
+            Kind::ResourceDown => {
+                is_off && self.is_about_its_device(trouble)
+                    || self.view.fencing_devices().any(|device| self.needs(device, trouble))
+            }
             _ => false,
         }
+    }
+
+    /// Whether the trouble is about a fencing device that switches this node off.
+    fn is_about_its_device(&self, trouble: &Trouble) -> bool {
+        let is_its = |id: &String| {
+            id.ends_with(&format!("-{}", self.name)) && self.view.fencing_devices().any(|it| it.id == *id)
+        };
+        trouble.resource.as_ref().is_some_and(is_its)
     }
 
     /// Whether the trouble is about a fencing device that may only run on this node, like the one that switches the peer off.

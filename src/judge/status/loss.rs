@@ -19,6 +19,8 @@ pub struct Loss {
     pub would_start: Vec<String>,
     /// Why they would not start, or not automatically; empty if nothing prevents it.
     pub obstacles: Vec<String>,
+    /// What would happen instead if the node lost its power altogether; `None` if the fencing works without the node's BMC.
+    pub without_power: Option<String>,
     /// The node is already lost.
     pub lost_already: bool,
 }
@@ -54,8 +56,23 @@ pub(super) fn judge(seen: CheckContext<'_>, lost: At) -> Loss {
         taken_over: here.iter().map(|vm| vm.name.clone()).collect(),
         would_start,
         obstacles,
+        without_power: without_power(seen, lost),
         lost_already: seen.node(lost).is_none() && offline(),
     }
+}
+
+fn without_power(seen: CheckContext<'_>, lost: At) -> Option<String> {
+    let (gone, left) = (seen.names[lost], seen.names[lost.peer()]);
+    let names = |node: &str| seen.vms_on(node).iter().map(|vm| vm.name.as_str()).collect::<Vec<_>>().join(", ");
+    let effects = [(names(gone), "stay off"), (names(left), "freeze")];
+    let effects: Vec<String> =
+        effects.iter().filter(|(vms, _)| !vms.is_empty()).map(|(vms, how)| format!("{vms} would {how}")).collect();
+    (seen.answers.fencing.method.goes_with_the_power() && !effects.is_empty()).then(|| {
+        format!(
+            "if {gone} loses its power, its BMC can't be reached: {} until you run `hapair recover alone {left}`",
+            effects.join(" and ")
+        )
+    })
 }
 
 /// What stands in the way of all VMs alike.
@@ -84,7 +101,7 @@ fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
         ));
     } else if matches!(answers.fencing.method, FencingMethod::Ssh) {
         found.push(format!(
-            "SSH can switch {gone} off only while it still responds; otherwise you have to confirm that it is off: stonith_admin --confirm {gone}"
+            "SSH can switch {gone} off only while it still responds; otherwise you have to confirm that it is off: hapair recover alone {left}"
         ));
     }
     if answers.storage.layout == Layout::Ocfs2 {
@@ -130,10 +147,6 @@ fn more_memory(seen: CheckContext<'_>, lost: At, (needed, free): (u64, u64)) -> 
     );
     Trouble::new(Kind::MemoryShort, Some(left), what)
         .mend(left, "xl list; virsh list; free -m", "none: read-only; it shows what uses the memory")
-        .mend("either node", "crm_resource -r VM -m -p target-role -v Stopped", "that VM stops and stays stopped")
-        .mend(
-            "here",
-            "give VMs less `memory` in the answers file, then hapair install --answers FILE",
-            "each of these VMs has to be restarted",
-        )
+        .hapair("vm stop VM", "that VM stops and stays stopped")
+        .hapair("vm change VM --memory SIZE", "that VM has to be restarted")
 }

@@ -2,7 +2,7 @@
 
 use super::CheckContext;
 use super::trouble::{Kind, Trouble};
-use crate::answers::{Answers, FencingMethod, Layout};
+use crate::answers::{FencingMethod, Layout};
 use crate::pair::cluster::ClusterView;
 use crate::pair::health::NOT_INSTALLED;
 
@@ -46,12 +46,15 @@ pub(super) fn all(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Tr
             continue;
         };
         if node.unclean {
-            found.push(unclean(seen.answers, name, seen.peer(name)));
+            found.push(unclean(seen, name));
         } else if node.standby {
-            found.push(
-                Trouble::new(Kind::NodeStandby, Some(name), format!("{name} is in standby: it runs nothing"))
-                    .safe("either node", format!("crm_standby -D -N {name}")),
-            );
+            let trouble = Trouble::new(Kind::NodeStandby, Some(name), format!("{name} is in standby: it runs nothing"));
+            // `node resume` waits for the node.
+            found.push(if node.online {
+                trouble.hapair(&format!("node resume {name}"), "none")
+            } else {
+                trouble.safe("either node", format!("crm_standby -D -N {name}"))
+            });
         } else if node.maintenance {
             let what = format!("{name} is in maintenance mode: the cluster leaves it alone");
             found.push(Trouble::new(Kind::NodeMaintenance, Some(name), what).mend(
@@ -73,7 +76,8 @@ pub(super) fn all(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Tr
     }
 }
 
-fn unclean(answers: &Answers, name: &str, peer: &str) -> Trouble {
+fn unclean(seen: CheckContext<'_>, name: &str) -> Trouble {
+    let (answers, peer) = (seen.answers, seen.peer(name));
     let why = if matches!(answers.fencing.method, FencingMethod::Ssh) {
         " (SSH can't switch off a node that doesn't respond)"
     } else {
@@ -90,9 +94,11 @@ fn unclean(answers: &Answers, name: &str, peer: &str) -> Trouble {
              {name} and starts nothing until it has seen it (wait_for_all: no-quorum)"
         ));
     }
-    Trouble::new(Kind::NodeUnclean, Some(name), what)
-        .mend(peer, format!("stonith_admin --reboot {name}"), "the node is power-cycled")
-        .mend(peer, format!("stonith_admin --confirm {name}"), SEEN)
+    let trouble = Trouble::new(Kind::NodeUnclean, Some(name), what);
+    if seen.at(name).is_some_and(|at| seen.is_gone(at)) {
+        return trouble.hapair(&format!("recover alone {peer}"), SEEN).confirmed_by(name);
+    }
+    trouble.mend(peer, format!("stonith_admin --reboot {name}"), "the node is power-cycled")
 }
 
 /// With `two_node` a single node has quorum, unless it has not seen its peer since it started.

@@ -97,7 +97,9 @@ impl Side<'_> {
                 Trouble::new(Kind::Standalone, Some(name), what).look(name, "dmesg | grep -i drbd | tail -n 40");
             return Some(trouble.mend(name, format!("drbdadm connect {resource}"), risk));
         }
-        let what = format!("{resource} on {name} can't reach its peer ({connection}): writes go to one side only");
+        let is_frozen = self.replica.devices().any(|device| device.is_suspended);
+        let effect = if is_frozen { "all writes wait until the peer is fenced" } else { "writes go to one side only" };
+        let what = format!("{resource} on {name} can't reach its peer ({connection}): {effect}");
         Some(
             Trouble::new(Kind::Disconnected, Some(name), what)
                 .look(name, format!("ip -s link; ss -tan; drbdadm dump {resource} | grep address"))

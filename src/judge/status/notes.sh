@@ -3,11 +3,12 @@
 for file in /run/hapair/forced-stop-* /run/hapair/backup-paused-* /run/hapair/hung-* /run/hapair/metrics /var/lib/hapair/crashed-* \
 	/var/lib/hapair/split-brain-* /var/lib/hapair/backup-* /var/lib/hapair/restore-* /var/lib/hapair/turn-* /var/lib/hapair/replacing-* \
 	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-* /run/hapair/bmc-certificate-* \
-	/var/lib/hapair/vm-id-* /run/hapair/snapshot-missed-*; do
+	/var/lib/hapair/vm-id-* /var/lib/hapair/unfinished-* /var/lib/hapair/rollback-* /var/lib/hapair/ups-left /run/hapair/snapshot-missed-*; do
 	[ -r "$file" ] || continue
 	read -r line <"$file"
 	printf '%s %s\n' "${file##*/}" "$line"
 done
+[ ! -r /var/lib/hapair/record ] || while IFS='=' read -r key value; do [ "$key" != single ] || echo "single $value"; done </var/lib/hapair/record
 # What hapair-updates has found, without the packages that have been upgraded since.
 updates=/run/hapair/security-updates
 if [ -s $updates ]; then

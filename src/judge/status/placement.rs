@@ -11,6 +11,8 @@ use crate::node::At;
 use crate::pair::cluster::BanView;
 use crate::pair::drbd::mirror::HANDLER_BAN;
 use crate::pair::drbd::{Device, DiskState};
+use crate::pair::unfinished::BEHIND;
+use crate::plan::action::join_ban;
 
 /// Pacemaker's -INFINITY.
 const NEVER: i64 = -1_000_000;
@@ -140,7 +142,11 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
         let what = format!("{}: if {} is lost, it may stay off", veto.words(id, node), seen.peer(node));
         let trouble = Trouble::new(Kind::VmNoFailover, Some(node), what).about(id);
         if let Veto::Constraint(ban) = veto {
-            let reported = [HANDLER_BAN, "cli-ban-", "hapair-recover-"].iter().any(|start| ban.id.starts_with(start));
+            let reported =
+                [HANDLER_BAN, BEHIND, "cli-ban-", "hapair-recover-"].iter().any(|start| ban.id.starts_with(start));
+            if ban.id.starts_with(join_ban::PREFIX) {
+                return Some(trouble.hapair("install", "none: it finishes setting up that node"));
+            }
             let delete = format!("cibadmin -D --xpath \"//rsc_location[@id='{}']\"", ban.id);
             let risk = "hapair did not set this constraint: first find out who did, and why";
             return (!reported).then(|| trouble.mend("either node", delete, risk));

@@ -192,8 +192,8 @@ fn with_one_node_lost_the_other_one_is_still_reported() {
     let status = status([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
     assert!(names(&status).starts_with(&["node-unreachable"]));
     let unclean = status.troubles.iter().find(|trouble| trouble.kind.name() == "node-unclean").unwrap();
-    let confirm = unclean.mend.iter().find(|mend| mend.command == "stonith_admin --confirm node2").unwrap();
-    assert!(confirm.risk.contains("destroyed"));
+    let confirm = unclean.mend.iter().find(|mend| mend.command.starts_with("hapair recover alone node1")).unwrap();
+    assert_eq!(confirm.confirm.as_deref(), Some("node2"));
     assert!(status.losses[1].lost_already);
     assert_eq!(status.vms[0].bound.as_deref(), Some("node2 is UNCLEAN (offline)"));
 }
@@ -460,5 +460,5 @@ fn levels_that_end_in_manual_fencing_show_the_command() {
     answers.fencing.method =
         crate::answers::FencingMethod::Levels { methods: vec![method, crate::answers::FencingMethod::Manual] };
     let status = ClusterStatus::judge(&answers, [Ok(node(GOOD, MOUNTS)), Ok(node(GOOD, MOUNTS))]);
-    assert!(status.fencing.last_level.unwrap().contains("stonith_admin --confirm NODE"));
+    assert!(status.fencing.last_level.unwrap().contains("hapair recover alone SURVIVOR"));
 }

@@ -98,6 +98,9 @@ impl ClusterStatus {
 pub fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) -> bool {
     let has = |property| trouble.kind.has(property);
     let is_away = |node: &str| has(Property::NodeAway) && trouble.node.as_deref() == Some(node);
+    if has(Property::Unfinished) {
+        return is_continued_by(command, trouble.kind);
+    }
     match command.split(' ').collect::<Vec<_>>()[..] {
         ["shutdown" | "startup" | "undo" | "drill"] => {
             [Property::NodeAway, Property::PeerAway, Property::VmChange, Property::PairRestart].into_iter().any(has)
@@ -118,5 +121,18 @@ pub fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) ->
                 || open.any(|it| is_away(&it.node) || has(Property::PeerAway))
         }
         _ => false,
+    }
+}
+
+/// Whether the command is the operation that has not ended, or one of its stages.
+fn is_continued_by(command: &str, kind: Kind) -> bool {
+    let verb = command.split(' ').next().unwrap_or_default();
+    match kind {
+        Kind::UpdateUnfinished => ["update", "upgrade"].contains(&verb),
+        Kind::ReplacementUnfinished => {
+            ["node replace", "prove", "config rotate-keys", "vm move"].iter().any(|stage| command.starts_with(stage))
+        }
+        // A replacement ends with new keys, and begins by catching up.
+        _ => ["install", "config", "prove", "catch-up"].contains(&verb) || command.starts_with("node replace"),
     }
 }

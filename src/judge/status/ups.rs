@@ -46,6 +46,9 @@ impl UpsStatus {
 /// Adds the troubles of the UPSes, and names them as the reason why all VMs are stopped.
 pub(super) fn add_troubles(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
     let is_shared = seen.answers.ups.len() == 1;
+    let is_waiting = |name: &str| {
+        seen.reached().any(|(it, node)| it == name && node.notes.contains_key("ups-left") && node.cluster.is_err())
+    };
     for (name, ups) in seen.reached().filter_map(|(name, node)| Some((name, node.ups.as_ref()?))) {
         if !ups.is_watched {
             let what = format!("{name} does not watch its UPS, so an empty battery would crash its guests");
@@ -54,6 +57,11 @@ pub(super) fn add_troubles(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
         for stopped in found.iter_mut().filter(|it| ups.holds_vms && it.kind == Kind::AllStopped) {
             "the VMs are off because a battery ran low; they start by themselves once the mains are back and it has recharged"
                 .clone_into(&mut stopped.what);
+        }
+        if is_waiting(name) {
+            let what = format!("{name} has left the pair because its battery ran low, and waits for the mains");
+            let advice = "check the mains; the node joins by itself once its battery has recharged";
+            found.push(Trouble::new(Kind::UpsWaiting, Some(name), what).safe("the UPS", advice));
         }
         let reading = match &ups.reading {
             Ok(reading) => reading,

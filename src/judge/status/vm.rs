@@ -30,6 +30,8 @@ pub struct VmStatus {
     pub bound: Option<String>,
     /// It is meant to be stopped.
     pub to_stop: bool,
+    /// Why it does not work although it should run.
+    pub downtime: Option<Downtime>,
     /// What the hypervisor says about it, if it is started and the hypervisor answers.
     pub guest: Option<GuestState>,
     /// The changes that wait for its restart; known under KVM only.
@@ -49,7 +51,17 @@ pub fn id(nodes: &[Result<NodeStatus, Lost>; 2], vm: &str) -> VmId {
     record.map(|line| VmId::parse(line)).unwrap_or_default()
 }
 
-/// The state of all VMs, without `bound`, which depends on the whole pair.
+/// Why a VM that should run does not work.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Downtime {
+    /// Its guest does not run.
+    Off,
+    /// Its guest is paused, or waits for its disk.
+    Frozen,
+}
+
+/// The state of all VMs, without `bound` and `downtime`, which depend on the whole pair.
 pub(super) fn all(
     answers: &Answers,
     view: Option<&ClusterView>,
@@ -84,6 +96,7 @@ pub(super) fn all(
                 started: qemu.map(crate::time::show).or(start.map(crate::pair::cluster::OperationView::time)),
                 memory_mib: answers.vm(vm).and_then(Vm::memory_mib),
                 bound: None,
+                downtime: None,
                 guest,
                 pending: pending.unwrap_or_default(),
             }

@@ -93,6 +93,13 @@ impl Cpu {
     }
 }
 
+/// What [`Cpu::common_for_guests`] has put into a guest's definition; `None` if the guest gets the nodes' own processor.
+pub fn common_in(definition: &str) -> Option<Vec<&'static str>> {
+    let features =
+        FOR_GUESTS.iter().map(|(_, name)| *name).filter(|name| definition.contains(&format!("name=\"{name}\"")));
+    definition.contains("<cpu mode=\"custom\"").then(|| features.collect())
+}
+
 /// From the beginning of /proc/cpuinfo and the list of processors online (`0-3,8`).
 pub(super) fn parse(cpuinfo: &str, online: &str) -> Cpu {
     let value = |key: &str| {

@@ -29,9 +29,9 @@ pub struct DrbdConnection {
     pub port: u16,
     /// Configuration files that must be identical on both nodes.
     pub files: Vec<String>,
-    /// There is no peer yet.
+    /// The peer is down, or has not joined yet.
     #[serde(skip)]
-    pub is_single: bool,
+    pub is_alone: bool,
 }
 
 /// The resource's shared secret must not be shown, neither in the commands that would run nor in error messages.
@@ -134,7 +134,7 @@ impl DrbdConnection {
 
 impl Act for DrbdConnection {
     fn title(&self) -> String {
-        format!("bring up {}the DRBD resource {}", if self.is_single { "" } else { "and connect " }, self.resource)
+        format!("bring up {}the DRBD resource {}", if self.is_alone { "" } else { "and connect " }, self.resource)
     }
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
@@ -161,7 +161,7 @@ impl Act for DrbdConnection {
             let name = &self.nodes[at];
             match &views[at].device {
                 None => return State::drift(format!("bring up {} on {name}", self.resource)),
-                Some(d) if !d.connected() && !self.is_single => {
+                Some(d) if !d.connected() && !self.is_alone => {
                     return State::drift(format!("connect {} on {name} (it is {} now)", self.resource, d.connection));
                 }
                 Some(_) => {}
@@ -246,7 +246,7 @@ mod tests {
 
     fn action() -> DrbdConnection {
         DrbdConnection {
-            is_single: false,
+            is_alone: false,
             nodes: ["node1".into(), "node2".into()],
             resource: "r0".into(),
             minor: 0,

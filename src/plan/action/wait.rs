@@ -47,9 +47,9 @@ pub struct Wait {
     /// Seconds.
     #[serde(default = "limit", deserialize_with = "number")]
     pub limit: u64,
-    /// There is no peer yet.
+    /// The node that is down, or has not joined yet.
     #[serde(skip)]
-    pub is_single: bool,
+    pub absent: Option<At>,
 }
 
 /// What both nodes see, or why that is not known.
@@ -83,7 +83,7 @@ fn pending(summary: String, detail: String) -> State {
 impl Wait {
     fn what(&self) -> String {
         match self.goal {
-            Goal::Membership if self.is_single => format!("{} to be online", self.nodes[0]),
+            Goal::Membership if self.absent.is_some() => format!("{} to be online", self.members().concat()),
             Goal::Membership => format!("{} to be online with a controller (DC) and quorum", self.nodes.join(" and ")),
             Goal::Dc => "a controller (DC)".to_owned(),
             Goal::Quorum => "quorum".to_owned(),
@@ -92,10 +92,14 @@ impl Wait {
         }
     }
 
+    fn members(&self) -> Vec<String> {
+        At::BOTH.into_iter().filter(|at| self.absent != Some(*at)).map(|at| self.nodes[at].clone()).collect()
+    }
+
     fn missing_members(&self, view: &ClusterView) -> Vec<String> {
-        let (mut view, members) = (view.clone(), if self.is_single { 1 } else { 2 });
-        view.nodes.retain(|node| !self.nodes[members..].contains(&node.name));
-        view.missing_membership(&self.nodes[..members])
+        let mut view = view.clone();
+        view.nodes.retain(|node| self.absent.is_none_or(|at| node.name != self.nodes[at]));
+        view.missing_membership(&self.members())
     }
 
     /// What one node's view lacks.

@@ -4,6 +4,7 @@ use super::{StepBuilder, by_script, call, users};
 use crate::answers::Answers;
 use crate::node::{At, Cmd};
 use crate::pair::drbd::mirror::{HANDLER_BAN, Mirror};
+use crate::pair::unfinished::BEHIND;
 use crate::plan::PlannedStep;
 
 const LIBRARY: &str = include_str!("alone.sh");
@@ -34,6 +35,7 @@ pub fn step(answers: &Answers, survivor: At, mirrors: &[&Mirror]) -> PlannedStep
         step.add(survivor, format!("start the cluster on {name}"), "start_cluster", &[""; 0]);
         // DRBD's fence handler blocks a promotion until then.
         step.add(survivor, confirm, "confirm_off", &[gone]);
+        step.add(survivor, "end the maintenance mode of an interrupted key rotation", "end_hold", &["hapair-new-key"]);
         for mirror in mirrors {
             let resource = &mirror.resource;
             let vm = if mirror.shared { String::new() } else { mirror.promoter() };
@@ -42,6 +44,13 @@ pub fn step(answers: &Answers, survivor: At, mirrors: &[&Mirror]) -> PlannedStep
             let title = format!("declare {name}'s copy of {resource} up to date");
             step.add(survivor, title, "accept_copy", &copy(mirror, name));
         }
+        // Its peer, which had the later configuration, is gone.
+        step.add(
+            survivor,
+            format!("let the VMs run on {name}, although it may lack recent changes"),
+            "admit",
+            &[BEHIND, name],
+        );
         // Last, or the cluster would try to fence the peer, and to start VMs on copies that DRBD still refuses.
         step.add(survivor, quorum, "grant_quorum", &[""; 0]);
     }

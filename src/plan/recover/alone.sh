@@ -71,6 +71,14 @@ accept_copy() {
 }
 accept_copy_done() { is_up "$1" && disks_are "$1" UpToDate && [ ! -e "$records/promoted-$1" ]; }
 
+# $1 is the id of a set of the cluster's properties.
+end_hold() { cibadmin -D -o crm_config --xml-text "<cluster_property_set id=\"$1\"/>"; }
+end_hold_done() { ! cib_has "//cluster_property_set[@id='$1']"; }
+
+# Removes the constraint $1 if it is about this node, $2.
+admit() { cibadmin -D -o constraints --xml-text "<rsc_location id=\"$1\"/>"; }
+admit_done() { ! cib_has "//rsc_location[@id='$1'][@node='$2']"; }
+
 grant_quorum() {
 	# A Corosync that has just started needs a moment to find its peer.
 	systemctl --quiet is-active corosync || { systemctl start corosync && sleep 30; } || return

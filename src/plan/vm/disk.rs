@@ -6,7 +6,8 @@ use super::{Disks, POOL_RESERVE, VmState, refuse};
 use crate::node::At;
 use crate::pair::cluster::ResourceView;
 use crate::pair::device::bytes;
-use crate::pair::drbd::{Role, VOLUMES};
+use crate::pair::drbd::mirror::HANDLER_BAN;
+use crate::pair::drbd::{Device, DiskState, Role, VOLUMES};
 use crate::pair::lvm::snapshots::is_scheduled;
 use crate::pair::lvm::{self, GROUP, POOL};
 use crate::pair::refusal::Refusal;
@@ -22,8 +23,12 @@ const MOST_KEPT: usize = 10;
 const MOST_SCHEDULED: usize = 101;
 
 impl VmState<'_> {
-    /// The VM's disks, if both copies of each are equal. `why` says what needs that.
-    pub(super) fn synced_disks(&self, why: &str) -> Result<&Disks, Refusal> {
+    /// The VM's disks, if both copies of each are equal, or if the only copy that can be reached is the good one. `why` says what needs
+    /// that.
+    ///
+    /// # Errors
+    /// The VM has no mirror of its own, or its copies are in any other state.
+    pub fn synced_disks(&self, why: &str) -> Result<&Disks, Refusal> {
         let Some(disks) = &self.disks else {
             return refuse(
                 format!(
@@ -33,10 +38,11 @@ impl VmState<'_> {
                 "LVM inside the VM can do the same; `layout: drbd-per-vm` is only possible for a new pair",
             );
         };
-        for at in At::BOTH {
+        for at in self.present() {
             for device in &disks.drbd[at] {
                 match device {
                     Some(device) if device.whole() => {}
+                    Some(device) if self.absent.is_some() => self.require_latest_copy(at, device, why)?,
                     Some(device) => {
                         return refuse(
                             format!(
@@ -58,10 +64,25 @@ impl VmState<'_> {
         Ok(disks)
     }
 
-    /// The node where the VM's mirror is Primary, or the first node if it is Primary nowhere.
-    pub(super) fn writer(disks: &Disks) -> At {
+    fn require_latest_copy(&self, at: At, device: &Device, why: &str) -> Result<(), Refusal> {
+        let (name, node) = (self.name, self.nodes[at]);
+        let is_banned = self.view.bans.iter().any(|ban| ban.id == format!("{HANDLER_BAN}{name}") && ban.node == node);
+        let state = match device.disk {
+            _ if is_banned => "out of date",
+            _ if device.is_suspended => "frozen",
+            DiskState::UpToDate => return Ok(()),
+            disk => disk.name(),
+        };
+        refuse(
+            format!("the copy of {name} on {node} is {state}, but {why} needs the latest data"),
+            "`hapair status` says what to do",
+        )
+    }
+
+    /// The node where the VM's mirror is Primary, or else the first node that can be reached.
+    pub(super) fn writer(&self, disks: &Disks) -> At {
         let primary = |at: &At| disks.drbd[*at].iter().flatten().any(|device| device.role == Role::Primary);
-        At::BOTH.into_iter().find(primary).unwrap_or(At::First)
+        self.present().find(primary).or(self.absent.map(At::peer)).unwrap_or(At::First)
     }
 
     pub(super) fn holder(&self, label: &str) -> Result<At, Refusal> {
@@ -83,7 +104,7 @@ impl VmState<'_> {
     pub(super) fn snapshot(&self, label: &str) -> Result<Invocation, Refusal> {
         let disks = self.synced_disks("a snapshot")?;
         // On the node where nothing writes to the disks: the VM does not notice.
-        let at = Self::writer(disks).peer();
+        let at = self.absent.unwrap_or(self.writer(disks)).peer();
         if let Some((there, _)) = self.snapshots().into_iter().find(|(_, known)| *known == label) {
             return refuse(
                 format!("{} already has a snapshot {label}, on {}", self.name, self.nodes[there]),
@@ -98,7 +119,21 @@ impl VmState<'_> {
             .iter()
             .flat_map(|volume| [backing(self.name, *volume), lvm::snapshot(self.name, label, *volume)]);
         let (volumes, several) = (pairs.collect::<Vec<_>>(), disks.volumes.len() > 1);
-        let variables = json!({"label": label, "node": self.nodes[at], "volumes": volumes, "several": several});
+        let pauses = several && self.absent.is_some() && self.runs_on().is_some();
+        if pauses && !self.kvm {
+            let what = "under Xen, one node can't snapshot several disks of a running guest at the same instant";
+            return refuse(what, format!("hapair vm stop {}", self.name));
+        }
+        let variables = json!({
+            "label": label,
+            "node": self.nodes[at],
+            "volumes": volumes,
+            "disconnects": several && self.absent.is_none(),
+            "pauses": pauses,
+            // A scheduled snapshot of the same label is of the same hour, and serves as well.
+            "may_collide": self.absent.is_some() && !is_scheduled(label),
+            "other_label": format!("{label:.26}.{}", run_id()),
+        });
         Ok(Invocation::new("vm-snapshot", variables))
     }
 
@@ -205,7 +240,7 @@ impl VmState<'_> {
         }
         let volume = backing(name, number);
         let wanted = variables::volume_mib(mib);
-        for at in At::BOTH {
+        for at in self.present() {
             let (node, lvm) = (self.nodes[at], &disks.lvm[at]);
             let Some(there) = lvm.volume(&volume) else {
                 return refuse(format!("there is no {GROUP}/{volume} on {node}"), "hapair install creates it");
@@ -224,7 +259,7 @@ impl VmState<'_> {
             }
         }
         let variables = json!({
-            "node": self.nodes[Self::writer(disks)],
+            "node": self.nodes[self.writer(disks)],
             "size": bytes(mib << 20),
             "mib": mib,
             "volume": volume,

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::{VmState, refuse};
-use crate::node::At;
 use crate::pair::drbd::VOLUMES;
 use crate::pair::lvm::{self, CLONING, GROUP, Volume};
 use crate::pair::refusal::Refusal;
@@ -36,7 +35,7 @@ impl VmState<'_> {
     /// Copies that differ, no such snapshot, volumes of that name, or too little room.
     pub fn copy_disks(&self, new: &str, label: Option<&str>) -> Result<(Vec<u64>, Invocation), Refusal> {
         let (name, disks) = (self.name, self.synced_disks("a clone")?);
-        let at = label.map_or(Ok(Self::writer(disks)), |label| self.holder(label))?;
+        let at = label.map_or(Ok(self.writer(disks)), |label| self.holder(label))?;
         let (mut sizes, mut pairs, mut total) = (Vec::new(), Vec::new(), 0);
         for &number in &disks.volumes {
             let source = label.map_or_else(|| backing(name, number), |label| lvm::snapshot(name, label, number));
@@ -49,7 +48,7 @@ impl VmState<'_> {
             total += volume.bytes;
             pairs.extend([source, backing(new, number)]);
         }
-        for at in At::BOTH {
+        for at in self.present() {
             let (node, lvm) = (self.nodes[at], &disks.lvm[at]);
             let has_its_name = |it: &&Volume| it.name.split('+').next() == Some(&mirror(new));
             let is_unused = |it: &Volume| it.is_new() || it.has_tag(CLONING);
@@ -69,7 +68,7 @@ impl VmState<'_> {
             "new": new,
             "label": label.unwrap_or_default(),
             "node": self.nodes[at],
-            "peer": self.nodes[at.peer()],
+            "peer": if self.absent.is_some() { "" } else { self.nodes[at.peer()] },
             "run": run_id(),
             "volumes": pairs,
         });

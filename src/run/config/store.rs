@@ -95,11 +95,8 @@ impl Store {
         // The check of the nodes' records refuses those of another pair.
         let is_ours = |replica: &Replica| replica.head().is_none_or(|head| head.content.cluster == cluster);
         let replicas = replies.each_ref().map(|reply| reply.as_ref().ok().map(Replica::parse).filter(is_ours));
-        let [first, second] = replies.map(Result::err);
-        (
-            Self { names: pair.0.each_ref().map(|node| node.name.clone()), replicas },
-            [first, second.filter(|_| !pair.is_single())],
-        )
+        let lost = At::BOTH.map(|at| replies[at].as_ref().err().filter(|_| pair.absent() != Some(at)).cloned());
+        (Self { names: pair.0.each_ref().map(|node| node.name.clone()), replicas }, lost)
     }
 
     fn each(&self) -> impl Iterator<Item = (At, &Replica)> {
@@ -125,6 +122,11 @@ impl Store {
     /// Whether every node has answered. `is_single`: the second node has not joined yet.
     pub fn has_all_nodes(&self, is_single: bool) -> bool {
         self.replicas[At::First].is_some() && (is_single || self.replicas[At::Second].is_some())
+    }
+
+    /// The node that has not answered, if its peer has a configuration.
+    pub fn silent(&self) -> Option<At> {
+        At::BOTH.into_iter().find(|at| self.replicas[*at].is_none() && self.head().is_some())
     }
 
     /// The revisions that were read, oldest first.
@@ -201,8 +203,7 @@ impl Store {
 /// A [`Failure`]: a node does not answer (5), or can't be written (1).
 pub fn add(pair: &Pair, revision: &Revision) -> Result<(), Failure> {
     pair.present()
-        .iter()
-        .try_for_each(|node| write(node, &revision.name, revision.content.parent.as_deref(), &revision.line))
+        .try_for_each(|(_, node)| write(node, &revision.name, revision.content.parent.as_deref(), &revision.line))
 }
 
 fn write(node: &Node, name: &str, parent: Option<&str>, line: &str) -> Result<(), Failure> {

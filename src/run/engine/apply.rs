@@ -150,7 +150,16 @@ impl Engine<'_> {
     ) -> Result<Vec<Order>, Stop> {
         let Some(instance) = action.on(at) else { return Ok(Vec::new()) };
         let orders = seen.with(0, &self.memory(), |seen| instance.orders(at, seen));
-        Ok(orders.map_err(|error| self.failure(step, action, at, format!("{error:#}"), ""))?)
+        let mut orders = orders.map_err(|error| self.failure(step, action, at, format!("{error:#}"), ""))?;
+        // What is done once for the pair is ordered on the first node. Without that node, the second one does it.
+        if self.pair.absent() == Some(At::First) {
+            let own: Vec<Cmd> = orders.iter().filter(|it| it.at == At::Second).map(|it| it.cmd.clone()).collect();
+            orders.retain(|order| order.at == At::Second || !own.contains(&order.cmd));
+            for order in &mut orders {
+                order.at = At::Second;
+            }
+        }
+        Ok(orders)
     }
 
     /// Carries out an action that switches off the peer but may hit this machine instead: when the link is cut the slower node loses, and
@@ -331,7 +340,7 @@ impl Engine<'_> {
                 let next = "check the node: something undid the change, or manages this in another way";
                 return Err(self.failure(step, action, at, what, next).into());
             };
-            if began.elapsed().mul_f64(self.pair.at(at).transport.clock_rate()) >= settle.limit {
+            if began.elapsed().mul_f64(self.pair.at(self.pair.acting_for(at)).transport.clock_rate()) >= settle.limit {
                 let what = format!("gave up waiting for {} after {} s: {detail}", settle.what, settle.limit.as_secs());
                 let next = if settle.reboots {
                     "check the node's console: is it off, or stuck in its boot loader?"
@@ -367,7 +376,7 @@ impl Engine<'_> {
 
     /// Makes a new connection through a node's network: to it, or from it to its peer if hapair runs there.
     fn reconnect(&self, at: At) -> Result<(), (At, Lost)> {
-        let far = if self.local == Some(at) && !self.pair.is_single() { at.peer() } else { at };
+        let far = if self.local == Some(at) && self.pair.absent().is_none() { at.peer() } else { at };
         let node = self.pair.at(far);
         node.transport.reset();
         node.exec(&Cmd::read(["true"])).map(drop).map_err(|lost| (far, lost))
@@ -377,7 +386,7 @@ impl Engine<'_> {
     fn until_a_sign(&self, action: &PlannedAction, at: At) {
         const LIMIT: Duration = Duration::from_secs(30);
         let Some((shown_by, sign)) = action.on(at).and_then(|instance| instance.sign()) else { return };
-        let node = self.pair.at(if action.is_pair() { shown_by } else { at });
+        let node = self.pair.at(if action.is_pair() { self.pair.acting_for(shown_by) } else { at });
         let began = Instant::now();
         while began.elapsed() < LIMIT && !self.cancel.requested() {
             match node.exec(&sign) {

@@ -17,6 +17,10 @@ for file in /var/lib/hapair/restore-*; do
 	[ ! -L "/run/systemd/units/invocation:hapair-backup-job-${file#*/restore-}.service" ] || printf 'restoring %s\n' "${file#*/restore-}"
 done
 for file in /var/lib/hapair/importing-*; do [ ! -e "$file" ] || printf 'importing %s\n' "${file#*/importing-}"; done
+for file in /var/lib/hapair/unfinished-*; do
+	[ -r "$file" ] && IFS= read -r line <"$file" && printf 'unfinished %s %s\n' "${file##*/}" "$line"
+done
+for file in /var/lib/hapair/missed/*.sh; do [ ! -e "$file" ] || { echo missed && break; }; done
 [ ! -e /etc/hapair-lab ] || echo lab
 read -r boot </proc/sys/kernel/random/boot_id && printf 'boot %s\n' "$boot"
 read -r uptime _ </proc/uptime && printf 'uptime %s\n' "${uptime%.*}"

@@ -82,7 +82,7 @@ impl Setup {
         if let Some(content) = self.draft(keys, command, file)? {
             let revision = Revision::new(content)?;
             store::add(pair, &revision)?;
-            let keepers = if pair.is_single() { "the node keeps" } else { "both nodes keep" };
+            let keepers = if pair.absent().is_some() { "the node keeps" } else { "both nodes keep" };
             tell(format!("{keepers} the configuration as revision {}", revision.number()))?;
             config.known().head = Some(revision);
         }

@@ -64,6 +64,16 @@ impl Setup {
         Ok(self.pair(&self.ways()?, may_write))
     }
 
+    /// Connections in which one node answers for its peer, which is not contacted.
+    ///
+    /// # Errors
+    /// When the state folder can't be created.
+    pub fn connect_without(&self, lost: At, may_write: bool) -> Result<Pair> {
+        state::make(&self.state)?;
+        let ways = At::BOTH.map(|at| if at == lost { Ok(Arc::new(Absent("it is down")) as _) } else { self.way(at) });
+        Ok(self.pair(&ways, may_write))
+    }
+
     fn ways(&self) -> Result<[Attempt; 2]> {
         // For the list of known host keys.
         state::make(&self.state)?;
@@ -75,7 +85,8 @@ impl Setup {
             let transport = ways[at].clone().map_or_else(|lost| Arc::new(lost) as _, |way| guarded(way, may_write));
             Node { name: self.answers.nodes[at].name.clone(), transport }
         }));
-        if let Some(witness) = &self.answers.witness {
+        // The witness is reached through the first node's connection, and no work without that node needs it.
+        if let Some(witness) = self.answers.witness.as_ref().filter(|_| pair.absent() != Some(At::First)) {
             let (target, host_key) = (self.target_of(&witness.ssh), witness.host_key.clone());
             let connect = move || Ok(guarded(open(target.clone(), host_key.as_deref())?, may_write));
             let first = &mut pair.0[At::First].transport;
@@ -104,7 +115,7 @@ impl Setup {
     fn way(&self, at: At) -> Attempt {
         let node = &self.answers.nodes[at];
         if node.later {
-            return Ok(Arc::new(Absent));
+            return Ok(Arc::new(Absent("it has not joined yet")));
         }
         match self.opened.0[at].lock().unwrap_or_else(PoisonError::into_inner).take() {
             Some((_, Ok(transport))) => Ok(transport),

@@ -136,6 +136,7 @@ impl Setup {
         }));
         let before = config.known().head.replace(head.clone());
         config.known().is_behind = store.behind().is_some();
+        config.known().silent = store.silent();
         let file = config.known().file.clone();
         let mut inherits = true;
         let takes_head = match file {

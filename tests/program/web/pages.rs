@@ -29,7 +29,9 @@ fn the_overview_follows_the_pair_until_both_nodes_are_gone() {
     cluster.lose_node2();
     browser.wait_for(NODE2, "can't be reached");
     browser.wait_for(NODE2, "in the cluster it is UNCLEAN");
-    assert!(!browser.text(NODE2).contains("runs") && browser.text(NODE1).contains("runs"));
+    browser.wait_for(NODE1, "frozen");
+    browser.wait_for("#verdict", "OUTAGE");
+    assert!(!browser.text(NODE2).contains("runs") && !browser.text(NODE1).contains("runs"));
     let agrees = || cluster.hapair(&["status", "--health"]).1.lines().next() == Some(browser.text("#verdict").trim());
     until("the page has the verdict of status", agrees);
 

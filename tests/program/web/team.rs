@@ -226,7 +226,7 @@ fn a_team_works_in_the_browser_and_a_lock_out_needs_one_node() {
 fn the_list_says_why_a_user_of_two_histories_is_locked() {
     let cluster = Cluster::new();
     cluster.on(1, "hapair user add ci --token first 2>&1");
-    let of_node2 = r#"sed -i 's/"changed":[0-9]*/"changed":1/' /etc/hapair/users.json"#;
+    let of_node2 = r#"sed -i 's/"changed":[0-9]*/"changed":1/; s/"viewer"/"administrator"/' /etc/hapair/users.json"#;
     cluster.on(2, of_node2);
     let list = |after: &str| cluster.on(1, &format!("hapair user change ci {after} 2>&1 && hapair user list 2>&1"));
     assert!(list("--role viewer").contains("ci is locked, because each node has changed that user"));

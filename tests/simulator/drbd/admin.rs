@@ -40,7 +40,7 @@ fn usable(bytes: u64) -> u64 {
 }
 
 pub(crate) fn drbdadm(call: &Call) -> Result<Reply> {
-    let known = "-d --allow-two-primaries= --assume-clean --c-plan-ahead= --clear-bitmap --discard-my-data --fencing= --force --protocol= \
+    let known = "-d --allow-two-primaries= --assume-clean --assume-peer-has-space --c-plan-ahead= --clear-bitmap --discard-my-data --fencing= --force --protocol= \
                  --resync-rate=";
     let (boot, options, mut all) = (call.boot(), call.options(known)?, Reply::OK);
     let (verb, names) = match &options.operands[..] {
@@ -246,7 +246,7 @@ fn change(world: &mut World, verb: &str, target: Target<'_>, config: &Config, op
                 }
             }
         }
-        ("resize", _) => return Ok(resize(world, target)),
+        ("resize", _) => return Ok(resize(world, target, options.has("--assume-peer-has-space"))),
         _ => return unknown(),
     }
     Ok(Reply::OK)
@@ -320,11 +320,16 @@ fn disconnect(world: &mut World, Target { node, name, .. }: Target<'_>) -> Resul
     Ok(())
 }
 
-/// Without its peer, a device keeps the size that was agreed on.
-fn resize(world: &mut World, target: Target<'_>) -> Reply {
+/// Without its peer, a device keeps the size that was agreed on, unless it is to assume that the peer has room.
+fn resize(world: &mut World, target: Target<'_>, has_peer_room: bool) -> Reply {
     let devices: Vec<Device> = target.devices(world).into_iter().map(|device| device.clone()).collect();
-    if devices.iter().any(|it| it.resync_began.is_some() || !it.has_disk() || !(it.is_primary || it.is_peer_primary)) {
+    let lacks_primary = |it: &Device| it.is_connected && !it.is_primary && !it.is_peer_primary;
+    if devices.iter().any(|it| it.resync_began.is_some() || !it.has_disk() || lacks_primary(it)) {
         return Reply::failure(10, "Failure: a resize needs a disk, one Primary and no resync");
+    }
+    for device in devices.iter().filter(|device| !device.is_connected && has_peer_room) {
+        let bytes = usable(world.machines[target.node].disks.lvm.volumes[&device.backing].bytes);
+        target.devices(world).into_iter().filter(|it| it.minor == device.minor).for_each(|it| it.state.bytes = bytes);
     }
     for device in devices.iter().filter(|device| device.is_connected) {
         let sizes = world.machines[..2].iter().filter_map(|it| Some(it.disks.lvm.volumes.get(&device.backing)?.bytes));

@@ -45,7 +45,17 @@ pub(super) fn connect(world: &mut World, node: usize, name: &str) {
     let is_waiting = |side: &&mut super::Resource| matches!(side.network, Network::Waiting(since) if since <= now);
     let Some([own, peer]) = both(world, node, name).filter(|sides| sides.iter().all(is_waiting)) else { return };
     let discards = [own.discards_own_data, peer.discards_own_data];
-    let refusal = if own.config.secret != peer.config.secret {
+    let is_too_small = |(number, device): (&u32, &Device)| {
+        let has_data = |copy: &Device| copy.state.disk >= Disk::Outdated;
+        peer.devices
+            .get(number)
+            .is_some_and(|it| has_data(device) && has_data(it) && it.state.bytes != device.state.bytes)
+    };
+    let refusal = if own.config.port != peer.config.port {
+        return;
+    } else if own.devices.iter().any(is_too_small) {
+        Some("The peer's disk size is too small!")
+    } else if own.config.secret != peer.config.secret {
         Some("authentication of the peer has failed")
     } else if own.config.allows_two_primaries != peer.config.allows_two_primaries {
         Some("incompatible allow-two-primaries settings")

@@ -28,6 +28,8 @@ pub enum Property {
     AllowsUpdate,
     /// It is only the record of something that is over.
     History,
+    /// It is an operation that has not ended, and so no problem while a command works on the pair.
+    Unfinished,
     /// The cluster could not stop its VMs cleanly for `hapair shutdown`.
     BlocksShutdown,
 }
@@ -59,6 +61,7 @@ macro_rules! kinds {
 
 kinds! {
     ActionFailed "action-failed" [History];
+    AddressChangeUnfinished "address-change-unfinished" [Unfinished];
     AllStopped "all-stopped" [PairRestart];
     BackupCopyOverdue "backup-copy-overdue" [AllowsUpdate];
     BackupDamaged "backup-damaged" [AllowsUpdate];
@@ -90,12 +93,15 @@ kinds! {
     FilesystemFilling "filesystem-filling" [SurvivesReboot];
     HostKey "host-key" [];
     HypervisorDown "hypervisor-down" [NodeAway, Rejoin];
+    JoinUnfinished "join-unfinished" [Unfinished];
+    KeyRotationUnfinished "key-rotation-unfinished" [Unfinished];
     LinkDown "link-down" [PeerAway, Install, Rejoin];
     Maintenance "maintenance" [Install, PairRestart, BlocksShutdown];
     MemoryShort "memory-short" [AllowsUpdate];
     MountReadOnly "mount-read-only" [];
     MoveNotProved "move-not-proved" [Install];
     NoQuorum "no-quorum" [PairRestart, Transient];
+    NodeBehind "node-behind" [Unfinished, Transient];
     NodeMaintenance "node-maintenance" [BlocksShutdown];
     NodeOffline "node-offline" [NodeAway, Rejoin];
     NodeStandby "node-standby" [NodeAway];
@@ -110,9 +116,11 @@ kinds! {
     PoolOvercommitted "pool-overcommitted" [SurvivesReboot, AllowsUpdate];
     PrintedKey "printed-key" [];
     RaidDegraded "raid-degraded" [SurvivesReboot];
+    ReplacementUnfinished "replacement-unfinished" [Unfinished];
     ResourceDown "resource-down" [VmChange, Transient];
     RestoreUnfinished "restore-unfinished" [VmChange, Transient];
     Resync "resync" [PeerAway, VmChange, Transient];
+    RollbackUnfinished "rollback-unfinished" [VmChange];
     SbdDisk "sbd-disk" [];
     SbdHeader "sbd-header" [];
     SbdMessage "sbd-message" [];
@@ -127,10 +135,12 @@ kinds! {
     SplitBrain "split-brain" [];
     Standalone "standalone" [PeerAway, VmChange, Rejoin];
     UnitFailed "unit-failed" [];
+    UpdateUnfinished "update-unfinished" [Unfinished, AllowsUpdate];
     UpsLost "ups-lost" [PeerAway, Install, Rejoin, AllowsUpdate];
     UpsNoLogin "ups-no-login" [Install, Transient, AllowsUpdate];
     UpsOnBattery "ups-on-battery" [];
     UpsUnwatched "ups-unwatched" [NodeAway, Install, Rejoin];
+    UpsWaiting "ups-waiting" [];
     UpsWorn "ups-worn" [SurvivesReboot, AllowsUpdate];
     VmCrashed "vm-crashed" [];
     VmForcedStop "vm-forced-stop" [];
@@ -138,7 +148,6 @@ kinds! {
     VmMissing "vm-missing" [VmChange, Transient];
     VmNoFailover "vm-no-failover" [PeerAway, VmChange, Rejoin];
     VmPaused "vm-paused" [];
-    VmStopped "vm-stopped" [AllowsUpdate];
     VmUnstable "vm-unstable" [];
     WebDown "web-down" [NodeAway, Install, Transient, AllowsUpdate];
     WitnessLost "witness-lost" [NodeAway, Install];
