@@ -28,11 +28,11 @@ use crate::run::setup::{Setup, Survey};
 /// Which nodes an install needs, and how much it does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// Its steps, on both nodes.
+    /// The steps of the install, on both nodes.
     Pair,
-    /// The same; but while a node is down, the daily part of them on the other node.
+    /// The steps of the install, on both nodes; while a node is down, only their daily part, on the other node.
     PairOrAlone,
-    /// The daily part of its steps, on both nodes, if one of them has to catch up.
+    /// The daily part of the steps, on both nodes, if a node has to catch up.
     CatchUp,
 }
 

@@ -20,9 +20,9 @@ use crate::pair::guest::isolated;
 /// What a guest has shown that is still running at the end of its test.
 #[derive(Debug, PartialEq, Eq)]
 pub(in crate::backup) enum Boot {
-    /// It has answered after so many seconds, in this way.
+    /// The guest has answered after `seconds`; `sign` says how.
     Answered { seconds: u64, sign: &'static str },
-    /// It has kept writing to its disk for so many seconds, without an answer.
+    /// The guest has kept writing to its disk for `seconds`, without an answer.
     Unconfirmed { seconds: u64 },
 }
 

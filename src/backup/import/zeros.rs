@@ -48,7 +48,7 @@ impl<'a> Scanner<'a> {
         Work { to_read, to_clear }
     }
 
-    /// Those of the offsets at which so many zeros begin.
+    /// The offsets in `starts` that are followed by `bytes` zeros.
     fn empty_among(&self, starts: &BTreeSet<u64>, bytes: u64) -> Result<BTreeSet<u64>> {
         if starts.is_empty() {
             return Ok(BTreeSet::new());

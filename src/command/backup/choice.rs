@@ -158,7 +158,7 @@ mod tests {
         chosen_for(None, &all.iter().map(|it| (*it, VmId::default())).collect::<Vec<_>>(), id, asks)
     }
 
-    /// The same for backups with the ids of their VMs, on a pair whose VM has the id `present`.
+    /// Chooses among backups that carry the ids of their VMs, on a pair whose VM has the id `present`.
     fn chosen_for(present: Option<&VmId>, all: &[(&str, VmId)], id: Option<&str>, asks: &str) -> String {
         fn owner(text: &str) -> Owner<'_> {
             let (cluster, install) =
