@@ -24,6 +24,7 @@
 # make bench-import  one of those: an import beside `qemu-img convert`, and its cut-over beside `vm start`, on a saved pair (minutes)
 # make bench-bond    one of those: a guest's slowest synced write while a member of its bond fails, on a saved pair (minutes)
 # make bench-install one of those: a first install beside the script that `plan --format sh` prints (two installs for each round)
+# make bench-ocfs2   one of those: a failover with OCFS2, with `timing: fast` and `patient`, on a saved pair (a quarter of an hour)
 # make bench-backup  one of those: backups of 100 GiB and 1 TiB disks beside bare restic
 # make bench-dozen   one of those: adding nine VMs and a takeover with twelve, beside the bare commands (an hour with ROUNDS=1)
 # make guards        what a device may hold x destructive actions x consent, on real devices in one machine: the table
@@ -178,6 +179,7 @@ bench: test-programs
 	$(BENCH_INSTALL)
 	$(BENCH_BACKUP)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/takeover
+	LAYOUT=ocfs2 $(BENCH) tests/bench/ocfs2-failover
 	$(BENCH_DOZEN)
 	LAYOUT=drbd-per-vm $(BENCH) tests/bench/disks
 	LAYOUT=ocfs2 $(BENCH) tests/bench/disks
@@ -196,6 +198,11 @@ bench-import:
 	tests/tools soak
 	$(CARGO) build --release
 	$(BENCH_IMPORT)
+
+bench-ocfs2:
+	tests/tools soak
+	$(CARGO) build --release
+	LAYOUT=ocfs2 $(BENCH) tests/bench/ocfs2-failover
 
 bench-install:
 	tests/tools soak

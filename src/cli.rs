@@ -473,6 +473,9 @@ pub enum Command {
     /// On a node: apply on the peer what was changed while the peer was down; a timer runs this
     #[command(hide = true)]
     CatchUp,
+    /// On a node: adjust its votes, and its right to take over the peer's VMs; systemd runs this
+    #[command(hide = true, subcommand)]
+    Quorum(crate::command::quorum::Order),
     /// On a node: compare and repair the copies of the mirrors; hapair-copies runs this
     #[command(hide = true)]
     Copies(crate::copies::Options),

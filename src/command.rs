@@ -28,6 +28,7 @@ pub mod plan;
 pub mod pool;
 pub mod power;
 mod prove;
+pub mod quorum;
 mod readdress;
 pub mod recover;
 pub mod render;

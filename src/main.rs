@@ -170,12 +170,16 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = load_live(&source, places, Vec::new(), &[])?;
             operate(&source, &args, None, |how| command::pool::grow(&setup, &devices, &erase, how))
         }
-        Command::Witness { args, order } => {
+        Command::Witness { args, order: WitnessCommand::Add(new) } => {
             let source = needed(args.answers.clone(), &places, "witness")?;
-            operate(&source, &args, None, |how| match order {
-                WitnessCommand::Add(new) => command::witness::add(&source, places, &new, how),
-                WitnessCommand::Remove => command::witness::remove(&load(&source, places)?, how),
-            })
+            operate(&source, &args, None, |how| command::witness::add(&source, places, &new, how))
+        }
+        Command::Witness { args, order: WitnessCommand::Remove } => {
+            let source = needed(args.answers.clone(), &places, "witness")?;
+            operate(&source, &args, None, |how| command::witness::remove(&load(&source, places)?, how))
+        }
+        Command::Witness { args, order: WitnessCommand::Image(image) } => {
+            command::witness::image::build(&image, &places, args.dry_run).map(|()| exit::DONE)
         }
         Command::Shutdown { args, confirm } => {
             let source = needed(args.answers.clone(), &places, "shutdown")?;
@@ -250,6 +254,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let whole = install::Run::whole("catch-up", Options::new(&cancel, setup.command("install")));
             install::run(&setup, &install::Run { extent: install::Extent::CatchUp, ..whole })
         }
+        Command::Quorum(order) => command::quorum::run(order).map(|()| exit::DONE),
         Command::Copies(options) => hapair::copies::run(&options).map(|()| exit::DONE),
         Command::Sample => command::sample::run().map(|()| exit::DONE),
         Command::GuestCheck { wait } => command::guest_check::run(wait.as_deref()).map(|()| exit::DONE),

@@ -16,6 +16,7 @@ pub mod import;
 pub mod lvm;
 pub mod metrics;
 pub mod network;
+pub mod quorum;
 pub mod refusal;
 pub mod unfinished;
 pub mod unfit;

@@ -6,8 +6,6 @@ why: |
   to one of them, and only that one may act. This step installs corosync-qnetd there, and gives the nodes a certificate
   for it: the connection is encrypted, and both sides know who the other is. The vote counts from the step messaging on.
   If you delete `witness`, this step removes it from the nodes again.
-warnings:
-  - While the witness is down, the loss of one node stops the VMs of the other one too.
 trouble:
   - "`Connect failed` in `corosync-qdevice-tool -s`: the node does not reach TCP port 5403 of the witness."
 verify: "`corosync-quorumtool -s` says `Total votes: 3`, and `corosync-qnetd-tool -l` on the witness lists both nodes"
@@ -38,6 +36,13 @@ actions:
       address: "{{ witness }}"
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
     when: &set { witness: set }
+  # Before the votes can change. A new cluster gets this in the step cib-bootstrap.
+  - command:
+      title: keep the VMs running while the quorum is lost for a moment
+      run: [crm_attribute, --type, crm_config, --name, no-quorum-policy, --update, freeze]
+      unless: [sh, -c, '[ "$(crm_attribute --type crm_config --name no-quorum-policy --query --quiet 2>/dev/null)" != stop ]']
+      scope: pair
+    when: *set
   - packages:
       names: corosync-qdevice
     when: *set
@@ -56,6 +61,10 @@ actions:
       path: &wait /etc/systemd/system/corosync-qdevice.service.d/60-hapair.conf
       template: boot/qdevice.conf.tera
     when: *set
+  - file:
+      path: &votes /etc/systemd/system/corosync.service.d/60-hapair.conf
+      template: boot/votes.conf.tera
+    when: *set
 
   # Without a witness both nodes have quorum after a cut, and both fence.
   - fencing-delay: { device: "{{ fencing.delayed }}", fast: "{{ timing.fast }}", witness: "false" }
@@ -65,10 +74,11 @@ actions:
       run:
         - sh
         - -c
-        - 'systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice/net/* "$@" && systemctl daemon-reload'
+        - 'systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice/net/* /run/hapair/no-vote /run/hapair/without-witness /var/lib/hapair/last-node "$@" && systemctl daemon-reload'
         - sh
         - *heuristics
         - *wait
+        - *votes
         - *unit
       unless: [test, "!", -e, *unit]
     when: *removed

@@ -96,6 +96,12 @@ actions:
       wait: "30"
       scope: pair
     when: { messaging: corosync }
+  - file: { path: /etc/hapair/quorum.json, content: "{{ quorum.settings }}" }
+    when: &per-vm { layout: drbd-per-vm, messaging: corosync }
+  - file: { path: /etc/systemd/system/hapair-quorum.service, template: boot/quorum.service.tera }
+    when: *per-vm
+  - service: { name: hapair-quorum, enabled: "true" }
+    when: *per-vm
   # A replacement node is switched off once in the step boot, so no VM may fail back to it yet. The step vms lifts the ban.
   - join-ban:
       node: "{{ new_node }}"
@@ -106,6 +112,22 @@ actions:
       enabled: "true"
       active: "true"
     when: { messaging: corosync }
+  - command:
+      title: start hapair-quorum.service
+      run: [sh, -c, systemctl daemon-reload && systemctl start hapair-quorum]
+      unless: [sh, -c, "systemctl is-active --quiet hapair-quorum || ! hapair quorum --help >/dev/null 2>&1"]
+      undo: [sh, -c, "systemctl stop hapair-quorum && rm -f /run/hapair/lease /var/lib/hapair/last-node"]
+    when: *per-vm
+  - service:
+      name: "{{ platform.services.cluster }}"
+      enabled: "true"
+      active: "true"
+    when: { messaging: corosync }
+  - wait:
+      for: membership
+      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
+      limit: "300"
+    when: { messaging: corosync }
   # A replacement node joins even while the witness is down.
   - command:
       title: connect to the witness
@@ -113,6 +135,7 @@ actions:
         - sh
         - -c
         - |
+          for _ in $(seq 60); do [ -e /run/hapair/no-vote ] || break; sleep 1; done
           systemctl daemon-reload && systemctl enable --quiet corosync-qdevice && systemctl restart corosync-qdevice || exit 1
           [ -z "$2" ] || exit 0
           for _ in $(seq 60); do
@@ -132,16 +155,6 @@ actions:
         - "{{ witness }}"
       undo: [sh, -c, "systemctl disable --now corosync-qdevice && rm -rf /etc/corosync/qdevice/net/*"]
     when: { witness: set }
-  - service:
-      name: "{{ platform.services.cluster }}"
-      enabled: "true"
-      active: "true"
-    when: { messaging: corosync }
-  - wait:
-      for: membership
-      nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
-      limit: "300"
-    when: { messaging: corosync }
 
   # The configuration that the package installs does not define a cluster: it has only comments.
   - command:

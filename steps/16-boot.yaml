@@ -95,6 +95,22 @@ actions:
     when: { start: cluster, layout: ocfs2, messaging: corosync }
     on_rejoin: messaging
 
+  # O2CB refuses a peer that has another timeout.
+  - command:
+      title: take OCFS2's measured timeout from the other node
+      run:
+        - sh
+        - -c
+        - |
+          line=$(ssh -n -o BatchMode=yes "root@$1" cat "$2") || exit
+          echo "${line#*=}" >/sys/kernel/config/cluster/ocfs2/heartbeat/dead_threshold && echo "$line" >"$2" && sync "$2"
+        - sh
+        - "{{ peer.name }}"
+        - &measured /etc/default/o2cb-measured
+      unless: [sh, -c, '[ -e "$2" ] || ! ssh -n -o BatchMode=yes -o ConnectTimeout=10 "root@$1" test -e "$2"', sh, "{{ peer.name }}", *measured]
+    when: { start: cluster, layout: ocfs2, messaging: corosync, timing: fast }
+    on_rejoin: messaging
+
   # For a machine that is back before its peer learns that the fencing has finished.
   - file:
       path: /etc/systemd/system/hapair-o2net.service
@@ -307,6 +323,11 @@ actions:
     when: *timed
   - fencing-limit: *limit
     when: *timed
+  - ocfs2-timeout:
+      is_measured: "{{ timing.fast and fencing.method in ['ipmi', 'agent'] }}"
+      lost_after: "{{ timing.token + timing.consensus }}"
+      pace: "{{ pace }}"
+    when: { start: cluster, layout: ocfs2, messaging: corosync }
   - fencing-identity:
       nodes: ["{{ nodes[0].name }}", "{{ nodes[1].name }}"]
       queries: "{{ fencing.identity_queries }}"

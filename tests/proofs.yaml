@@ -11,7 +11,7 @@
 # Of the proofs without a record, the first here runs first.
 
 # These change what a command does. A run with one of them set is not recorded.
-variables: [ARGS, CASES, CUTS, EVENTS, FRESH, FROM, GENERATED, GUESTS, HARDWARE, KEEP, LAYOUT, MACHINES, MANAGERS, PLATFORM, PROGRAM, RELEASED,
+variables: [ARGS, AWAY, CASES, CUTS, EVENTS, FRESH, FROM, GENERATED, GUESTS, HARDWARE, KEEP, LAYOUT, MACHINES, MANAGERS, PLATFORM, PROGRAM, RELEASED,
   REPLAY, ROUNDS, SEED, SEEDS, STAGES, UPDATE_DOCS, UPDATE_GOLDEN, WITH, WITNESS]
 
 groups:
@@ -20,7 +20,7 @@ groups:
   FENCING: [src/pair/fencing, src/plan/action/fencing*, src/command/prove, templates/cib/fencing*, templates/corosync, steps/15*, steps/16*]
   PER_VM: [src/copies, src/disk.rs, src/pair/copies, templates/vm, templates/drbd, templates/kvm, templates/boot, templates/cib,
     templates/corosync]
-  OCFS2: [templates/ocfs2, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
+  OCFS2: [src/plan/action/ocfs2*, templates/ocfs2, templates/drbd, templates/kvm, templates/boot, templates/cib, templates/corosync]
   STATUS: [src/judge/status, src/command/status, src/pair/cluster, src/pair/drbd, src/pair/health, src/pair/unfit,
     src/pair/crashes]
   OPERATIONS: [steps/operations, src/plan/operation, src/command/operation, src/command/consent, src/command/node, src/pair/cluster,
@@ -34,7 +34,7 @@ groups:
   NETWORK: [src/pair/network, src/plan/action/address, src/plan/action/bridge, src/plan/action/network_change, steps/00a*, steps/01a*,
     templates/network]
   WIZARD: [src/ui, src/terminal, src/command/ask, src/command/answers_file, src/command/first_login, src/command/root_key]
-  WITNESS: [src/command/witness, src/node/witness, src/plan/action/witness, src/plan/action/watchdog*, steps/04a*, steps/12a*,
+  WITNESS: [src/command/quorum, src/pair/quorum, src/command/witness, src/node/witness, src/plan/action/witness, src/plan/action/watchdog*, steps/04a*, steps/12a*,
     templates/corosync]
   DRILL: [src/drill, src/command/drill, templates/drill]
   SOAK: [src/command/events, src/command/recover, src/command/pool, src/command/power*, src/command/replace, src/command/update,
@@ -164,6 +164,19 @@ proofs:
     command: tests/lab/run survivor
     inputs: [VMS, OPERATIONS, PER_VM, BACKUP, INSTALL, src/command/alone, src/pair/unfinished, templates/health]
     minutes: 45
+  - name: dead-server
+    claim: without a witness, a node loses its power with its BMC; the survivor's guest writes again within five minutes, `recover alone`
+      starts the other within 30 s, and the node's return needs no command
+    pair: saved
+    command: tests/lab/run dead-server
+    inputs: [WITNESS, FENCING, PER_VM, src/command/recover, src/plan/recover]
+    minutes: 25
+  - name: hot-swap
+    claim: a failed disk is replaced while its node and the guest keep running; then the other node is lost
+    pair: saved
+    command: tests/lab/run hot-swap power-cut:2 power-on:2
+    inputs: [PER_VM, OPERATIONS, src/command/replace, src/plan/action/thin*]
+    minutes: 15
   - name: real-servers
     claim: a pool comes up after its check was killed; `install` repairs equal UUIDs under a running guest; no ordinary user can forge an event
     pair: saved
@@ -274,6 +287,14 @@ proofs:
     command: tests/lab/run witness power-cut:1 power-on:1
     inputs: [WITNESS, FENCING]
     minutes: 30
+  - name: witness-nas
+    part_of: [witness]
+    claim: one command adds a container as witness, and the watchdogs; a node without power is taken over within 60 s; the witness fails
+      ten minutes after a node, and ten minutes before one; the last node reboots alone
+    pair: saved
+    command: tests/lab/run nas
+    inputs: [WITNESS, FENCING, PER_VM]
+    minutes: 60
   - name: witness-unplugged
     part_of: [witness]
     claim: "with a witness: a split; a node is unplugged with its BMC; a stale copy stays unused"

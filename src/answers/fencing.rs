@@ -2,6 +2,7 @@
 
 mod agent;
 mod bmc;
+pub(crate) mod levels;
 mod read;
 
 use anyhow::Result;
@@ -247,7 +248,7 @@ impl FencingMethod {
     /// Seconds that this level gets if the last one is the watchdog. An agent switches off and on again, which takes longer than a reset.
     pub fn seconds_before_watchdog(&self) -> u64 {
         match self {
-            FencingMethod::Ipmi { .. } => 20,
+            FencingMethod::Ipmi { .. } => 8,
             FencingMethod::Agent { .. } => 40,
             _ => 0,
         }
@@ -272,6 +273,6 @@ impl FencingMethod {
 
 /// Warning for each pair whose fencing [goes with the power](FencingMethod::goes_with_the_power).
 pub const GOES_WITH_THE_POWER: &str = "fencing relies on the machines' own BMCs alone: a node that loses its power together with its BMC can't be \
-                                       fenced, and the other node's VMs stop as well";
+                                       fenced, so its VMs stay off and those of the other node freeze";
 /// What helps against it.
-pub const ANOTHER_WAY: &str = "two power supplies on two circuits, or a second fencing method that does not lose its power with the node: `method: levels` with a switched power strip after the BMC, or with `watchdog` and a witness";
+pub const ANOTHER_WAY: &str = "a second fencing method that does not lose its power with the node: `hapair witness add` sets up a witness and the nodes' watchdogs. With OCFS2: two power supplies on two circuits, or `method: levels` with a switched power strip after the BMC";

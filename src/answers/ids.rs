@@ -135,7 +135,7 @@ impl Ids {
             FencingMethod::Watchdog { .. } => {
                 self.resource("watchdog", &[]);
                 self.add(["hapair-watchdog", "hapair-watchdog-timeout"]);
-                let levels = level.into_iter().flat_map(|level| level..level + 3);
+                let levels = level.into_iter().flat_map(|level| level..level + 6);
                 self.add(levels.flat_map(|level| nodes.map(|node| format!("level-{node}-{level}"))));
             }
             FencingMethod::Manual => {}

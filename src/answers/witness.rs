@@ -6,7 +6,7 @@ use serde::Serialize;
 use super::load::net;
 use super::load::read::{Reader, Section};
 use super::written::File;
-use super::{Answers, FencingMethod, Layout, Reach, Timing};
+use super::{Answers, FencingMethod, Layout, Reach};
 
 /// The machine that runs corosync-qnetd.
 #[derive(Debug, Clone, Serialize)]
@@ -47,7 +47,7 @@ impl Witness {
 pub(super) const NEEDED: &str = "a watchdog without a shared disk needs `witness`: a node resets itself when it has lost quorum, and of two \
                                  nodes both would; add a witness, or choose another method";
 
-/// What `timing`, `witness` and a watchdog can't be combined with: path and message. `has_section`: there is a `witness`, valid or not.
+/// What `witness` and a watchdog can't be combined with: path and message. `has_section`: there is a `witness`, valid or not.
 pub(super) fn conflicts(answers: &Answers, has_section: bool) -> Vec<(String, String)> {
     let mut found = Vec::new();
     let mut refuse = |path: &str, message: String| found.push((path.to_owned(), message));
@@ -56,17 +56,12 @@ pub(super) fn conflicts(answers: &Answers, has_section: bool) -> Vec<(String, St
         FencingMethod::Levels { methods } => format!("fencing.levels[{}].method", methods.len().saturating_sub(1)),
         _ => "fencing.method".to_owned(),
     };
-    if answers.storage.layout != Layout::DrbdPerVm {
+    if answers.storage.layout != Layout::DrbdPerVm && has_section {
         let instead = "set `storage.layout: drbd-per-vm` for a new pair, or delete this";
-        if answers.timing == Timing::Fast {
-            refuse("timing", format!("`fast` gains nothing with OCFS2, which waits 150 s for a lost node; {instead}"));
-        }
-        if has_section {
-            refuse(
-                "witness",
-                format!("with OCFS2 a node never starts without its peer, whatever a witness says; {instead}"),
-            );
-        }
+        refuse(
+            "witness",
+            format!("with OCFS2 a node never starts without its peer, whatever a witness says; {instead}"),
+        );
     }
     if method.watchdog().is_some() && !has_section {
         refuse(&watchdog, NEEDED.to_owned());

@@ -3,16 +3,22 @@
 use clap::Subcommand;
 
 use crate::command::witness::NewWitness;
+use crate::command::witness::image::Image;
 
 /// What to do with the witness.
 #[derive(Debug, Subcommand)]
 pub enum WitnessCommand {
-    /// Give a third Debian machine a vote, while the VMs run
+    /// Give a third machine a vote, and fence by the nodes' watchdogs when a BMC does not answer
     ///
-    /// If `fencing` in the answers names `watchdog`, this sets that up too: each node is drained, reset by its watchdog, and fenced.
+    /// The VMs keep running. Each node is drained, reset by its watchdog, and fenced once as a proof.
     Add(NewWitness),
-    /// Take its vote away, while the VMs run
+    /// Take its vote away, and stop fencing by the watchdogs
     ///
-    /// If the pair was fenced by watchdogs, change `fencing` in the answers first: each node is then drained and fenced by the new method.
+    /// The VMs keep running. If the pair was fenced by watchdogs, each node is drained and fenced once. If the watchdogs are the only
+    /// method, change `fencing` in the answers first.
     Remove,
+    /// Build a container image that makes a NAS the witness
+    ///
+    /// The image has keys of its own, and lets root log in with your SSH key. Import it on the NAS's admin page.
+    Image(Image),
 }

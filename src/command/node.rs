@@ -140,10 +140,11 @@ impl<'a> Preconditions<'a> {
     /// Checks that the peer keeps quorum when the node goes down. A standby alone takes no vote away.
     fn witness(&mut self, request: NodeOperation) -> Result<(), Failure> {
         let Self { status, at, name, peer, .. } = *self;
-        if status.witness.as_ref().is_none_or(|witness| witness.nodes[at.peer()] == Some(Connection::Connected)) {
+        if status.witness.as_ref().is_none_or(|witness| witness.nodes[at.peer()] != Some(Connection::Disconnected)) {
             return Ok(());
         }
-        let what = format!("{peer} lacks the witness's vote: it would lose quorum, and all VMs, when {name} goes down");
+        let what =
+            format!("{peer} lacks the witness's vote: if {name} then lost its power, {peer} could not take over");
         match request {
             NodeOperation::Reboot => Err(refusal(what)),
             NodeOperation::Drain => self.require(WITNESS, &[what], &format!("{name} must stay up")),

@@ -13,7 +13,7 @@ pub use self::bmc::NewBmc;
 use super::operation::sequence::{Sequence, remove_mark, set_mark};
 use super::operation::{Operation, Options, Runner, node_named};
 use super::{former_keys, install, prove, root_key, rotate_keys, say, vm};
-use crate::answers::edit;
+use crate::answers::{Layout, edit};
 use crate::exit;
 use crate::judge::status::ClusterStatus;
 use crate::node::{At, Cmd, Lost, host_key};
@@ -167,6 +167,15 @@ fn stages(
         }
     }
     drop((session, runner));
+    if new.part == Part::Disk && setup.answers.storage.layout == Layout::DrbdPerVm && !options.dry_run {
+        let runner = Runner::begin(setup, command, options)?;
+        let session = runner.live(&Setup::connect_even_one, Needs::Both("the new disk is set up from both nodes"))?;
+        let release = Operation::load(setup, &Invocation::new("node-release-disk", json!({"node": name})))?;
+        let code = runner.execute(&session, Operation { summary: Box::new(|_| Ok(Vec::new())), ..release })?;
+        if code != exit::DONE {
+            return Ok(code);
+        }
+    }
     // Whoever has the old machine has its keys.
     let changes_keys = new.part == Part::Machine && !options.dry_run;
     if changes_keys {

@@ -1,5 +1,7 @@
 //! `hapair witness add` and `remove`. The install does the work; this orders it so that no VM stops and no node is ever without fencing.
 
+pub mod image;
+
 use std::collections::BTreeSet;
 
 use anyhow::{Context as _, Result};
@@ -8,12 +10,14 @@ use super::node::{self, NodeOperation};
 use super::operation::sequence::{Sequence, Turns};
 use super::operation::{Operation, Options, Runner};
 use super::{install, prove, say};
+use crate::answers::fencing::levels;
 use crate::answers::load::Secrets;
-use crate::answers::{Witness, edit};
+use crate::answers::{Fix, Witness, edit};
 use crate::exit::{self, WrongUsage};
 use crate::judge::status::{ClusterStatus, proof};
-use crate::node::host_key;
+use crate::node::{Cmd, host_key};
 use crate::pair::fencing::object;
+use crate::pair::fencing::sbd::SOFTDOG;
 use crate::plan::action::Action;
 use crate::plan::action::watchdog_reset::WatchdogReset;
 use crate::run::config::Source;
@@ -36,6 +40,12 @@ pub struct NewWitness {
     /// Where the nodes reach it [default: the host of LOGIN]
     #[arg(long, value_name = "HOST")]
     address: Option<String>,
+    /// The watchdog of both nodes [default: /dev/watchdog]
+    #[arg(long, value_name = "DEVICE", conflicts_with = "vote_only")]
+    watchdog: Option<String>,
+    /// Leave the fencing as it is, and restart no node. A node that loses its power together with its BMC then still needs a person
+    #[arg(long)]
+    vote_only: bool,
 }
 
 impl NewWitness {
@@ -47,6 +57,8 @@ impl NewWitness {
         }
         // Host key and address of another machine don't apply.
         let text = if old && self.login.is_some() { edit::remove_key(text, "witness")? } else { text.to_owned() };
+        let text = if self.vote_only { text } else { levels::with_watchdog(&text)? };
+        let text = self.watchdog.iter().try_fold(text, |text, device| levels::with_device(&text, device))?;
         let values = [("ssh", &self.login), ("host_key", &self.host_key), ("address", &self.address)];
         let mut given = values.into_iter().filter_map(|(key, value)| Some((key, value.as_deref()?)));
         given.try_fold(text, |text, (key, value)| edit::set(&text, &format!("witness.{key}"), value))
@@ -71,6 +83,9 @@ pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &O
     }
     let found = setup.answers.fencing.method.watchdog().map(|_| survey(&setup, options)).transpose()?;
     let is_switching = found.is_some_and(|found| !found.has_its_fencing);
+    if is_switching {
+        require_watchdogs(&setup)?;
+    }
     let switched = switching(&setup, is_switching)?;
     let code = Sequence::run(&setup, "witness add", &["witness", "add"], options, |options| {
         let step = |id: &str| install::Run {
@@ -92,7 +107,10 @@ pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &O
             if is_switching { " Each node would be drained and restarted twice, for the new fencing." } else { "" };
         say(&format!("Then Corosync would load a configuration with three votes, while the VMs run.{more}"));
     } else if code == exit::DONE {
-        say("The witness has a vote. Keep it running: while it is down, the loss of one node stops the VMs of both.");
+        say(match setup.answers.fencing.method.watchdog() {
+            Some(_) => "The witness has a vote. While it runs, the pair survives a node that loses its power.",
+            None => "The witness has a vote.",
+        });
     }
     Ok(code)
 }
@@ -102,6 +120,9 @@ pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &O
 /// # Errors
 /// A fencing method that needs it (4), a node that does not answer (5), a held lock (7).
 pub fn remove(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+    let mut without_watchdog = setup.edited(&levels::without_watchdog(setup.text()?)?, None)?;
+    without_watchdog.measure()?;
+    let setup = &without_watchdog;
     if setup.answers.fencing.method.watchdog().is_some() {
         let what = "the fencing method `watchdog` needs a witness".to_owned();
         let next = "choose another method in the answers first; or change the witness: hapair witness add USER@HOST";
@@ -126,6 +147,32 @@ pub fn remove(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         }
         finish(&without, "witness remove", options)
     })
+}
+
+/// Refuses a watchdog that a node lacks, or that is softdog without consent, before anything has changed.
+fn require_watchdogs(setup: &Setup) -> Result<()> {
+    let (answers, fencing) = (&setup.answers, &setup.answers.fencing);
+    // The install loads the driver if the answers ask for that.
+    let Some(device) = fencing.method.watchdog().filter(|_| !answers.fix.contains(&Fix::Watchdog)) else {
+        return Ok(());
+    };
+    let script =
+        format!("{SOFTDOG}\nif [ ! -c \"$1\" ]; then echo missing; elif softdog \"$1\"; then echo softdog; fi");
+    let (read, pair) = (Cmd::read_sh(&script, [device]), setup.connect(false)?);
+    for (name, found) in answers.names().into_iter().zip(pair.read_one([&read, &read]).map_err(unanswered(&pair))?) {
+        let (what, next) = match found.line().as_str() {
+            "missing" => {
+                (format!("there is no watchdog {device}"), "load its driver, or name another one with --watchdog")
+            }
+            "softdog" if !fencing.accept_unsafe_softdog => (
+                format!("the watchdog {device} is softdog, which does not reset a node whose kernel hangs"),
+                "load the driver of the mainboard's watchdog, or of the BMC's (ipmi_watchdog)",
+            ),
+            _ => continue,
+        };
+        return Err(refused(Some(name), what, &format!("{next}; --vote-only adds the witness without it")).into());
+    }
+    Ok(())
 }
 
 /// The same answers for an install that may switch to another fencing, whose proofs then come afterwards.

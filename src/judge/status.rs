@@ -267,6 +267,7 @@ impl ClusterStatus {
         troubles.extend(bmc::troubles(seen));
         troubles.extend(sbd::troubles(seen));
         troubles.extend(witness::troubles(seen));
+        troubles.extend(loss::quorum_services(seen));
         troubles.extend(web::troubles(seen));
         ups::add_troubles(seen, &mut troubles);
         let witness = witness::status(seen);

@@ -254,7 +254,7 @@ impl LabDisks for Uml {
     }
 
     fn replace_data_disk(&self, machine: Machine) -> Result<()> {
-        self.idle_disks(machine)?.reset_data(&self.spec)
+        self.files[machine.index()].0.reset_data(&self.spec)
     }
 
     fn replace_machine(&self, machine: Machine) -> Result<()> {

@@ -219,6 +219,14 @@ pub fn succeeded(program: &str, output: &Output) -> Result<String> {
     Ok(output.line())
 }
 
+/// Seconds since this machine has booted.
+///
+/// # Errors
+/// Without `/proc`.
+pub fn uptime() -> Result<u64> {
+    Ok(std::fs::read_to_string("/proc/uptime")?.split('.').next().unwrap_or_default().parse()?)
+}
+
 /// The words of a text, on one line.
 pub fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")

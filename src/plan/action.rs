@@ -47,6 +47,7 @@ pub mod no_standby;
 pub mod node_reboot;
 pub mod node_record;
 pub mod node_wait;
+pub mod ocfs2_timeout;
 pub mod own_program;
 pub mod packages;
 pub mod partition;

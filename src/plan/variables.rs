@@ -7,6 +7,7 @@ pub mod backup;
 mod fencing;
 mod guest;
 mod media;
+mod quorum;
 mod supervision;
 mod ups;
 mod vm;
@@ -139,6 +140,7 @@ impl Source<'_> {
             "packages": given(&answers.packages),
             "fencing": fencing::variables(answers),
             "witness": answers.witness.as_ref().map_or("", |witness| &witness.address),
+            "quorum": quorum::variables(answers, at, self.platform.path("fence_peer")),
             "timing": answers.timeouts(),
             "crashes": { "per_node": crashes::PER_NODE, "period": crashes::PERIOD, "period_in_words": crashes::PERIOD_IN_WORDS },
             "pace": answers.pace(),

@@ -6,7 +6,8 @@
 resize() {
 	[ "$mode" = clean ] || { drbdadm -- ${alone:+"$alone"} resize "$volume"; return; }
 	read -r old <"/sys/block/drbd$minor/size"
-	drbdadm -- --assume-clean ${alone:+"$alone"} resize "$volume" || return 1
+	# DRBD accepts --assume-clean only while it is connected. A peer that is down gets the new part with its resync.
+	drbdadm -- "${alone:---assume-clean}" resize "$volume" || return 1
 	# The device grows once both nodes agree.
 	tries=0
 	while read -r new <"/sys/block/drbd$minor/size" && [ "$new" -le "$old" ]; do

@@ -17,6 +17,7 @@ mod import;
 mod libvirt_hook;
 mod link_speed;
 mod lint;
+mod models;
 mod mountdrbd;
 mod namespace;
 mod next_release;

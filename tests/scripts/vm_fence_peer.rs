@@ -39,7 +39,7 @@ impl Node {
         let node = Self(tempfile::tempdir().unwrap());
         let path = |name: &str| node.0.path().join(name);
         fs::create_dir(path("bin")).unwrap();
-        let values = json!({ "node": { "name": "node1" }, "peer": { "name": "node2" }, "drbd": { "volumes": 1000 }, "timing": { "fast": false } });
+        let values = json!({ "node": { "name": "node1" }, "peer": { "name": "node2" }, "drbd": { "volumes": 1000 }, "timing": { "fast": false }, "quorum": { "resume_seconds": 230 } });
         let text = Templates::load(None).unwrap().render("drbd/vm-fence-peer.tera", &values).unwrap();
         let text = text
             .replace("/proc/drbd", path("drbd").to_str().unwrap())
@@ -219,5 +219,19 @@ fn one_verdict_serves_every_mirror_that_would_ask() {
         // Without a word from the cluster, but only once.
         executable::write(&node.0.path().join("bin/cibadmin"), "#!/bin/sh\nexit 102\n");
         assert_eq!([node.handler_of("db", "2", ""), node.handler_of("db", "2", "")], [code, None]);
+    }
+}
+
+#[test]
+fn a_node_whose_lease_has_expired_takes_nothing_over_and_keeps_its_own_vms() {
+    let [_, away] = GENERATIONS[0];
+    for (role, lease, code) in [("Secondary", "0", NO), ("Secondary", "99999999", OFF), ("Primary", "0", OFF)] {
+        let node = Node::new("UpToDate");
+        fs::create_dir(node.0.path().join("run")).unwrap();
+        fs::write(node.0.path().join("run/lease"), format!("{lease}\n")).unwrap();
+        let state = format!(" 1: cs:WFConnection ro:{role}/Unknown ds:UpToDate/DUnknown C r-----\n");
+        fs::write(node.0.path().join("drbd"), state).unwrap();
+        assert_eq!(node.peer(away, "down", false).handler(""), code, "{role} {lease}");
+        assert_eq!(node.constraints().is_empty(), code == NO);
     }
 }

@@ -11,7 +11,8 @@ use crate::machine::{self, Machine, WITNESS};
 use crate::world::World;
 
 const WITNESS_KEY: &str = "quorum.device.net.host";
-const WATCHDOG: Time = 5 * SECOND;
+/// Without a disk, as `templates/corosync/watchdog.tera` sets it.
+const WATCHDOG: Time = 15 * SECOND;
 
 #[derive(Default)]
 pub(crate) struct Corosync {
@@ -25,6 +26,16 @@ pub(crate) struct Corosync {
     has_seen_all: bool,
     /// A person has lowered the expected votes to one.
     needs_no_votes: bool,
+    /// `corosync-quorumtool -v 2`.
+    has_second_vote: bool,
+    /// corosync-qdevice has seen a member with two votes, and has not been stopped since.
+    has_device_failed: bool,
+    /// While a second vote is returned, Corosync expects four votes and counts two.
+    lacks_quorum_until: Time,
+    /// The peer has been a member at some time.
+    has_met_peer: bool,
+    /// When the membership has last changed.
+    ring: Time,
     /// What the heuristics said when the peer fell silent.
     passes_heuristics: Option<bool>,
     /// When it has last had quorum.
@@ -66,7 +77,8 @@ pub(crate) fn stop(world: &mut World, node: usize) {
 }
 
 fn lose_peer(world: &mut World, node: usize) {
-    world.on(node).corosync.as_mut().unwrap().peer = None;
+    let (now, own) = (world.now(), world.on(node).corosync.as_mut().unwrap());
+    (own.peer, own.ring) = (None, now);
     if world.on(node).pacemaker.is_some() {
         journal::log(
             world,
@@ -99,13 +111,15 @@ pub(crate) fn hears_peer(world: &World, node: usize) -> bool {
 
 fn reaches_witness(world: &World, node: usize) -> bool {
     let runs = |machine: usize, unit: &str| world.system(machine).is_some_and(|system| system.systemd.is_active(unit));
-    runs(node, "corosync-qdevice.service") && runs(WITNESS, "corosync-qnetd.service")
+    let has_failed = of(world, node).is_some_and(|it| it.has_device_failed);
+    !has_failed && runs(node, "corosync-qdevice.service") && runs(WITNESS, "corosync-qnetd.service")
 }
 
 pub(crate) fn has_quorum(world: &World, node: usize) -> bool {
     let is_enough_alone =
         |it: &Corosync| if it.settings.contains_key(WITNESS_KEY) { world.vote == Some(node) } else { it.has_seen_all };
-    of(world, node).is_some_and(|it| it.peer.is_some() || it.needs_no_votes || is_enough_alone(it))
+    let own = of(world, node).filter(|it| it.lacks_quorum_until <= world.now());
+    own.is_some_and(|it| it.peer.is_some() || it.needs_no_votes || it.has_second_vote || is_enough_alone(it))
 }
 
 pub(crate) fn react(world: &mut World, node: usize) -> Result<()> {
@@ -115,6 +129,9 @@ pub(crate) fn react(world: &mut World, node: usize) -> Result<()> {
         for side in 0..2 {
             let peer = Some((of(world, 1 - side).unwrap().started, now));
             let it = world.on(side).corosync.as_mut().unwrap();
+            if it.peer.is_none() {
+                (it.ring, it.has_met_peer) = (now, true);
+            }
             (it.peer, it.has_seen_all, it.needs_no_votes, it.passes_heuristics) = (peer, true, false, None);
         }
     } else if let Some((_, heard)) = own.peer {
@@ -131,6 +148,11 @@ pub(crate) fn react(world: &mut World, node: usize) -> Result<()> {
             lose_peer(world, node);
         }
     }
+    let has_two = |side: usize| of(world, side).is_some_and(|it| it.has_second_vote);
+    let sees_two = has_two(node) || has_peer(world, node) && has_two(1 - node);
+    let system = world.on(node);
+    let own = system.corosync.as_mut().unwrap();
+    own.has_device_failed = system.systemd.is_active("corosync-qdevice.service") && (own.has_device_failed || sees_two);
     // ffsplit: the better heuristics, then the node that has the vote, then the first.
     let candidates = (0..2).filter(|side| reaches_witness(world, *side) && !hears_peer(world, *side));
     world.vote = candidates.min_by_key(|side| {
@@ -145,6 +167,19 @@ pub(crate) fn react(world: &mut World, node: usize) -> Result<()> {
         machine::reset(world, node);
     }
     Ok(())
+}
+
+fn quorum_status(world: &World, node: usize, own: &Corosync) -> Reply {
+    let (word, code) = if has_quorum(world, node) { ("Yes", 0) } else { ("No", 2) };
+    let expected = if own.needs_no_votes { 1 } else { 2 + u8::from(own.settings.contains_key(WITNESS_KEY)) };
+    let row = |side: usize| {
+        let votes = 1 + u8::from(of(world, side).is_some_and(|it| it.has_second_vote));
+        format!("{:10} {votes:10} {}{}\n", side + 1, machine::NAMES[side], if side == node { " (local)" } else { "" })
+    };
+    let rows: Vec<String> = (0..2).filter(|side| *side == node || own.peer.is_some()).map(row).collect();
+    let (nodes, ring, rows) = (rows.len(), own.ring, rows.concat());
+    let head = format!("Nodes:            {nodes}\nRing ID:          1.{ring:x}\nQuorate:          {word}");
+    Reply::line(format!("{head}\nExpected votes:   {expected}\n{}", rows.trim_end())).with_code(code)
 }
 
 pub(crate) fn tool(call: &Call) -> Result<Reply> {
@@ -169,7 +204,8 @@ pub(crate) fn tool(call: &Call) -> Result<Reply> {
                 for side in [node].into_iter().chain(hears_peer(world, node).then(|| 1 - node)) {
                     world.on(side).corosync.as_mut().unwrap().settings = load(&world.machines[side]);
                     let key = std::fs::read(world.machines[side].path("/etc/corosync/authkey"))?;
-                    world.on(side).corosync.as_mut().unwrap().key = key;
+                    let it = world.on(side).corosync.as_mut().unwrap();
+                    (it.key, it.has_second_vote) = (key, false);
                 }
                 Reply::OK
             }
@@ -181,17 +217,27 @@ pub(crate) fn tool(call: &Call) -> Result<Reply> {
                 .get_key_value(*key)
                 .map_or_else(|| Reply::failure(1, "Can't get key"), |it| Reply::line(show(it))),
             ("cmapctl", ["-s", "quorum.cancel_wait_for_all", "u8", "1"]) => {
-                world.on(node).corosync.as_mut().unwrap().has_seen_all = true;
+                // Corosync reads its votes from the configuration again.
+                let it = world.on(node).corosync.as_mut().unwrap();
+                (it.has_seen_all, it.has_second_vote) = (true, false);
                 Reply::OK
+            }
+            ("cmapctl", ["-s", "quorum.hapair_reset", "u64", _]) | ("quorumtool", ["-v", "2"]) => {
+                world.on(node).corosync.as_mut().unwrap().has_second_vote = words[0] == "-v";
+                let (until, is_four) = (world.now() + SECOND, words[0] == "-s" && hears_peer(world, node));
+                for side in (0..2).filter(|_| is_four) {
+                    world.on(side).corosync.as_mut().unwrap().lacks_quorum_until = until;
+                }
+                Reply::OK
+            }
+            ("cmapctl", ["runtime.members."]) => {
+                let members = (0..2).filter(|side| *side == node || own.has_met_peer);
+                Reply::lines(members.map(|side| format!("runtime.members.{}.status (str) = joined", side + 1)))
             }
             ("cmapctl", prefixes) if prefixes.iter().all(|it| !it.starts_with('-')) => Reply::lines(
                 own.settings.iter().filter(|(key, _)| prefixes.iter().any(|it| key.starts_with(it))).map(show),
             ),
-            ("quorumtool", ["-s"]) => {
-                let (nodes, (word, code)) =
-                    (1 + own.peer.iter().count(), if has_quorum(world, node) { ("Yes", 0) } else { ("No", 2) });
-                Reply::line(format!("Nodes:            {nodes}\nQuorate:          {word}")).with_code(code)
-            }
+            ("quorumtool", ["-s"]) => quorum_status(world, node, own),
             ("quorumtool", ["-e", "1"]) => {
                 world.on(node).corosync.as_mut().unwrap().needs_no_votes = true;
                 Reply::OK

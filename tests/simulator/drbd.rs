@@ -240,7 +240,9 @@ pub(crate) fn size_if_primary(world: &World, node: usize, minor: u32) -> Option<
 fn copies(world: &mut World, node: usize, minor: u32) -> Result<(Vec<usize>, String), Obstacle> {
     let (name, number, device) = find(world, node, minor).filter(|(.., it)| it.is_primary).ok_or(Obstacle::IoError)?;
     let (name, device, mut good) = (name.clone(), device.clone(), Vec::new());
-    if is_silent(world, node, &name) || resource(world, node, &name).unwrap().is_suspended {
+    let is_full = |side: usize| world.machines[side].disks.lvm.is_full;
+    let lacks_room = is_full(node) || device.is_connected && is_full(1 - node);
+    if lacks_room || is_silent(world, node, &name) || resource(world, node, &name).unwrap().is_suspended {
         return Err(Obstacle::Waits);
     }
     for side in [node].into_iter().chain(device.is_connected.then(|| 1 - node)) {

@@ -9,8 +9,8 @@ use crate::machine::shell;
 use crate::{client, programs};
 
 pub(crate) const PRELOAD: &str = "usr/lib/simulator.so";
-const PACKAGES: [&str; 7] =
-    ["curl", "iproute2", "iputils-ping", "openssh-client", "pacemaker-cli-utils", "procps", "restic"];
+const PACKAGES: [&str; 8] =
+    ["curl", "iproute2", "iputils-ping", "openssh-client", "openssl", "pacemaker-cli-utils", "procps", "restic"];
 
 /// Where installed pairs are kept: beside the programs that have made them.
 pub(crate) fn pairs() -> Result<PathBuf> {

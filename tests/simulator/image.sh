@@ -21,12 +21,27 @@ done
 ln -s /simulator/hapair usr/bin/hapair
 # Nothing is lost in a simulated power cut, and `sync` would wait for this machine's disks. No demo guest's initramfs is ever booted.
 for program in sync busybox cpio; do ln -sf true usr/bin/$program; done
+# The web page is installed, but nothing listens on its port.
+printf '#!/bin/sh\nwhile sleep 3600; do :; done\n' | install -m 755 /dev/stdin usr/sbin/nginx
 echo kernel >boot/vmlinuz-6.1.0
-# Only root exists in the machines' namespace, so NUT's group is another name for it. `stat` is told that when NUT is installed.
+# Only root exists in the machines' namespace, so NUT's group and the web page's user are other names for it. `stat` is told that
+# when NUT is installed.
 echo nut:x:0: >>etc/group
+echo hapair-web:x:0: >>etc/group
+echo hapair-web:x:0:0::/nonexistent:/usr/sbin/nologin >>etc/passwd
 install -m 755 /dev/stdin usr/lib/real/stat-with-nut <<'END'
 #!/bin/sh
-case $* in *%G*/etc/nut/ups*) exec /usr/bin/stat -c '%a %U:nut %F' "$4" ;; *) exec /usr/bin/stat "$@" ;; esac
+case "$1 $2" in '-c '*%G*) ;; *) exec /usr/bin/stat "$@" ;; esac
+format=$2 code=0
+shift 2
+for file; do
+	case $file in
+	--) ;;
+	/etc/nut/ups*) /usr/bin/stat -c "${format%%%G*}nut${format#*%G}" -- "$file" || code=1 ;;
+	*) /usr/bin/stat -c "$format" -- "$file" || code=1 ;;
+	esac
+done
+exit $code
 END
 echo '# LVM' >etc/lvm/lvmlocal.conf
 echo 'Include /etc/ssh/sshd_config.d/*.conf' >etc/ssh/sshd_config

@@ -23,6 +23,8 @@ const FAILED: u8 = 5;
 pub(crate) struct Group {
     /// Every read and write of its disks fails.
     pub(crate) has_failed: bool,
+    /// Every write waits, until the pool has grown.
+    pub(crate) is_full: bool,
     /// Its tag, once it exists.
     tag: Option<String>,
     /// It is not activated at boot.
@@ -127,6 +129,9 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
         if let Some(name) = names.iter().find(|name| **name != "pool" && !group.volumes.contains_key(**name)) {
             return Ok(Reply::failure(FAILED, format!("  Failed to find logical volume \"hapair/{name}\"")));
         }
+        if call.program() == "vgcreate" && !machine.list("/dev/hapair").is_empty() {
+            return Ok(Reply::failure(FAILED, "  /dev/hapair: already exists in filesystem"));
+        }
         match call.program() {
             "lvs" | "pvs" | "vgs" => report(machine, call.program(), &options, &names),
             "lvmconfig" => {
@@ -143,6 +148,10 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
 fn change(machine: &mut Machine, program: &str, options: &Options<'_>, names: &[&str], id: u64) -> Result<Reply> {
     let (group, most) = (&mut machine.disks.lvm, Some(DISK_BYTES / EXTENT * 99 / 100));
     match (program, &options.operands[..], names) {
+        // The disk that has failed may still be fitted, but LVM finds nothing on it.
+        ("pvcreate", [disk], _) if group.has_failed && !group.disks.contains_key(*disk) => {
+            *group = Group { disks: [((*disk).to_owned(), None)].into(), ..Group::default() };
+        }
         ("pvcreate", [disk], _) => drop(group.disks.insert((*disk).to_owned(), None)),
         ("vgcreate" | "vgextend", ["hapair", disk], _) => {
             *group.disks.get_mut(*disk).context("that is no physical volume")? = Some(0);
@@ -151,7 +160,10 @@ fn change(machine: &mut Machine, program: &str, options: &Options<'_>, names: &[
         ("lvcreate", ["hapair"], _) if options.get("--type") == Some("thin-pool") => {
             group.disks.values_mut().for_each(|it| *it = most);
         }
-        ("lvextend", ["hapair/pool", disk], _) => drop(group.disks.insert((*disk).to_owned(), most)),
+        ("lvextend", ["hapair/pool", disk], _) => {
+            group.disks.insert((*disk).to_owned(), most);
+            group.is_full = false;
+        }
         ("lvcreate", _, [] | [_]) => {
             let (name, tags) = (options.require("-n")?, options.all("--addtag").map(str::to_owned).collect());
             if group.volumes.contains_key(name) {
@@ -250,6 +262,7 @@ fn report(machine: &Machine, program: &str, options: &Options<'_>, names: &[&str
             ("lv_attr", _) => format!("Vwi-a{}tz--", if is_open(machine, row) { 'o' } else { '-' }),
             ("lv_tags", Some(volume)) => Vec::from_iter(volume.tags.clone()).join(","),
             ("lv_uuid" | "thin_id", Some(volume)) => volume.id.to_string(),
+            ("data_percent", None) => format!("{}.00", used_thousandths(machine) / 10),
             ("data_percent", _) | ("metadata_percent", None) => "1.00".to_owned(),
             ("lv_tags" | "lv_uuid" | "thin_id" | "metadata_percent", _) => String::new(),
             _ => return unknown(),
@@ -263,29 +276,42 @@ fn report(machine: &Machine, program: &str, options: &Options<'_>, names: &[&str
     Ok(Reply::lines(rows.iter().map(line).collect::<Result<Vec<_>>>()?).with_code(code))
 }
 
+/// How much of the pool is in use. A case says in a file how many thousandths each snapshot takes.
+fn used_thousandths(machine: &Machine) -> usize {
+    let group = &machine.disks.lvm;
+    let snapshots = group.volumes.keys().filter(|name| !name.starts_with("vm-") && name.contains('+')).count();
+    let of_snapshots = snapshots * machine.read("/run/snapshot-size").trim().parse().unwrap_or(0);
+    if group.is_full { 1000 } else { 10 + of_snapshots }
+}
+
+fn pool_status(machine: &Machine) -> String {
+    let group = &machine.disks.lvm;
+    let mode = if group.is_full { "out_of_data_space" } else { "rw" };
+    format!("0 {} thin-pool 1 41/4096 {}/1000 - {mode}", group.pool_bytes() / 512, used_thousandths(machine))
+}
+
 pub(crate) fn device_mapper(call: &Call) -> Result<Reply> {
     call.boot().query(|world| {
         let machine = &world.machines[call.boot().node];
         let group = &machine.disks.lvm;
         Ok(match call.words()[..] {
-            _ if group.pool_bytes() == 0 || group.has_failed => Reply::failure(1, "Device does not exist."),
-            ["status", "hapair-pool-tpool"] => {
-                // A case says there how many thousandths each snapshot takes.
-                let snapshots = machine
-                    .list("/dev/hapair")
-                    .iter()
-                    .filter(|name| !name.starts_with("vm-") && name.contains('+'))
-                    .count();
-                let used = 10 + snapshots * machine.read("/run/snapshot-size").trim().parse().unwrap_or(0);
-                Reply::line(format!("0 {} thin-pool 1 41/4096 {used}/1000 - rw", group.pool_bytes() / 512))
+            ["info", "-c", "--noheadings", "-o", "name", "-S", "vg_name=hapair"] => {
+                Reply::lines(machine.list("/dev/hapair").iter().map(|name| format!("hapair-{name}")))
             }
+            ["remove", "-S", "vg_name=hapair"] => {
+                for name in machine.list("/dev/hapair").iter().filter(|name| !is_open(machine, name)) {
+                    fs::remove_file(machine.path(&format!("/dev/hapair/{name}")))?;
+                }
+                Reply::OK
+            }
+            _ if group.pool_bytes() == 0 || group.has_failed => Reply::failure(1, "Device does not exist."),
+            ["status", "hapair-pool-tpool"] => Reply::line(pool_status(machine)),
             ["status", "--noflush"] => {
                 let volume = |(name, volume): (&String, &Volume)| {
                     let allocated = fs::metadata(file(machine, name))?.blocks();
                     Ok(format!("hapair-{}: 0 {} thin {allocated} -", name.replace('-', "--"), volume.bytes / 512))
                 };
-                let pool =
-                    format!("hapair-pool-tpool: 0 {} thin-pool 1 41/4096 10/1000 - rw", group.pool_bytes() / 512);
+                let pool = format!("hapair-pool-tpool: {}", pool_status(machine));
                 Reply::lines(group.volumes.iter().map(volume).chain([Ok(pool)]).collect::<Result<Vec<_>>>()?)
             }
             ["status", name] => {

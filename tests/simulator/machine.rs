@@ -33,6 +33,7 @@ const MOUNT: &str = r#"mkdir -p disk/root disk/work dev/shm dev/pts dev/hapair d
     mount --all --fstab fstab"#;
 const FRESH: &str = r#"echo "$1" >root/etc/hostname; printf '127.0.0.1\tlocalhost\n127.0.1.1\t%s\n' "$1" >root/etc/hosts
     tr -d - </proc/sys/kernel/random/uuid >root/etc/machine-id; ln -sfn /proc/self/fd dev/fd; ln -sfn fd/0 dev/stdin
+    ln -sfn fd/1 dev/stdout
     ssh-keygen -q -t ed25519 -N '' -C '' -f root/etc/ssh/ssh_host_ed25519_key"#;
 /// Its /proc is this machine's kernel, so nothing may write there. The first process prints its id, and lives until its input ends.
 const INIT: &str = r#"read -r pid _ </proc/self/stat; hostname "$2"; mount -t proc -o ro proc "$1/proc"

@@ -52,11 +52,13 @@ fn execute(world: &mut World, request: &str) -> Result<String> {
             (world.machines[node].is_broken, world.machines[node].has_bmc) = (false, true);
             machine::power_on(world, node);
         }
+        ("bmc-off" | "bmc-on", _, Some(node)) => world.machines[node].has_bmc = verb == "bmc-on",
         ("fail-disk" | "restore-disk", _, Some(node)) => {
             world.machines[node].disks.lvm.has_failed = verb == "fail-disk";
         }
         ("replace-disk", _, Some(node)) => world.machines[node].disks.lvm = lvm::Group::default(),
         ("replace-machine", _, Some(node @ ..WITNESS)) => world.machines[node].replace(&world.image, node)?,
+        ("fill-pool", _, Some(node)) => world.machines[node].disks.lvm.is_full = true,
         ("fill-root", _, Some(node)) => shell(&world.machines[node].folder, FILL_ROOT, &[])?,
         ("free-root", _, Some(node)) => shell(&world.machines[node].folder, FREE_ROOT, &[])?,
         _ => bail!("there is no switch {request:?}"),

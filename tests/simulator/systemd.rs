@@ -116,6 +116,11 @@ fn start(boot: Boot, names: &[String]) -> Result<bool> {
 
 fn activate(boot: Boot, unit: &Unit) -> Result<bool> {
     let (node, name, mut result) = (boot.node, unit.name.as_str(), None);
+    if let Some(path) = unit.get("ConditionPathExists").and_then(|condition| condition.strip_prefix('!'))
+        && boot.query(|world| world.machines[node].path(path).exists())?
+    {
+        return Ok(true);
+    }
     boot.wait(u64::MAX, |world| {
         let manager = &world.on(node).systemd;
         match manager.state(name) {
@@ -128,6 +133,9 @@ fn activate(boot: Boot, unit: &Unit) -> Result<bool> {
     })?;
     if let Some(result) = result {
         return Ok(result);
+    }
+    if let Some(folder) = unit.get("RuntimeDirectory") {
+        boot.query(|world| std::fs::create_dir_all(world.machines[node].path(&format!("/run/{folder}"))))??;
     }
     let is_oneshot = unit.get("Type") == Some("oneshot");
     let has_started = execute(boot, unit, "ExecStartPre")? && (!is_oneshot || execute(boot, unit, "ExecStart")?);

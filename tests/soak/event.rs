@@ -8,6 +8,7 @@ use hapair::node::At;
 use sha2::{Digest as _, Sha256};
 
 use crate::scenario::{Restarts, Scenario};
+use crate::witness::is_only_way_of_fencing;
 
 /// How many faults may be open at once.
 const MOST_OPEN: usize = 3;
@@ -71,6 +72,8 @@ pub(crate) enum Event {
     PowerCut(At),
     /// With its BMC.
     Unplug(At),
+    /// The same while no witness answers, and `recover alone` afterwards.
+    UnplugUnfenced(At),
     Poweroff(At),
     PowerOn(At),
     Reboot(At),
@@ -145,6 +148,7 @@ fn table() -> Vec<(Event, String, u64)> {
         let of_node = [
             (Event::PowerCut(at), "power-cut", 2),
             (Event::Unplug(at), "unplug", 6),
+            (Event::UnplugUnfenced(at), "unplug-unfenced", 4),
             (Event::StaleCopy(at), "stale-copy", 3),
             (Event::Poweroff(at), "poweroff", 1),
             (Event::PowerOn(at), "power-on", REPAIR),
@@ -302,9 +306,11 @@ impl Faults {
         let (opened, closed) = match event {
             Event::FillRoot(at) => (Some(Fault::FullRoot(at)), vec![]),
             Event::FreeRoot(at) => (None, vec![Fault::FullRoot(at)]),
-            Event::PowerCut(at) | Event::Unplug(at) | Event::Poweroff(at) | Event::Blackout(at) => {
-                (Some(Fault::Off(at)), vec![Fault::Stopped(at)])
-            }
+            Event::PowerCut(at)
+            | Event::Unplug(at)
+            | Event::UnplugUnfenced(at)
+            | Event::Poweroff(at)
+            | Event::Blackout(at) => (Some(Fault::Off(at)), vec![Fault::Stopped(at)]),
             Event::Standby(at) => (Some(Fault::Standby(at)), vec![]),
             Event::ClusterStop(at) => (Some(Fault::Stopped(at)), vec![]),
             Event::Cut(link) => (Some(Fault::Cut(link)), vec![]),
@@ -331,13 +337,6 @@ impl Faults {
         self.loaded = matches!(event, Event::Resync | Event::GuestBusy);
     }
 
-    /// Without the witness, the nodes have quorum only together.
-    pub(crate) fn leave_no_quorum(&self) -> bool {
-        let is_away = |at: At| self.has(Fault::Off(at)) || self.has(Fault::Stopped(at));
-        let is_split = self.has(Fault::Cut(Link::Cluster)) && self.has(Fault::Cut(Link::Second));
-        self.has(Fault::Witness) && (is_split || At::BOTH.into_iter().any(is_away))
-    }
-
     /// No event takes the last good copy: no pair survives that.
     fn allow(&self, event: Event, Setup { per_vm, witness, office }: Setup) -> bool {
         let on = |at: At| !self.has(Fault::Off(at));
@@ -355,18 +354,20 @@ impl Faults {
             _ if self.interrupted => Some(event) == self.next_repair(),
             _ if self.loaded && !evacuates => false,
             _ if At::BOTH.into_iter().any(|at| self.has(Fault::FullRoot(at)) && !suits_full(at)) => false,
+            _ if self.has(Fault::Witness) && is_only_way_of_fencing() => event == Event::WitnessOn,
             Event::FillRoot(_) => office && self.is_empty(),
             Event::FreeRoot(at) => self.has(Fault::FullRoot(at)),
             Event::During(work, _) => office && self.is_empty() && (per_vm || work != Work::Grow),
             // It has its alerts all the time.
             Event::Scenario(Scenario { name: "alerts", .. }, _) if office => false,
-            // Whether the peer's watchdog runs out meanwhile depends on how fast the node boots.
-            Event::Reboot(_) | Event::ReplaceDisk(..) | Event::ReplaceNode(..) if self.has(Fault::Witness) => false,
+            // A replacement needs the witness.
+            Event::ReplaceDisk(..) | Event::ReplaceNode(..) if self.has(Fault::Witness) => false,
             // A pair with a witness needs its events for the quorum.
             Event::Scenario(Scenario { name: SECOND_ADMIN, .. }, _) if witness => false,
             Event::WitnessOff => witness && can_open(Fault::Witness),
             Event::WitnessOn => self.has(Fault::Witness),
-            Event::Unplug(at) => witness && can_open(Fault::Off(at)),
+            Event::Unplug(at) => witness && !self.has(Fault::Witness) && can_open(Fault::Off(at)),
+            Event::UnplugUnfenced(_) => per_vm && self.only(&[Fault::Witness]) && witness == self.has(Fault::Witness),
             Event::StaleCopy(_) => witness && self.is_empty(),
             Event::PowerCut(at) | Event::Poweroff(at) => can_open(Fault::Off(at)),
             Event::PowerOn(at) => !on(at),

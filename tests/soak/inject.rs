@@ -22,7 +22,8 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
     match event {
         Event::PowerCut(at) => lab.machine("power-off", at).map(drop),
         Event::Unplug(at) => lab.machine("unplug", at).map(drop),
-        Event::WitnessOff | Event::WitnessOn => witness::set_power(lab, event == Event::WitnessOn, faults),
+        Event::UnplugUnfenced(at) => witness::unplug_unfenced(lab, at, faults),
+        Event::WitnessOff | Event::WitnessOn => witness::set_power(lab, event == Event::WitnessOn),
         Event::StaleCopy(at) => witness::stale_copy(lab, at, before),
         Event::PowerOn(at) => lab.machine("power-on", at).map(drop),
         Event::Poweroff(at) => poweroff(lab, at),

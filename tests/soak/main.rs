@@ -143,7 +143,6 @@ impl Soak {
         } else if event != Event::GuestReboot || self.now[self.subject].guest.is_some() {
             inject::inject(&self.lab, event, &self.now[self.subject], &faults)?;
         }
-        witness::await_resets(&self.lab, &self.now[0], &faults)?;
         if was_loaded {
             let mut loaded = faults.clone();
             loaded.loaded = true;

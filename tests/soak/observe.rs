@@ -62,6 +62,10 @@ pub(crate) struct NodeState {
     pub(crate) quorum: bool,
     /// It has quorum, and a node has left that is not fenced yet.
     fencing: bool,
+    /// `None` without a witness; else whether the witness answers this node.
+    witness: Option<bool>,
+    /// What `hapair-quorum` has noted.
+    notes: Vec<String>,
 }
 
 impl NodeState {
@@ -81,6 +85,8 @@ impl NodeState {
             uuid,
             pacemaker: value("pacemaker ").is_some(),
             controller: value("controller "),
+            witness: value("witness ").map(|count| count == "1"),
+            notes: text.lines().filter_map(|line| line.strip_prefix("note ")).map(str::to_owned).collect(),
             ..Self::default()
         };
         if let Some(start) = text.find("<cib ") {
@@ -93,6 +99,21 @@ impl NodeState {
             }
         }
         Ok(state)
+    }
+
+    /// Whether `hapair-quorum` has adapted the node to its peer and to the witness.
+    fn has_its_votes(&self, faults: &Faults) -> bool {
+        let has = |note: &str| self.notes.iter().any(|it| it == note);
+        let is_away = faults.has(Fault::Witness);
+        match (self.members, self.witness) {
+            (2, None) => !has("no-lease"),
+            (2, Some(answers)) => {
+                let is_changed = is_away && !crate::witness::is_only_way_of_fencing();
+                answers != is_away && has("without-witness") == is_changed && !has("no-lease") && !has("last-node")
+            }
+            (_, Some(_)) => !self.quorum || has("last-node"),
+            (_, None) => true,
+        }
     }
 
     pub(crate) fn has_good_copy(&self) -> bool {
@@ -135,7 +156,7 @@ impl PairState {
             let Some(node) = &self.0[at] else { continue };
             let cluster = if node.pacemaker {
                 let dc_idle = if together { self.0.iter().flatten().any(idle) } else { idle(node) };
-                dc_idle && node.members == 1 + usize::from(together) && !node.fencing
+                dc_idle && node.members == 1 + usize::from(together) && !node.fencing && node.has_its_votes(faults)
             } else {
                 faults.has(Fault::Stopped(at))
             };

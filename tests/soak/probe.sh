@@ -15,6 +15,12 @@ for vm in vm01 vm02 vm03 vm04; do
         case $line in '<uuid>'*) echo "qemu $vm $line" && break ;; esac
     done </run/libvirt/qemu/$vm.xml
 done
+for file in /run/hapair/no-vote /run/hapair/without-witness /var/lib/hapair/last-node; do
+    [ ! -e $file ] || echo "note ${file##*/}"
+done
+[ ! -e /etc/corosync/qdevice/net/hapair ] || echo "witness $(corosync-qdevice-tool -s 2>/dev/null | grep -c Connected)"
+read -r now _ </proc/uptime
+! read -r lease 2>/dev/null </run/hapair/lease || [ "$lease" -gt "${now%.*}" ] || echo "note no-lease"
 # systemd has this link while a unit is starting, running or stopping.
 if [ -L /run/systemd/units/invocation:pacemaker.service ]; then
     echo "pacemaker yes"

@@ -20,8 +20,6 @@ pub(crate) struct LastBoot {
     culprit: Option<Event>,
     /// A disk had failed. The node with the other copy refuses to send its guests away when it shuts down, which is a failed move.
     had_one_copy: bool,
-    /// Without a quorum Pacemaker stops the guests, and a quick one is off before the watchdog resets its node.
-    lost_quorum: bool,
 }
 
 impl LastBoot {
@@ -31,13 +29,11 @@ impl LastBoot {
             seen: Timestamp::now(),
             culprit: None,
             had_one_copy: At::BOTH.into_iter().any(|at| now.faults.has(Fault::Disk(at))),
-            lost_quorum: false,
         }
     }
 
     /// Returns the explanation, if there was a restart.
     pub(crate) fn check(&mut self, lab: &Lab, event: Event, now: &Snapshot) -> Result<Option<String>> {
-        self.lost_quorum |= self.culprit.is_none() && now.faults.leave_no_quorum();
         let culprit = *self.culprit.get_or_insert(event);
         let Some(guest) = &now.guest else { return Ok(None) };
         let old = std::mem::replace(self, Self::of(now));
@@ -53,8 +49,7 @@ impl LastBoot {
             Event::Poweroff(_) | Event::Reboot(_) if old.had_one_copy => &["stopped", "failure"],
             _ => causes(culprit),
         };
-        let is_expected = expected.contains(&cause) || (old.lost_quorum && cause == "stopped");
-        ensure!(is_expected, "rule 6: {culprit} is told as {cause}, not as {expected:?}: {}", story());
+        ensure!(expected.contains(&cause), "rule 6: {culprit} is told as {cause}, not as {expected:?}: {}", story());
         Ok(Some(format!("{} {cause}", now.vm.name)))
     }
 }
@@ -77,7 +72,7 @@ fn causes(event: Event) -> &'static [&'static str] {
         | Event::Unplug(_)
         | Event::Blackout(_)
         | Event::StaleCopy(_)
-        | Event::WitnessOff
+        | Event::UnplugUnfenced(_)
         | Event::Cut(_)
         | Event::During(..) => &["node-lost", "node-down"],
         _ => &["stopped"],

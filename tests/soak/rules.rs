@@ -84,14 +84,7 @@ impl Checker {
     }
 
     fn check_event(&mut self, before: &Snapshot, event: Event, after: &Snapshot) -> Result<()> {
-        let event = if let Event::Unplug(at) = event { Event::PowerCut(at) } else { event };
-        if after.faults.leave_no_quorum() {
-            self.interrupted = None;
-            ensure!(after.pair.host().is_none(), "rule 1: the guest runs without quorum");
-            let is_promised = matches!(event, Event::PowerCut(at) if before.says_would_start(at));
-            ensure!(!is_promised, "rule 3: status said that the guest would start on the peer");
-            return Ok(());
-        }
+        let event = if let Event::Unplug(at) | Event::UnplugUnfenced(at) = event { Event::PowerCut(at) } else { event };
         match event {
             Event::Scenario(Scenario { restarts: Restarts::AsLogged, .. }, _) => return Ok(()),
             Event::During(Work::Update, strike) => return check_interrupted_update(before, strike, after),

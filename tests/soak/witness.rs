@@ -1,45 +1,45 @@
-//! The events that only a pair with a witness and watchdogs has.
+//! The events in which a witness, or its absence, decides.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use hapair::node::At;
 
-use crate::event::{Event, Fault, Faults, Link};
-use crate::guest;
+use crate::event::{Event, Faults, Link};
 use crate::inject::inject;
 use crate::lab::{Lab, NODES};
 use crate::observe::{PairState, until};
 use crate::rules::Snapshot;
+use crate::{advice, guest};
 
-/// Returns when each node that runs the cluster has noticed.
-pub(crate) fn set_power(lab: &Lab, on: bool, faults: &Faults) -> Result<()> {
-    lab.switch(if on { "power-on witness" } else { "power-off witness" })?;
-    let members = At::BOTH.into_iter().filter(|at| !faults.has(Fault::Off(*at)) && !faults.has(Fault::Stopped(*at)));
-    for at in members {
-        until("the nodes to notice", || {
-            let state = lab.ssh(at, "corosync-qdevice-tool -s")?;
-            ensure!(state.contains("Connected") == on, "{state}");
-            Ok(())
-        })?;
-    }
-    Ok(())
+/// With watchdogs alone, the pair survives no second failure while the witness is down.
+pub(crate) fn is_only_way_of_fencing() -> bool {
+    std::env::var("WITNESS").is_ok_and(|method| method == "watchdog")
 }
 
-/// A node that loses quorum must reset itself, or its peer could not take it for dead.
-pub(crate) fn await_resets(lab: &Lab, before: &Snapshot, faults: &Faults) -> Result<()> {
-    if !faults.leave_no_quorum() {
-        return Ok(());
-    }
-    for at in At::BOTH.into_iter().filter(|at| !faults.has(Fault::Off(*at)) && !faults.has(Fault::Stopped(*at))) {
-        let Some(node) = before.pair.0[at].as_ref().filter(|node| node.quorum) else { continue };
-        let is_reset = || Ok(lab.ssh(at, "cat /proc/sys/kernel/random/boot_id")?.trim() != node.boot_id);
-        until("the watchdog", || {
-            is_reset().and_then(|reset| reset.then_some(()).context("rule 1: it runs on without quorum"))
-        })?;
-    }
-    Ok(())
+pub(crate) fn set_power(lab: &Lab, on: bool) -> Result<()> {
+    lab.switch(if on { "power-on witness" } else { "power-off witness" }).map(drop)
 }
 
-/// A node that has never rebooted still takes its copy for up to date, and with the witness it gets quorum alone.
+/// Without a witness nobody can fence the node. The other node's guests have to write again by themselves, and a person starts the rest.
+pub(crate) fn unplug_unfenced(lab: &Lab, lost: At, faults: &Faults) -> Result<()> {
+    let guests = PairState::read(lab, &Faults::default())?;
+    lab.machine("unplug", lost)?;
+    let began = std::time::Instant::now();
+    until("the survivor's mirrors to resume", || {
+        let is_waiting =
+            |pair: &PairState| pair.0.iter().flatten().any(|it| it.qemu && !it.drbd.ends_with("/Outdated"));
+        ensure!(!PairState::read(lab, faults)?.iter().any(is_waiting), "they are still frozen");
+        Ok(())
+    })?;
+    ensure!(began.elapsed().as_secs() <= 300, "the guests were frozen for more than five minutes");
+    for (before, now) in guests.iter().zip(PairState::read(lab, faults)?) {
+        ensure!(now.host() == before.host().filter(|at| *at != lost), "rule 1: a guest has started unconfirmed");
+    }
+    let command = format!("recover alone {}", NODES[lost.peer()]);
+    until("the advice", || advice::expect(lab, &command))?;
+    lab.hapair(&format!("{command} --confirm {}", NODES[lost])).map(drop)
+}
+
+/// A node that has never rebooted still takes its copy for up to date, and the witness has nobody else to vote for.
 pub(crate) fn stale_copy(lab: &Lab, stale: At, before: &Snapshot) -> Result<()> {
     let (mut faults, writer) = (Faults::default(), stale.peer());
     let mut now = before.clone();
@@ -66,9 +66,10 @@ pub(crate) fn stale_copy(lab: &Lab, stale: At, before: &Snapshot) -> Result<()> 
         cause(Event::ClusterStart(stale))?.iter().all(Option::is_none),
         "rule 1: a guest has started on an old copy"
     );
+    let votes = lab.ssh(stale, "corosync-quorumtool -s; :")?;
     ensure!(
-        lab.ssh(stale, "corosync-quorumtool -s")?.contains("Quorate:          Yes"),
-        "{} has no quorum",
+        votes.contains("Quorate:          No"),
+        "rule 1: {} has quorum, though it was not the last node",
         NODES[stale]
     );
     ensure!(lab.status()?["healthy"] == false, "rule 3: status says healthy");

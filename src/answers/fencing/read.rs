@@ -219,7 +219,12 @@ impl Reader<'_> {
             methods.push(self.method(level, if last { Place::Last } else { Place::Level }));
         }
         let methods: Option<Vec<_>> = methods.into_iter().collect();
-        Some(FencingMethod::Levels { methods: methods? })
+        let method = FencingMethod::Levels { methods: methods? };
+        // Pacemaker has nine levels, and the watchdog takes six: see `templates/cib/fencing-levels.xml.tera`.
+        if method.watchdog().is_some() && levels.len() > 4 {
+            self.problem(key, section.path_of("levels"), "has too many levels; list at most three before watchdog");
+        }
+        Some(method)
     }
 
     /// The node that a key of `fencing` refers to.

@@ -11,7 +11,7 @@ use super::policy::{Policy, Situation};
 use super::supply::Supply;
 use super::{LEAVING, Response, login};
 use crate::command::say;
-use crate::node::process::{Process, Running, one_line};
+use crate::node::process::{Process, Running, one_line, uptime};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::health::cluster_view;
 use crate::pair::ups::{HOLD, Reading, SETTINGS, SHUTDOWN_FLAG_ADVICE, Settings};
@@ -26,10 +26,6 @@ const LEFT: &str = "/var/lib/hapair/ups-left";
 fn settings() -> Result<Settings> {
     let text = fs::read(SETTINGS).with_context(|| format!("this is no node with a UPS: {SETTINGS}"))?;
     Ok(serde_json::from_slice(&text)?)
-}
-
-fn uptime() -> Result<u64> {
-    Ok(fs::read_to_string("/proc/uptime")?.split('.').next().unwrap_or_default().parse()?)
 }
 
 fn read(source: &str) -> Result<Reading, String> {

@@ -64,15 +64,17 @@ pub(super) fn judge(seen: CheckContext<'_>, lost: At) -> Loss {
 fn without_power(seen: CheckContext<'_>, lost: At) -> Option<String> {
     let (gone, left) = (seen.names[lost], seen.names[lost.peer()]);
     let names = |node: &str| seen.vms_on(node).iter().map(|vm| vm.name.as_str()).collect::<Vec<_>>().join(", ");
-    let effects = [(names(gone), "stay off"), (names(left), "freeze")];
+    let remedy = format!("until you run `hapair recover alone {left}`");
+    let resumes = seen.node(lost.peer()).is_some_and(|node| node.notes.contains_key("lease"));
+    let freeze = if resumes { "freeze for up to five minutes".to_owned() } else { format!("freeze {remedy}") };
+    let effects = [(names(gone), format!("stay off {remedy}")), (names(left), freeze)];
     let effects: Vec<String> =
         effects.iter().filter(|(vms, _)| !vms.is_empty()).map(|(vms, how)| format!("{vms} would {how}")).collect();
-    (seen.answers.fencing.method.goes_with_the_power() && !effects.is_empty()).then(|| {
-        format!(
-            "if {gone} loses its power, its BMC can't be reached: {} until you run `hapair recover alone {left}`",
-            effects.join(" and ")
-        )
-    })
+    let method = &seen.answers.fencing.method;
+    let is_usable = |level: &&FencingMethod| level.watchdog().is_none() || !witness::is_suspended(seen);
+    let needs_bmc = |level: &FencingMethod| matches!(level, FencingMethod::Manual) || level.goes_with_the_power();
+    (method.single().iter().filter(is_usable).all(needs_bmc) && !effects.is_empty())
+        .then(|| format!("if {gone} loses its power, its BMC can't be reached: {}", effects.join(", and ")))
 }
 
 /// What stands in the way of all VMs alike.
@@ -90,6 +92,9 @@ fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
         found.push("the cluster has no quorum".to_owned());
     }
     found.extend(witness::obstacle(seen, lost.peer()));
+    if survivor.is_quorum_service_stopped() {
+        found.push(format!("hapair-quorum.service does not run on {left}"));
+    }
     if view.maintenance {
         found.push("the cluster is in maintenance mode".to_owned());
     }
@@ -126,6 +131,17 @@ fn memory_short(seen: CheckContext<'_>, lost: At) -> Option<(u64, u64)> {
     let needed = seen.vms_on(seen.names[lost]).iter().filter_map(|vm| vm.memory_mib).sum();
     let free = seen.node(lost.peer())?.memory?.free_mib;
     (needed > free).then_some((needed, free))
+}
+
+/// Reports each node that would take nothing over, because its lease is not renewed.
+pub(super) fn quorum_services(seen: CheckContext<'_>) -> Vec<Trouble> {
+    let stopped = |name: &str| {
+        let what = format!("hapair-quorum.service does not run on {name}, which would not take over by itself");
+        Trouble::new(Kind::QuorumServiceStopped, Some(name), what)
+            .look(name, "journalctl -b -u hapair-quorum")
+            .hapair("install", "none: it starts the service")
+    };
+    seen.reached().filter(|(_, node)| node.is_quorum_service_stopped()).map(|(name, _)| stopped(name)).collect()
 }
 
 /// Reports each node without enough free memory for the VMs of its peer: if the peer is lost, they can't all start. The

@@ -90,7 +90,7 @@ fn unclean(seen: CheckContext<'_>, name: &str) -> Trouble {
         let seconds = 150 * answers.pace();
         what.push_str(&format!(
             ". There is a time limit: if DRBD has lost {name} too, it blocks all writes on {peer}, including OCFS2's heartbeat, \
-             and after about {seconds} s O2CB resets {peer} with everything that runs there. After that reboot {peer} waits for \
+             and after at most {seconds} s O2CB resets {peer} with everything that runs there. After that reboot {peer} waits for \
              {name} and starts nothing until it has seen it (wait_for_all: no-quorum)"
         ));
     }

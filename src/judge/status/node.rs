@@ -129,6 +129,11 @@ impl NodeStatus {
         self.seconds_since(&sample.time.to_string()).is_some_and(|age| age < 3 * INTERVAL).then_some(sample)
     }
 
+    /// Whether nothing renews its right to take over the peer's VMs.
+    pub fn is_quorum_service_stopped(&self) -> bool {
+        self.cluster.is_ok() && self.notes.contains_key("lease") && !self.notes.contains_key("quorum-service")
+    }
+
     /// Why the hypervisor did not answer.
     pub fn hypervisor_error(&self) -> Option<&str> {
         self.guests.as_ref()?.as_ref().err().map(String::as_str)
@@ -219,7 +224,7 @@ pub fn reads(answers: &Answers) -> Reads {
         ("printed-keys", secrets::printed_read()),
     ];
     reads.extend((answers.storage.layout == Layout::DrbdPerVm).then(|| ("pool", usage::read())));
-    reads.extend(answers.witness.as_ref().map(|_| ("witness", Connection::read())));
+    reads.extend(answers.witness.as_ref().map(|_| ("witness", Cmd::read(Connection::QUERY))));
     reads
 }
 

@@ -3,7 +3,8 @@
 for file in /run/hapair/forced-stop-* /run/hapair/backup-paused-* /run/hapair/hung-* /run/hapair/metrics /var/lib/hapair/crashed-* \
 	/var/lib/hapair/split-brain-* /var/lib/hapair/backup-* /var/lib/hapair/restore-* /var/lib/hapair/turn-* /var/lib/hapair/replacing-* \
 	/var/lib/hapair/copies-* /var/lib/hapair/has-agent-* /run/hapair/agent-silent-* /run/hapair/bmc-certificate-* \
-	/var/lib/hapair/vm-id-* /var/lib/hapair/unfinished-* /var/lib/hapair/rollback-* /var/lib/hapair/ups-left /run/hapair/snapshot-missed-*; do
+	/var/lib/hapair/vm-id-* /var/lib/hapair/unfinished-* /var/lib/hapair/rollback-* /var/lib/hapair/ups-left /run/hapair/snapshot-missed-* \
+	/run/hapair/lease /run/hapair/no-vote /run/hapair/without-witness /var/lib/hapair/last-node; do
 	[ -r "$file" ] || continue
 	read -r line <"$file"
 	printf '%s %s\n' "${file##*/}" "$line"
@@ -28,6 +29,7 @@ for file in /run/systemd/units/invocation:hapair-backup-job-*.service; do
 	echo "job-$vm runs"
 	for part in who progress; do ! read -r line 2>/dev/null <"/run/hapair-backup/$vm/$part" || printf '%s %s\n' "$part-of-$vm" "$line"; done
 done
+[ ! -L /run/systemd/units/invocation:hapair-quorum.service ] || echo "quorum-service runs"
 # The run that has locked this node.
 [ ! -r /var/lib/hapair/lock ] || while IFS='=' read -r key value; do printf '%s %s\n' "lock-$key" "$value"; done </var/lib/hapair/lock
 read -r line </proc/sys/kernel/random/boot_id && echo "boot $line"

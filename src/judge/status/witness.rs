@@ -4,8 +4,10 @@ use serde::Serialize;
 
 use super::CheckContext;
 use super::trouble::{Kind, Trouble};
-use crate::answers::Answers;
-use crate::node::{At, Cmd, Output};
+use crate::answers::{Answers, FencingMethod};
+use crate::node::{At, Output};
+use crate::pair::cluster::NodeView;
+use crate::pair::quorum::{LAST_NODE, NO_VOTE, WITHOUT_WITNESS};
 
 /// A node's connection to the witness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -20,11 +22,11 @@ pub enum Connection {
 }
 
 impl Connection {
-    pub(super) fn read() -> Cmd {
-        Cmd::read(["corosync-qdevice-tool", "-s"])
-    }
+    /// The command whose output [`Connection::parse`] reads.
+    pub const QUERY: [&str; 2] = ["corosync-qdevice-tool", "-s"];
 
-    pub(super) fn parse(output: &Output) -> Self {
+    /// The state in that output.
+    pub fn parse(output: &Output) -> Self {
         match output.text().lines().find_map(|line| line.strip_prefix("State:")).map(str::trim) {
             Some("Connected") => Self::Connected,
             Some(_) => Self::Disconnected,
@@ -66,27 +68,46 @@ fn connection(seen: CheckContext<'_>, at: At) -> Option<Connection> {
 
 /// What a node does that has lost quorum.
 fn without_quorum(answers: &Answers) -> &'static str {
-    if answers.fencing.method.watchdog().is_some() { "resets itself, with its VMs" } else { "stops its VMs" }
+    if answers.fencing.method.watchdog().is_some() { "resets itself, with its VMs" } else { "takes nothing over" }
+}
+
+/// Whether the service `hapair-quorum` has left this file on a node.
+fn has_noted(seen: CheckContext<'_>, at: At, path: &str) -> bool {
+    seen.node(at).is_some_and(|node| path.rsplit('/').next().is_some_and(|name| node.notes.contains_key(name)))
+}
+
+/// Whether the nodes do without their watchdogs, because one of them lacks the witness.
+pub(super) fn is_suspended(seen: CheckContext<'_>) -> bool {
+    At::BOTH.into_iter().any(|at| has_noted(seen, at, WITHOUT_WITNESS))
+}
+
+/// Whether a node keeps quorum without its peer and without the witness.
+fn is_independent(seen: CheckContext<'_>, at: At) -> bool {
+    has_noted(seen, at, WITHOUT_WITNESS) || has_noted(seen, at, LAST_NODE)
 }
 
 pub(super) fn status(seen: CheckContext<'_>) -> Option<WitnessStatus> {
     let (address, effect) = (seen.answers.witness.as_ref()?.address.clone(), without_quorum(seen.answers));
     let nodes = At::BOTH.map(|at| connection(seen, at));
-    let members: Vec<&str> =
-        seen.view.iter().flat_map(|view| &view.nodes).filter(|it| it.online).map(|it| it.name.as_str()).collect();
-    let loss = match members[..] {
+    let last = At::BOTH.into_iter().find(|at| has_noted(seen, *at, LAST_NODE));
+    let loss = match (last, &seen.answers.fencing.method) {
+        (Some(at), _) => format!("{} does not need the witness while its peer is down", seen.names[at]),
+        _ if is_suspended(seen) => {
+            "until the witness answers, the nodes fence each other by their devices alone".to_owned()
+        }
         _ if !nodes.contains(&Some(Connection::Connected)) => "the witness has no vote now".to_owned(),
-        [alone] => format!("if the witness is lost: {alone} loses quorum and {effect}"),
-        _ => format!(
-            "if the witness is lost: the VMs keep running; but if a node is lost as well, the other one {effect}"
-        ),
+        (_, FencingMethod::Watchdog { .. } | FencingMethod::Sbd { .. } | FencingMethod::Ssh) => {
+            format!("if the witness is lost: the VMs keep running; but if a node then crashes, the other one {effect}")
+        }
+        _ => "if the witness is lost: the VMs keep running, and the nodes fence each other by their devices alone"
+            .to_owned(),
     };
     Some(WitnessStatus { address, nodes, loss })
 }
 
 /// What keeps a node from going on without its peer.
 pub(super) fn obstacle(seen: CheckContext<'_>, survivor: At) -> Option<String> {
-    connection(seen, survivor).filter(|it| *it != Connection::Connected)?;
+    connection(seen, survivor).filter(|it| *it != Connection::Connected && !is_independent(seen, survivor))?;
     Some(format!(
         "{} lacks the witness's vote: alone it has no quorum, and {}",
         seen.names[survivor],
@@ -97,8 +118,11 @@ pub(super) fn obstacle(seen: CheckContext<'_>, survivor: At) -> Option<String> {
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let Some(witness) = &seen.answers.witness else { return Vec::new() };
     let (address, effect) = (&witness.address, without_quorum(seen.answers));
+    // A node asks for the vote only once it has joined its peer.
+    let is_together = seen.view.is_some_and(|view| view.nodes.iter().all(NodeView::is_ready));
+    let asking = At::BOTH.into_iter().filter(|at| is_together || !has_noted(seen, *at, NO_VOTE));
     let with = |state: Connection| {
-        At::BOTH.into_iter().filter(move |at| connection(seen, *at) == Some(state)).map(|at| seen.names[at])
+        asking.clone().filter(move |at| connection(seen, *at) == Some(state)).map(|at| seen.names[at])
     };
     let stopped = |name: &str| {
         let what = format!("corosync-qdevice does not run on {name}: if {} is lost, {name} {effect}", seen.peer(name));
@@ -110,10 +134,12 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let apart: Vec<&str> = with(Connection::Disconnected).collect();
     if let Some(first) = apart.first() {
         let only = with(Connection::Connected).next().map(|_| *first);
-        let what = format!(
-            "the witness {address} does not answer {}: a node that is left alone without its vote {effect}",
-            apart.join(" and ")
-        );
+        let risk = if At::BOTH.into_iter().any(|at| is_independent(seen, at)) {
+            "if a node loses its power, the other one can't take over by itself".to_owned()
+        } else {
+            format!("a node that is left alone without its vote {effect}")
+        };
+        let what = format!("the witness {address} does not answer {}: {risk}", apart.join(" and "));
         let trouble = Trouble::new(Kind::WitnessLost, only, what)
             .look(first, "corosync-qdevice-tool -s; journalctl -n 5 -u corosync-qdevice");
         let trouble = trouble.safe("the witness", "switch it on, or repair the way to its TCP port 5403");

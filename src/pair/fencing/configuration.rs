@@ -2,7 +2,9 @@
 
 use roxmltree::{Document, Node};
 
+use super::object::WATCHDOG;
 use super::sbd::{Sbd, short};
+use crate::pair::quorum;
 
 /// Properties of the cluster that decide how it fences.
 const PROPERTIES: [&str; 6] = [
@@ -63,6 +65,9 @@ fn hash_without(xml: &str, salt: &str, is_left_out: &dyn Fn(&str, &str) -> bool)
             facts.extend(given.map(|(name, value)| format!("parameter {id} {name}={value}")));
         }
     }
+    // The levels after the first mention of the watchdog only repeat devices, to lengthen Pacemaker's timeout for the whole fencing.
+    let index = |level: Node<'_, '_>| level.attribute("index").and_then(|index| index.parse::<u8>().ok());
+    let last = all().filter(|node| node.attribute("devices") == Some(WATCHDOG)).filter_map(index).min();
     for node in all() {
         match node.tag_name().name() {
             "crm_config" => facts.extend(
@@ -71,7 +76,9 @@ fn hash_without(xml: &str, salt: &str, is_left_out: &dyn Fn(&str, &str) -> bool)
                     .filter(|(name, _)| PROPERTIES.contains(name))
                     .map(|(name, value)| format!("property {name}={value}")),
             ),
-            "fencing-level" => facts.push(format!("level {}", attributes(node))),
+            "fencing-level" if last.is_none() || index(node) <= last => {
+                facts.push(format!("level {}", attributes(node)));
+            }
             "rsc_location" if node.attribute("rsc").is_some_and(|id| devices.contains(&id)) => {
                 facts.push(format!("place {}", attributes(node)));
             }
@@ -174,8 +181,9 @@ fn is_own(pair: Node<'_, '_>) -> bool {
         "login_timeout",
         "shell_timeout",
     ];
-    pair.attribute("name").is_some_and(|name| NAMES.contains(&name))
-        && pair.attribute("id").is_some_and(|id| id.ends_with("-once") || id.ends_with("-own"))
+    let (name, id) = (pair.attribute("name").unwrap_or_default(), pair.attribute("id").unwrap_or_default());
+    // The changes of `hapair-quorum` only take a proved level away for a while.
+    NAMES.contains(&name) && (id.ends_with("-once") || id.ends_with("-own")) || id.starts_with(quorum::CHANGES)
 }
 
 fn pair<'a>(node: Node<'a, 'a>) -> Option<(&'a str, &'a str)> {
@@ -229,6 +237,18 @@ mod tests {
         );
         let without = Configuration::new("c1".into(), "i1", ["node1", "node2"], None);
         assert_eq!((without.text(), without.is("c1"), without.is("c2")), (Ok("c1".into()), Some(true), Some(false)));
+    }
+
+    #[test]
+    fn levels_count_up_to_that_of_the_watchdog() {
+        let of = |devices: &[&str]| {
+            let level = |(index, devices)| format!(r#"<fencing-level index="{index}" devices="{devices}"/>"#);
+            hash(&format!("<c>{}</c>", (1..).zip(devices).map(level).collect::<String>()), "").unwrap()
+        };
+        assert_eq!(of(&["bmc", WATCHDOG]), of(&["bmc", WATCHDOG, "bmc", WATCHDOG]));
+        assert_ne!(of(&["bmc", WATCHDOG]), of(&["pdu", WATCHDOG]));
+        assert_ne!(of(&["bmc", WATCHDOG]), of(&["bmc"]));
+        assert_ne!(of(&["bmc"]), of(&["bmc", "pdu"]));
     }
 
     #[test]

@@ -35,7 +35,7 @@ pub fn ids(method: &FencingMethod, nodes: [&str; 2]) -> Vec<String> {
             let of = |(number, method): (usize, &FencingMethod)| match method {
                 FencingMethod::Manual => Vec::new(),
                 FencingMethod::Watchdog { .. } => {
-                    (number..number + 3).flat_map(level).chain([WATCHDOG.to_owned()]).collect()
+                    (number..number + 6).flat_map(level).chain([WATCHDOG.to_owned()]).collect()
                 }
                 _ => nodes
                     .iter()

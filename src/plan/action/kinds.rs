@@ -106,6 +106,8 @@ kinds! {
     "fencing-delay" => fencing_delay::FencingDelay on Pair;
     /// A time limit that fits the fencing devices.
     "fencing-limit" => fencing_limit::FencingLimit on Pair;
+    /// A timeout of OCFS2's heartbeat that fits them.
+    "ocfs2-timeout" => ocfs2_timeout::Ocfs2Timeout on Pair;
     /// BMCs whose machines are known, so that a new login needs no new proof.
     "fencing-identity" => fencing_identity::FencingIdentity on Pair;
     /// A watchdog that has reset its node.

@@ -74,7 +74,8 @@ impl ThinPool {
             peer: None,
         };
         let todo = match device.holds(self.erase.trim(), &evidence) {
-            Holds::Nothing => Todo::Make,
+            // An earlier run has ended before LVM wrote anything.
+            Holds::Nothing | Holds::HalfMade { complete: false } => Todo::Make,
             Holds::Erasable(what) => Todo::Erase(what),
             Holds::Foreign { what, next } => return refuse(RefusalKind::Consent, what, next),
             Holds::Ours | Holds::Known(_) | Holds::HalfMade { .. } => {
@@ -175,6 +176,7 @@ mod tests {
         let (state, orders) = judge("", EMPTY, "installed=yes\n");
         assert!(matches!(state, State::Drift(change) if change.risk < Risk::DestroysData));
         assert!(orders.contains("--zero y") && !orders.contains("wipefs -q -a") && orders.ends_with("hapair:pair"));
+        assert!(matches!(judge("", &format!("{EMPTY}making=yes\n"), "installed=yes\n").0, State::Drift(_)));
         assert!(matches!(judge("", EMPTY, "").0, State::Unknown(_)));
     }
 

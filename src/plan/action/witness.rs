@@ -84,7 +84,8 @@ impl Witness {
                     THIRD,
                 ));
             }
-            if shares(at, "mac") {
+            let mut neighbours = client.iter().flat_map(|node| values(node, "neighbour"));
+            if shares(at, "mac") || neighbours.any(|card| values(client[at], "mac").contains(&card)) {
                 return Some(State::preflight(
                     format!("the witness is a guest on {node}, and would be lost with it"),
                     THIRD,
@@ -92,7 +93,10 @@ impl Witness {
             }
         }
         if values(witness, "system").is_empty() {
-            return Some(State::preflight("the witness lacks apt or systemd", "use a machine with Debian"));
+            return Some(State::preflight(
+                "the witness lacks apt or systemd",
+                "use a machine with Debian, or the container of `hapair witness image`",
+            ));
         }
         // Under a new address, it is known by what it has issued.
         let holds = |issued: String| client.iter().any(|node| values(node, "holds").contains(&issued));
@@ -210,6 +214,8 @@ mod tests {
     fn a_node_a_guest_and_the_witness_of_a_namesake_are_refused() {
         assert!(judge(Some(READY), "boot n\n", "boot w\n").0.starts_with("the witness is b itself"));
         assert!(judge(Some(READY), "boot n\nmac 52:54:00:00:00:09\n", "").0.starts_with("the witness is a guest on a"));
+        let in_a_guest = judge(Some(READY), "neighbour 02:00:00:00:00:01\n", "mac 02:00:00:00:00:01\n");
+        assert!(in_a_guest.0.starts_with("the witness is a guest on b"));
         let busy = format!("{READY}clients connected\n");
         assert!(judge(Some(&busy), "", "").0.contains("already serves a cluster with the name office"));
         assert_eq!(judge(Some(&busy), HAS, "").0, "Satisfied");

@@ -33,10 +33,23 @@ require_solitude() {
 start_cluster() { systemctl start corosync pacemaker && retry 300 has_controller; }
 start_cluster_done() { has_controller; }
 
+# The cluster starts nothing while it waits for a fence agent, and an agent waits for minutes for a BMC without power. Each agent leads a
+# process group of its own.
+end_fence_agents() {
+	fencer=$(pidof -s pacemaker-fenced) || return 0
+	# The next request for that device begins as soon as one has ended.
+	for _ in 1 2 3 4; do
+		agents=$(pgrep -P "$fencer") || return 0
+		for agent in $agents; do kill -KILL "-$agent" 2>/dev/null; done
+		sleep 0.5
+	done
+}
+while_waiting() { end_fence_agents; }
+
 # $1 is the peer.
 confirm_off() {
 	require_solitude
-	stonith_admin --confirm "$1" </dev/null && retry 60 confirm_off_done "$1"
+	stonith_admin --confirm "$1" </dev/null && retry 60 confirm_off_done "$1" && end_fence_agents
 }
 confirm_off_done() {
 	cib_has "//node_state[@uname='$1'][@expected='down']" &&
@@ -84,8 +97,10 @@ grant_quorum() {
 	systemctl --quiet is-active corosync || { systemctl start corosync && sleep 30; } || return
 	require_solitude
 	corosync-cmapctl -s quorum.cancel_wait_for_all u8 1 || return
-	# The witness is gone too. Corosync expects all votes again once the peer is back.
-	! corosync-cmapctl -g quorum.device.model >/dev/null 2>&1 || grant_quorum_done || corosync-quorumtool -e 1
+	if corosync-cmapctl -g quorum.device.model >/dev/null 2>&1 && ! grant_quorum_done; then
+		# hapair-quorum.service gives the last node a second vote. Either way, all votes are needed again once the peer is back.
+		if systemctl --quiet is-active hapair-quorum; then : >"$records/last-node"; else corosync-quorumtool -e 1; fi
+	fi
 	retry 30 grant_quorum_done
 }
 grant_quorum_done() { corosync-quorumtool -s 2>/dev/null | grep -qE '^Quorate: +Yes'; }

@@ -13,7 +13,7 @@ retry() {
 	shift
 	until "$@"; do
 		[ "$(uptime_seconds)" -lt "$deadline" ] || return 1
-		sleep 2
+		sleep 1
 	done
 }
 
@@ -47,6 +47,7 @@ has_failed() { crm_mon -1 --output-as=xml | grep -qE "<failure.* op_key=\"$1_(st
 
 # The arguments are cluster resources. A start that began before the recovery may still fail, so one cleanup is not enough.
 start_resources() {
+	while_waiting
 	for _ in 1 2 3; do
 		for id; do
 			if has_failed "$id"; then crm_resource --cleanup --resource "$id" || return; fi
@@ -65,7 +66,10 @@ start_resources_done() {
 		if has_failed "$id"; then return 1; fi
 	done
 }
+# A recovery may redefine this.
+while_waiting() { :; }
 started_or_failed() {
+	while_waiting
 	for id; do
 		if has_failed "$id"; then return 0; fi
 	done

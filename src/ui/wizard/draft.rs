@@ -8,8 +8,12 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 
 use super::question::Values;
+use crate::answers::fencing::levels;
 use crate::answers::load::{self, Loaded, Problem, Problems, Secrets};
 use crate::answers::{Secret, edit, tree};
+
+/// Setting this note makes the fencing devices the first level, and the watchdogs the second.
+pub(super) const ADD_WATCHDOG: &str = "@add_watchdog";
 
 /// The answers so far.
 #[derive(Debug, Clone, Default)]
@@ -60,6 +64,12 @@ impl Draft {
         self.at(path).is_some_and(|value| !matches!(value, tree::Value::Null))
     }
 
+    /// Whether `watchdog` is the method of fencing, or its last level.
+    pub fn has_watchdog(&self) -> bool {
+        let last = format!("fencing.levels[{}].method", self.count("fencing.levels").saturating_sub(1));
+        ["fencing.method", &last].iter().any(|key| self.get(key).is_some_and(|it| it.eq_ignore_ascii_case("watchdog")))
+    }
+
     /// How many machines there are to ask about: one, if the second comes later.
     pub fn machines(&self) -> usize {
         if self.get("nodes[1].later").is_some_and(|it| load::value::flag(&it) == Ok(true)) { 1 } else { 2 }
@@ -82,6 +92,8 @@ impl Draft {
         for (path, value) in values {
             if let Some(name) = path.strip_prefix("@secret:") {
                 draft.files.insert(name.to_owned(), Secret::new(value.as_str()));
+            } else if path == ADD_WATCHDOG {
+                draft.text = levels::with_watchdog(&draft.text)?;
             } else if path.starts_with('@') {
                 draft.notes.insert(path.clone(), value.clone());
             } else {

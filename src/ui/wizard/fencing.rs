@@ -2,6 +2,7 @@
 
 use super::Known;
 use super::bmc::{self, PART, block, why};
+use super::draft::ADD_WATCHDOG;
 use super::question::{Choice, Question};
 use crate::answers::load::value;
 use crate::answers::{Timing, no_secret};
@@ -31,13 +32,41 @@ pub(super) fn fencing(known: &Known<'_>) -> Option<Question> {
         return Some(Question::choose("fencing.method", PART, text, choices).because(why(known, "method")));
     };
     match method.to_ascii_lowercase().as_str() {
-        "ipmi" => (0..2).find_map(|n| bmc::login(known, n, ["address", "user"])),
-        "agent" if draft.has(bmc::CHOSEN) => (0..2).find_map(|n| bmc::login(known, n, ["ip", "username"])),
+        "ipmi" => (0..2).find_map(|n| bmc::login(known, n, ["address", "user"])).or_else(|| second_method(known)),
+        "agent" if draft.has(bmc::CHOSEN) => {
+            (0..2).find_map(|n| bmc::login(known, n, ["ip", "username"])).or_else(|| second_method(known))
+        }
         "sbd" => sbd(known),
-        "watchdog" => witness(known),
+        "watchdog" | "levels" if draft.has_watchdog() => witness(known),
         "agent" => agent(known),
         "ssh" if !known.lab && !draft.has("fencing.accept_unsafe") => Some(accept(known)),
         _ => None,
+    }
+}
+
+/// A BMC loses its power with its machine, so a pair without a second method takes typed consent.
+fn second_method(known: &Known<'_>) -> Option<Question> {
+    const NOTE: &str = "@second_method";
+    const RISK: &str = "If a machine loses its power, its BMC does too; its VMs then stay off until a person steps in";
+    let why = (format!("{RISK}."), known.step("witness", "witness").1);
+    match known.draft.get(NOTE).as_deref() {
+        _ if !known.draft.has(bmc::CHOSEN) => None,
+        None if is_per_vm(known) => {
+            let choices = vec![
+                Choice::value("the machines' watchdogs, with a NAS or a third machine as witness", ADD_WATCHDOG, "yes"),
+                Choice::value("nothing for now; `hapair witness add` sets that up later", NOTE, "none"),
+            ];
+            Some(Question::choose(NOTE, PART, "What takes over when a BMC does not answer?", choices).because(why))
+        }
+        None | Some("none") => {
+            let check = |typed: &str| match typed {
+                "accept" => Ok(vec![(NOTE.to_owned(), "accepted".to_owned())]),
+                _ => Err("Type the word accept, or go back with Esc.".to_owned()),
+            };
+            let text = "The BMCs are the only way of fencing. Type `accept` to go on without a second one";
+            Some(Question::checked("@only_bmcs", PART, text, None, check).because(why))
+        }
+        Some(_) => None,
     }
 }
 
@@ -47,7 +76,7 @@ fn is_per_vm(known: &Known<'_>) -> bool {
 
 fn witness(known: &Known<'_>) -> Option<Question> {
     let (key, text) = match known.draft.get("witness.ssh") {
-        None => ("witness.ssh", "Login to the witness, a third Debian machine (user@host, or `local` for this one)"),
+        None => ("witness.ssh", "Login to the witness (user@host[:port], or `local` for this machine)"),
         Some(login) if login.eq_ignore_ascii_case("local") && !known.draft.has("witness.address") => {
             ("witness.address", "Address at which the two nodes reach this machine")
         }

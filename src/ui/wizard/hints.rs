@@ -28,7 +28,7 @@ const HINTS: &[(&str, &str)] = &[
     ("fencing.agent", "The program of the package fence-agents that switches your device, such as a power strip."),
     ("fencing.<node>.<parameter>", "What the agent needs to switch this one machine, as its manual page names it."),
     ("fencing.accept_unsafe", "A machine that hangs can't be switched off over SSH, so this is for trying things out."),
-    ("witness.ssh", "Its vote decides which machine goes on when the two lose each other. It runs no VM."),
+    ("witness.ssh", "It is a third Debian machine, or a NAS with the container of `hapair witness image`."),
     ("witness.address", "Both machines must reach it there, by another way than their own link."),
     ("vms", "You can add VMs at any time later, with `hapair vm add`."),
     ("vms[].name", "You name the VM by it in every command; it can't be changed later."),

@@ -11,8 +11,8 @@ pub(super) fn offer(known: &Known<'_>, fixes: &[Fix]) -> Option<Question> {
 
 /// The watchdog's driver, if the method of fencing needs one.
 pub(super) fn watchdog(known: &Known<'_>) -> Option<Question> {
-    known.draft.get("fencing.method").filter(|method| ["sbd", "watchdog"].contains(&method.as_str()))?;
-    offer(known, &[Fix::Watchdog])
+    let is_needed = known.draft.has_watchdog() || known.draft.get("fencing.method").as_deref() == Some("sbd");
+    offer(known, &[Fix::Watchdog]).filter(|_| is_needed)
 }
 
 fn question(known: &Known<'_>, fix: Fix) -> Option<Question> {

@@ -34,9 +34,14 @@ enum Act {
     Wrong(&'static str, &'static str),
 }
 
-/// What is answered where the script says nothing: Enter, but no alerts and no backups.
+/// What is answered where the script says nothing: Enter, but no alerts, no backups and no witness.
 fn usual(id: &str) -> Act {
-    if ["@alerts", "@backup"].contains(&id) { Say("no ") } else { Enter }
+    match id {
+        "@alerts" | "@backup" => Say("no "),
+        "@second_method" => Say("nothing"),
+        "@only_bmcs" => Say("accept"),
+        _ => Enter,
+    }
 }
 
 /// Gives the scripted answer to the question with that id, and the usual one to all others.
@@ -295,7 +300,24 @@ fn few_questions_lead_to_answers_that_the_loader_accepts() {
     let FencingMethod::Ipmi { nodes } = draft.resolved().unwrap().answers.fencing.method else { panic!() };
     assert_eq!(nodes[0].password.reveal(), "geheim");
     assert_eq!(answers.storage.layout, Layout::DrbdPerVm);
-    assert_eq!((answers.timing, person.asked.len()), (Timing::Fast, 33), "{:?}", person.asked);
+    assert_eq!((answers.timing, person.asked.len()), (Timing::Fast, 35), "{:?}", person.asked);
+}
+
+#[test]
+fn the_wizard_proposes_watchdogs_after_the_bmcs_and_going_without_takes_a_word() {
+    let second = [
+        ("@second_method", Say("nothing")),
+        ("@only_bmcs", Wrong("yes", "Type the word accept")),
+        ("@only_bmcs", Esc),
+        ("@second_method", Enter),
+        ("witness.ssh", Say("root@nas:2222")),
+    ];
+    let draft = run("", &mut toys(), &mut script(&[&BOTH, &IPMI[..6], &second, &IPMI[6..]])).unwrap();
+    let answers = draft.resolved().unwrap().answers;
+    let [FencingMethod::Ipmi { nodes }, FencingMethod::Watchdog { .. }] = answers.fencing.method.single() else {
+        panic!("{}", draft.text())
+    };
+    assert_eq!((nodes[1].password.reveal(), answers.witness.unwrap().address.as_str()), ("geheim2", "nas"));
 }
 
 #[test]

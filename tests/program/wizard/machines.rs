@@ -24,7 +24,7 @@ struct Asked {
 fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
     let [one, two] = bmcs else { panic!("two BMCs: {bmcs:?}") };
     let typed = |text: &str| format!("{text}\r");
-    let lines: [(&str, &str, &str, &str); 36] = [
+    let lines: [(&str, &str, &str, &str); 38] = [
         ("How should hapair log in to the first machine?", "node1", "has no user", FIRST),
         ("Is this the host key of root@198.18.77.1", "zz", NOTHING, "y"),
         ("How should hapair log in to the second machine?", FIRST, "same machine as the first", SECOND),
@@ -45,6 +45,8 @@ fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
         ("Address of the BMC of node2", &one[0], "other node's BMC", &two[0]),
         ("User name for the BMC of node2", "administrator-of-node2", "16 bytes", ""),
         ("Password for the BMC of node2", "", "Type it", &two[2]),
+        ("What takes over when a BMC does not answer", "zz", NOTHING, "nothing"),
+        ("The BMCs are the only way of fencing", "yes", "Type the word accept", "accept"),
         ("Which hypervisor runs", "zz", NOTHING, ""),
         ("Should hapair create a virtual machine", "zz", NOTHING, ""),
         ("Name of the virtual machine", "node1", "name of a node", ""),

@@ -246,6 +246,9 @@ fn change(world: &mut World, verb: &str, target: Target<'_>, config: &Config, op
                 }
             }
         }
+        ("resize", Some(own)) if options.has("--assume-clean") && !matches!(own.network, Network::Connected(_)) => {
+            return Ok(Reply::failure(10, "Failure: (153) Protocol version 93 required to use --assume-clean"));
+        }
         ("resize", _) => return Ok(resize(world, target, options.has("--assume-peer-has-space"))),
         _ => return unknown(),
     }

@@ -52,7 +52,13 @@ fn settings(world: &mut World, node: usize, target: usize) -> Option<(Option<Par
     let cib = Document::parse(&of(world, node)?.configuration).ok()?;
     let mut devices = cib.descendants().filter(|it| it.attribute("class") == Some("stonith")).map(parameters);
     let device = devices.find(|it| it.get("pcmk_host_list").is_some_and(|hosts| hosts == NAMES[target]));
-    Some((device, parameters(cib.descendants().find(|it| it.has_tag_name("crm_config"))?)))
+    let mut properties = parameters(cib.descendants().find(|it| it.has_tag_name("crm_config"))?);
+    // With a list of hosts, the watchdog stands only for those.
+    let watchdog = cib.descendants().find(|it| it.attribute("type") == Some("fence_watchdog")).map(parameters);
+    if watchdog.is_some_and(|it| it.get("pcmk_host_list").is_some_and(|hosts| hosts != NAMES[target])) {
+        properties.remove("stonith-watchdog-timeout");
+    }
+    Some((device, properties))
 }
 
 fn seconds(parameters: &Parameters, name: &str) -> Option<u64> {

@@ -61,7 +61,7 @@ fn every_command_names_nodes_and_devices() {
         assert!(!names.iter().any(|name| mend.on == *name || mend.command.contains(name)), "{mend:?}");
     }
     let unclean = status.troubles.iter().find(|trouble| trouble.kind.name() == "node-unclean").unwrap();
-    assert!(unclean.what.contains("about 150 s") && unclean.what.contains("wait_for_all"), "{}", unclean.what);
+    assert!(unclean.what.contains("at most 150 s") && unclean.what.contains("wait_for_all"), "{}", unclean.what);
     assert!(unclean.mend.iter().all(|mend| mend.on == "node1"));
 }
 

@@ -115,6 +115,7 @@ kinds! {
     PoolFull "pool-full" [SurvivesReboot, BlocksShutdown];
     PoolOvercommitted "pool-overcommitted" [SurvivesReboot, AllowsUpdate];
     PrintedKey "printed-key" [];
+    QuorumServiceStopped "quorum-service-stopped" [NodeAway, Install, Transient];
     RaidDegraded "raid-degraded" [SurvivesReboot];
     ReplacementUnfinished "replacement-unfinished" [Unfinished];
     ResourceDown "resource-down" [VmChange, Transient];

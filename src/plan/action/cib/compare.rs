@@ -14,6 +14,7 @@ use std::fmt::Write as _;
 use anyhow::{Context, Result, bail};
 use roxmltree::{Document, Node};
 
+use crate::pair::quorum;
 use crate::plan::action::{fencing_delay, fencing_limit};
 use crate::plan::template::attribute;
 
@@ -208,9 +209,10 @@ fn stale(wanted: Node<'_, '_>, live: Node<'_, '_>) -> bool {
     let is_limit = |id: &str| id.ends_with("-params-pcmk_reboot_timeout");
     let has_limit = wanted.descendants().any(|node| node.attribute("id").is_some_and(is_limit));
     let is_measured = |id: &str| id == fencing_delay::SET || id.ends_with(fencing_limit::SET) && !has_limit;
+    let is_kept = |id: &str| is_measured(id) || id.starts_with(quorum::CHANGES);
     let parameters = |device: Node<'_, '_>| -> Vec<(String, String)> {
         let sets = device.children().filter(|child| child.has_tag_name("instance_attributes"));
-        let sets = sets.filter(|set| !set.attribute("id").is_some_and(is_measured));
+        let sets = sets.filter(|set| !set.attribute("id").is_some_and(is_kept));
         let text = |node: Node<'_, '_>, name: &str| node.attribute(name).unwrap_or_default().to_owned();
         sets.flat_map(|set| elements(set).map(move |pair| (text(set, "id"), text(pair, "name")))).collect()
     };

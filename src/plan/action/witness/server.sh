@@ -2,14 +2,21 @@
 # On the witness. $1 is the name of the cluster. Its credentials are one line: the witness's CA and the cluster's key, in base64.
 db=/etc/corosync/qnetd/nssdb
 
+# The container of `hapair witness image` has no systemd: corosync-qnetd is its first process.
+is_container() { [ -e /usr/local/sbin/hapair-witness ]; }
+
 has_credentials() { [ -r "$credentials" ] && read -r ca key <"$credentials" && [ "$ca" = "$(base64 -w 0 $db/qnetd-cacert.crt)" ]; }
 
 look() {
 	credentials=/etc/corosync/qnetd/hapair-$1
 	echo "boot $(cat /proc/sys/kernel/random/boot_id)"
 	sed 's/^/mac /' /sys/class/net/*/address
-	! command -v apt-get >/dev/null || [ ! -d /run/systemd/system ] || echo 'system debian'
-	systemctl is-active --quiet corosync-qnetd && systemctl is-enabled --quiet corosync-qnetd && echo 'service up'
+	if is_container; then
+		printf 'system container\nservice up\n'
+	elif command -v apt-get >/dev/null && [ -d /run/systemd/system ]; then
+		echo 'system debian'
+		systemctl is-active --quiet corosync-qnetd && systemctl is-enabled --quiet corosync-qnetd && echo 'service up'
+	fi
 	! corosync-qnetd-tool -l -c "$1" 2>/dev/null | grep -q 'Node ID' || echo 'clients connected'
 	! has_credentials || echo "credentials $ca $key"
 }
@@ -28,7 +35,7 @@ apply() {
 		apt-get -q update || :
 		apt-get -q -y --no-remove --no-install-recommends -o DPkg::Lock::Timeout=300 install corosync-qnetd
 	fi
-	systemctl enable --now corosync-qnetd
+	is_container || systemctl enable --now corosync-qnetd
 	if ! has_credentials; then
 		head -c 64 /dev/urandom >"$work/noise"
 		certutil -d "$work" -N --empty-password

@@ -1,0 +1,107 @@
+//! While a node lacks the witness, the pair fences as if it had none: by its devices alone, and with a head start for one node.
+//!
+//! Each node makes its own changes to the CIB, and takes a second vote only once it has seen them in its peer's copy.
+
+use std::fs;
+
+use anyhow::{Context as _, Result};
+
+use super::{Peer, exists, peer_has, remove, say};
+use crate::judge::status::witness::Connection;
+use crate::node::process::{Process, run};
+use crate::pair::cluster::CRM_MON;
+use crate::pair::fencing::object::WATCHDOG;
+use crate::pair::health::cluster_view;
+use crate::pair::quorum::{CHANGES, Fencing, LAST_NODE, NO_VOTE, Settings, WITHOUT_WITNESS};
+
+/// Seconds for which the witness has to be gone, or back, before the fencing is changed.
+const STEADY: u64 = 10;
+
+#[derive(Debug, Default)]
+pub(super) struct WithoutWitness {
+    /// Whether the witness answers, and the uptime since when.
+    connection: Option<(bool, u64)>,
+    /// The changes in the CIB are known to be gone.
+    is_clean: bool,
+    /// The device that the last change has delayed.
+    delayed: String,
+}
+
+/// Whether this node may take a second vote when it loses its peer.
+pub(super) fn is_confirmed() -> bool {
+    let path = fs::read_to_string(WITHOUT_WITNESS);
+    path.is_ok_and(|path| Process::new(["cibadmin", "-Q", "-l", "--xpath", &path]).output().ok())
+}
+
+fn changes_of(node: &str) -> String {
+    format!("//instance_attributes[starts-with(@id,'{CHANGES}-{node}')]")
+}
+
+fn delete(path: &str) -> Result<()> {
+    if Process::new(["cibadmin", "-Q", "-l", "--xpath", path]).output().ok() {
+        run(&["cibadmin", "--delete-all", "--force", "--xpath", path])?;
+    }
+    Ok(())
+}
+
+impl WithoutWitness {
+    pub(super) fn follow(&mut self, settings: &Settings, fencing: &Fencing, peer: Peer, now: u64) -> Result<()> {
+        let Some(devices) = &fencing.devices else { return Ok(()) };
+        // An underscore is in no node's name, so the ids of one node never begin with those of the other.
+        let own = format!("{}_", settings.node);
+        if peer == Peer::Down && exists(LAST_NODE) && self.connection.take().is_some() {
+            // After its next boot this node has to fence the peer again, whose BMC may have no power.
+            return remove(WITHOUT_WITNESS).and_then(|()| delete(&changes_of("")));
+        } else if peer != Peer::Joined || exists(NO_VOTE) {
+            return Ok(());
+        }
+        let is_connected = Connection::parse(&Process::new(Connection::QUERY).output()) == Connection::Connected;
+        let since = self.connection.filter(|(was, _)| *was == is_connected).map_or(now, |(_, since)| since);
+        self.is_clean &= self.connection.replace((is_connected, since)).is_some();
+        if now < since + STEADY * settings.pace || is_connected && self.is_clean {
+            return Ok(());
+        } else if is_connected {
+            remove(WITHOUT_WITNESS)?;
+            delete(&changes_of(&own))?;
+            self.is_clean = true;
+            return Ok(());
+        }
+        self.is_clean = false;
+        let delayed = &devices[usize::from(!has_head_start(settings)?)];
+        let decisive = if fencing.has_watchdog { WATCHDOG } else { delayed };
+        let path = format!("//primitive[@id='{decisive}']{}", changes_of(&own));
+        if *delayed != self.delayed || !is_confirmed() {
+            remove(WITHOUT_WITNESS)?;
+            delete(&changes_of(&own))?;
+            run(&["cibadmin", "-M", "-c", "-o", "resources", "--xml-text", &changes(&own, fencing, delayed)])?;
+            self.delayed.clone_from(delayed);
+        }
+        if !exists(WITHOUT_WITNESS) && peer_has(settings, &path) {
+            fs::write(WITHOUT_WITNESS, path)?;
+            say("the witness does not answer: until it does, the nodes fence each other by their devices alone");
+        }
+        Ok(())
+    }
+}
+
+/// Whether this node runs more VMs than its peer, or as many and is the first one.
+fn has_head_start(settings: &Settings) -> Result<bool> {
+    let view = cluster_view(&Process::new(CRM_MON).output()).ok().context("the cluster does not answer")?;
+    let count = |node: &String| view.resources.iter().filter(|it| it.is_vm() && it.nodes.contains(node)).count();
+    Ok((count(&settings.node), settings.is_first) > (count(&settings.peer), false))
+}
+
+/// The watchdog stands for no node any more, and the device `delayed` waits for as long as the other one may take.
+fn changes(own: &str, fencing: &Fencing, delayed: &str) -> String {
+    let change = |device: &str, name: &str, value: &str| {
+        let id = format!("{CHANGES}-{own}{name}");
+        format!(
+            r#"<primitive id="{device}"><instance_attributes id="{id}" score="2"><nvpair id="{id}-own" name="{name}" value="{value}"/></instance_attributes></primitive>"#
+        )
+    };
+    // A device gets at least twice the time that it has taken in its proof.
+    let added: u64 = fs::read_to_string("/var/lib/hapair/fencing-added").map_or(0, |it| it.trim().parse().unwrap_or(0));
+    let delay = change(delayed, "pcmk_delay_base", &format!("{}s", u64::midpoint(fencing.device_seconds, added) + 4));
+    let watchdog = if fencing.has_watchdog { change(WATCHDOG, "pcmk_host_list", "no_node") } else { String::new() };
+    format!("<resources>{delay}{watchdog}</resources>")
+}
