@@ -30,6 +30,8 @@ pub struct Running {
     /// Its standard output.
     pub output: BufReader<ChildStdout>,
     errors: Errors,
+    /// The signal that asks the program to end.
+    stop: Signal,
 }
 
 /// Where the error output of a running program goes.
@@ -137,7 +139,8 @@ impl Process {
     pub fn start(self) -> io::Result<Running> {
         // A file and not a pipe, so that a program that outlives this one can still write, and tidy up.
         let file = nameless()?;
-        self.spawn(file.try_clone()?.into(), Errors::All(file))
+        // SIGINT is the one signal at which every release of restic removes its lock.
+        self.spawn(file.try_clone()?.into(), Errors::All(file), Signal::INT)
     }
 
     /// Starts a program whose error output is written by a machine that is not trusted. Only the last 64 KiB of that output are kept.
@@ -146,14 +149,21 @@ impl Process {
     /// When it can't be started.
     pub fn start_untrusted(self) -> io::Result<Running> {
         let (reader, writer) = io::pipe()?;
-        self.spawn(writer.into(), Errors::Last(Tail::follow(reader)?))
+        // If a script has started hapair in the background, ssh inherits that SIGINT is ignored.
+        self.spawn(writer.into(), Errors::Last(Tail::follow(reader)?), Signal::TERM)
     }
 
-    fn spawn(mut self, stderr: Stdio, errors: Errors) -> io::Result<Running> {
+    fn spawn(mut self, stderr: Stdio, errors: Errors, stop: Signal) -> io::Result<Running> {
         let started = self.0.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr).spawn();
         let mut child = started.map_err(|error| self.failed(&error))?;
         let output = child.stdout.take().ok_or_else(|| io::Error::other("there is no pipe"))?;
-        Ok(Running { input: child.stdin.take(), output: BufReader::with_capacity(1 << 16, output), child, errors })
+        Ok(Running {
+            input: child.stdin.take(),
+            output: BufReader::with_capacity(1 << 16, output),
+            child,
+            errors,
+            stop,
+        })
     }
 
     /// Runs it in place of this process, and returns only if that fails.
@@ -173,10 +183,10 @@ impl Running {
         !matches!(self.child.try_wait(), Ok(None))
     }
 
-    /// Asks it to end. SIGINT is the one signal at which every release of restic removes its lock.
+    /// Asks the program to end.
     pub fn interrupt(&mut self) {
         if !self.has_ended() {
-            let _ = kill_process(Pid::from_child(&self.child), Signal::INT);
+            let _ = kill_process(Pid::from_child(&self.child), self.stop);
         }
     }
 
@@ -266,5 +276,13 @@ mod tests {
         let errors = Process::new(words).start_untrusted().unwrap().finish().unwrap().stderr;
         assert_eq!(errors.len(), 64 << 10);
         assert!(errors.ends_with(b"\0cause\n"));
+    }
+
+    #[test]
+    fn a_connection_is_ended_although_it_ignores_sigint() {
+        let mut running = Process::new(["sh", "-c", "trap '' INT; echo; exec sleep 60"]).start_untrusted().unwrap();
+        io::BufRead::read_line(&mut running.output, &mut String::new()).unwrap();
+        running.interrupt();
+        assert_ne!(running.finish().unwrap().code, 0);
     }
 }
