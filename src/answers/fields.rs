@@ -249,7 +249,7 @@ static PAIR: &[Field] = &[
         "fencing.levels",
         Kind::Sections,
         When("`method: levels`"),
-        "The methods in the order in which they are tried: `ipmi` and `agent`, each item with the same keys as `fencing`. The last of several may be `method: watchdog`, or `method: manual`, which has no device: when all others have failed, nothing is taken over from the lost node until you have made sure that it is off and have typed `stonith_admin --confirm NODE` on the other node; `hapair status` tells you when.",
+        "The methods in the order in which they are tried: `ipmi` and `agent`, each item with the same keys as `fencing`. The last of several may be `method: watchdog`, after at most three others, or `method: manual`, which has no device: when all others have failed, nothing is taken over from the lost node until you have made sure that it is off and have run `hapair recover alone`; `hapair status` tells you when.",
     ),
     field("witness", Kind::Section, Optional, "A third Debian machine, whose vote decides which node may go on."),
     text("witness.ssh", &form::SSH, When("`witness`"), "How to log in to it, as for a node."),

@@ -44,7 +44,8 @@ pub enum NodeCommand {
     },
     /// Fill a node's new disk with the other node's data
     ///
-    /// Power the node off, change the disk, and boot it first. The VMs keep running on the other node.
+    /// Change the disk first. With `drbd-per-vm` the node may stay on; with OCFS2, power it off for that, and boot it again.
+    /// The VMs keep running.
     ReplaceDisk {
         /// Name of the node
         node: String,

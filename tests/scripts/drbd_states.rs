@@ -33,6 +33,7 @@ fn render(template: &str) -> String {
         "peer": { "name": "node2" },
         "drbd": { "volumes": VOLUMES },
         "timing": { "fast": false },
+        "quorum": { "resume_seconds": 230 },
     });
     Templates::load(None).unwrap().render(template, &values).unwrap()
 }

@@ -24,6 +24,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
         "drbd": { "volumes": 1000 },
         "crashes": { "per_node": 3, "period": 3600, "period_in_words": "an hour" },
         "timing": { "fast": true },
+        "quorum": { "resume_seconds": 230 },
     });
     for name in [
         "vm/agent.tera",

@@ -55,10 +55,25 @@ fn settings(world: &mut World, node: usize, target: usize) -> Option<(Option<Par
     let mut properties = parameters(cib.descendants().find(|it| it.has_tag_name("crm_config"))?);
     // With a list of hosts, the watchdog stands only for those.
     let watchdog = cib.descendants().find(|it| it.attribute("type") == Some("fence_watchdog")).map(parameters);
-    if watchdog.is_some_and(|it| it.get("pcmk_host_list").is_some_and(|hosts| hosts != NAMES[target])) {
+    let is_left_out = watchdog.is_some_and(|it| it.get("pcmk_host_list").is_some_and(|hosts| hosts != NAMES[target]));
+    let limit = device.as_ref().and_then(|it| seconds(it, "pcmk_reboot_timeout")).unwrap_or(120);
+    let wait = seconds(&properties, "stonith-watchdog-timeout").unwrap_or(0);
+    if is_left_out || !levels_allow_watchdog(&cib, target, limit, wait) {
         properties.remove("stonith-watchdog-timeout");
     }
     Some((device, properties))
+}
+
+/// Pacemaker 2.1.5 waits for the watchdog of a lost node only in the last level, and gives the whole fencing the limits of the other
+/// levels and a fifth more. `limit` is the device's, and `wait` the watchdog's, in seconds.
+fn levels_allow_watchdog(cib: &Document<'_>, target: usize, limit: u64, wait: u64) -> bool {
+    let is_watchdog = |level: &Node<'_, '_>| level.attribute("devices") == Some("watchdog");
+    let levels = cib
+        .descendants()
+        .filter(|it| it.has_tag_name("fencing-level") && it.attribute("target") == Some(NAMES[target]));
+    let total: u64 = levels.clone().filter(|level| !is_watchdog(level)).map(|_| limit).sum();
+    let last = levels.max_by_key(|level| level.attribute("index"));
+    last.is_none_or(|last| is_watchdog(&last) && total * 6 / 5 > limit + wait)
 }
 
 fn seconds(parameters: &Parameters, name: &str) -> Option<u64> {
