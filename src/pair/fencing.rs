@@ -145,6 +145,8 @@ pub struct Kept {
     pub now: String,
     /// Id of the install.
     pub install: String,
+    /// The pair has a witness, and the node does not ask for its vote yet.
+    pub lacks_vote: bool,
     /// Proofs, by the name of the victim.
     pub proofs: BTreeMap<String, Proof>,
     /// Unfinished attempts, by the name of the victim.
@@ -170,6 +172,7 @@ pub fn parse(output: &Output) -> Kept {
             "machine" => kept.machine = value.to_owned(),
             "uptime" => kept.uptime = value.parse().unwrap_or_default(),
             "now" => kept.now = value.to_owned(),
+            "witness" => kept.lacks_vote = true,
             "install" => kept.install = value.to_owned(),
             file => {
                 if let Some((key, value)) = value.split_once('=') {

@@ -172,7 +172,9 @@ impl Away<'_> {
             Kind::LinkDown => cause != Kind::NodeStandby && on(self.peer),
             Kind::FencingUntold => cause == Kind::NodeUnreachable && self.peer_tells_sbd,
             Kind::ResourceDown => {
+                let is_peer_off = self.view.node(self.peer).is_some_and(|node| !node.online && !node.unclean);
                 is_off && self.is_about_its_device(trouble)
+                    || cause == Kind::NodeStandby && is_peer_off
                     || self.view.fencing_devices().any(|device| self.needs(device, trouble))
             }
             _ => false,

@@ -326,6 +326,10 @@ impl Observation<'_> {
     /// What is not as it was before the attempt.
     fn missing(&self, attempt: &Fields) -> Vec<String> {
         let mut missing = self.missing_members();
+        // Right after the victim has joined, its peer returns the second vote, and both lose the quorum for a moment.
+        if self.kept.iter().any(|kept| kept.lacks_vote) {
+            missing.push("the nodes do not ask for the witness's vote yet".to_owned());
+        }
         // After a renewal, the end of the standby waits for the storage.
         for at in At::BOTH.into_iter().filter(|_| self.trial.renews.is_none()) {
             let node = &self.trial.nodes[at];
