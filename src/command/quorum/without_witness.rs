@@ -16,6 +16,8 @@ use crate::pair::quorum::{CHANGES, Fencing, LAST_NODE, NO_VOTE, Settings, WITHOU
 
 /// Seconds for which the witness has to be gone, or back, before the fencing is changed.
 const STEADY: u64 = 10;
+/// Seconds that a device gets on top of its usual limit, since no watchdog makes up for a slow answer.
+const WITHOUT_FALLBACK: u64 = 30;
 
 #[derive(Debug, Default)]
 pub(super) struct WithoutWitness {
@@ -93,15 +95,25 @@ fn has_head_start(settings: &Settings) -> Result<bool> {
 
 /// The watchdog stands for no node any more, and the device `delayed` waits for as long as the other one may take.
 fn changes(own: &str, fencing: &Fencing, delayed: &str) -> String {
-    let change = |device: &str, name: &str, value: &str| {
-        let id = format!("{CHANGES}-{own}{name}");
+    let change = |device: &str, values: &[(&str, String)]| {
+        let id = format!("{CHANGES}-{own}{device}");
+        let pair =
+            |(name, value): &(&str, String)| format!(r#"<nvpair id="{id}-{name}-own" name="{name}" value="{value}"/>"#);
+        let pairs: String = values.iter().map(pair).collect();
         format!(
-            r#"<primitive id="{device}"><instance_attributes id="{id}" score="2"><nvpair id="{id}-own" name="{name}" value="{value}"/></instance_attributes></primitive>"#
+            r#"<primitive id="{device}"><instance_attributes id="{id}" score="2">{pairs}</instance_attributes></primitive>"#
         )
     };
     // A device gets at least twice the time that it has taken in its proof.
     let added: u64 = fs::read_to_string("/var/lib/hapair/fencing-added").map_or(0, |it| it.trim().parse().unwrap_or(0));
-    let delay = change(delayed, "pcmk_delay_base", &format!("{}s", u64::midpoint(fencing.device_seconds, added) + 4));
-    let watchdog = if fencing.has_watchdog { change(WATCHDOG, "pcmk_host_list", "no_node") } else { String::new() };
-    format!("<resources>{delay}{watchdog}</resources>")
+    let head_start = u64::midpoint(fencing.device_seconds, added) + 4;
+    // Pacemaker 2.1.5 counts the delay against the device's limit, and a fencing that is cut short is repeated for ever.
+    let limit = format!("{}s", head_start + fencing.device_seconds + added + WITHOUT_FALLBACK);
+    let of_device = |device: &String| {
+        let delay = (device == delayed).then(|| ("pcmk_delay_base", format!("{head_start}s")));
+        change(device, &delay.into_iter().chain([("pcmk_reboot_timeout", limit.clone())]).collect::<Vec<_>>())
+    };
+    let devices: String = fencing.devices.iter().flatten().map(of_device).collect();
+    let watchdog = fencing.has_watchdog.then(|| change(WATCHDOG, &[("pcmk_host_list", "no_node".to_owned())]));
+    format!("<resources>{devices}{}</resources>", watchdog.unwrap_or_default())
 }

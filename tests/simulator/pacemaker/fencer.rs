@@ -112,6 +112,8 @@ fn fence(boot: Boot, target: usize, delay: Option<u64>) -> Result<bool> {
     boot.sleep(delay + 2)?;
     let mut has_succeeded =
         boot.change(|world| Ok(reaches(world, &device).map(|victim| machine::reset(world, victim)).is_some()))?;
+    // Pacemaker 2.1.5 gives the device its limit and a fifth more, delay included, and ignores a later answer.
+    has_succeeded &= delay + 3 <= seconds(&device, "pcmk_reboot_timeout").unwrap_or(120) * 6 / 5;
     if has_succeeded {
         boot.sleep(1)?;
         log(format!("Operation 'reboot' targeting {name} using fence-{name} returned 0"))?;
