@@ -155,10 +155,10 @@ install-everyday:
   seconds: 1215
   inputs: 46abb99ec13e3e1a
 install-ocfs2:
-  commit: d55c0592
-  date: 2027-01-01T13:40:10Z
-  seconds: 550
-  inputs: ba803524d7f079db
+  commit: 7bd873b4
+  date: 2027-01-07T11:02:54Z
+  seconds: 1462
+  inputs: 58ca193c1013fea7
 installed-12:
   commit: 0c7d00db
   date: 2027-01-04T09:23:07Z
