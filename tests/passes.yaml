@@ -115,10 +115,10 @@ heartbeat:
   seconds: 66
   inputs: 94f02946ddbe0d17
 histories-1:
-  commit: 6cada13c
-  date: 2027-01-01T19:36:37Z
-  seconds: 2125
-  inputs: a0c8f90511454fbb
+  commit: a23ba524
+  date: 2027-01-07T15:43:38Z
+  seconds: 1367
+  inputs: 8357375c5208283e
 histories-2:
   commit: 83dcfe5f
   date: 2027-01-01T23:07:17Z
@@ -499,6 +499,11 @@ witness-added:
   date: 2027-01-02T01:12:04Z
   seconds: 1409
   inputs: 1261e21910a8a0a2
+witness-nas:
+  commit: a23ba524
+  date: 2027-01-07T15:59:22Z
+  seconds: 5105
+  inputs: 7ef9d763cf214258
 witness-unplugged:
   commit: 377c7fff
   date: 2027-01-05T05:22:15Z
