@@ -134,6 +134,11 @@ histories-4:
   date: 2027-01-02T00:27:59Z
   seconds: 1605
   inputs: 6b829c8f35220bc4
+hot-swap:
+  commit: 3354bfcd
+  date: 2027-01-07T17:00:51Z
+  seconds: 309
+  inputs: 22b1981472f8c1c3
 import:
   commit: 6f38a218
   date: 2027-01-01T16:33:10Z
