@@ -1,5 +1,7 @@
 //! Makes an event happen: at the machines' switches, or with the commands that an administrator would type.
 
+use std::sync::atomic::{AtomicUsize, Ordering};
+
 use anyhow::{Context, Result, bail, ensure};
 use hapair::node::At;
 
@@ -95,7 +97,9 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
         Event::Move => operate(lab, before, &format!("vm move {name} {}", NODES[host.peer()])).map(drop),
         Event::Grow => grow(lab, before),
         Event::Snapshot => {
-            let label = format!("soak{}", jiff::Timestamp::now().as_second());
+            // The simulated clock may stand still between two snapshots, so the time alone is no unique name.
+            static TAKEN: AtomicUsize = AtomicUsize::new(0);
+            let label = format!("soak{}-{}", jiff::Timestamp::now().as_second(), TAKEN.fetch_add(1, Ordering::Relaxed));
             // A long history takes more snapshots than a VM may have.
             operate(lab, before, &format!("vm snapshot {name} {label} --ignore pool-reserve")).map(drop)
         }
