@@ -247,7 +247,7 @@ mod tests {
         view.nodes[1].online = !words.contains("offline");
         view.nodes[1].unclean = words.contains("unclean");
         view.resources.retain(|it| it.id != "vm01" || !words.contains("missing"));
-        node.cluster = Ok(view);
+        node.cluster = if words.contains("no-cluster") { Err("not connected".to_owned()) } else { Ok(view) };
         let mut second = node.clone();
         second.hardware = Hardware::parse(if words.contains("raid") { "raid md0 1" } else { "" });
         let second = if words.contains("dead") { Err(Lost::Unreachable("no answer".to_owned())) } else { Ok(second) };
@@ -321,6 +321,18 @@ mod tests {
         assert_eq!(sent(&["", "offline"]), "-!");
         assert_eq!(sent(&["dead", unclean]), "!!");
         assert_eq!(sent(&["standby", off]), "!!");
+    }
+
+    #[test]
+    fn a_stopped_cluster_does_not_end_the_problems_that_only_the_cluster_reports() {
+        for state in ["offline", "standby", "unfenced", "missing"] {
+            let before = status(state);
+            let reported: Vec<Problem> = before.causes().map(Problem::of).collect();
+            let stopped = status("no-cluster");
+            let (message, _) = changes("pair", "a", &stopped, &stopped.causes().collect::<Vec<_>>(), &reported);
+            let text = message.expect("an alert about the stopped cluster").text;
+            assert!(text.contains("Still: ") && !text.contains("Over: "), "{state}: {text}");
+        }
     }
 
     #[test]

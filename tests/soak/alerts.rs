@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use hapair::judge::status::trouble::{Kind, Property};
 use hapair::node::At;
 use serde_json::Value;
 
@@ -65,6 +66,12 @@ impl Told {
             let disks = [(Fault::Disk(at), "diskless", "-"), (Fault::FullRoot(at), "filesystem-filling", "/")];
             let open = disks.into_iter().filter(|(fault, ..)| faults.has(*fault));
             lasting.extend(open.map(|(_, name, resource)| [name, NODES[at], resource].join(" ")));
+        }
+        // A stopped cluster hides the problems that only the cluster reports.
+        if lasting.contains("cluster-down - -") {
+            let kind = |problem: &str| problem.split(' ').next().and_then(Kind::parse);
+            let hidden = self.open.iter().filter(|it| kind(it).is_some_and(|kind| kind.has(Property::SeenByCluster)));
+            lasting.extend(hidden.cloned());
         }
         let lasting = &self.open & &lasting;
         if !lasting.is_empty() {

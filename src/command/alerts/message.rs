@@ -33,8 +33,13 @@ impl Problem {
             .any(|it| (&it.name, &it.node) == (&self.name, &self.node) && (is_per_node || it.resource == self.resource))
     }
 
-    /// Whether the problems of the pair show that it is over. A broken disk is not well again because its node has been switched off.
+    /// Whether the pair's current problems show that this problem is over. A problem that another one hides is not over: a broken
+    /// disk stays broken while its node is off, and a node stays in standby while the cluster is stopped.
     pub(super) fn has_ended(&self, all: &[Self]) -> bool {
+        let is_cluster_down = all.iter().any(|other| other.kind() == Some(Kind::ClusterDown));
+        if is_cluster_down && self.kind().is_some_and(|kind| kind.has(Property::SeenByCluster)) {
+            return false;
+        }
         let hides_it = |other: &Self| match other.kind() {
             Some(Kind::NodeUnreachable | Kind::HostKey) => {
                 self.kind().is_some_and(|kind| kind.has(Property::SurvivesReboot))

@@ -24,6 +24,8 @@ pub enum Property {
     Rejoin,
     /// Only the node itself can report it, and a reboot doesn't fix it.
     SurvivesReboot,
+    /// Only a running cluster can report the problem, and stopping the cluster doesn't fix the problem.
+    SeenByCluster,
     /// `hapair update` goes on: a pair may live with it, or the drain judges it itself.
     AllowsUpdate,
     /// It is only the record of something that is over.
@@ -87,7 +89,7 @@ kinds! {
     FencingFailed "fencing-failed" [History];
     FencingLeft "fencing-left" [];
     FencingNotProved "fencing-not-proved" [Install, PairRestart, AllowsUpdate];
-    FencingOff "fencing-off" [];
+    FencingOff "fencing-off" [SeenByCluster];
     FencingRunner "fencing-runner" [];
     FencingUntold "fencing-untold" [PeerAway];
     FilesystemFilling "filesystem-filling" [SurvivesReboot];
@@ -95,16 +97,16 @@ kinds! {
     HypervisorDown "hypervisor-down" [NodeAway, Rejoin];
     JoinUnfinished "join-unfinished" [Unfinished];
     KeyRotationUnfinished "key-rotation-unfinished" [Unfinished];
-    LinkDown "link-down" [PeerAway, Install, Rejoin];
-    Maintenance "maintenance" [Install, PairRestart, BlocksShutdown];
+    LinkDown "link-down" [PeerAway, Install, Rejoin, SeenByCluster];
+    Maintenance "maintenance" [Install, PairRestart, BlocksShutdown, SeenByCluster];
     MemoryShort "memory-short" [AllowsUpdate];
     MountReadOnly "mount-read-only" [];
     MoveNotProved "move-not-proved" [Install];
     NoQuorum "no-quorum" [PairRestart, Transient];
     NodeBehind "node-behind" [Unfinished, Transient];
-    NodeMaintenance "node-maintenance" [BlocksShutdown];
-    NodeOffline "node-offline" [NodeAway, Rejoin];
-    NodeStandby "node-standby" [NodeAway];
+    NodeMaintenance "node-maintenance" [BlocksShutdown, SeenByCluster];
+    NodeOffline "node-offline" [NodeAway, Rejoin, SeenByCluster];
+    NodeStandby "node-standby" [NodeAway, SeenByCluster];
     NodeUnclean "node-unclean" [NodeAway];
     NodeUnknown "node-unknown" [];
     NodeUnreachable "node-unreachable" [NodeAway];
@@ -146,7 +148,7 @@ kinds! {
     VmCrashed "vm-crashed" [];
     VmForcedStop "vm-forced-stop" [];
     VmHung "vm-hung" [AllowsUpdate];
-    VmMissing "vm-missing" [VmChange, Transient];
+    VmMissing "vm-missing" [VmChange, Transient, SeenByCluster];
     VmNoFailover "vm-no-failover" [PeerAway, VmChange, Rejoin];
     VmPaused "vm-paused" [];
     VmUnstable "vm-unstable" [];
