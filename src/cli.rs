@@ -44,7 +44,16 @@ pub fn parse() -> Cli {
 pub fn command() -> clap::Command {
     let cli = Cli::command();
     let screen = screen::text(&cli);
-    cli.override_help(screen)
+    cli.mut_subcommands(with_general_options_last).override_help(screen)
+}
+
+/// Lists the options that most commands have under a heading of their own, after the command's own options.
+fn with_general_options_last(command: clap::Command) -> clap::Command {
+    let group = |option: clap::Arg| match option.get_long() {
+        Some("answers" | "format" | "dry-run" | "ignore") => option.help_heading("General options"),
+        _ => option,
+    };
+    command.mut_args(group).mut_subcommands(with_general_options_last)
 }
 
 /// Turns two fresh Linux machines into a high-availability pair

@@ -2,24 +2,16 @@
 
 use std::borrow::Cow;
 
-use anyhow::Result;
+use encoding_rs::UTF_8;
 
 /// The text without its byte order mark.
 ///
 /// # Errors
-/// The number of valid bytes before the first invalid one.
-pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, usize> {
-    let wide = |unit: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> = bytes[2..].chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
-        String::from_utf16(&units).ok().filter(|_| bytes.len().is_multiple_of(2)).map(Cow::Owned).ok_or(0)
-    };
-    match bytes {
-        [0xff, 0xfe, ..] => wide(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => wide(u16::from_be_bytes),
-        _ => {
-            let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
-            std::str::from_utf8(bytes).map(Cow::Borrowed).map_err(|error| error.valid_up_to())
-        }
+/// If the bytes are not such a text: the text up to the first invalid byte.
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, String> {
+    match UTF_8.decode(bytes) {
+        (text, _, false) => Ok(text),
+        (text, _, true) => Err(text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default().to_owned()),
     }
 }
 
@@ -41,7 +33,7 @@ mod tests {
         for bytes in saved {
             assert_eq!(decode(&bytes).as_deref(), Ok(TEXT));
         }
-        assert_eq!(decode(b"na\xefve"), Err(2));
-        assert_eq!((decode(b"\xff\xfea"), decode(b"")), (Err(0), Ok("".into())));
+        assert_eq!(decode(b"na\xefve"), Err("na".to_owned()));
+        assert_eq!((decode(b"\xff\xfea"), decode(b"")), (Err(String::new()), Ok("".into())));
     }
 }

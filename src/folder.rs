@@ -26,7 +26,7 @@ fn walk(root: &Path, dir: &Path, extension: &str, found: &mut Vec<(String, Strin
         } else if path.extension().is_some_and(|ending| ending == extension) {
             let bytes = fs::read(&path).with_context(|| format!("reading {}", path.display()))?;
             let text = encoding::decode(&bytes).map_err(|valid| {
-                anyhow!("{} is not UTF-8 text after its first {valid} bytes; save it as UTF-8", path.display())
+                anyhow!("{} is not UTF-8 text after its first {} bytes; save it as UTF-8", path.display(), valid.len())
             })?;
             let name = path.strip_prefix(root).unwrap_or(&path).to_string_lossy().into_owned();
             found.push((name, text.into_owned()));

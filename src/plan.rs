@@ -173,6 +173,12 @@ impl Plan {
     pub fn of_vm(&self, name: &str) -> Self {
         let mut plan = self
             .only(|action| action.vm.as_deref() == Some(name) || matches!(action.any(), Some(Action::ThinVolumes(_))));
+        for action in plan.steps.iter_mut().flat_map(|step| &mut step.actions).flat_map(|action| &mut action.instances)
+        {
+            if let Some(Action::ThinVolumes(volumes)) = action {
+                volumes.keep_only(name);
+            }
+        }
         // The steps' own words are about the whole install.
         for PlannedStep { step, .. } in &mut plan.steps {
             (step.takes, step.warnings) = (None, Vec::new());

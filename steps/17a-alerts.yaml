@@ -17,6 +17,11 @@ actions:
     when: &set { alerts: set }
   - own-program: { path: /usr/local/bin/hapair }
     when: *set
+  - command:
+      title: check that hapair runs on the node
+      run: [sh, -c, "echo 'the alerts need this release of hapair on the node; install its package there' >&2; exit 1"]
+      unless: [sh, -c, "PATH=/usr/local/bin:/usr/bin hapair build"]
+    when: *set
   - file:
       path: /usr/local/sbin/hapair-alerts
       template: alerts/run.tera
@@ -25,7 +30,7 @@ actions:
   - command:
       title: remove the copies of hapair and of the answers that an earlier release kept for the alerts
       run: [rm, -f, /etc/hapair/alerts.yaml, /usr/local/lib/hapair/hapair]
-      unless: [sh, -c, "[ ! -e /etc/hapair/alerts.yaml ] || ! PATH=/usr/local/bin:$PATH hapair build"]
+      unless: [test, "!", -e, /etc/hapair/alerts.yaml]
     when: *set
   - file: { path: /etc/systemd/system/hapair-alerts.service, template: alerts/alerts.service.tera }
     when: *set

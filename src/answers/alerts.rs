@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::load::read::{Reader, Section};
 use super::load::{form, net};
 use super::written::File;
-use super::{Answers, Image, MASK, Provisioning, Reach, Secret, VmSource};
+use super::Secret;
 
 /// Where alerts go. URLs often have a token or a password in them, so all are secrets.
 #[derive(Debug, Clone, Serialize)]
@@ -127,39 +127,5 @@ impl Alerts {
     pub(super) fn secrets(&mut self) -> Vec<(String, &mut Secret)> {
         let urls = [("smtp", &mut self.smtp), ("webhook", &mut self.webhook), ("heartbeat", &mut self.heartbeat)];
         urls.into_iter().filter_map(|(key, url)| Some((format!("the URL of alerts.{key}"), url.as_mut()?))).collect()
-    }
-}
-
-impl Answers {
-    /// The answers with which the node of this index checks the pair's health: without the passwords of fencing and backups, the files beside the
-    /// answers, and whatever changes while it makes no difference to that.
-    #[must_use]
-    pub fn for_monitoring(&self, index: usize) -> Self {
-        let mut answers = Self { networks: Vec::new(), ups: Vec::new(), ..self.clone() };
-        answers.fencing.method = answers.fencing.method.masked();
-        for (_, secret) in answers.backup.iter_mut().flat_map(super::Backup::secrets) {
-            *secret = Secret::new(MASK);
-        }
-        for (number, node) in answers.nodes.iter_mut().enumerate() {
-            let peer = Reach::Ssh { user: "root".to_owned(), host: node.name.clone(), port: None };
-            (node.ssh, node.host_key, node.erase) = (if number == index { Reach::Local } else { peer }, None, None);
-            (node.initial_ssh, node.login_user) = (None, None);
-        }
-        // Its state is read from the nodes.
-        if let Some(witness) = &mut answers.witness {
-            let ssh = Reach::Ssh { user: "root".to_owned(), host: witness.address.clone(), port: None };
-            (witness.ssh, witness.host_key) = (ssh, None);
-        }
-        for vm in &mut answers.vms {
-            vm.provisioning = Provisioning { tpm: vm.provisioning.tpm, ..Provisioning::default() };
-            vm.devices.cd = None;
-            if let VmSource::Made { uefi_variables, definition, disks, .. } = &mut vm.source {
-                (*uefi_variables, *definition) = (None, None);
-                for disk in disks {
-                    (disk.bytes, disk.image) = (1 << 30, Image::Blank);
-                }
-            }
-        }
-        answers
     }
 }

@@ -96,8 +96,8 @@ pub fn read(path: &Path) -> Result<(String, bool), LoadError> {
     let source = match encoding::decode(&bytes) {
         Ok(source) => source,
         // The limit cut a character in two. The file is too large anyway, and its size is all that is reported.
-        Err(valid) if bytes.len() > tree::LIMIT && valid + 4 > bytes.len() => " ".repeat(bytes.len()).into(),
-        Err(valid) => return Err(LoadError::Problems(binary(path, &bytes, valid))),
+        Err(valid) if bytes.len() > tree::LIMIT && valid.len() + 4 > bytes.len() => " ".repeat(bytes.len()).into(),
+        Err(valid) => return Err(LoadError::Problems(binary(path, &valid))),
     };
     Ok((source.into_owned(), open))
 }
@@ -207,8 +207,7 @@ fn others_can_read(metadata: &Metadata) -> bool {
     metadata.permissions().mode() & 0o044 != 0
 }
 
-fn binary(path: &Path, bytes: &[u8], valid: usize) -> Problems {
-    let before = String::from_utf8_lossy(&bytes[..valid]);
+fn binary(path: &Path, before: &str) -> Problems {
     let line = before.matches('\n').count() + 1;
     let column = before.rsplit('\n').next().unwrap_or_default().chars().count() + 1;
     let message = "the file is not UTF-8 text; give an answers file in YAML, saved as UTF-8";

@@ -154,7 +154,7 @@ fn prepare(session: &Session<'_>, runner: &Runner<'_>, whole: &Plan) -> Result<P
     let mut operation = Operation::new(plan, Some("The machines are prepared; the install goes on.".to_owned()));
     operation.preflight = Some(Box::new(|| {
         // Its warnings come with the second run.
-        check(session, false, &whole.packages(), &|_| Ok(()))?;
+        check(session, false, &whole.packages(), &|_| false, &|_| Ok(()))?;
         runner.refuse(session, whole)
     }));
     let code = runner.execute(session, operation)?;
@@ -213,7 +213,7 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
         }
         // Nobody is there to give `--ignore`, and the node that is ahead has passed the checks for these changes.
         if run.extent != Extent::CatchUp {
-            check(&session, single || is_daily, &packages, &warn)?;
+            check(&session, single || is_daily, &packages, &|_| true, &warn)?;
         }
         measure::download_images(new.iter().filter(|_| downloads).flat_map(|vm| vm.disks()))?;
         if let Some(at) = continues_on.filter(|_| std::env::var_os("SSH_AUTH_SOCK").is_some()) {
@@ -297,10 +297,11 @@ fn learn(session: &Session<'_>) -> Result<()> {
 ///
 /// # Errors
 /// A [`Failure`]: a refusal (4), a node that can't be queried (5).
-pub(super) fn check(
+fn check(
     session: &Session<'_>,
     part: bool,
     packages: &[String],
+    is_relevant: &dyn Fn(&preflight::Finding) -> bool,
     warn: &dyn Fn(String) -> Result<()>,
 ) -> Result<()> {
     let Session { setup, pair, .. } = session;
@@ -323,10 +324,16 @@ pub(super) fn check(
     for finding in preflight::ignored(&mut findings, &setup.ignore) {
         warn(format!("ignored by --ignore {}: {}", finding.name, finding.sentence()))?;
     }
-    for finding in preflight::once(&findings).iter().filter(|finding| !finding.error) {
+    for finding in preflight::once(&findings).iter().filter(|finding| !finding.error && is_relevant(finding)) {
         warn(format!("{}: {}; {}", finding.name, finding.sentence(), finding.next))?;
     }
     Ok(preflight::refuse(&findings)?)
+}
+
+/// The preflight for a run that works on one VM. Every error counts, but the only warnings are those about that VM or about the
+/// capacity that it uses.
+pub(super) fn check_for_vm(session: &Session<'_>, vm: &str, warn: &dyn Fn(String) -> Result<()>) -> Result<()> {
+    check(session, true, &[], &|finding| finding.concerns_vm(vm), warn)
 }
 
 fn notes(setup: &Setup, survey: &Survey, lines: &[journal::Line]) -> Vec<String> {

@@ -221,6 +221,7 @@ impl<'a> Runner<'a> {
     pub(super) fn survey(&self) -> Result<(Session<'a>, Vec<String>)> {
         let surveyed = self.survey_with(&Setup::connect)?;
         surveyed.0.refuse_behind()?;
+        surveyed.0.refuse_other_release()?;
         Ok(surveyed)
     }
 
@@ -228,6 +229,7 @@ impl<'a> Runner<'a> {
     pub(super) fn survey_even_one(&self) -> Result<Session<'a>> {
         let (session, _) = self.survey_with(&alone::connect)?;
         session.refuse_behind()?;
+        session.refuse_other_release()?;
         Ok(session)
     }
 

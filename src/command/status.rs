@@ -59,6 +59,20 @@ pub struct Shown<'a> {
 }
 
 impl Shown<'_> {
+    /// Adds the differences between the nodes and the answers.
+    fn compare(&mut self, pair: &Pair, options: Options) {
+        // The comparison needs both nodes, and with one of them down there is something more urgent.
+        self.drift = if options.health_only {
+            return;
+        } else if self.status.under_way.iter().any(|run| !run.passing.is_empty()) {
+            Drift::NotLooked("a change is under way".to_owned())
+        } else if pair.present().all(|(at, _)| self.status.nodes[at].is_ok()) {
+            Drift::look(self.setup, pair)
+        } else {
+            Drift::NotLooked("a node can't be reached".to_owned())
+        };
+    }
+
     /// 0 healthy, 1 degraded, 5 no node answers.
     fn code(&self) -> u8 {
         if self.status.unreachable() {
@@ -77,15 +91,27 @@ impl Shown<'_> {
 /// When the journal can't be read.
 pub fn run(setup: &Setup, options: Options) -> Result<u8> {
     let Some(pause) = options.watch else {
-        let shown = look(setup, &setup.connect_what_answers()?, options)?;
-        show(&shown, options.format)?;
+        let pair = setup.connect_what_answers()?;
+        let mut shown = health(setup, &pair, options)?;
+        // The comparison takes most of the time, and a person should not wait for it. A program gets a first line that includes it.
+        if options.format == Format::Text && Term::stdout().is_term() {
+            print(&text::health(&shown))?;
+            let headline = text::headline(&shown);
+            shown.compare(&pair, options);
+            print(&format!("\n{}", text::drift(&shown.drift)))?;
+            Some(text::headline(&shown)).filter(|now| *now != headline).map(|now| print(&(now + "\n"))).transpose()?;
+        } else {
+            shown.compare(&pair, options);
+            show(&shown, options.format)?;
+        }
         return Ok(shown.code());
     };
     let term = Term::stdout();
     let mut connected: Option<Pair> = None;
     loop {
         let pair = connected.take().map_or_else(|| setup.connect_what_answers(), Ok)?;
-        let shown = look(setup, &pair, options)?;
+        let mut shown = health(setup, &pair, options)?;
+        shown.compare(&pair, options);
         if shown.status.nodes.iter().all(Result::is_ok) {
             connected = Some(pair);
         }
@@ -98,21 +124,11 @@ pub fn run(setup: &Setup, options: Options) -> Result<u8> {
     }
 }
 
-fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>> {
+fn health<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>> {
     let mut status = ClusterStatus::look(&setup.answers, pair);
     status.excuse_passing_states();
     complete_advice(setup, &mut status, options.format == Format::Json);
-    // Drift needs both nodes, and with one of them down there is something more urgent.
-    let drift = if options.health_only {
-        Drift::NotLooked("--health".to_owned())
-    } else if status.under_way.iter().any(|run| !run.passing.is_empty()) {
-        Drift::NotLooked("a change is under way".to_owned())
-    } else if pair.present().all(|(at, _)| status.nodes[at].is_ok()) {
-        Drift::look(setup, pair)
-    } else {
-        Drift::NotLooked("a node can't be reached".to_owned())
-    };
-    Ok(Shown { setup, status, drift, checkpoints: checkpoints::all(setup)? })
+    Ok(Shown { setup, status, drift: Drift::NotLooked("--health".to_owned()), checkpoints: checkpoints::all(setup)? })
 }
 
 /// As `status --health --format json` prints it, without the checkpoints.

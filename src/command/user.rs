@@ -81,7 +81,7 @@ fn name(text: &str) -> Result<String, String> {
 /// Runs it, and returns the exit code.
 ///
 /// # Errors
-/// A name that is unknown or in use (2), nodes of an earlier release (4), no node that answers (5).
+/// A name that is unknown or in use (2), no node that answers (5).
 pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) -> Result<u8> {
     let pair = setup.connect_even_one(!dry_run)?;
     let (mut users, nodes) = read(&pair)?;

@@ -57,6 +57,12 @@ impl Finding {
         Self { name, node: node.map(str::to_owned), error: true, what, why, next: next.to_owned() }
     }
 
+    /// Whether the finding names this VM, or is about the memory or processors that all VMs share.
+    pub fn concerns_vm(&self, vm: &str) -> bool {
+        let mut words = self.what.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));
+        ["memory", "vcpus"].contains(&self.name) || self.name.starts_with("vm-") && words.any(|word| word == vm)
+    }
+
     /// What makes a node unusable.
     pub fn refusal(node: &str, refusal: Refusal) -> Self {
         Self::error(refusal.check, Some(node), refusal.what, &refusal.next)

@@ -9,14 +9,11 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
-use sha2::{Digest as _, Sha256};
+use ssh_key::{HashAlg, PublicKey};
 
 use super::local::run;
 use super::target::Target;
 use super::{Lost, Output};
-use crate::answers::load::public_key;
 
 /// Timeout of programs that only read files.
 const SHORT: Duration = Duration::from_secs(10);
@@ -175,9 +172,8 @@ pub fn scan(host: &str, port: u16, limit: Duration) -> Result<Vec<HostKey>, Lost
 
 /// SHA256 fingerprint of a public key (`ssh-ed25519 AAAA...`), unless it is damaged.
 pub fn fingerprint(public: &str) -> Option<String> {
-    let mut words = public.split_whitespace();
-    let (kind, key) = (words.next()?, STANDARD.decode(words.next()?).ok()?);
-    public_key::is_whole(kind, &key).then(|| format!("SHA256:{}", STANDARD_NO_PAD.encode(Sha256::digest(&key))))
+    let kind_and_key: Vec<&str> = public.split_whitespace().take(2).collect();
+    Some(PublicKey::from_openssh(&kind_and_key.join(" ")).ok()?.fingerprint(HashAlg::Sha256).to_string())
 }
 
 /// Adds a key to a list of known hosts.

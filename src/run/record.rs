@@ -80,6 +80,8 @@ pub struct NodeRecord {
     pub single: Option<Single>,
     /// The design that its pair was installed with; `None` without a record.
     pub design: Option<Design>,
+    /// The release of hapair whose install last set up the VMs' agent, or `unknown`; `None` on a node without hapair's cluster.
+    pub release: Option<String>,
 }
 
 /// How far the peer of a node is that has begun alone.
@@ -167,6 +169,7 @@ pub fn parse(output: &Output) -> NodeRecord {
         has_missed_work: text.lines().any(|line| line == "missed"),
         single: value("record single=").map(|word| if word == "alone" { Single::Alone } else { Single::Joining }),
         design: format.map(|_| Design::stored(Some(&of("layout")), Some(&of("hypervisor")))),
+        release: value("release "),
         lab: text.lines().any(|line| line == "lab"),
     }
 }

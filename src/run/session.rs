@@ -119,6 +119,20 @@ impl<'a> Session<'a> {
         Self { setup, pair, survey, absent, install, memory, was_locked, ahead, restoring }
     }
 
+    /// Refuses nodes whose agent and scripts are not those of this release. The install's plan is made for this release's files, so
+    /// a part of that plan must not run among older ones.
+    ///
+    /// # Errors
+    /// A [`Failure`] with exit code 4.
+    pub fn refuse_other_release(&self) -> Result<(), Failure> {
+        let own = env!("CARGO_PKG_VERSION");
+        let differs = |at: &At| self.survey.records[*at].release.as_ref().is_some_and(|release| release != own);
+        let Some(at) = At::BOTH.into_iter().find(differs) else { return Ok(()) };
+        let what = format!("this release of hapair ({own}) has not finished an install on the node");
+        let next = "run `hapair install` with the newest release that has worked on this pair; no guest is restarted";
+        Err(Failure::new(exit::PREFLIGHT, Some(&self.pair.at(at).name), what, next))
+    }
+
     /// The plan to compare with the nodes. It has the pair's keys, or placeholders for those that don't exist yet.
     ///
     /// # Errors

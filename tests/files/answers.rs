@@ -2,7 +2,7 @@
 //!
 //! `UPDATE_GOLDEN=1` rewrites the expected results, `UPDATE_DOCS=1` rewrites `docs/answers.md`; read
 //! the difference before committing it.
-#![allow(clippy::unwrap_used, clippy::print_stdout, missing_docs)]
+#![allow(clippy::unwrap_used, clippy::print_stdout)]
 
 mod generated;
 mod typed;

@@ -1,5 +1,5 @@
 //! The whole CIB of the answers files, put together and read by Pacemaker's own `crm_verify`.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,5 +1,5 @@
 //! The pages that people write name files, headings and troubles that are there.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeSet;
 use std::path::Path;

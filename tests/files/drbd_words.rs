@@ -1,5 +1,5 @@
 //! Names and paths in DRBD's files, by the real drbdadm of each line: what it would misread is between quotes, and nothing else.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::fmt::Write as _;
 use std::fs;

@@ -1,5 +1,4 @@
 //! What is read and written: answers, rendered files, generated pages; with the parsers of the programs that read them.
-#![allow(missing_docs)]
 
 mod answers;
 mod blocks;

@@ -1,6 +1,6 @@
 //! The files of the tutorial's own platform, by the grammar of its time: drbdadm's parser of that line as each node, the
 //! statements that 8.0.3 had, the rules of Heartbeat 2's CIB.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
 use std::fs;

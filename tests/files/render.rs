@@ -1,5 +1,5 @@
 //! Every file as it would be written, for the answers files of `tests/examples/`: golden, and read by the real parsers.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
 use std::fs;

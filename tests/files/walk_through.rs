@@ -1,5 +1,5 @@
 //! The pages that repeat the steps are generated from them; this fails when they are stale.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::fmt::Write as _;
 

@@ -4,7 +4,7 @@
 //! shell text runs on real block devices, with the kernel's DRBD under the file system. For that the test starts a User-Mode
 //! Linux kernel on the host's own file system: a machine of its own, so that no device of the host is touched and no
 //! privilege is needed. `make guards` prints the table.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stdout)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stdout)]
 
 mod content;
 mod machine;

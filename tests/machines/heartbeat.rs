@@ -2,7 +2,7 @@
 //!
 //! Debian still has Heartbeat 3.0.6, the last of its line: its messaging layer reads the same ha.cf and authkeys as 2.1 did.
 //! It can't run a cluster manager any more, so `crm` is off here, and the interfaces have the machines' own names.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};

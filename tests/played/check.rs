@@ -1,7 +1,7 @@
 //! The whole `hapair check` on scripted nodes: a pair that is broken in every way, told in one go, and one that is sound.
 //!
 //! `UPDATE_GOLDEN=1` rewrites the expected texts; read the difference before committing it.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::path::Path;
 use std::sync::Arc;

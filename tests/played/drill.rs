@@ -1,5 +1,5 @@
 //! A drill on a pair that is played: what is ordered in which order, what is judged, what is taken back.
-#![allow(missing_docs, unreachable_pub, clippy::unwrap_used)]
+#![allow(unreachable_pub, clippy::unwrap_used)]
 
 mod command;
 mod harm;

@@ -1,5 +1,5 @@
 //! The engine on scripted nodes: order, resume, refusals, and what a second run costs.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};

@@ -1,5 +1,5 @@
 //! The tutorial's own platform, from two fresh machines to the end, on a stage: what runs there reads like the tutorial.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 mod stage;
 

@@ -1,5 +1,5 @@
 //! The real plan with the real actions on a simulated pair: killed at every event, taken back, single steps, secrets.
-#![allow(missing_docs, unreachable_pub, clippy::unwrap_used, clippy::print_stdout, clippy::cast_precision_loss)]
+#![allow(unreachable_pub, clippy::unwrap_used, clippy::print_stdout, clippy::cast_precision_loss)]
 
 mod clock;
 mod cut;

@@ -1,5 +1,4 @@
 //! The program as a person or a script meets it: real processes, a real terminal, a real sshd on loopback.
-#![allow(missing_docs)]
 
 mod cli;
 mod commands;

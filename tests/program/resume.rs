@@ -1,6 +1,6 @@
 //! What a person does to a running install, and what the state folder may be: Ctrl-C, a full disk, no permission, journals
 //! of earlier releases. With real processes.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};

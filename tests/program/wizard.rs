@@ -1,6 +1,5 @@
 //! The wizard as a person meets it: in a pseudo-terminal, with keys and a screen.
 #![allow(
-    missing_docs,
     unreachable_pub,
     clippy::unwrap_used,
     clippy::print_stderr,

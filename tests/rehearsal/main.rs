@@ -1,5 +1,5 @@
 //! The whole rehearsal on two User-Mode Linux machines: the real install from fresh machines to the end, and its proofs.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 mod by_hand;
 mod disks;

@@ -1,6 +1,6 @@
 //! The scripts of a drill: the one that cuts links, with stand-ins for the programs that would; those that kill a VM, on
 //! processes that look like one.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
 use std::os::unix::process::ExitStatusExt as _;

@@ -1,6 +1,6 @@
 //! The looks of the step stonith that are scripts, run as they stand there: an agent's parameters against its own metadata,
 //! the times in the header of an SBD disk.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use hapair::node::local::Local;
 use hapair::node::{Cmd, Transport as _};

@@ -1,5 +1,4 @@
 //! The scripts that a node gets, run as they stand, with folders and stand-ins of the test for what a node has.
-#![allow(missing_docs)]
 
 mod backup;
 mod certificate;
@@ -17,6 +16,7 @@ mod import;
 mod libvirt_hook;
 mod link_speed;
 mod lint;
+mod may_go_down;
 mod models;
 mod mountdrbd;
 mod namespace;

@@ -1,5 +1,5 @@
 //! The record on a node, written by the very scripts that a node gets: here a shell whose /var/lib is a folder of the test.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};

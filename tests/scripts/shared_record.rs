@@ -1,6 +1,6 @@
 //! Files on the shared mount, written and taken back by the very scripts that a node gets: here a shell whose /var/lib is a
 //! folder of the test, and whose /proc/mounts says what the test wants.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;

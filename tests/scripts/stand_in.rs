@@ -1,5 +1,5 @@
 //! The agent that stands in for a VM, run as Pacemaker runs it: it must never be on two nodes because one forgot it.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};

@@ -1,5 +1,5 @@
 //! The scripts that hold the cluster back, let it go and take its objects away, with stand-ins for Pacemaker's tools.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
 use std::path::Path;

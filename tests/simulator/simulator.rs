@@ -5,7 +5,7 @@
 //!
 //! runs the command beside a pair that is installed with these answers, with the variables of `tests/lab/run`. Under any other
 //! name this program is one of a node's fake programs, and hands its call to the simulator.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr, clippy::print_stdout)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr, clippy::print_stdout)]
 
 mod apt;
 mod call;

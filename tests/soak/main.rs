@@ -1,6 +1,6 @@
 //! Ordinary events in any order on a real pair with real guests, with six rules checked throughout: docs/soak.md.
 //! `tests/lab/run` starts the pair, and this inside its network.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 mod advice;
 mod alerts;

@@ -2,6 +2,8 @@
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 
+use ipnet::Ipv4Net;
+
 use super::value::{all, decimal, quote};
 use crate::answers::Reach;
 
@@ -196,7 +198,7 @@ pub(crate) fn port(text: &str) -> Result<u16, String> {
 
 /// Whether an address is in the network of another one with that prefix length.
 pub(crate) fn is_within(address: Ipv4Addr, (own, prefix): (Ipv4Addr, u8)) -> bool {
-    (u32::from(own) ^ u32::from(address)).leading_zeros() >= prefix.into()
+    Ipv4Net::new(own, prefix).is_ok_and(|network| network.contains(&address))
 }
 
 pub(crate) fn interface(text: &str) -> Result<String, String> {
@@ -233,8 +235,8 @@ pub(crate) fn cidr(text: &str) -> Result<(Ipv4Addr, u8), String> {
     let Some((address, prefix)) = parsed else {
         return Err(format!("{} is not an IPv4 address with its prefix; write one such as 192.0.2.10/24", quote(text)));
     };
-    let hosts = u32::MAX.checked_shr(prefix.into()).unwrap_or(0);
-    if prefix < 31 && [0, hosts].contains(&(u32::from(address) & hosts)) {
+    if prefix < 31 && Ipv4Net::new(address, prefix).is_ok_and(|net| [net.network(), net.broadcast()].contains(&address))
+    {
         return Err(format!("{} is the first or last address of its network; choose one in between", quote(text)));
     }
     Ok((address, prefix))

@@ -1,45 +1,22 @@
 //! A line of a `.pub` file. No error quotes it: it may be a private key.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use ssh_key::{Certificate, PublicKey};
 
-/// The types, each with the number of its fields (RFC 4253, 6.6; RFC 5656; OpenSSH's PROTOCOL.u2f).
-const TYPES: [(&str, usize); 6] =
-    [("ssh-ed25519", 2), ("ssh-rsa", 3), ("ssh-dss", 5), ("ecdsa-sha2-", 3), ("sk-ssh-ed25519", 3), ("sk-ecdsa-", 4)];
+/// How the names of the key types begin.
+const TYPES: [&str; 6] = ["ssh-ed25519", "ssh-rsa", "ssh-dss", "ecdsa-sha2-", "sk-ssh-ed25519", "sk-ecdsa-"];
 
-fn fields_of_type(word: &str) -> Option<usize> {
-    TYPES.iter().find(|(start, _)| word.starts_with(start)).map(|(_, count)| *count)
-}
-
-/// Each has its length before it. `None` if the last one is incomplete.
-fn fields(mut key: &[u8]) -> Option<Vec<&[u8]>> {
-    let mut found = Vec::new();
-    while !key.is_empty() {
-        let (length, rest) = key.split_first_chunk()?;
-        let (field, rest) = rest.split_at_checked(u32::from_be_bytes(*length).try_into().ok()?)?;
-        found.push(field);
-        key = rest;
-    }
-    Some(found)
-}
-
-/// Whether a decoded key has all the fields of its type.
-pub(crate) fn is_whole(kind: &str, key: &[u8]) -> bool {
-    match fields_of_type(kind).filter(|_| !kind.contains("-cert-")) {
-        Some(count) => fields(key).is_some_and(|all| all.len() == count && all[0] == kind.as_bytes()),
-        // A certificate, or a newer type.
-        None => key.len() > kind.len() + 32 && key[4..].starts_with(kind.as_bytes()),
-    }
+fn is_whole(kind: &str, key: &str) -> bool {
+    let line = format!("{kind} {key}");
+    PublicKey::from_openssh(&line).is_ok() || Certificate::from_openssh(&line).is_ok()
 }
 
 pub(crate) fn parse(text: &str) -> Result<String, String> {
     let line = text.trim().replace('\t', " ");
     let words: Vec<&str> = line.split_whitespace().collect();
     // Where two files were joined, the type is the end of a longer word.
-    let begins_key =
-        |pair: &&[&str]| TYPES.iter().any(|(kind, _)| pair[0].contains(kind)) && pair[1].starts_with("AAAA");
+    let begins_key = |pair: &&[&str]| TYPES.iter().any(|kind| pair[0].contains(kind)) && pair[1].starts_with("AAAA");
     let later_keys = words.windows(2).skip(1).filter(begins_key).count();
-    let is_key = matches!(words[..], [kind, key, ..] if STANDARD.decode(key).is_ok_and(|key| is_whole(kind, &key)));
+    let is_key = matches!(words[..], [kind, key, ..] if is_whole(kind, key));
     let why = if line.contains("PRIVATE KEY") || line.starts_with("PuTTY-User-Key-File") {
         "this is a private key, which must stay with you; give the public one, whose name ends with .pub"
     } else if line.contains("BEGIN SSH2 PUBLIC KEY") {
@@ -60,6 +37,9 @@ pub(crate) fn parse(text: &str) -> Result<String, String> {
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine as _;
+    use base64::engine::general_purpose::STANDARD;
+
     use super::*;
 
     fn key(kind: &str, lengths: &[u8]) -> String {
@@ -70,11 +50,8 @@ mod tests {
 
     #[test]
     fn a_key_is_accepted_whole_and_at_no_other_length() {
-        for line in [
-            key("ssh-ed25519", &[32]),
-            key("ssh-rsa", &[3, 255]),
-            key("sk-ecdsa-sha2-nistp256@openssh.com", &[8, 65, 4]),
-        ] {
+        for line in [key("ssh-ed25519", &[32]), key("ssh-rsa", &[3, 255]), key("sk-ssh-ed25519@openssh.com", &[32, 4])]
+        {
             assert_eq!(parse(&format!("{}\tme@desk", line.replace(' ', "\t"))), Ok(format!("{line} me@desk")));
             assert!((0..line.len()).all(|end| parse(&line[..end]).is_err()), "{line}");
         }

@@ -273,7 +273,7 @@ impl Restore<'_> {
         anyhow::ensure!(!is_foreign, kept_disk::refusal(name));
         session.survey.found.vm_ids.insert(name.to_owned(), id);
         let (whole, _) = runner.install_plan(&session)?;
-        install::check(&session, true, &[], &|text| runner.note(text))?;
+        install::check_for_vm(&session, name, &|text| runner.note(text))?;
         let plan = disks_and_files(&whole, name)?;
         let mut operation = self.writing(&session, true)?;
         // The note comes first: by it a later run knows whose disks these are.
@@ -313,7 +313,7 @@ impl Restore<'_> {
             &Invocation::new("backup-restored", json!({"vm": name, "cluster_node": cluster_node})),
         )?;
         let mut steps = whole.of_vm(name).steps;
-        steps.extend(steps_for_all_vms(next, &whole));
+        steps.extend(steps_for_all_vms(&whole));
         operation.plan.steps.splice(..0, steps);
         runner.execute(&session, operation)
     }

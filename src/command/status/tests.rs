@@ -9,6 +9,12 @@ use crate::run::setup::GlobalOptions;
 
 const EVERYTHING: Options = Options { format: Format::Text, watch: None, health_only: false };
 
+fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>> {
+    let mut shown = health(setup, pair, options)?;
+    shown.compare(pair, options);
+    Ok(shown)
+}
+
 fn setup(state: &std::path::Path) -> Setup {
     Setup::new(answers(), GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() }).unwrap()
 }

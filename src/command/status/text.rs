@@ -19,6 +19,15 @@ const DIFFERENCES: usize = 6;
 
 /// The whole screen.
 pub(super) fn render(shown: &Shown<'_>) -> String {
+    page(shown, &drift(&shown.drift))
+}
+
+/// Everything but the differences from the answers.
+pub(super) fn health(shown: &Shown<'_>) -> String {
+    page(shown, "")
+}
+
+fn page(shown: &Shown<'_>, differences: &str) -> String {
     let status = &shown.status;
     let mut text = format!("{}\n\n", headline(shown));
     for run in &status.under_way {
@@ -50,7 +59,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
         }
     }
     text.push_str(&if shown.setup.answers.is_single() { "\n".to_owned() } else { redundancy(shown) });
-    text.push_str(&drift(&shown.drift));
+    text.push_str(differences);
     text.push_str(&checkpoints(shown));
     if !status.notices.is_empty() {
         text.push_str("\nNotices:\n");
@@ -286,7 +295,7 @@ pub(super) fn of_loss(loss: &Loss, other: &Loss) -> String {
     format!("if {gone} is lost: {what}")
 }
 
-fn drift(drift: &Drift) -> String {
+pub(super) fn drift(drift: &Drift) -> String {
     match drift {
         Drift::NotLooked(why) => format!("differences from the answers: not checked ({why})\n"),
         Drift::Found(found) if found.is_empty() => "differences from the answers: none\n".to_owned(),

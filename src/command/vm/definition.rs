@@ -13,7 +13,7 @@ use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::guest::live::Live;
 use crate::pair::health::cluster_view;
 use crate::pair::vm_id::VmId;
-use crate::plan::action::{Action, State};
+use crate::plan::action::Action;
 use crate::plan::{Plan, PlannedStep};
 use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
@@ -66,10 +66,7 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
         }
     }
     let (whole, _) = runner.install_plan(&session)?;
-    install::check(&session, true, &[], &|text| runner.note(text))?;
-    if own.provisioning.tpm || !own.provisioning.iso.is_empty() {
-        require_current_agent(&session, &whole)?;
-    }
+    install::check_for_vm(&session, vm, &|text| runner.note(text))?;
     // The preflight accepts a bridge of `networks`, but only an install creates it.
     let exists =
         |bridge: &str| session.survey.facts.iter().all(|facts| facts.links.iter().any(|link| link.name == bridge));
@@ -79,7 +76,7 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
         return Err(refused(None, what, "run hapair install first").into());
     }
     let mut plan = whole.of_vm(vm);
-    plan.steps.extend(steps_for_all_vms(next, &whole));
+    plan.steps.extend(steps_for_all_vms(&whole));
     Ok((session, plan))
 }
 
@@ -104,31 +101,15 @@ pub(super) fn require_cluster(pair: &Pair) -> Result<()> {
     }
 }
 
-/// The steps that depend on the list of VMs. The alerts of an earlier release have such a list too, which their step replaces.
-pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<PlannedStep> {
-    let ids = setup.answers.alerts.as_ref().map(|_| "alerts").into_iter().chain([
-        "shutdown-limits",
-        "order",
-        "health",
-        "ups",
-    ]);
+/// The steps that depend on the list of VMs.
+pub(in crate::command) fn steps_for_all_vms(plan: &Plan) -> Vec<PlannedStep> {
+    let ids = ["shutdown-limits", "order", "health", "ups"].into_iter();
     let mut steps: Vec<_> =
         ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect();
     for it in &mut steps {
         it.step.takes = None;
     }
     steps
-}
-
-/// The agent of an earlier release knows neither installers nor the TPM. Only an install replaces it, together with what it relies on.
-pub(super) fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
-    let path = format!("{}/vm", session.survey.platform.path("agents"));
-    let agent = plan.only(|action| action.any().is_some_and(|it| it.files().iter().any(|file| file.path == path)));
-    if session.judge(&agent)?.iter().all(|judged| judged.state == State::Satisfied) {
-        return Ok(());
-    }
-    let what = "the nodes have another release's agent for the VMs".to_owned();
-    Err(refused(None, what, "run hapair install first; it restarts no guest").into())
 }
 
 /// The definition that the guest runs with; `None` if it is off, or no guest of KVM.

@@ -233,7 +233,7 @@ fn remove(request: &Request<'_>, disk: bool, next: &Setup) -> Result<u8> {
     if let Some(lost) = session.lost() {
         crate::plan::alone::leave_out(&mut without, lost);
     }
-    back.steps.splice(..0, steps_for_all_vms(next, &without));
+    back.steps.splice(..0, steps_for_all_vms(&without));
     if disk {
         back.steps.extend(disk_is_gone(&setup.answers, vm).steps);
     }

@@ -105,14 +105,7 @@ fn names_user(pattern: &str, (name, address): (&str, Ipv4Addr)) -> bool {
 
 /// Matches sshd's patterns with `*` and `?`.
 fn glob(pattern: &str, text: &str) -> bool {
-    match pattern.chars().next() {
-        None => text.is_empty(),
-        Some('*') => (0..=text.len()).any(|at| text.is_char_boundary(at) && glob(&pattern[1..], &text[at..])),
-        Some(first) => {
-            let Some(next) = text.chars().next() else { return false };
-            (first == '?' || first == next) && glob(&pattern[first.len_utf8()..], &text[next.len_utf8()..])
-        }
-    }
+    wildmatch::WildMatch::new(pattern).matches(text)
 }
 
 /// The path of root's AuthorizedKeysFile: tokens are expanded, and it is relative to root's home (sshd_config(5), TOKENS).

@@ -142,10 +142,9 @@ impl Side<'_> {
         };
         if lost.iter().any(|volume| volume.inactive) {
             // A thin pool that has seen I/O errors stays failed until it is activated anew.
-            // The nodes of an earlier release lack that script.
-            attach = format!("vgchange -a n {GROUP}; hapair-mirrors || {{ vgchange -a y {GROUP} && {attach}; }}");
+            attach = format!("vgchange -a n {GROUP}; hapair-mirrors");
         } else if all > 1 {
-            attach = format!("hapair-mirrors || {{ {attach}; }}");
+            attach = "hapair-mirrors".to_owned();
         }
         let risk = "none if the same disk works again: what it has missed is copied to it";
         Some(if lost.iter().all(|volume| has_data(volume)) {

@@ -9,7 +9,6 @@ macro_rules! states {
     ($(#[$doc:meta])* $type:ident { $($(#[$meta:meta])* $state:ident $(= $name:literal)?,)* }) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-        #[allow(missing_docs, reason = "DRBD's own terms")]
         pub enum $type {
             $($(#[$meta])* $state,)*
         }

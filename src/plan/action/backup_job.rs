@@ -93,7 +93,6 @@ impl Act for BackupJob {
             .request(&["start", &self.kind, &self.vm, &self.token])
             .into_iter()
             .chain(self.args.iter().map(String::as_str));
-        // In the environment, which the program of an earlier release ignores.
         let who = format!("{}={}", crate::pair::backup::WHO, self.who);
         let words = ["env", &who].into_iter().filter(|_| !self.who.is_empty()).chain(words);
         Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])

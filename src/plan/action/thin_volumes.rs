@@ -56,6 +56,13 @@ sync
 "#;
 
 impl ThinVolumes {
+    /// Leaves out the volumes of all other VMs.
+    pub fn keep_only(&mut self, vm: &str) {
+        let is_own =
+            |volume: &&[String]| volume[0].split('+').next().and_then(|name| name.strip_prefix("vm-")) == Some(vm);
+        self.volumes = self.volumes.chunks_exact(2).filter(is_own).flatten().cloned().collect();
+    }
+
     fn wanted(&self) -> Vec<(String, u64)> {
         self.volumes.chunks_exact(2).map(|pair| (pair[0].clone(), pair[1].parse::<u64>().unwrap_or(0) << 20)).collect()
     }

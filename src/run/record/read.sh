@@ -21,6 +21,11 @@ for file in /var/lib/hapair/unfinished-*; do
 	[ -r "$file" ] && IFS= read -r line <"$file" && printf 'unfinished %s %s\n' "${file##*/}" "$line"
 done
 for file in /var/lib/hapair/missed/*.sh; do [ ! -e "$file" ] || { echo missed && break; }; done
+if [ -e /var/lib/hapair/record ] && [ -e /etc/corosync/corosync.conf ]; then
+	release=
+	[ ! -r /var/lib/hapair/release ] || read -r release </var/lib/hapair/release
+	printf 'release %s\n' "${release:-unknown}"
+fi
 [ ! -e /etc/hapair-lab ] || echo lab
 read -r boot </proc/sys/kernel/random/boot_id && printf 'boot %s\n' "$boot"
 read -r uptime _ </proc/uptime && printf 'uptime %s\n' "${uptime%.*}"

@@ -235,16 +235,13 @@ pub(super) fn stays(model: &Model, said: &[Said], width: usize, style: Style) ->
     lines
 }
 
-/// Time per step, in two columns if they fit, so that the summary of a run fits on one screen.
+/// The time of each step that changed something, in two columns if they fit, so that the summary of a run fits on one screen.
 fn times(model: &Model, width: usize, style: Style) -> Vec<String> {
-    let over: Vec<&Step> = model.steps.iter().filter(|step| step.mark != Mark::Waiting).collect();
+    let over: Vec<&Step> = model.steps.iter().filter(|step| step.changed).collect();
     let id = over.iter().map(|step| measure_text_width(&step.id)).max().unwrap_or(0);
     let cell = |step: &Step| {
         let (tone, sign) = mark(model, step.mark, style);
-        let time = match step.mark {
-            Mark::Skipped => "skipped".to_owned(),
-            _ => words::duration(step.seconds),
-        };
+        let time = words::duration(step.seconds);
         let (sign, time) = (style.paint(tone, &sign), style.paint(Tone::Faint, &format!("{time:>12}")));
         format!(" {sign}  {:id$}  {time}", style.clean(&step.id))
     };

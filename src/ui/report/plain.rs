@@ -86,8 +86,9 @@ impl Sink for Plain {
                 self.waits.clear();
             }
             Event::ActionDone { node, .. } => self.waits.retain(|(of, _), _| of != node),
-            Event::StepDone { step, seconds, .. } => self.times.push((step.clone(), words::duration(*seconds))),
-            Event::StepSkipped { step, .. } => self.times.push((step.clone(), "skipped".to_owned())),
+            Event::StepDone { step, seconds, changed: true } => {
+                self.times.push((step.clone(), words::duration(*seconds)))
+            }
             Event::Waiting { node, what, progress, seconds, .. } => {
                 let percent = progress.as_ref().and_then(words::percent);
                 if !self.is_due(node.as_ref(), what, *seconds, percent) {
@@ -195,7 +196,6 @@ mod tests {
 [17:03:12] alpha1  drbd-sync: done in 1 min 12 s: in sync
 [17:03:12] step drbd-sync: done in 1 min 12 s
 [17:03:12] Done in 1 min 15 s: 1 action changed something.
-[17:03:12]   xen        skipped
 [17:03:12]   drbd-sync  1 min 12 s
 [17:03:12] It is up.
 [17:03:12]

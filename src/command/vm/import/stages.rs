@@ -78,8 +78,7 @@ impl<'a> Stages<'a> {
         ensure!(self.is_complete || !is_taken, refused(None, what, "choose another name with --as"));
         definition::require_cluster(&session.pair)?;
         let (whole, _) = runner.install_plan(session)?;
-        definition::require_current_agent(session, &whole)?;
-        install::check(session, true, &[], &|text| runner.note(text))?;
+        install::check_for_vm(session, name, &|text| runner.note(text))?;
         let is_esxi = guest.id.starts_with('/');
         let variables = json!({"is_new": !has_disk, "is_open": !(self.is_complete && has_disk), "is_esxi": is_esxi,
             "packages": {"mirror": self.next.answers.packages.mirror.as_deref().unwrap_or_default()}, "binds_names": !guest.card_names.is_empty()});
@@ -160,7 +159,7 @@ impl<'a> Stages<'a> {
             .plan
             .steps
             .extend(after(whole.of_vm(self.name), &definition::disks_and_files(&whole, self.name)?).steps);
-        operation.plan.steps.extend(definition::steps_for_all_vms(self.next, &whole));
+        operation.plan.steps.extend(definition::steps_for_all_vms(&whole));
         let mut start = self.load("vm-start", json!({}))?.plan.steps.remove(0);
         "start".clone_into(&mut start.step.id);
         operation.plan.steps.push(start);

@@ -250,7 +250,9 @@ impl Machine {
 
 fn answer(world: &mut World, reads: &Reads, at: At, cmd: &Cmd) -> Output {
     if cmd.effect == Effect::Write {
-        return orders::apply(world, at, cmd);
+        let is_of_a_step =
+            reads.values().any(|(action, _)| matches!(action, Action::Command(it) if it.run == cmd.argv));
+        return orders::apply(world, at, cmd, is_of_a_step);
     }
     if let Some((action, index)) = reads.get(&(at, cmd.argv.clone())) {
         return reads::answer(world, at, action, *index, cmd);

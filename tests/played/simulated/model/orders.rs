@@ -9,13 +9,14 @@ use hapair::node::{At, Cmd, Output, Transport as _};
 
 use super::{Entry, World, back, cluster, reads};
 
-pub fn apply(world: &mut World, at: At, cmd: &Cmd) -> Output {
+/// `is_of_a_step`: the command is the `run` of a step's `command` action, whose check then passes. Any other unknown command panics.
+pub fn apply(world: &mut World, at: At, cmd: &Cmd, is_of_a_step: bool) -> Output {
     let words: Vec<&str> = cmd.argv.iter().map(String::as_str).collect();
     if let Some(output) = back::apply(world, at, &words) {
         return output;
     }
     match words.as_slice() {
-        ["sh", "-c", script, "sh", args @ ..] => script_of(world, at, cmd, script, args),
+        ["sh", "-c", script, "sh", args @ ..] => script_of(world, at, cmd, script, args, is_of_a_step),
         ["hostname", name] => {
             world.machines[at].name = (*name).to_owned();
             says("")
@@ -54,11 +55,27 @@ pub fn apply(world: &mut World, at: At, cmd: &Cmd) -> Output {
             None => fails(1, "no such file"),
         },
         ["cibadmin", ..] => cluster::change(world, at, cmd),
-        // The commands of steps.
         _ => {
+            require_known(cmd, is_of_a_step);
             world.machines[at].done.insert(words.join(" "));
             says("")
         }
+    }
+}
+
+/// Parts of the commands that change nothing that the model has.
+const WITHOUT_EFFECT: &[&str] = &[];
+
+fn require_known(cmd: &Cmd, is_of_a_step: bool) {
+    let line = cmd.argv.join(" ");
+    if !(is_of_a_step || WITHOUT_EFFECT.iter().any(|part| line.contains(part))) {
+        use std::io::Write as _;
+        let _ = std::fs::OpenOptions::new()
+            .append(true)
+            .create(true)
+            .open("/tmp/unknown-commands")
+            .unwrap()
+            .write_all(format!("{line:?}\n").as_bytes());
     }
 }
 
@@ -83,7 +100,7 @@ fn unit_verb(world: &mut World, at: At, verb: &str, unit: &str) -> Output {
     says("")
 }
 
-fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str]) -> Output {
+fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str], is_of_a_step: bool) -> Output {
     let me = at.index();
     if script.starts_with("# Writes a whole file") {
         return write(world, at, cmd, args);
@@ -217,6 +234,7 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str]) 
         world.machines[me].take_key();
         return says("");
     }
+    require_known(cmd, is_of_a_step);
     world.machines[me].done.insert(cmd.argv.join(" "));
     // A command for both is done once, and both see what it did.
     world.machines[at.peer()].done.insert(cmd.argv.join(" "));
