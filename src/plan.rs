@@ -1,4 +1,5 @@
-//! The plan: steps x answers x facts, rendered, ordered and hashed. It holds no unrendered template.
+//! The install plan: the steps, rendered with the answers and the nodes' facts, then ordered and hashed. A plan
+//! contains no unrendered template.
 
 pub mod action;
 pub mod alone;
@@ -35,7 +36,7 @@ const ONLY_WITH: &str = "only with";
 /// What an install does, in order.
 #[derive(Debug, Clone)]
 pub struct Plan {
-    /// In the order of the tutorial.
+    /// The steps, in the order of the tutorial.
     pub steps: Vec<PlannedStep>,
     /// Hash of answers, facts, steps, templates and version.
     pub hash: String,
@@ -44,16 +45,15 @@ pub struct Plan {
 /// A step with its actions, rendered.
 #[derive(Debug, Clone)]
 pub struct PlannedStep {
-    /// The step itself.
     pub step: Step,
-    /// Why it is skipped, if it is.
+    /// The reason why the step is skipped; `None` if the step runs.
     pub skipped: Option<String>,
-    /// In order.
+    /// The actions, in order of execution.
     pub actions: Vec<PlannedAction>,
 }
 
 impl PlannedStep {
-    /// Whether it is skipped because the answers have chosen otherwise, so that a list for people can leave it out.
+    /// Whether the step is skipped because it does not apply to these answers. Lists shown to the user omit such steps.
     pub fn is_for_other_pairs(&self) -> bool {
         self.skipped.as_ref().is_some_and(|why| why.starts_with(ONLY_WITH))
     }
@@ -62,16 +62,17 @@ impl PlannedStep {
 /// An action, rendered for each node.
 #[derive(Debug, Clone)]
 pub struct PlannedAction {
-    /// Number and kind within its step: `3-file`.
+    /// The action's number within its step, and its kind: `3-file`.
     pub id: String,
-    /// The VM for which it is repeated.
+    /// The VM that this action belongs to, if the action is repeated for each VM.
     pub vm: Option<String>,
-    /// One for each node that it runs on if the scope is [`Scope::Node`]; only the first if it is [`Scope::Pair`].
+    /// With [`Scope::Node`], one instance for each node that the action runs on. With [`Scope::Pair`], only the first
+    /// element is set.
     pub instances: [Option<Action>; 2],
 }
 
 impl PlannedAction {
-    /// Whether it acts on the pair as a whole.
+    /// Whether the action applies to the pair as a whole.
     pub fn is_pair(&self) -> bool {
         matches!(&self.instances, [Some(action), None] if action.scope() == Scope::Pair)
     }
@@ -86,7 +87,7 @@ impl PlannedAction {
         if self.is_pair() { self.instances[0].as_ref() } else { self.instances[at].as_ref() }
     }
 
-    /// The first instance, for its title and kind.
+    /// The first instance that exists, for callers that only need the title or the kind.
     pub fn any(&self) -> Option<&Action> {
         self.instances.iter().flatten().next()
     }
@@ -163,7 +164,6 @@ impl Plan {
         }
     }
 
-    /// A step by its id.
     pub fn step(&self, id: &str) -> Option<&PlannedStep> {
         self.steps.iter().find(|step| step.step.id == id)
     }
@@ -173,7 +173,7 @@ impl Plan {
     pub fn of_vm(&self, name: &str) -> Self {
         let mut plan = self
             .only(|action| action.vm.as_deref() == Some(name) || matches!(action.any(), Some(Action::ThinVolumes(_))));
-        // The steps' own words are about the whole install.
+        // The steps' titles, durations and warnings describe a whole install, so replace or drop them.
         for PlannedStep { step, .. } in &mut plan.steps {
             (step.takes, step.warnings) = (None, Vec::new());
             step.title = match step.id.as_str() {
@@ -188,7 +188,7 @@ impl Plan {
         plan
     }
 
-    /// The plan with just these actions, and without the steps that have none of them.
+    /// Returns the plan reduced to the actions that `keep` accepts. Steps that end up empty are dropped.
     #[must_use]
     pub fn only(&self, keep: impl Fn(&PlannedAction) -> bool) -> Self {
         let kept = |step: &PlannedStep| step.actions.iter().filter(|action| keep(action)).cloned().collect();
@@ -196,7 +196,7 @@ impl Plan {
         Self { steps: steps.filter(|step| !step.actions.is_empty()).collect(), hash: self.hash.clone() }
     }
 
-    /// Names of all packages that the plan installs, without duplicates; `a|b` where either will do.
+    /// Names of all packages that the plan installs, without duplicates. Alternatives are written `a|b`.
     pub fn packages(&self) -> Vec<String> {
         let actions = self.steps.iter().flat_map(|step| &step.actions);
         let names: BTreeSet<&str> = actions
@@ -234,7 +234,7 @@ fn reason(step: &Step, choices: &Choices) -> String {
     format!("{ONLY_WITH} {}", wanted.join(", "))
 }
 
-/// What actions are rendered with: the values of the pair, and those for which an action can be repeated.
+/// The render contexts of a plan: one for the pair, and one for each item that an action can be repeated for.
 struct All {
     pair: Given,
     vms: Vec<Given>,
@@ -245,16 +245,17 @@ struct All {
     interfaces: Vec<Given>,
 }
 
-/// What an action is rendered with.
+/// The variables and choices that an action is rendered with.
 struct Given {
     vm: Option<Value>,
     choices: Choices,
-    /// As seen from each node.
+    /// The variables as seen from each node.
     variables: [Variables; 2],
 }
 
 impl Given {
-    /// The same for one VM. What all VMs have in common is built only once: there may be hundreds of them.
+    /// Derives the context for one VM. The values common to all VMs are built only once, because there may be hundreds
+    /// of VMs.
     fn of_vm(&self, mut values: Value, choices: Choices, templates: &Templates) -> Result<Self> {
         if let Some(template) = values.get("definition").and_then(Value::as_str) {
             // The cluster identifies the file that the VM is started from by its checksum.
@@ -266,7 +267,7 @@ impl Given {
         Ok(Self { vm: Some(values), choices, variables })
     }
 
-    /// The same for each volume of this VM.
+    /// Derives a context for each volume of this VM.
     fn volumes(&self) -> Vec<Self> {
         let volumes = self.vm.as_ref().and_then(|vm| vm["volumes"].as_array()).into_iter().flatten();
         let one = |volume: &Value| {
@@ -277,13 +278,14 @@ impl Given {
         volumes.map(one).collect()
     }
 
-    /// The same for each CD of this VM.
+    /// Derives a context for each CD of this VM.
     fn cds(&self) -> Vec<Self> {
         let cds = self.vm.as_ref().and_then(|vm| vm["cds"].as_array()).into_iter().flatten();
         cds.map(|cd| self.with("cd", cd)).collect()
     }
 
-    /// The same for each item of a list, of which each node has its own, of the same length.
+    /// Derives a context for each item of a list. `lists` contains each node's version of the list; both must have the
+    /// same length.
     fn for_each(&self, name: &'static str, lists: [&Value; 2]) -> Vec<Self> {
         let one = |index: usize| Self {
             vm: None,
@@ -293,7 +295,7 @@ impl Given {
         (0..lists[0].as_array().map_or(0, Vec::len)).map(one).collect()
     }
 
-    /// The same with one more variable.
+    /// Returns a copy with one more variable.
     fn with(&self, name: &'static str, value: &Value) -> Self {
         let variables = self.variables.each_ref().map(|variables| variables.with(name, value));
         Self { vm: self.vm.clone(), choices: self.choices.clone(), variables }
@@ -334,7 +336,7 @@ fn planned_action(entry: &Entry, number: usize, templates: &Templates, given: &G
     Ok(PlannedAction { id: format!("{number}-{}", first.kind()), vm: given.name(), instances: [Some(first), second] })
 }
 
-/// Renders every string of an action; if it names a template, the rendered template becomes its `content`.
+/// Renders every string of an action. If the action names a template, the rendered template becomes its `content`.
 fn render(entry: &Entry, templates: &Templates, variables: &Variables) -> Result<Action> {
     entry.filled(&mut |value| {
         strings(value, &mut |text| templates.text(text, variables))?;
@@ -357,7 +359,7 @@ fn strings(value: &mut Value, render: &mut dyn FnMut(&str) -> Result<String>) ->
     Ok(())
 }
 
-/// The same without repetitions, in the same order.
+/// Removes duplicates and preserves the order.
 pub(crate) fn unique<T: PartialEq>(all: impl IntoIterator<Item = T>) -> Vec<T> {
     let mut found = Vec::new();
     for one in all {
@@ -368,7 +370,7 @@ pub(crate) fn unique<T: PartialEq>(all: impl IntoIterator<Item = T>) -> Vec<T> {
     found
 }
 
-/// For a text that continues a sentence.
+/// Lowercases the first letter, so that the text can continue a sentence.
 fn lowercase_first(text: &str) -> String {
     let mut rest = text.chars();
     rest.next().map(|first| first.to_lowercase().chain(rest).collect()).unwrap_or_default()

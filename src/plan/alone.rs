@@ -1,7 +1,8 @@
-//! Plans for a node without its peer, and for the peer's catching up (docs/one-node.md).
+//! Plans for changing a node while its peer is down, and for the peer's catch-up afterwards (docs/one-node.md).
 //!
-//! What the answers describe needs no record: the install's plan brings it about on the peer later. Everything else that a command would
-//! have done on the peer, such as deleting a disk, is kept on the survivor as a script, and is run on the peer before that plan.
+//! Changes that the answers describe need no record, because the install plan applies them to the peer later. Anything
+//! else that a command would have done on the peer, such as deleting a disk, is saved on the survivor as a script. The
+//! scripts run on the peer before the install plan.
 
 use super::action::Action;
 use super::action::command::{Command, script};
@@ -14,12 +15,12 @@ use crate::pair::unfinished::{BEHIND, CATCH_UP};
 
 const LIBRARY: &str = include_str!("alone.sh");
 
-/// The sections of the answers that can be changed on one node.
+/// The sections of the answers that can be changed while only one node is up.
 pub const SECTIONS: [&str; 5] = ["vms", "alerts", "backup", "ups", "web"];
-/// The steps that follow from [`SECTIONS`], beside the actions for each VM.
+/// The steps that apply [`SECTIONS`], in addition to the per-VM actions.
 const STEPS: [&str; 7] = ["shutdown-limits", "alerts", "backups", "order", "health", "ups", "web"];
 
-/// Only a volume that has never held data may be forced.
+/// Forces a new DRBD volume to `UpToDate`. Refuses a volume that has ever contained data.
 const FIRST_USE: &str = r#"
 case $(drbdadm get-gi "$1" </dev/null) in 0000000000000004:*) ;; *) echo "$1 has been in use before: nothing was done" >&2; exit 1 ;; esac
 drbdadm primary --force "$1" || exit
@@ -28,7 +29,7 @@ exit 1
 "#;
 const IS_USABLE: &str = r#"grep -qsE "^ *$2: .* ds:(UpToDate|Consistent)/" /proc/drbd"#;
 
-/// Makes a plan of the install do without a node.
+/// Adapts an install plan so that it runs without the `absent` node.
 pub fn leave_out(plan: &mut Plan, absent: At) {
     for step in &mut plan.steps {
         step.actions.retain_mut(|action| {
@@ -45,7 +46,8 @@ pub fn leave_out(plan: &mut Plan, absent: At) {
 }
 
 fn without_peer(mut action: Action, absent: At) -> Option<Action> {
-    // The other node answers for the absent one, and may have another file at that path.
+    // Commands for the absent node run on the surviving node, which may have a different file at the same path. Make
+    // the path invalid so that the wrong file is not used.
     let unreachable = |path: &mut String, on_second: bool| {
         if on_second == (absent == At::Second) {
             path.push_str(" (that node is down)");
@@ -67,7 +69,8 @@ fn without_peer(mut action: Action, absent: At) -> Option<Action> {
     Some(action).filter(|it| !it.kind().starts_with("fencing-"))
 }
 
-/// The part of the install's plan that follows from [`SECTIONS`]. It neither reboots nor fences a node, and waits for no resync.
+/// The part of the install plan that applies [`SECTIONS`]. This part neither reboots nor fences a node, and does not
+/// wait for a resync.
 #[must_use]
 pub fn daily_part(whole: &Plan) -> Plan {
     let mut plan = whole.clone();
@@ -82,7 +85,7 @@ pub fn daily_part(whole: &Plan) -> Plan {
     plan.only(|_| true)
 }
 
-/// Calls a function of `alone.sh`, unless the function with `_done` appended to its name succeeds.
+/// Builds a command that calls `function` of `alone.sh`, unless the check `<function>_done` succeeds.
 fn call(title: String, function: &str, args: &[&str]) -> Command {
     let [run, check] = ["", "_done"].map(|end| format!("{LIBRARY}{function}{end} \"$@\""));
     script(title, &run, &check, args.iter().copied())
@@ -94,8 +97,8 @@ fn on(at: At, id: String, command: Command) -> PlannedAction {
     PlannedAction { id, vm: None, instances }
 }
 
-/// Makes the survivor keep each command that the plan has for the `lost` node, at the moment at which that command would have run.
-/// Returns whether there is any. `run` tells this run from all others.
+/// Replaces each command for the `lost` node with one that saves the command on the survivor, at the same position in
+/// the plan. `run` is a unique id of this run. Returns whether any command was deferred.
 pub fn defer(plan: &mut Plan, lost: At, name: &str, run: &str) -> bool {
     let mut count = 0;
     for step in &mut plan.steps {
@@ -117,10 +120,10 @@ pub fn defer(plan: &mut Plan, lost: At, name: &str, run: &str) -> bool {
     count > 0
 }
 
-/// Keeps the VMs off the `lost` node until it has caught up. For the survivor, before its first change.
+/// Bans the VMs from the `lost` node until that node has caught up. Runs on the survivor, before the first change.
 pub fn hold(answers: &Answers, lost: At) -> Command {
     let (name, devices) = (answers.names()[lost], ids(&answers.fencing.method, answers.names()).join("|"));
-    // A pattern, so that it also covers the VMs that are added later. The node's fencing devices stay usable.
+    // The constraint uses a pattern so that it also covers VMs added later. The node's fencing devices are exempt.
     let constraint =
         format!(r#"<rsc_location id="{BEHIND}" rsc-pattern="!^({devices})$" node="{name}" score="-INFINITY"/>"#);
     call(format!("keep the VMs off {name} until it has caught up"), "hold", &[CATCH_UP, BEHIND, &constraint])
@@ -131,18 +134,18 @@ fn step(id: &str, title: String, at: At, command: Command) -> PlannedStep {
     PlannedStep { step: Step { id: id.to_owned(), title, ..Step::default() }, skipped: None, actions }
 }
 
-/// Runs on the node `name` the commands that the node `ahead` has kept for it.
+/// Runs on the node `name` the commands that the node `ahead` has saved for it.
 pub fn replay(ahead: At, name: &str) -> PlannedStep {
     let command = call(format!("run the commands that {name} has missed"), "replay", &[name]);
     step("missed", format!("Do on {name} what it has missed"), ahead, Command { timeout: 3600, ..command })
 }
 
-/// For the replacement of a machine, which has nothing that those commands would change.
+/// Drops the saved commands when a machine is replaced: the new machine has nothing that they would change.
 pub fn discard() -> Command {
     call("drop the commands that the old machine has missed".to_owned(), "discard", &[])
 }
 
-/// Takes [`hold`] back.
+/// Reverts [`hold`].
 pub fn release(ahead: At, name: &str) -> PlannedStep {
     let command = call(format!("let the VMs run on {name} again"), "release", &[CATCH_UP, BEHIND]);
     step("caught-up", format!("Note that {name} has caught up"), ahead, command)

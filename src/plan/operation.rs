@@ -20,7 +20,7 @@ use crate::plan::{Plan, PlannedAction, PlannedStep};
 
 const FOLDER: &str = "operations";
 
-/// An operation whose preconditions hold: which file to render, and with what.
+/// An operation whose preconditions are met: the file to render, and its variables.
 #[derive(Debug, Clone)]
 pub struct Invocation {
     /// The name of the file, without `.yaml`.
@@ -29,12 +29,12 @@ pub struct Invocation {
 }
 
 impl Invocation {
-    /// With the fields of a JSON object as its variables.
+    /// Creates an invocation whose variables are the fields of the JSON object `variables`.
     pub fn new(name: &str, variables: Value) -> Self {
         Self { name: name.to_owned(), variables: Map::new() }.with(variables)
     }
 
-    /// Adds the fields of another object.
+    /// Adds the fields of another JSON object to the variables.
     #[must_use]
     pub fn with(mut self, variables: Value) -> Self {
         if let Value::Object(fields) = variables {
@@ -48,15 +48,15 @@ impl Invocation {
     }
 }
 
-/// An operation's file.
+/// The parsed YAML file of an operation.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Definition {
-    /// Its command line.
+    /// The command line that runs the operation.
     pub usage: String,
-    /// What it does.
+    /// A description of what the operation does.
     pub why: String,
-    /// Its preconditions, each completing "refused if".
+    /// The preconditions. Each text completes the phrase "refused if".
     #[serde(default)]
     pub refused: Vec<String>,
     /// For `explain`: values of the variables that the answers don't give.
@@ -68,22 +68,23 @@ pub struct Definition {
     actions: Vec<Task>,
 }
 
-/// An entry of `actions`: one of `script`, `action` and `include`.
+/// An entry of `actions`. Exactly one of `script`, `action` and `include` must be set.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Task {
-    /// Name of the node; each node if there is none.
+    /// The name of the node to run on; `None` means both nodes.
     on: Option<String>,
-    /// A variable that must be neither false nor empty.
+    /// The name of a variable. The task is skipped if the variable is false or empty.
     #[serde(rename = "if")]
     condition: Option<String>,
     script: Option<Script>,
     action: Option<Entry>,
-    /// Another operation, whose actions take this place.
+    /// The name of another operation, whose actions are inserted here.
     include: Option<String>,
 }
 
-/// Shell files that together define the functions `check` and `apply`. Values reach them only as arguments.
+/// Shell files that together define the functions `check` and `apply`. Values are passed to the functions only as
+/// arguments.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Script {
@@ -91,7 +92,7 @@ struct Script {
     files: Vec<String>,
     #[serde(default)]
     args: Vec<String>,
-    /// A variable with a list of further arguments.
+    /// The name of a variable that contains a list of further arguments.
     more_args: Option<String>,
     /// Seconds that `apply` may take.
     timeout: Option<u64>,
@@ -103,7 +104,7 @@ struct Script {
     /// The files also define `cancel`: see [`super::action::command::Command::cancel`].
     #[serde(default)]
     cancel: bool,
-    /// It may end the connection, so it is checked over a new one.
+    /// The script may drop the connection, so its check runs over a new connection.
     #[serde(default)]
     cuts_network: bool,
 }
@@ -111,23 +112,20 @@ struct Script {
 /// An operation's file with its values filled in.
 #[derive(Debug)]
 pub struct Rendered {
-    /// One step.
+    /// A plan with a single step.
     pub plan: Plan,
-    /// What the user has to confirm.
+    /// The text that the user has to confirm.
     pub consent: Option<String>,
-    /// What the user has to know afterwards.
+    /// The text to show to the user afterwards.
     pub summary: Option<String>,
 }
 
-/// The files of all operations, by their names. Only those in use are parsed.
+/// The files of all operations, by file name. A file is parsed only when it is used.
 #[derive(Debug)]
 pub struct Library(BTreeMap<String, String>);
 
 impl Library {
-    /// Loads the embedded files, and those under `steps_dir`, which replace embedded ones of the same name.
-    ///
-    /// # Errors
-    /// When a file can't be read.
+    /// Loads the embedded files, and the files under `steps_dir`, which replace embedded files of the same name.
     pub fn load(steps_dir: Option<&Path>) -> Result<Self> {
         let embedded = EMBEDDED.get_dir(FOLDER).into_iter().flat_map(Dir::files);
         let embedded = embedded.filter_map(|file| file.path().file_name()?.to_str().zip(file.contents_utf8()));
@@ -140,7 +138,6 @@ impl Library {
         Ok(Self(files))
     }
 
-    /// The names of the operations.
     pub fn names(&self) -> Vec<&str> {
         self.0.keys().filter_map(|name| name.strip_suffix(".yaml")).collect()
     }
@@ -149,10 +146,7 @@ impl Library {
         self.0.get(name).map(String::as_str).with_context(|| format!("there is no steps/{FOLDER}/{name}"))
     }
 
-    /// An operation by its name.
-    ///
-    /// # Errors
-    /// When its file is missing or invalid.
+    /// Parses the operation `name`. Fails if its file is missing or invalid.
     pub fn definition(&self, name: &str) -> Result<Definition> {
         serde_yaml::from_str(self.file(&format!("{name}.yaml"))?).with_context(|| format!("steps/{FOLDER}/{name}.yaml"))
     }
@@ -160,7 +154,7 @@ impl Library {
     /// Renders an operation for a pair with these nodes.
     ///
     /// # Errors
-    /// When its file is invalid, or names a variable, script or node that does not exist.
+    /// When the operation's file is invalid, or names a variable, script or node that does not exist.
     pub fn render(&self, invocation: &Invocation, templates: &Templates, nodes: [&str; 2]) -> Result<Rendered> {
         let definition = self.definition(&invocation.name)?;
         let variables = Variables::new(&Value::Object(invocation.variables.clone()))?;
@@ -260,7 +254,7 @@ impl Renderer<'_> {
     }
 }
 
-/// Tells this run from all others.
+/// Returns an id that distinguishes this run from all others: the current time in milliseconds.
 pub fn run_id() -> String {
     jiff::Timestamp::now().as_millisecond().to_string()
 }

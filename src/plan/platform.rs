@@ -11,13 +11,13 @@ use crate::answers::FencingMethod;
 use crate::pair::facts::release::{older, release_title, release_value};
 use crate::plan::unique;
 
-/// Group, key, value: `paths.drbd_resource`.
+/// Values by group and key, as in `paths.drbd_resource`.
 pub type Groups = BTreeMap<String, BTreeMap<String, String>>;
 
 /// A release that hapair supports.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Platform {
-    /// Id, such as `debian-12`, which is also the name of its file.
+    /// The id, such as `debian-12`, which is also the name of the platform's file.
     pub id: String,
     /// Title to display: `Debian 12 (bookworm)`.
     pub title: String,
@@ -31,14 +31,14 @@ pub struct Platform {
     pub init: String,
     /// Dialect of DRBD's configuration when no module could be queried: `8.0`, `8.4`, `9`.
     pub drbd_dialect: String,
-    /// How well it is tested, in a sentence.
+    /// One sentence on how well the platform is tested.
     pub proved: String,
     /// All values that steps and templates use: `packages`, `services`, `paths` and the file's other groups.
     #[serde(flatten)]
     pub groups: Groups,
 }
 
-/// The platform as its file describes it. What is missing there comes from the platform named in `like`.
+/// A platform as written in its file. Missing values are inherited from the platform named in `like`.
 #[derive(Debug, Clone, Default, Deserialize)]
 struct Described {
     id: String,
@@ -59,8 +59,9 @@ struct Described {
 }
 
 impl Described {
-    /// Takes the keys that it lacks from the file that it replaces: a copy made for an earlier hapair has none of those that steps have
-    /// come to use since. `supports` is not taken, because leaving a key out is how a limit is lifted.
+    /// Fills in missing keys from the file that this one overrides, because a user's copy made for an earlier hapair
+    /// lacks the keys that were added since. `supports` is not copied, because omitting a key there is how a limit is
+    /// lifted.
     fn complete_from(&mut self, replaced: Self) {
         for (name, mut group) in replaced.groups.into_iter().filter(|(name, _)| name != "supports") {
             group.extend(self.groups.remove(&name).unwrap_or_default());
@@ -70,10 +71,12 @@ impl Described {
 }
 
 impl Platform {
-    /// Loads the platforms from these files: name (`platform/debian-12.yaml`) and YAML. A file overrides an earlier one with its id.
+    /// Loads the platforms from pairs of file name (`platform/debian-12.yaml`) and YAML text. A file overrides an
+    /// earlier file with the same id.
     ///
     /// # Errors
-    /// When a file can't be parsed, its `like` names an unknown platform, or a required value is neither in it nor inherited.
+    /// When a file can't be parsed, its `like` names an unknown platform, or a required value is neither set nor
+    /// inherited.
     pub fn load(texts: &[(String, String)]) -> Result<Vec<Platform>> {
         let mut described: BTreeMap<String, Described> = BTreeMap::new();
         for (name, text) in texts {
@@ -97,13 +100,14 @@ impl Platform {
         self.groups.get(group)?.get(key).map(String::as_str)
     }
 
-    /// Names of the packages for these purposes, without duplicates; of alternatives (`a|b`) the first.
+    /// Names of the packages for these purposes, without duplicates. Of alternatives (`a|b`), the first is returned.
     pub fn packages(&self, purposes: &[&str]) -> Vec<&str> {
         let names = purposes.iter().filter_map(|key| self.value("packages", key)).flat_map(str::split_whitespace);
         unique(names.map(|name| name.split('|').next().unwrap_or(name)))
     }
 
-    /// The packages of a method's devices, as in the platform's file. SBD for a watchdog is left to its step, which configures it first.
+    /// The packages for a fencing method's devices, as written in the platform's file. SBD for a watchdog is not
+    /// included: the watchdog step installs SBD after configuring it.
     pub fn fencing_packages(&self, method: &FencingMethod) -> &str {
         let has_agent = method.single().iter().any(|level| matches!(level, FencingMethod::Agent { .. }));
         let name = if method.name() == "levels" && !has_agent { "ipmi" } else { method.name() };
@@ -130,19 +134,20 @@ impl Platform {
         self.groups.get("qemu").and_then(|qemu| qemu.get("machine_version")).map_or("", String::as_str)
     }
 
-    /// If a pair can be upgraded to it: the platform before it, and the names of that one and this one in apt's sources.
+    /// If a pair can be upgraded to this platform, returns the id of the previous platform, and the apt suite names of
+    /// the previous platform and of this one.
     pub fn upgrade(&self) -> Option<(&str, [&str; 2])> {
         let value = |key: &str| self.value("upgrade", key);
         Some((value("from")?, [value("old_suite")?, value("suite")?]))
     }
 
-    /// How to get a kernel with everything that hapair needs, in words.
+    /// Advice for the user on how to get a kernel with everything that hapair needs.
     pub fn kernel_advice(&self) -> &str {
         self.value("advice", "kernel").unwrap_or_default()
     }
 
-    /// Answers that this platform does not support, in words, from its group `supports`. There is no step for them, and
-    /// skipping them silently would leave a pair without its fencing or its mount.
+    /// Returns a message for each answer that the platform's group `supports` excludes. No step exists for such an
+    /// answer, and ignoring it silently would leave a pair without its fencing or its mount.
     pub fn unsupported(&self, choices: &BTreeMap<String, String>) -> Vec<String> {
         let Some(supports) = self.groups.get("supports") else { return Vec::new() };
         let wrong = |(key, values): (&String, &String)| {
@@ -154,10 +159,7 @@ impl Platform {
         supports.iter().filter_map(wrong).collect()
     }
 
-    /// The platform with this id.
-    ///
-    /// # Errors
-    /// A message that lists the known platforms.
+    /// Finds the platform with this id. The error message lists the known platforms.
     pub fn named<'a>(id: &str, platforms: &'a [Platform]) -> Result<&'a Platform, String> {
         platforms.iter().find(|platform| platform.id == id).ok_or_else(|| {
             let known: Vec<&str> = platforms.iter().map(|platform| platform.id.as_str()).collect();
@@ -213,10 +215,10 @@ fn resolve(id: &str, described: &BTreeMap<String, Described>) -> Result<Platform
     Ok(platform)
 }
 
-/// The platform of a node, from its os-release or an older release file.
+/// Detects a node's platform from its os-release or an older release file.
 ///
 /// # Errors
-/// A message: what was found, the nearest supported platform, and how to add another one.
+/// A message that names the release found and the nearest supported platform, and explains how to add a platform.
 pub fn detect<'a>(os_release: &str, platforms: &'a [Platform]) -> Result<&'a Platform, String> {
     let os = release_value(os_release, "ID")
         .or_else(|| release_value(os_release, "DISTRIB_ID").map(|id| id.to_lowercase()))
@@ -237,7 +239,7 @@ pub fn detect<'a>(os_release: &str, platforms: &'a [Platform]) -> Result<&'a Pla
         number(&platform.release).unwrap_or(0).abs_diff(wanted)
     };
     let own = platforms.iter().filter(|platform| platform.os == os).min_by_key(distance);
-    // A system is closer to another one of its time than to a much later release of the same distribution.
+    // A release is closer to another distribution of the same era than to a much later release of its own distribution.
     let name = format!("{os}-{release}");
     let of_its_time = platforms.iter().find(|platform| {
         platform.value("nearest", "to").is_some_and(|names| names.split_whitespace().any(|other| other == name))

@@ -1,4 +1,4 @@
-//! The plans of `hapair recover`: repairs that may cost data, so a person has to decide on them.
+//! The plans of `hapair recover`: repairs that may lose data, so the administrator has to decide on them.
 
 pub mod alone;
 pub mod split_brain;
@@ -14,7 +14,7 @@ use crate::plan::{PlannedAction, PlannedStep};
 
 const FUNCTIONS: &str = include_str!("recover/functions.sh");
 
-/// A step whose actions are functions of a shell library, each on one node.
+/// Builds a step whose actions are functions of a shell library. Each action runs on one node.
 struct StepBuilder {
     library: &'static str,
     actions: Vec<PlannedAction>,
@@ -30,7 +30,7 @@ impl StepBuilder {
         self.add_within(900, at, title, name, args);
     }
 
-    /// The same with a time limit in seconds.
+    /// Like `add`, with a timeout in seconds.
     fn add_within(&mut self, timeout: u64, at: At, title: impl Into<String>, name: &str, args: &[impl AsRef<str>]) {
         let (run, check) = (call(self.library, name), call(self.library, &format!("{name}_done")));
         let command = Command { timeout, ..script(title, &run, &check, args.iter().map(AsRef::as_ref)) };
@@ -38,7 +38,7 @@ impl StepBuilder {
         self.actions.push(PlannedAction { id: format!("{}-{name}", self.actions.len() + 1), vm: None, instances });
     }
 
-    /// Adds the wait for cluster resources, if there are any.
+    /// Adds an action that waits for the cluster to start the resources `ids`, unless `ids` is empty.
     fn start(&mut self, at: At, ids: &[String]) {
         if !ids.is_empty() {
             self.add(at, format!("let the cluster start {}", ids.join(", ")), "start_resources", ids);
@@ -66,7 +66,7 @@ fn users(answers: &Answers, mirror: &Mirror) -> Vec<String> {
     storage.into_iter().filter(|_| mirror.shared && !by_script(answers)).chain(mirror.vms.iter().cloned()).collect()
 }
 
-/// Whether a node is kept from running resources on purpose.
+/// Whether the node `name` is in standby, so that it runs no resources.
 fn in_standby(view: Option<&ClusterView>, name: &str) -> bool {
     view.and_then(|view| view.node(name)).is_some_and(|node| node.standby)
 }

@@ -1,6 +1,7 @@
-//! The install's plan for a first node that begins alone, and for the second one's joining.
+//! The install plan for a first node that starts alone, and for the second node that joins later.
 //!
-//! The single node is set up as one of a pair whose peer is known to be out of date. So its guests need no restart when that joins.
+//! The single node is set up as half of a pair whose peer is marked as outdated, so its guests need no restart when the
+//! peer joins.
 
 use anyhow::{Context as _, Result};
 
@@ -25,7 +26,8 @@ pub(super) fn leave_peer_out(plan: &mut Plan) {
     super::alone::leave_out(plan, At::Second);
 }
 
-/// The second node gets its copies only once the cluster can fence. That is switched on only once it has devices, or no VM could start.
+/// Reorders the plan for a join. The second node gets its copies of the data only once the cluster can fence. Fencing
+/// is enabled only once its devices exist, because otherwise no VM could start.
 pub(super) fn fence_before_copying(plan: &mut Plan) -> Result<()> {
     let place =
         |id: &str| plan.steps.iter().position(|it| it.step.id == id).with_context(|| format!("there is no step {id}"));

@@ -29,7 +29,7 @@ pub enum Target {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Step {
-    /// Id, which scripts rely on.
+    /// A stable id, which scripts rely on.
     pub id: String,
     /// Title: a sentence without the full stop.
     pub title: String,
@@ -46,16 +46,15 @@ pub struct Step {
     /// What can go wrong, and what to do about it; one symptom each.
     #[serde(default)]
     pub trouble: Vec<String>,
-    /// How an administrator can check by hand that it worked.
+    /// How an administrator can check by hand that the step worked.
     #[serde(default)]
     pub verify: Option<String>,
     /// Ids of the steps that must be done before.
     #[serde(default)]
     pub needs: Vec<String>,
-    /// Both at once, or one after the other.
     #[serde(default)]
     pub on: Target,
-    /// Roughly how long it takes, in words.
+    /// The approximate duration, in words.
     #[serde(default)]
     pub takes: Option<String>,
     /// Conditions under which the step runs; otherwise it is skipped.
@@ -68,9 +67,9 @@ pub struct Step {
 /// All steps, in order.
 #[derive(Debug, Clone)]
 pub struct Catalog {
-    /// In the order of their numbers.
+    /// The steps, in the order of their file numbers.
     pub steps: Vec<Step>,
-    /// Texts of the platform files: name and YAML. The user's own come after the embedded ones.
+    /// The platform files, as file name and YAML text. The user's files come after the embedded ones.
     pub platforms: Vec<(String, String)>,
     /// File names and texts of the steps, for the plan's hash.
     pub sources: Vec<(String, String)>,
@@ -112,7 +111,6 @@ impl Catalog {
         Ok(catalog)
     }
 
-    /// A step by its id.
     pub fn step(&self, id: &str) -> Option<&Step> {
         self.steps.iter().find(|step| step.id == id)
     }

@@ -16,15 +16,12 @@ static EMBEDDED: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/templates");
 pub struct Variables(Context);
 
 impl Variables {
-    /// The fields of a JSON object.
-    ///
-    /// # Errors
-    /// When it is not an object.
+    /// Creates variables from the fields of a JSON object. Fails if `values` is not an object.
     pub fn new(values: &Value) -> Result<Self> {
         Ok(Self(Context::from_serialize(values).context("variables of a template")?))
     }
 
-    /// The same with one more variable.
+    /// Returns a copy with one more variable.
     #[must_use]
     pub fn with(&self, name: &'static str, value: &Value) -> Self {
         let mut variables = self.clone();
@@ -33,10 +30,10 @@ impl Variables {
     }
 }
 
-/// Every template, parsed. An undefined variable is an error: these files belong to root.
+/// All templates, parsed. An undefined variable is an error, because the rendered files are system files owned by root.
 pub struct Templates {
     tera: Tera,
-    /// For the short texts of steps: without our templates and filters.
+    /// The engine for the short texts in steps, without hapair's templates and filters.
     plain: Tera,
     sources: Vec<(String, String)>,
 }
@@ -86,9 +83,6 @@ impl Templates {
     }
 
     /// Like [`Templates::render`], for rendering several templates with the same variables.
-    ///
-    /// # Errors
-    /// See [`Templates::render`].
     pub fn fill(&self, name: &str, variables: &Variables) -> Result<String> {
         if !self.tera.contains_template(name) {
             return Err(anyhow!("there is no template {name}"));
@@ -96,10 +90,7 @@ impl Templates {
         self.tera.render(name, &variables.0).map_err(|error| anyhow!("template {name}: {}", words(error)))
     }
 
-    /// Renders a short text of a step.
-    ///
-    /// # Errors
-    /// When it uses an undefined variable.
+    /// Renders a short text from a step. Fails if the text uses an undefined variable.
     pub fn text(&self, text: &str, variables: &Variables) -> Result<String> {
         if !text.contains("{{") && !text.contains("{%") {
             return Ok(text.to_owned());
@@ -107,14 +98,14 @@ impl Templates {
         self.plain.render_str(text, &variables.0, false).map_err(|error| anyhow!("{text:?}: {}", words(error)))
     }
 
-    /// Names and texts, for the plan's hash.
+    /// The templates' names and texts, for the plan's hash.
     pub fn sources(&self) -> &[(String, String)] {
         &self.sources
     }
 }
 
-/// Escapes a value for an XML attribute in double quotes. The apostrophe stays: Heartbeat 2 does not decode `&#39;`, and would send
-/// the BMC exactly that as its password.
+/// Escapes a value for an XML attribute in double quotes. Apostrophes are not escaped: Heartbeat 2 does not decode
+/// `&#39;`, and would send it literally to the BMC as part of the password.
 pub(super) fn attribute(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

@@ -1,7 +1,7 @@
-//! Undoing an install: a plan of its own, made from the plan of the install, in reverse order.
+//! Undoes an install with a separate plan, derived from the install plan in reverse order.
 //!
-//! It consists of `command` actions: each checks whether there is something to undo, undoes it, and checks again.
-//! So the same engine runs it, with the same journal, and a killed `undo` resumes like a killed install.
+//! The undo plan consists of `command` actions. Each checks whether there is something to undo, undoes it, and checks
+//! again. The same engine and journal therefore serve both plans, and a killed `undo` resumes like a killed install.
 
 use crate::node::At;
 use crate::plan::action::command::{Command, nothing, script};
@@ -10,7 +10,7 @@ use crate::plan::action::{Action, Scope};
 use crate::plan::step::{Step, Target};
 use crate::plan::{Plan, PlannedAction, PlannedStep, lowercase_first, unique};
 
-/// What is known about a pair after the whole plan has run. It serves to explain how a step is undone, without querying a node.
+/// The state of a pair after the whole plan has run. Used to explain how a step is undone without querying a node.
 pub fn as_installed(plan: &Plan, names: &[String; 2]) -> Known {
     let begun = plan.steps.iter().flat_map(|step| {
         step.actions.iter().flat_map(move |action| {
@@ -28,13 +28,13 @@ pub fn as_installed(plan: &Plan, names: &[String; 2]) -> Known {
 /// The plan of an `undo`, and what it leaves behind.
 #[derive(Debug, Clone)]
 pub struct Undo {
-    /// In the order of execution.
+    /// The undo steps, in order of execution.
     pub plan: Plan,
     /// What is left behind, one sentence each.
     pub left: Vec<String>,
 }
 
-/// Plans to undo the steps from the last one back to `until`, which is undone too, or all steps.
+/// Plans to undo the steps from the last one back to `until`, inclusive. Without `until`, all steps are undone.
 pub fn plan(plan: &Plan, until: Option<&str>, names: &[String; 2], known: &Known) -> Undo {
     let first = until.and_then(|id| plan.steps.iter().position(|step| step.step.id == id)).unwrap_or(0);
     let forms_cluster =
@@ -48,7 +48,8 @@ pub fn plan(plan: &Plan, until: Option<&str>, names: &[String; 2], known: &Known
     let mut steps = Vec::new();
     let all = plan.steps[first..].iter().flat_map(|step| &step.actions);
     let left = unique(all.filter_map(|action| action.any()?.left()));
-    // What several steps take care of (a connected DRBD) is undone with the first of them.
+    // If several steps ensure the same state (a connected DRBD, for example), that state is undone with the earliest of
+    // those steps.
     let mut seen: Vec<[Option<Command>; 2]> = Vec::new();
     for step in &plan.steps[first..] {
         let mut back: Vec<(bool, Vec<[Option<Command>; 2]>)> = Vec::new();
@@ -76,7 +77,7 @@ pub fn plan(plan: &Plan, until: Option<&str>, names: &[String; 2], known: &Known
         }
     }
     steps.reverse();
-    // The very last action: until then the nodes belong to this pair and to no other.
+    // Release the nodes last: until then they belong to this pair and can't be used for another.
     if let (None, Some(last)) = (until, steps.last_mut()) {
         last.actions.push(planned(last.actions.len() + 1, At::BOTH.map(|_| Some(leave()))));
     }
@@ -128,7 +129,7 @@ fn commands(
         .collect()
 }
 
-/// Releases a node from its pair. Its notes about DRBD's metadata and the file system stay, as do these themselves.
+/// Releases a node from its pair. DRBD's metadata and the file system remain, and so do the node's records about them.
 fn leave() -> Command {
     const LEAVE: &str = "rm -rf /etc/hapair/config /var/lib/hapair/missed /var/lib/hapair/unfinished-* && \
         rm -f /var/lib/hapair/record /var/lib/hapair/turn-* && sync /var/lib/hapair";

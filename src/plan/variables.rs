@@ -49,7 +49,7 @@ pub struct Found {
     pub common_cpu: Option<Vec<&'static str>>,
     /// The signature of both processors, if they are alike.
     pub processor: String,
-    /// libvirt has the same UUID for both nodes.
+    /// Whether libvirt has the same host UUID on both nodes.
     pub has_same_uuid: bool,
     /// The port of each node's sshd in the cluster's network, if it is not 22.
     pub ssh_ports: [Option<u16>; 2],
@@ -57,13 +57,13 @@ pub struct Found {
     pub drbd_minors: BTreeMap<String, u32>,
     /// The node that has never been in the cluster, while its peer already has resources.
     pub new_node: Option<At>,
-    /// The first node has begun alone, and the second has not finished joining it.
+    /// Whether the first node was installed alone and the second has not finished joining.
     pub is_joining: bool,
     /// UUID and machine type of the VMs that already have them, by name.
     pub vm_identities: BTreeMap<String, VmIdentity>,
-    /// The id of each VM, by name. A plan that is made without nodes has none, and so is the same each time.
+    /// The id of each VM, by name. Empty in a plan made without nodes, so such a plan is reproducible.
     pub vm_ids: BTreeMap<String, VmId>,
-    /// Differs between any two surveys, so that no VM gets a generation id that an earlier one of its name has had.
+    /// A value unique to each survey, so that a VM never gets the generation id of an earlier VM with the same name.
     pub moment: String,
     /// The resources that the cluster already has.
     pub defined: BTreeSet<String>,
@@ -81,7 +81,7 @@ pub struct Found {
     pub has_witness: bool,
     /// An earlier install has set up the method `watchdog`.
     pub has_watchdog: bool,
-    /// The kernel has no nftables for IPv4, as Debian's User-Mode Linux.
+    /// The kernel has no nftables for IPv4, as is the case in Debian's User-Mode Linux.
     pub lacks_nftables: bool,
 }
 
@@ -116,7 +116,7 @@ impl Source<'_> {
                 "device": format!("/dev/drbd{}", crate::pair::drbd::MINOR),
                 "minor": crate::pair::drbd::MINOR,
                 "volumes": VOLUMES,
-                // With room for the VMs that are added before the next install.
+                // Leaves room for VMs that are added before the next install.
                 "last_port": (u32::from(answers.storage.port) + 100 + numbers.values().max().unwrap_or(&0) / 50 * 50).min(65535),
                 "dialect": self.dialect(),
                 "compares": at == At::First && answers.alerts.as_ref().is_none_or(|it| it.verify == Verify::Monthly),
@@ -194,7 +194,7 @@ impl Source<'_> {
             mirrored(&mut variables, *number, self.answers);
         }
         let known = self.found.vm_identities.get(&vm.name).cloned();
-        // A guest from before there were screens keeps the hardware that it knows.
+        // A guest defined before hapair added screens keeps its virtual hardware unchanged.
         let screen = known.as_ref().map_or(!self.found.defined.contains(&vm.name), |known| known.screen);
         let own = &vm.provisioning;
         let hvm = (own.os.is_some() || own.cloud_init.is_some()) && image(vm) != "demo" && !self.answers.pv_guests();
@@ -336,7 +336,8 @@ impl Source<'_> {
     }
 }
 
-/// A section of the answers as steps and templates see it: every key by its name, an empty text for what is not set.
+/// Converts a section of the answers to variables for steps and templates: one per key, with an empty string for unset
+/// values.
 fn given(section: impl Serialize) -> Value {
     let mut variables = json!(section);
     for value in variables.as_object_mut().into_iter().flat_map(serde_json::Map::values_mut) {
@@ -347,7 +348,8 @@ fn given(section: impl Serialize) -> Value {
     variables
 }
 
-/// For `when`: whether the answers have a section, or no longer have one that is installed.
+/// The `when` value for an optional section of the answers: `set`, `removed` (installed, but absent from the answers)
+/// or `none`.
 fn presence(in_answers: bool, installed: bool) -> String {
     match (in_answers, installed) {
         (true, _) => "set",
@@ -365,7 +367,7 @@ fn network(network: &Network) -> Value {
     json!({"bridge": network.bridge, "interface": network.interface, "vlan": network.vlan.unwrap_or(0)})
 }
 
-/// Equally many for both nodes.
+/// A node's interfaces, padded with empty entries so that the lists of both nodes have the same length.
 fn interfaces(answers: &Answers, at: At) -> Vec<Value> {
     let one = |index: usize| match answers.nodes[at].interfaces.get(index) {
         Some(own) => given(json!({"name": own.interface, "address": own.cidr(), "gateway": own.gateway})),
@@ -374,7 +376,7 @@ fn interfaces(answers: &Answers, at: At) -> Vec<Value> {
     (0..answers.nodes.iter().map(|node| node.interfaces.len()).max().unwrap_or(0)).map(one).collect()
 }
 
-/// One of several choices, by its name in the answers.
+/// The name of an enum value as it is written in the answers.
 fn word(choice: impl Serialize) -> String {
     json!(choice).as_str().unwrap_or_default().to_owned()
 }
@@ -384,8 +386,8 @@ pub(crate) fn language(answers: &Answers) -> Language {
     if answers.hypervisor.kind == HypervisorKind::Kvm { Language::Libvirt } else { Language::Xl }
 }
 
-/// Whether guests can be live-migrated. Debian's Xen can't do that with PV guests, since it is built without shadow paging.
-/// A stand-in is not a guest, but with a disk of its own it continues where it was, as a guest would.
+/// Whether guests can be live-migrated. Debian's Xen can't migrate PV guests, since it is built without shadow paging.
+/// A stand-in is not a real guest, but if it has its own disk it resumes where it was, as a migrated guest would.
 pub(crate) fn live(answers: &Answers) -> bool {
     match answers.hypervisor.kind {
         HypervisorKind::StandIn => answers.storage.layout == Layout::DrbdPerVm,
@@ -399,9 +401,10 @@ fn cib(cib: &Cib) -> Value {
     variables
 }
 
-/// After how many failures a resource moves, derived from Heartbeat 2's two scores: there a resource left its node when
-/// `stickiness + failures * failure_stickiness` fell below zero. INFINITY never did (so the tutorial's own pair of values
-/// could not work). In that case three failures are enough, so that a VM that can't run on a node leaves it.
+/// The number of failures after which a resource moves to the other node, derived from Heartbeat 2's two scores. In
+/// Heartbeat 2 a resource left its node when `stickiness + failures * failure_stickiness` fell below zero. With
+/// INFINITY that never happened, so the tutorial's own values could not work. The threshold is then 3, so that a VM
+/// still leaves a node on which it can't run.
 pub fn migration_threshold(stickiness: &str, failure_stickiness: &str) -> u64 {
     const WHEN_INFINITE: u64 = 3;
     if failure_stickiness == "-INFINITY" {

@@ -14,7 +14,7 @@ const CALLS: [(&str, &str); 10] = [
          fence_ipdu fence_lindypdu fence_tripplite_snmp",
     ),
     ("gnutls-cli", "fence_ilo fence_ilo2"),
-    // They log in by SSH by default.
+    // These agents log in by SSH by default.
     ("ssh", "fence_alom fence_cyberpower_ssh fence_ilo_moonshot fence_ldom fence_lpar fence_vbox fence_virsh"),
     ("amttool", "fence_amt"),
     ("fence_xvm", "fence_xvm"),
@@ -73,7 +73,7 @@ mod tests {
                 ("fence_apc", "telnet"),
                 ("fence_virsh", "openssh-client"),
                 ("fence_ilo2", "gnutls-bin"),
-                // It needs nothing but Python.
+                // This agent needs only Python.
                 ("fence_redfish", ""),
             ] {
                 assert_eq!(of(&agent(name, &[("ip", "10.9.0.9")])), package, "{name}");

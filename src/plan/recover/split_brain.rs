@@ -14,19 +14,19 @@ const RESYNC_LIMIT: u64 = 7 * 24 * 3600;
 
 /// The recovery of one mirror, from its start or from where an earlier run stopped.
 pub struct Recovery<'a> {
-    /// The pair.
     pub answers: &'a Answers,
     /// The mirror, as both nodes report it.
     pub mirror: &'a Mirror,
-    /// The node whose data stays.
+    /// The node whose data is preserved.
     pub keep: At,
-    /// The cluster, if it runs anywhere.
+    /// The cluster's state, if the cluster runs on either node.
     pub view: Option<&'a ClusterView>,
 }
 
 impl Recovery<'_> {
-    /// Name of the snapshot of the losing copy; `None` if there is no pool, or the copy is already being overwritten. It comes from
-    /// the data generation, so a second run finds the snapshot of the first.
+    /// The label for the snapshot of the losing copy; `None` if there is no pool, or the copy is already being
+    /// overwritten. The label is derived from DRBD's data generation, so a second run finds the snapshot made by the
+    /// first.
     pub fn snapshot_label(&self) -> Option<String> {
         let generation = self.volumes(self.keep.peer()).iter().find_map(|volume| volume.generation)?;
         (!self.mirror.shared && self.mirror.split_brain())
@@ -40,7 +40,6 @@ impl Recovery<'_> {
         here.map(|vm| vm.id.as_str()).collect()
     }
 
-    /// The step.
     pub fn step(&self) -> PlannedStep {
         let (resource, kept) = (self.mirror.resource.as_str(), self.name(self.keep));
         let mut step = StepBuilder::new(include_str!("split_brain.sh"));
@@ -62,13 +61,13 @@ impl Recovery<'_> {
     fn release_loser(&self, step: &mut StepBuilder) {
         let (resource, loser) = (self.mirror.resource.as_str(), self.keep.peer());
         let (lost, admin) = (self.name(loser), self.admin());
-        // Once the roles change, DRBD's own policies might settle it the other way.
+        // Disconnect first: once the roles change, DRBD's own policies might resolve the split brain the other way.
         for at in At::BOTH {
             step.add(at, format!("disconnect {resource} on {}", self.name(at)), "isolate", &[resource]);
         }
         let defined = self.view.iter().flat_map(|view| &view.resources).map(|resource| &resource.id);
         for vm in defined.filter(|id| self.mirror.vms.contains(id)) {
-            // It must not migrate: its memory does not match the disk on the other node.
+            // The VM must not be live-migrated: its memory does not match the disk on the other node.
             if !self.vms_on(self.keep).contains(&vm.as_str()) {
                 step.add(admin, format!("shut {vm} down"), "stop_vm", &[&stop_id(vm), vm]);
             }
@@ -85,7 +84,7 @@ impl Recovery<'_> {
             ""
         };
         step.add(loser, format!("make {resource} Secondary on {lost}"), "demote", &[resource, owner]);
-        // Whatever brings DRBD up or adjusts it also connects it.
+        // Disconnect again, because anything that brings DRBD up or adjusts it also connects it.
         step.add(loser, format!("disconnect {resource} on {lost}"), "isolate", &[resource]);
     }
 
@@ -98,15 +97,15 @@ impl Recovery<'_> {
                 step.add(loser, format!("keep {lost}'s copy as {snapshot}"), "snapshot", &[GROUP, &volume, &snapshot]);
             }
         }
-        // DRBD applies `discard-zero-changes` before --discard-my-data: a kept volume without changes would be overwritten, unless the
-        // other side is invalid.
+        // DRBD applies `discard-zero-changes` before --discard-my-data. An unchanged volume on the winning node would
+        // therefore be overwritten, unless the losing side is invalidated.
         let unchanged = self.volumes(self.keep).iter().filter(|volume| volume.changed_kib().is_none_or(|kib| kib == 0));
         let args: Vec<_> = [resource.clone()].into_iter().chain(unchanged.map(|it| it.number.to_string())).collect();
         step.add(loser, format!("discard what {lost} wrote"), "discard", &args);
         step.add(self.keep, format!("connect {resource}"), "reconnect", &[resource]);
     }
 
-    /// The VMs run on the kept copy during the resync, and may use the other node only after it.
+    /// The VMs run on the winning copy during the resync, and may use the other node only after the resync.
     fn resume_service(&self, step: &mut StepBuilder) {
         let Self { answers, mirror, keep, .. } = *self;
         let (kept, lost, admin) = (self.name(keep), self.name(keep.peer()), self.admin());

@@ -1,4 +1,5 @@
-//! Conditions on answers and platform under which a step or an action runs. They test for equality, and nothing else.
+//! Conditions on the answers and the platform under which a step or an action runs. Conditions can only test for
+//! equality.
 
 use std::collections::BTreeMap;
 
@@ -83,7 +84,7 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("ssh_port", &["usual", "other"]),
 ];
 
-/// Whether `when` holds.
+/// Whether all conditions of `when` are met.
 pub fn holds(when: &When, choices: &Choices) -> bool {
     when.iter().all(|(key, any)| choices.get(key).is_some_and(|value| any.0.contains(value)))
 }

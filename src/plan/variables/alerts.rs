@@ -11,7 +11,7 @@ pub(super) fn variables(answers: &Answers, at: At) -> Value {
     let Some(alerts) = &answers.alerts else { return Value::Null };
     let lab = answers.lab.as_ref().and_then(LabProfile::to_possible_value);
     json!({
-        // Only users' own templates use this. No answers are known that can't be written.
+        // Only users' own templates use this variable. Serializing the answers is not known to fail.
         "answers": written::text(&answers.for_monitoring(at.index())).unwrap_or_default(),
         "lab": lab.map(|lab| format!(" --lab {}", lab.get_name())).unwrap_or_default(),
         "verify": alerts.verify == Verify::Monthly && at == At::First,

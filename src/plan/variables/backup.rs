@@ -68,7 +68,7 @@ fn settings(destination: &Destination, prefix: &str) -> String {
     all.iter().map(|(name, value)| format!("{prefix}{name}={value}\n")).collect()
 }
 
-/// The files of the host that hapair itself gives a VM of this name: a demo guest's kernel, and cloud-init's seed.
+/// The host files that hapair itself creates for the VM `vm`: a demo guest's kernel and initrd, and cloud-init's seed.
 pub fn own_files(answers: &Answers, vm: &str) -> Vec<String> {
     let folders = [format!("{}/{vm}", super::media::FOLDER), super::vm_folder(answers, vm)];
     folders
@@ -77,13 +77,13 @@ pub fn own_files(answers: &Answers, vm: &str) -> Vec<String> {
         .collect()
 }
 
-/// The number and the path of each volume of a VM with these variables: where a restore writes to.
+/// The number and path of each volume that a restore of this VM writes to.
 pub fn targets(answers: &Answers, vm: &Vm, variables: &Value) -> Vec<(u32, String)> {
     let volumes = variables["volumes"].as_array().into_iter().flatten();
     let volume = |it: &Value| Some((u32::try_from(it["number"].as_u64()?).ok()?, it["path"].as_str()?.to_owned()));
     let mut all: Vec<_> = volumes.filter_map(volume).collect();
     if vm.provisioning.tpm && answers.hypervisor.kind == HypervisorKind::Kvm && !answers.mirrors_tpm(vm) {
-        // A guest that was taken over may have brought its UUID along.
+        // An imported guest may have its own UUID.
         let own =
             Guest::read(Language::Libvirt, variables["text"].as_str().unwrap_or_default()).ok().and_then(|it| it.uuid);
         all.push((TPM_FILE, tpm_file(own.as_deref().or(variables["uuid"].as_str()).unwrap_or_default())));
@@ -106,7 +106,7 @@ pub(super) fn of_vm(answers: &Answers, vm: &Vm, id: &VmId, variables: &Value) ->
         paths.iter().map(|(number, path)| format!("{number} {path}")).collect()
     };
     let description = Description {
-        // No answers are known that can't be written; a restore would report the missing keys.
+        // Serializing the answers is not known to fail. If it did, a restore would report the missing keys.
         keys: written::vm_keys(&vm.for_restore(), &answers.nodes).unwrap_or_default(),
         file: vm.own_file().map(|file| file.text.clone()),
         hypervisor: text(&json!(answers.hypervisor.kind)),

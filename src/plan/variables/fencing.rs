@@ -11,7 +11,7 @@ pub(super) fn variables(answers: &Answers) -> Value {
     let (fencing, nodes) = (&answers.fencing, answers.names());
     let mut variables = method_variables(&fencing.method);
     variables["accept_unsafe"] = json!(fencing.accept_unsafe_ssh);
-    // A shell snippet for the step stonith. The preflight and `status` use the same one.
+    // A shell snippet for the step `stonith`. The preflight and `status` use the same snippet.
     variables["softdog"] = json!(sbd::SOFTDOG);
     variables["pinned_agent"] = json!({"name": redfish::PINNED_AGENT, "script": redfish::PINNED_SCRIPT});
     variables["accept_softdog"] = json!(fencing.accept_unsafe_softdog);
@@ -31,7 +31,7 @@ pub(super) fn variables(answers: &Answers) -> Value {
     variables
 }
 
-/// The devices that a proof times, with the seconds that `templates/cib` gives them.
+/// The devices whose duration the fencing test measures, and the timeout in seconds that `templates/cib` gives them.
 fn first_level(answers: &Answers) -> Value {
     let (method, levels) = (&answers.fencing.method, answers.fencing.method.single());
     let is_followed = levels.get(1).is_some_and(|next| !matches!(next, FencingMethod::Manual));
@@ -49,7 +49,8 @@ fn first_level(answers: &Answers) -> Value {
     json!({"devices": devices.collect::<String>(), "usual": usual * answers.pace(), "followed": is_followed})
 }
 
-/// The BMCs that switch a node off, each with what follows `fence-` in the id of its device (`templates/cib/fencing-*`).
+/// The BMCs that power a node off. Each has the part of its device id that follows `fence-`
+/// (`templates/cib/fencing-*`).
 fn bmcs(method: &FencingMethod, at: At) -> Value {
     let of = |method: &FencingMethod, device: &str| {
         let FencingMethod::Ipmi { nodes } = method else { return None };

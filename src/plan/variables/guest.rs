@@ -8,7 +8,7 @@ use crate::answers::{Firmware, HypervisorKind, Layout, Os, Vm, VmSource};
 use crate::pair::guest::taken::{self, Described, Place, adapt};
 
 impl Source<'_> {
-    /// What the definition of an existing guest says; nothing for any other.
+    /// The settings read from an imported guest's definition; the defaults for any other guest.
     pub(super) fn described(&self, vm: &Vm) -> Described {
         vm.definition().and_then(|own| taken::read(language(self.answers), &own.text).ok()).unwrap_or_default()
     }
@@ -20,7 +20,7 @@ impl Source<'_> {
             && (vm.provisioning.os == Some(Os::Windows) || self.described(vm).secure_boot)
     }
 
-    /// What the devices of a guest need, and Debian only recommends.
+    /// The packages that a guest's devices need but that Debian only recommends.
     pub(super) fn guest_packages(&self, vm: &Vm) -> Vec<&str> {
         let (own, kind) = (&vm.provisioning, self.answers.hypervisor.kind);
         let wanted = [
@@ -34,7 +34,8 @@ impl Source<'_> {
         self.platform.packages(&groups)
     }
 
-    /// The configuration of an existing guest, with the pair's disks and network; empty if the VM has none.
+    /// The definition of an imported guest, adapted to the pair's disks and network; empty if the VM has no definition
+    /// of its own.
     pub(super) fn own_text(&self, vm: &Vm, variables: &Value) -> String {
         let (Some(definition), VmSource::Made { memory_mib, vcpus, .. }) = (vm.definition(), &vm.source) else {
             return String::new();
@@ -64,7 +65,7 @@ impl Source<'_> {
             common_cpu: self.found.common_cpu.as_deref(),
             uefi: store.map(|store| (self.platform.path("uefi_code"), template, store)),
         };
-        // An invalid one is reported before a plan is made.
+        // An invalid definition is reported before a plan is made.
         adapt(language(self.answers), &definition.text, &place).unwrap_or_default()
     }
 }

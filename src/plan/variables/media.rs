@@ -6,10 +6,11 @@ use sha2::{Digest as _, Sha256};
 use crate::answers::{Answers, CloudInit, DiskBus, HypervisorKind, Layout, Machine, PCI_PORTS, Vm};
 use crate::pair::guest::live::CD_DRIVE;
 
-/// On both nodes. Not below /var/lib/hapair, which QEMU's user can't enter, nor /etc, which libvirt's AppArmor profiles exclude.
+/// The folder for VM media on both nodes. It is not below /var/lib/hapair, which QEMU's user can't enter, nor below
+/// /etc, which libvirt's AppArmor profiles exclude.
 pub(super) const FOLDER: &str = "/var/lib/hapair-media";
 
-/// Groups that cloud images have already, so that useradd can't make one for a user of that name.
+/// Groups that already exist in cloud images, so useradd can't create a primary group for a user of the same name.
 const SYSTEM_GROUPS: [&str; 16] = [
     "adm", "admin", "audio", "cdrom", "dialout", "disk", "ftp", "lxd", "netdev", "operator", "src", "staff", "sudo",
     "users", "video", "wheel",
@@ -20,7 +21,7 @@ pub(super) fn tpm_socket(answers: &Answers, vm: &Vm) -> Option<String> {
     answers.mirrors_tpm(vm).then(|| format!("/run/hapair-tpm/{}/socket", vm.name))
 }
 
-/// Adds them to the variables of a VM, which has its UUID and MAC address by then.
+/// Adds the media variables to the variables of a VM, which must already contain the UUID and the MAC address.
 pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
     let (own, folder) = (&vm.provisioning, format!("{FOLDER}/{}", vm.name));
     let letters = match (answers.hypervisor.kind, vm.devices.disk_bus) {
@@ -32,7 +33,8 @@ pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
     let in_drive = vm.devices.cd.iter().map(|iso| (iso, checksum)).zip(CD_DRIVE.chars().next_back());
     let cds =
         own.iso.iter().map(|iso| (iso, "")).zip(letters.chars()).chain(in_drive).map(|((iso, checksum), letter)| {
-            // Another path or another content makes another file, which the running guest does not have open.
+            // A different source path or checksum gives a different file name, so the file that the running guest has
+            // open is not overwritten.
             let name = format!("{:x}", Sha256::digest(iso.written(&answers.nodes) + checksum));
             json!({
                 "path": format!("{folder}/cd-{}.iso", &name[..8]),
@@ -53,7 +55,7 @@ pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
     variables["tpm"] = json!(own.tpm);
     variables["tpm_socket"] = json!(tpm_socket(answers, vm).unwrap_or_default());
     variables["seed"] = json!(own.cloud_init.as_ref().map(|_| format!("{folder}/seed.img")).unwrap_or_default());
-    // A demo guest from before there were screens has its kernel beside its configuration, and keeps it there.
+    // A demo guest defined before hapair added screens keeps its kernel next to its configuration.
     let in_etc = answers.storage.layout == Layout::DrbdPerVm;
     variables["kernel_dir"] =
         if in_etc && variables["screen"] == true { json!(folder) } else { variables["dir"].clone() };
@@ -63,8 +65,8 @@ pub(super) fn add(variables: &mut Value, answers: &Answers, vm: &Vm) {
     }
 }
 
-/// The files of a NoCloud seed. They are JSON, which is YAML in which a user's text stays text. hapair's settings are vendor data, so that
-/// the user data is the user's alone.
+/// The files of a NoCloud seed. They are written as JSON, which is valid YAML and keeps a user's strings from being
+/// read as other types. hapair's settings go into the vendor data, which leaves the user data entirely to the user.
 fn seed(cloud: &CloudInit, vm: &Value, with_agent: bool) -> Value {
     let name = vm["name"].as_str().unwrap_or_default().replace('_', "-");
     let mut vendor = json!({"user": {"name": cloud.user}});

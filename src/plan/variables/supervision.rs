@@ -1,4 +1,4 @@
-//! The variable `supervision`: what follows from all VMs together.
+//! The variable `supervision`: values derived from all VMs together.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -31,7 +31,7 @@ pub(super) fn variables(answers: &Answers, at: At) -> Value {
     })
 }
 
-/// For ups.conf.
+/// The section of ups.conf for one UPS; `None` if the UPS needs no local driver.
 fn section(ups: &Ups) -> Option<String> {
     let UpsLink::Driver { name, port, community, options, .. } = &ups.link else { return None };
     let line = |key: &str, value: &str| format!("    {key} = {}\n", quoted(value));
