@@ -1,4 +1,4 @@
-//! A run of a command: its setup, the engine, and the records of it here and on the nodes.
+//! Runs a command: the setup, the engine, and the records that a run leaves on this machine and on the nodes.
 
 pub mod atomic;
 pub mod audit;

@@ -1,27 +1,22 @@
-//! Files that are written as a whole or not at all.
+//! Atomic file writes.
 
 use std::fs::Permissions;
 use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
 use std::path::Path;
 
-/// Writes or replaces a file, with this mode. Its content is on disk when this returns.
-///
-/// # Errors
-/// When it can't be written; what was there before is still there then.
+/// Creates or replaces a file with the given mode. The content is on disk when this function returns. On error, the
+/// previous file is left unchanged.
 pub fn write(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
     let file = tempfile::Builder::new().permissions(Permissions::from_mode(mode)).tempfile_in(folder(path))?;
     finish(file, path, bytes)
 }
 
-/// Replaces a file, which keeps its owner, group and mode, as far as this user may set them.
-///
-/// # Errors
-/// As [`write()`].
+/// Replaces a file like [`write()`], and preserves its owner, group and mode as far as the current user may set them.
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let old = path.metadata()?;
     let file = tempfile::Builder::new().tempfile_in(folder(path))?;
-    // Only root may give a file away; a member of its group can still keep that.
+    // Only root may change a file's owner, but a member of the file's group can still preserve the group.
     let _ = fchown(&file, Some(old.uid()), Some(old.gid())).or_else(|_| fchown(&file, None, Some(old.gid())));
     file.as_file().set_permissions(Permissions::from_mode(old.mode() & 0o777))?;
     finish(file, path, bytes)
@@ -34,7 +29,7 @@ fn finish(mut file: tempfile::NamedTempFile, path: &Path, bytes: &[u8]) -> io::R
     Ok(())
 }
 
-/// The folder of a file. The path may be only its name.
+/// The folder that contains a file, or `.` if the path is a bare file name.
 pub fn folder(path: &Path) -> &Path {
     path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

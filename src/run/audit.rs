@@ -1,8 +1,8 @@
-//! The audit log on each node: who has run which command with what result, and who has used the web page. docs/node-record.md has the
-//! format.
+//! The audit log on each node: who ran which command with what result, and who used the web page. docs/node-record.md
+//! describes the format.
 //!
-//! Nobody can push an entry out by causing others. The log has files of its own, because strangers can make systemd's journal rotate.
-//! Entries leave it only by age, and it is read by time, never by a number of lines.
+//! Nobody can evict an entry by generating more entries. The log uses separate files, because outsiders can force
+//! systemd's journal to rotate. Entries expire only by age, and the log is read by time range, never by line count.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -16,7 +16,7 @@ use super::{failure, lock};
 use crate::node::process::Process;
 use crate::node::{Cmd, Node, Output, quote};
 
-/// The variable by which a process learns that it carries out a run that another process has named: the page, or the peer.
+/// Environment variable with the id of a run that another process (the web page, or hapair on the peer) has started.
 pub const RUN_ID: &str = "HAPAIR_RUN_ID";
 
 const APPEND: &str = include_str!("audit/append.sh");
@@ -24,9 +24,9 @@ const READ: &str = include_str!("audit/read.sh");
 const FORMAT: u32 = 1;
 /// The log must not hold up an emergency shutdown for long.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Options that only say how to find the pair and how to print, and not what a run does. Each takes a value.
+/// Options that only select the pair or the output format, and don't affect what a run does. Each takes a value.
 const NOT_RECORDED: [&str; 6] = ["--answers", "--format", "--host", "--identity", "--ssh-config", "--state-dir"];
-/// Of one argument, in characters.
+/// Maximum recorded length of an argument, in characters.
 const LONGEST_ARGUMENT: usize = 500;
 
 /// One line of the log.
@@ -35,18 +35,16 @@ const LONGEST_ARGUMENT: usize = 500;
 pub enum Entry {
     /// The start or the end of a run.
     Run(Run),
-    /// Something that has happened on this node's web page.
+    /// An event on this node's web page.
     Web {
-        /// The name of the user.
         user: String,
-        /// What kind of thing it was.
         topic: Topic,
-        /// The whole sentence.
+        /// A complete sentence that describes the event.
         text: String,
     },
 }
 
-/// The kinds of things that happen on the web page.
+/// The kinds of events on the web page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Topic {
@@ -62,7 +60,7 @@ pub enum Topic {
     Upload,
 }
 
-/// One command as the user has given it, however many stages it has.
+/// One command as the user entered it, however many stages it has.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
     /// All entries of one run have the same id, on both nodes.
@@ -73,15 +71,13 @@ pub struct Run {
     pub author: String,
     /// The command line, without secrets.
     pub command: String,
-    /// `None` in the entry for its start.
+    /// `None` in the entry that records the start of the run.
     pub exit_code: Option<u8>,
 }
 
 impl Run {
-    /// A run on this machine. `arguments` are the words after `hapair`.
-    ///
-    /// # Errors
-    /// When the system provides no random bytes.
+    /// Creates a run on this machine. `arguments` are the words after `hapair`. Fails if the system provides no random
+    /// bytes.
     pub fn new(arguments: &[String], author: String) -> Result<Self> {
         let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
         Ok(Self { id: crate::random::hex::<8>()?, host, author, command: command_line(arguments), exit_code: None })
@@ -100,7 +96,7 @@ impl Entry {
         Process::new(order.argv).output_with(&order.stdin);
     }
 
-    /// A node that can't take the entry does not stop the run: the run may be what repairs that node.
+    /// Ignores a node that can't store the entry, because the run may be the one that repairs that node.
     fn write_to<'a>(&self, nodes: impl Iterator<Item = &'a Node>) {
         let order = &self.order();
         std::thread::scope(|scope| {
@@ -111,7 +107,7 @@ impl Entry {
     }
 }
 
-/// The run that this process is carrying out, and the nodes that have been told of its start.
+/// The run that this process is executing, and the nodes that have recorded its start.
 struct Current {
     run: Run,
     nodes: BTreeMap<String, Node>,
@@ -122,11 +118,8 @@ fn current() -> MutexGuard<'static, Option<Current>> {
     CURRENT.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Carries out `work` as one run with these arguments, and records its exit code on the nodes that [`begin_changes`] has named. A run
-/// that never gets as far as a change writes nothing.
-///
-/// # Errors
-/// Those of `work`.
+/// Executes `work` as one run with these arguments, and records the exit code on the nodes that were passed to
+/// [`begin_changes`]. A run that ends before its first change writes nothing.
 pub fn during(arguments: &[impl AsRef<str>], work: impl FnOnce() -> Result<u8>) -> Result<u8> {
     let arguments: Vec<String> = arguments.iter().map(|word| word.as_ref().to_owned()).collect();
     let run = Run::new(&arguments, lock::author())?;
@@ -136,14 +129,14 @@ pub fn during(arguments: &[impl AsRef<str>], work: impl FnOnce() -> Result<u8>) 
     let ended = std::mem::replace(&mut *current(), outer);
     if let Some(Current { run, nodes }) = ended {
         let exit_code = Some(result.as_ref().map_or_else(failure::exit_code, |code| *code));
-        // After a failure, the user must not wait for a node that is away.
+        // After a failure, the user must not have to wait for an unreachable node.
         Entry::Run(Run { exit_code, ..run }).write_to(nodes.values().filter(|node| node.transport.is_connected()));
     }
     result
 }
 
-/// Records the start of the current run on each of these nodes that does not have it yet. Call it before the first change, so that a run
-/// that is killed has left a trace.
+/// Records the start of the current run on each given node that has not recorded it yet. Call this before the first
+/// change, so that a run that is killed leaves a trace.
 pub fn begin_changes<'a>(nodes: impl IntoIterator<Item = &'a Node>) {
     if let Some(Current { run, nodes: told }) = &mut *current() {
         // A later stage has newer connections, which replace the earlier ones.
@@ -157,12 +150,13 @@ pub fn current_id() -> String {
     current().as_ref().map(|current| current.run.id.clone()).unwrap_or_default()
 }
 
-/// The read for [`parse`]: all entries since this time, and the earlier ones of its day.
+/// The read command whose output [`parse`] takes. Returns all entries since the start of the day that contains `time`.
 pub fn read_since(time: Timestamp) -> Cmd {
     Cmd::read_sh(READ, [time.strftime("%Y%m%d").to_string()])
 }
 
-/// The entries with their times, in microseconds by the node's clock. Half a line, or one of a later format, is skipped.
+/// Returns the entries with their timestamps, in microseconds by the node's clock. Skips incomplete lines and lines in
+/// a newer format.
 pub fn parse(output: &Output) -> Vec<(i64, Entry)> {
     #[derive(Deserialize)]
     struct Line {
@@ -175,8 +169,8 @@ pub fn parse(output: &Output) -> Vec<(i64, Entry)> {
     lines.filter(|line| line.format == FORMAT).map(|line| (line.time, line.entry)).collect()
 }
 
-/// Every viewer can read the log. So a URL loses its login and its query, which may be a signature, and a password is kept only as a
-/// reference to a file or a variable.
+/// The command line without secrets, since every viewer can read the log. A URL loses its login and its query string,
+/// which may be a signature. A password is recorded only if it is a reference to a file or a variable.
 fn command_line(arguments: &[String]) -> String {
     let (mut words, mut rest) = (Vec::new(), arguments.iter());
     while let Some(word) = rest.next() {
@@ -194,14 +188,14 @@ fn command_line(arguments: &[String]) -> String {
     for word in words.iter_mut().filter(|word| word.chars().count() > LONGEST_ARGUMENT) {
         *word = format!("{word:.LONGEST_ARGUMENT$}...");
     }
-    // That is what hapair does without a command.
+    // `install` is the default command.
     format!("hapair {}", if words.is_empty() { "install".to_owned() } else { quote::line(&words) })
 }
 
 fn without_credentials(word: &str) -> String {
     let Some((scheme, rest)) = word.split_once("://") else { return word.to_owned() };
     let query = rest.find(['?', '#']).unwrap_or(rest.len());
-    // A password may contain any of these characters, so whatever could be part of one goes.
+    // A password may contain `?`, `#` or `@`, so drop everything that could be part of a password.
     let host = rest.rfind('@').map_or(0, |at| at + 1);
     format!("{scheme}://{}", rest.get(host..query).unwrap_or("..."))
 }

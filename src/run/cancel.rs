@@ -1,4 +1,5 @@
-//! Ctrl-C: pressed once, the run finishes the current action and stops; pressed twice, the process ends at once.
+//! Ctrl-C handling: after one press the run finishes the current action and stops; a second press ends the process
+//! immediately.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
@@ -13,31 +14,23 @@ pub struct Cancel {
 }
 
 impl Cancel {
-    /// Counts presses of Ctrl-C and SIGTERM from now on; the second one ends the process with exit code 130.
-    ///
-    /// # Errors
-    /// When the signal can't be handled.
+    /// Installs handlers that count Ctrl-C and SIGTERM. The second signal ends the process with exit code 130.
     pub fn listen() -> anyhow::Result<Self> {
         Self::listen_and(|| {})
     }
 
     /// Like [`Cancel::listen`]; `last` runs right before the second press ends the process.
-    ///
-    /// # Errors
-    /// When the signal can't be handled.
     pub fn listen_and(last: impl Fn() + Send + 'static) -> anyhow::Result<Self> {
         Self::begin(false, last)
     }
 
-    /// Like [`Cancel::listen`], but until [`Cancel::patient`] is called the first press ends the process: nothing has been changed yet.
-    ///
-    /// # Errors
-    /// When the signal can't be handled.
+    /// Like [`Cancel::listen`], but the first press ends the process until [`Cancel::patient`] is called. For the phase
+    /// in which nothing has been changed yet.
     pub fn listen_at_once() -> anyhow::Result<Self> {
         Self::begin(true, || {})
     }
 
-    /// From now on the first press lets the current action finish.
+    /// After this call, the first press lets the current action finish.
     pub fn patient(&self) {
         self.at_once.store(false, Ordering::SeqCst);
     }
@@ -46,7 +39,7 @@ impl Cancel {
         let cancel = Self { at_once: Arc::new(AtomicBool::new(at_once)), ..Self::default() };
         let counted = cancel.clone();
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        // Set up before anything else is done, and only once for all presses: otherwise a press in between would be lost.
+        // Register the handlers first, and only once for all presses. Otherwise a press in between would be lost.
         let [mut interrupt, mut terminate] = {
             let _inside = runtime.enter();
             [signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?]

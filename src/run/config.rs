@@ -1,4 +1,5 @@
-//! The pair's own copy of its configuration (docs/configuration.md): a list of revisions on each node, of which the last one counts.
+//! The configuration stored on the pair (docs/configuration.md): a list of revisions on each node. The last revision is
+//! the current one.
 
 pub mod export;
 pub mod proposal;
@@ -21,19 +22,19 @@ use crate::node::At;
 pub enum Source {
     /// In an answers file.
     File(PathBuf),
-    /// Behind these logins, one for each node at most.
+    /// Through these SSH logins, at most one for each node.
     Hosts(Vec<String>),
-    /// On this machine, which is one of its nodes.
+    /// On this machine, which is one of the pair's nodes.
     ThisNode,
 }
 
 impl Source {
-    /// The file, if it is one.
+    /// The path of the answers file, if the source is a file.
     pub fn file(&self) -> Option<&Path> {
         if let Self::File(path) = self { Some(path) } else { None }
     }
 
-    /// The options that name it.
+    /// The command-line options that select this source.
     pub fn options(&self) -> Vec<String> {
         match self {
             Self::File(path) => vec!["--answers".to_owned(), path.display().to_string()],
@@ -42,56 +43,56 @@ impl Source {
         }
     }
 
-    /// What messages call the answers. Files that they name are looked for beside it, or in the current folder.
+    /// The name of the answers in messages. Files that the answers refer to are looked up next to this path, or in the
+    /// current folder.
     pub(super) fn name(&self) -> &Path {
         self.file().unwrap_or(Path::new("the pair's answers"))
     }
 }
 
-/// A file that goes beside the answers: name and content.
+/// A file to write next to the answers file: name and content.
 pub type Beside = (String, String);
 
-/// What the answers of a command were made from.
+/// The input from which a command's answers were built.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// Where they were found.
     pub source: Source,
-    /// The answers as they are written: the file's, unless that is stale.
+    /// The text of the answers: from the file, or from the pair if the file is stale.
     pub document: Document,
-    /// What the user has to know about that.
+    /// Notes for the user about where the answers came from.
     pub notes: Vec<String>,
     /// The options with which another command finds the pair in the same way.
     pub options: Vec<String>,
-    /// What each node has answered to [`crate::run::setup::GlobalOptions::read_ahead`], if it was asked.
+    /// Each node's replies to [`crate::run::setup::GlobalOptions::read_ahead`], if the node was queried.
     pub read_ahead: [Option<crate::node::named::Outputs>; 2],
-    /// What the file lacks.
+    /// Set if the answers file lacks changes that the pair has.
     pub(super) stale: Option<Arc<Stale>>,
-    /// In place of the answers' own, which are those of some other machine.
+    /// Logins that replace the ones in the answers, which were written for another machine.
     pub(super) logins: Option<[Reach; 2]>,
     pub(super) secrets: Secrets,
-    /// Other users can read the file.
+    /// Whether other users can read the answers file.
     pub(super) is_open: bool,
-    /// The design that the pair has; `None` for a new pair.
+    /// The design of the installed pair; `None` for a new pair.
     pub(super) installed: Option<Design>,
     /// Files that an edit has added.
     pub(super) beside: Vec<Beside>,
-    /// Shared with all edits of these answers, since a command may store several of them.
+    /// Shared by all edits of these answers, since one command may store several edits.
     pub(super) known: Arc<Mutex<Known>>,
 }
 
-/// What a command has last read or written.
+/// The revision and the answers file that a command last read or wrote.
 #[derive(Debug, Default)]
 pub(super) struct Known {
     pub(super) head: Option<Revision>,
-    /// A node lacks that revision.
+    /// Whether a node lacks the `head` revision.
     pub(super) is_behind: bool,
-    /// The node that has not answered.
+    /// The node that did not respond.
     pub(super) silent: Option<At>,
     pub(super) file: Option<(FileVersion, Document)>,
 }
 
 impl Config {
-    /// The pair's last revision; `None` if it keeps none yet, or was not asked.
+    /// The pair's latest revision; `None` if the pair stores none yet, or was not queried.
     pub fn head(&self) -> Option<Revision> {
         self.known().head.clone()
     }
@@ -101,7 +102,7 @@ impl Config {
         self.known().silent
     }
 
-    /// Whether the answers are those of the pair, and not those of a file.
+    /// Whether the answers come from the pair rather than from a file.
     pub(super) fn is_pairs(&self) -> bool {
         self.source.file().is_none() || self.stale.is_some()
     }

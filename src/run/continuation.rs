@@ -1,5 +1,5 @@
-//! Lets a run on one of the nodes continue by itself after a reboot that it has ordered: a systemd unit runs once, at the next boot, and
-//! removes itself before it does anything else.
+//! Lets a run on one of the nodes continue automatically after the run has rebooted that node. A systemd unit runs
+//! once, at the next boot, and removes itself before it does anything else.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -9,10 +9,9 @@ use anyhow::{Context as _, Result, bail};
 use crate::node::{Cmd, Node};
 use crate::run::failure::{Failure, failed, unreachable};
 
-/// Name of the unit.
 pub const UNIT: &str = "hapair-continue.service";
 
-/// Writes the unit (from standard input) atomically, and enables it for the next boot. `$1`: its name.
+/// Writes the unit (from standard input) atomically, and enables it for the next boot. `$1` is the unit's name.
 const INSTALL: &str = r#"set -eu
 dir=/etc/systemd/system
 [ -d /run/systemd/system ] || { echo 'systemd is not running here, so hapair could not continue by itself after the reboot' >&2; exit 1; }
@@ -29,8 +28,8 @@ pub fn order(unit: &str) -> Cmd {
     Cmd::write_sh(INSTALL, [UNIT]).stdin(unit)
 }
 
-/// Whether a unit was installed for a reboot that never happened, because the run was killed first or the reboot command failed. A unit
-/// that has run has removed itself.
+/// Tests for a unit that was installed for a reboot that never happened, because the run was killed first or the reboot
+/// command failed. A unit that has run has removed itself.
 const LEFT: &str = r#"[ -e "/etc/systemd/system/$1" ] || [ -L "/etc/systemd/system/multi-user.target.wants/$1" ]"#;
 
 const REMOVE: &str = r#"set -eu
@@ -38,11 +37,8 @@ rm -f "/etc/systemd/system/$1" "/etc/systemd/system/multi-user.target.wants/$1"
 sync
 systemctl daemon-reload"#;
 
-/// Removes a unit that an earlier run left: the next boot, whatever its reason, must not install anything. Returns whether there was
-/// one.
-///
-/// # Errors
-/// A [`Failure`] when the node can't be queried or the unit can't be removed.
+/// Removes a unit that an earlier run left behind, so that the next boot, whatever its reason, does not install
+/// anything. Returns whether there was such a unit.
 pub fn forget(node: &Node) -> Result<bool, Failure> {
     let left = node.exec(&Cmd::read_sh(LEFT, [UNIT])).map_err(|lost| unreachable(&node.name, &lost))?;
     if !left.ok() {
@@ -56,18 +52,18 @@ pub fn forget(node: &Node) -> Result<bool, Failure> {
     Ok(true)
 }
 
-/// How often a run continues by itself: after the reboot into Xen, after the proof of the fencing has switched off this node, and after
-/// this node has lost when the link was cut.
+/// How often a run may continue automatically: after the reboot into Xen, after the fencing test has powered off this
+/// node, and after this node has lost the fencing race when the link was cut.
 const TIMES: u32 = 3;
 
 /// Environment variable that says how often the run has continued already.
 const COUNT: &str = "HAPAIR_CONTINUED";
 
-/// The unit that runs this same command once more. The last time it does so without `--continue-after-reboot`: a machine that does not
-/// come back as expected must not be rebooted for ever.
+/// The text of a unit that runs the current command again. The last permitted continuation omits
+/// `--continue-after-reboot`, so that a machine that does not come back as expected is not rebooted forever.
 ///
 /// # Errors
-/// When the program, its working directory or an argument can't be written into a unit.
+/// When the program's path, the working directory or an argument can't be represented in a unit file.
 pub fn unit() -> Result<String> {
     let program = installed(std::env::current_exe().context("the path of this program")?);
     let folder = std::env::current_dir().context("the working directory of this program")?;
@@ -82,7 +78,8 @@ pub fn unit() -> Result<String> {
     text(&program, &folder, &words, &environment, (!user.is_root()).then(|| user.as_raw()))
 }
 
-/// Where the program is installed. When an upgrade has replaced its file meanwhile, the kernel marks the path, and the new file goes on.
+/// The path at which the program is installed. If an upgrade has replaced the running executable, the kernel appends "
+/// (deleted)" to the path; the run then continues with the new executable.
 fn installed(running: PathBuf) -> PathBuf {
     match running.to_str().and_then(|path| path.strip_suffix(" (deleted)")) {
         Some(path) if !running.exists() => path.into(),
@@ -109,9 +106,9 @@ fn text(
     let user = user.map(|id| format!("User={id}\n")).unwrap_or_default();
     let folder = folder.to_str().filter(|path| !path.contains('\n')).context("the folder's name is not plain text")?;
     let folder = folder.replace('%', "%%");
-    // Not oneshot: such a unit is "starting" for as long as it runs, and the boot would not be over until then. Also, when systemd reloads
-    // its units in the meantime (`enable` makes it do so), this file is gone and the default start timeout applies again: that killed the
-    // run in the middle of the step messaging.
+    // Don't use `Type=oneshot`: such a unit is "starting" for as long as it runs, which delays the end of the boot.
+    // Also, when systemd reloads its units in the meantime (`enable` causes that), this file is gone and the default
+    // start timeout applies again, which would kill the run in the middle of a step.
     Ok(format!(
         "# Written by hapair, which rebooted this machine and goes on once after the boot. It removes itself.\n\
          [Unit]\n\
@@ -131,7 +128,7 @@ fn text(
     ))
 }
 
-/// A word of a command line in a unit (systemd.service(5), "Command lines"; systemd.unit(5), "Specifiers").
+/// Quotes one word of a command line in a unit (systemd.service(5), "Command lines"; systemd.unit(5), "Specifiers").
 fn quoted(word: &std::ffi::OsStr) -> Result<String> {
     let Some(word) = word.to_str().filter(|word| !word.contains('\n')) else {
         bail!("an argument that is not plain text can't be written into a unit: {}", PathBuf::from(word).display());

@@ -1,4 +1,5 @@
-//! Fetches an image with curl, which has this machine's proxies and certificates. An interrupted download continues.
+//! Downloads an image with curl, which uses this machine's proxies and certificates. An interrupted download is
+//! resumed.
 
 use std::fs;
 use std::io::{self, IsTerminal as _, Write as _};
@@ -16,23 +17,24 @@ use crate::answers::Download;
 use crate::exit;
 use crate::node::{Output, interactive};
 
-/// curl's exit codes when the server does not send the rest of the file that was begun.
+/// curl's exit codes when the server can't resume a partial download.
 const NOT_RESUMED: [i32; 2] = [33, 36];
 
-/// How often a download is continued after its connection broke.
+/// Maximum number of attempts when the connection keeps breaking.
 const TRIES: usize = 5;
 
-/// Makes sure that the file is at `path`. It gets there only if it is whole and has the right checksum.
+/// Downloads the file to `path` unless it exists. The file appears at `path` only when it is complete and has the right
+/// checksum.
 ///
 /// # Errors
-/// A [`Failure`](super::failure::Failure) with exit code 4 that says why not.
+/// A [`Failure`](super::failure::Failure) with exit code 4 if the download or the checksum fails.
 pub fn fetch(download: &Download, path: &Path) -> Result<()> {
     if path.exists() {
         return Ok(());
     }
     let (url, part, headers) = (&download.url, path.with_extension("part"), path.with_extension("headers"));
     let folder = super::atomic::folder(path);
-    // An image may hold keys, and its URL a signature.
+    // An image may contain keys, and its URL may contain a signature.
     fs::create_dir_all(folder)
         .and_then(|()| fs::set_permissions(folder, fs::Permissions::from_mode(0o700)))
         .with_context(|| format!("creating {}", folder.display()))?;
@@ -40,7 +42,7 @@ pub fn fetch(download: &Download, path: &Path) -> Result<()> {
     for _ in 0..TRIES {
         let before = size(&part);
         output = curl(download, &part, &headers)?;
-        // 416: the part is as long as the file, or longer.
+        // HTTP 416: the partial file is at least as long as the file on the server.
         if NOT_RESUMED.contains(&output.code) || output.errors().contains("error: 416") {
             fs::remove_file(&part).with_context(|| format!("removing {}", part.display()))?;
         } else if output.ok() || size(&part) <= before || output.code == i32::from(exit::INTERRUPTED) {
@@ -57,7 +59,7 @@ pub fn fetch(download: &Download, path: &Path) -> Result<()> {
         let what = format!("{url} can't be downloaded: {}", output.errors().trim());
         return Err(refused(None, what, &format!("check the URL and this machine's network; {again}")).into());
     }
-    // Only a leftover.
+    // A leftover headers file is harmless.
     let _ = fs::remove_file(&headers);
     let mut file = fs::File::open(&part).with_context(|| format!("reading {}", part.display()))?;
     if let Some(wanted) = &download.sha256 {
@@ -82,7 +84,7 @@ fn size(path: &Path) -> u64 {
     path.metadata().map_or(0, |file| file.len())
 }
 
-/// A header of the last answer that curl got.
+/// A header of the last response that curl received.
 fn header(file: &Path, name: &str) -> Option<String> {
     let text = String::from_utf8_lossy(&fs::read(file).ok()?).into_owned();
     let last = text.rsplit("\nHTTP/").next()?;
@@ -91,7 +93,8 @@ fn header(file: &Path, name: &str) -> Option<String> {
 }
 
 fn curl(download: &Download, part: &Path, headers: &Path) -> Result<Output> {
-    // The file may have been replaced since. Without a checksum, only the server can tell.
+    // The file on the server may have changed since the partial download. Without a checksum, only the server can
+    // detect that.
     let version =
         header(headers, "etag").filter(|tag| !tag.starts_with("W/")).or_else(|| header(headers, "last-modified"));
     let resumes = part.exists() && (version.is_some() || download.sha256.is_some());
@@ -106,11 +109,11 @@ fn curl(download: &Download, part: &Path, headers: &Path) -> Result<Output> {
         words.extend(["--continue-at", "-"].map(str::to_owned));
         words.extend(version.into_iter().flat_map(|version| ["--header".to_owned(), format!("If-Range: {version}")]));
     }
-    // A proxy would ask its own loopback.
+    // A proxy would connect to its own loopback address.
     if download.url.split(['/', ':']).nth(3).is_some_and(|host| ["127.0.0.1", "localhost"].contains(&host)) {
         words.extend(["--noproxy", "*"].map(str::to_owned));
     }
-    // Every user can read the arguments of a process.
+    // Pass the URL in a file, because every user can read the arguments of a process.
     let mut config = tempfile::NamedTempFile::new()?;
     writeln!(config, "url = \"{}\"", download.url.replace('\\', "\\\\").replace('"', "\\\""))?;
     words.extend(["--config".to_owned(), config.path().to_string_lossy().into_owned()]);
@@ -141,7 +144,7 @@ mod tests {
 
     use super::*;
 
-    /// Gives these answers, one to each connection, and returns the requests.
+    /// Serves these responses, one for each connection. The thread returns the requests.
     fn server(answers: &'static [&'static str]) -> (String, std::thread::JoinHandle<Vec<String>>) {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}/a.img", listener.local_addr().unwrap());

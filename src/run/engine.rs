@@ -1,8 +1,8 @@
 //! Runs a plan: check, record the intent, apply, check again.
 //!
-//! It prints nothing and knows neither YAML nor prompts. All checks of a step go to a node in one round trip. Before the first change
-//! everything is checked once. So a second run of a finished install costs about as much as that check, and whatever must be refused is
-//! refused before anything is changed.
+//! The engine prints nothing and knows nothing about YAML or prompts. All checks of a step go to a node in one round
+//! trip. The whole plan is checked once before the first change. As a result, repeating a finished install costs about
+//! as much as that one check, and every refusal comes before anything is changed.
 
 mod apply;
 mod batch;
@@ -33,7 +33,7 @@ pub enum Ended {
     },
     /// Ctrl-C was pressed, and the current action was finished.
     Interrupted,
-    /// The machine that hapair runs on is rebooting on hapair's order.
+    /// The run has rebooted the machine that hapair runs on.
     Rebooting,
 }
 
@@ -42,35 +42,34 @@ pub trait Locks: Sync {
     /// Called once, before the first change: claims both nodes for this run.
     fn take(&self) -> Result<(), Failure>;
 
-    /// Lets other runs work while this one only watches something that goes on by itself.
+    /// Releases the locks, so that other runs can work while this run only watches a background operation.
     fn pause(&self);
 
-    /// Takes the locks back, and waits for that.
+    /// Reacquires the locks, waiting for them if necessary.
     fn resume(&self) -> Result<(), Failure>;
 
-    /// Instead of that, for a run that ends: gets its last events into the journal, unless it would have to wait.
+    /// Replaces `resume` for a run that is ending: writes the run's last events to the journal, unless that would
+    /// require waiting.
     fn resume_journal(&self);
 }
 
 /// Runs plans on a pair.
 pub struct Engine<'a> {
-    /// The nodes.
     pub pair: &'a Pair,
     /// Where events go: first to the journal, then to the reporters.
     pub sink: &'a Mutex<dyn Sink>,
-    /// Ctrl-C.
     pub cancel: &'a Cancel,
-    /// The command that continues.
+    /// The command line with which the user resumes the run.
     pub resume: String,
-    /// The command to repeat instead while nothing has been changed, if that is another one.
+    /// The command line to suggest instead of `resume` while nothing has been changed, if it differs.
     pub retry: Option<String>,
-    /// What keeps other runs away.
+    /// The locks that exclude other runs.
     pub locks: Option<&'a dyn Locks>,
     /// The node that hapair itself runs on.
     pub local: Option<At>,
-    /// The command that lets the run continue by itself after that node's reboot.
+    /// The write command that makes the run continue automatically after the `local` node reboots.
     pub continuation: Option<Cmd>,
-    /// What earlier runs have learnt, for the actions.
+    /// Information from earlier runs that the actions need.
     pub memory: Mutex<Memory>,
 }
 
@@ -92,14 +91,14 @@ fn actions_of<'p>(steps: &[&'p PlannedStep]) -> Vec<&'p PlannedAction> {
     steps.iter().flat_map(|step| &step.actions).collect()
 }
 
-/// The steps or series from number `first` on that share one check. Those that were done will hardly change anything, so it reaches up to
-/// the next one that was not.
+/// The steps or series, starting at index `first`, that share one check. Items that were already satisfied are unlikely
+/// to change anything, so the group extends up to and including the next unsatisfied item.
 fn checked_together<'p, T>(all: &'p [T], was_done: &[bool], first: usize) -> &'p [T] {
     let open = (first..all.len()).find(|later| !was_done[*later]);
     &all[first..open.map_or(all.len(), |last| last + 1)]
 }
 
-/// Calls `work` once for an action on the pair, or else for both nodes at the same time. Adds up what it has changed.
+/// Calls `work` once for a pair-wide action, or else for both nodes in parallel. Returns the total number of changes.
 fn wherever_it_runs(action: &PlannedAction, work: impl Fn(At) -> Result<usize, Stop> + Sync) -> Result<usize, Stop> {
     if action.is_pair() {
         return work(At::First);
@@ -109,7 +108,7 @@ fn wherever_it_runs(action: &PlannedAction, work: impl Fn(At) -> Result<usize, S
     for result in At::both(work) {
         match result {
             Ok(count) => changed += count,
-            // A failure says more than an interruption.
+            // A failure takes precedence over an interruption.
             Err(failed @ Stop::Failed(_)) => stop = Some(failed),
             Err(other) => stop = stop.or(Some(other)),
         }
@@ -118,7 +117,6 @@ fn wherever_it_runs(action: &PlannedAction, work: impl Fn(At) -> Result<usize, S
 }
 
 impl<'a> Engine<'a> {
-    /// An engine that has done nothing yet.
     pub fn new(pair: &'a Pair, sink: &'a Mutex<dyn Sink>, cancel: &'a Cancel, resume: String) -> Self {
         Self {
             pair,
@@ -133,7 +131,7 @@ impl<'a> Engine<'a> {
         }
     }
 
-    /// Brings about the end state of the steps in `wanted` (all if `None`).
+    /// Brings the pair to the end state of the steps in `wanted` (all steps if `None`).
     ///
     /// # Errors
     /// The [`Failure`] that ended the run. The sink has received it already.
@@ -145,17 +143,17 @@ impl<'a> Engine<'a> {
             Err(Stop::Interrupted) => Ok(Ended::Interrupted),
             Err(Stop::Rebooting) => Ok(Ended::Rebooting),
             Err(Stop::Failed(failure)) => {
-                // The caller reports the failure too. A full disk must not hide it.
+                // The caller also reports the failure. An error from a full disk must not hide that failure.
                 let _ = self.emit(&Event::Failed((*failure).clone()));
                 Err(failure)
             }
         }
     }
 
-    /// Only the check with which [`Engine::run`] begins.
+    /// Runs only the initial check of [`Engine::run`].
     ///
     /// # Errors
-    /// The [`Failure`] with which that would end before its first change. The sink has not received it.
+    /// The [`Failure`] with which the run would end before its first change. The failure is not sent to the sink.
     pub fn refuse(&self, plan: &Plan) -> Result<(), Box<Failure>> {
         let steps: Vec<&PlannedStep> = plan.steps.iter().collect();
         match self.look(None, &actions_of(&steps)).and_then(|looked| self.refusals(&steps, &looked)) {
@@ -179,7 +177,8 @@ impl<'a> Engine<'a> {
                 Some(_) => failure.into(),
                 None => retry(failure.into()),
             })?;
-            // Another run may have changed something in the meantime. What goes on without the locks can't rely on them anyway.
+            // Another run may have changed something before the locks were taken, so check again. Actions that continue
+            // without the locks can't rely on that check anyway.
             if !all.iter().flat_map(|action| action.each()).all(|(_, action)| action.goes_on_alone()) {
                 looked = self.look(None, &all)?;
                 self.refusals(steps, &looked)?;
@@ -238,7 +237,8 @@ impl<'a> Engine<'a> {
         match step.step.on {
             Target::Both => changed = self.in_series(step, seen)?,
             Target::InTurn => {
-                // Actions on the pair as a whole separate the parts that one node finishes before the other begins.
+                // Pair-wide actions split the step into parts. One node finishes a part before the other node starts
+                // it.
                 for part in step.actions.chunk_by(|action, next| !action.is_pair() && !next.is_pair()) {
                     if part[0].is_pair() {
                         let one = self.look(Some(step), &[&part[0]])?;
@@ -267,7 +267,7 @@ impl<'a> Engine<'a> {
         wherever_it_runs(action, |at| self.instance(step, action, at, seen))
     }
 
-    /// Refuses what can't be done before the first change, and names all of it at once. Returns whether there is nothing to do.
+    /// Reports all refusals together, before the first change. Returns whether everything is already satisfied.
     fn refusals(&self, steps: &[&PlannedStep], looked: &Looked) -> Result<bool, Stop> {
         let judged = looked.judged(steps.iter().copied(), &self.lasting());
         let satisfied = judged.iter().all(|judged| judged.state == State::Satisfied);
@@ -299,7 +299,7 @@ impl<'a> Engine<'a> {
         self.known().clone()
     }
 
-    /// The memory without what concerns a single action only: a reboot that it ordered.
+    /// The memory without the boot ids, which matter only to the action that requested a reboot.
     fn lasting(&self) -> Memory {
         Memory { boot_before: [None, None], ..self.memory() }
     }
@@ -309,7 +309,7 @@ impl<'a> Engine<'a> {
     }
 
     fn emit(&self, event: &Event) -> anyhow::Result<()> {
-        // A reporter that panicked has shown its panic. The journal is still in order.
+        // If a reporter panicked, the panic has been printed, and the journal is still consistent.
         self.sink.lock().unwrap_or_else(PoisonError::into_inner).event(event)
     }
 
@@ -345,7 +345,7 @@ impl<'a> Engine<'a> {
         self.ended(exit::UNREACHABLE, step, Some(node), lost.to_string(), &next)
     }
 
-    /// Why the run ends here, with the command that continues.
+    /// Builds the failure that ends the run, including the command that resumes it.
     fn ended(&self, exit: u8, step: Option<&PlannedStep>, node: Option<&str>, what: String, next: &str) -> Failure {
         Failure {
             step: step.map(|step| step.step.id.clone()),

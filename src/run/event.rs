@@ -1,7 +1,7 @@
 //! Everything that is reported to the user, to a program or to the journal, as one enum.
 //!
-//! The engine creates events and does not know how they are shown. An event goes to the journal first. Only when it is on disk do the
-//! reporters see it, and only then is the change that it announces made.
+//! The engine creates events and does not know how they are displayed. An event goes to the journal first. The
+//! reporters see the event only after it is on disk, and the change that it announces is made after that.
 
 use serde::{Deserialize, Serialize};
 
@@ -16,13 +16,13 @@ pub struct StepName {
     pub id: String,
     /// Title, a sentence without a full stop.
     pub title: String,
-    /// The progress list leaves it out; the journal and JSON don't.
+    /// Hides the step from the progress list. The journal and the JSON output still include the step.
     #[serde(skip)]
     pub is_for_other_pairs: bool,
 }
 
 impl StepName {
-    /// Of a step that is listed.
+    /// A step that the progress list shows.
     pub fn new(id: impl Into<String>, title: impl Into<String>) -> Self {
         Self { id: id.into(), title: title.into(), is_for_other_pairs: false }
     }
@@ -32,11 +32,10 @@ impl StepName {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub enum Event {
-    /// A run begins.
+    /// A run starts.
     RunStarted {
         /// hapair's version.
         version: String,
-        /// Name of the cluster.
         cluster: String,
         /// `install`, `step drbd-sync`...
         command: String,
@@ -49,7 +48,6 @@ pub enum Event {
     },
     /// A node was reached and surveyed.
     NodeReached {
-        /// Its name.
         node: String,
         /// One line: release, kernel, hypervisor, memory.
         summary: String,
@@ -59,65 +57,59 @@ pub enum Event {
         /// The note, one sentence.
         text: String,
     },
-    /// A step begins.
+    /// A step starts.
     StepStarted {
-        /// Id.
+        /// The step's id.
         step: String,
-        /// Title.
         title: String,
         /// Number of the step, from 1.
         number: usize,
         /// How many steps there are.
         of: usize,
-        /// Roughly how long it takes, in words.
+        /// The approximate duration, in words.
         takes: Option<String>,
     },
     /// A step does not apply to this platform, these answers or this rehearsal engine.
     StepSkipped {
-        /// Id.
+        /// The step's id.
         step: String,
-        /// Why.
         why: String,
     },
     /// Intent: an action is about to change something. This event is on disk before the change.
     ActionStarting {
-        /// Step's id.
+        /// The step's id.
         step: String,
-        /// Action's number and kind, `3-file`.
+        /// The action's number and kind, such as `3-file`.
         action: String,
-        /// Node's name; `None` for an action on both.
+        /// `None` for a pair-wide action.
         node: Option<String>,
-        /// Title of the action.
         title: String,
-        /// What it will change.
+        /// The change that the action will make.
         change: Change,
     },
     /// A command is about to run; its standard input is not shown.
     Command {
-        /// Node's name.
         node: String,
-        /// As you would type it.
+        /// The command line as a user would type it.
         command: String,
     },
     /// The command still runs. Not written to the journal.
     CommandRuns {
-        /// Node's name.
         node: String,
         /// Seconds so far.
         seconds: u64,
     },
-    /// A node is told to reboot. This event is on disk before the command is sent.
+    /// A node is about to be rebooted. This event is on disk before the command is sent.
     Rebooting {
-        /// Node's name.
         node: String,
         /// Boot id before the reboot.
         boot_id: String,
     },
     /// Still waiting. Not written to the journal.
     Waiting {
-        /// Step's id.
+        /// The step's id.
         step: String,
-        /// Node's name; `None` for an action on both.
+        /// `None` for a pair-wide action.
         node: Option<String>,
         /// What the run is waiting for.
         what: String,
@@ -128,33 +120,32 @@ pub enum Event {
     },
     /// Result: the action was checked again and is satisfied.
     ActionDone {
-        /// Step's id.
+        /// The step's id.
         step: String,
-        /// Action's number and kind.
+        /// The action's number and kind, such as `3-file`.
         action: String,
-        /// Node's name; `None` for an action on both.
+        /// `None` for a pair-wide action.
         node: Option<String>,
-        /// Title of the action.
         title: String,
-        /// Seconds it took.
+        /// Duration of the action.
         seconds: f64,
     },
     /// A step's end state is reached.
     StepDone {
-        /// Id.
+        /// The step's id.
         step: String,
         /// Whether anything was changed.
         changed: bool,
-        /// Seconds it took.
+        /// Duration of the step.
         seconds: f64,
     },
     /// The run ends here.
     Failed(Failure),
     /// Ctrl-C was pressed, and the current action was finished.
     Interrupted {
-        /// Step's id.
+        /// The step's id.
         step: String,
-        /// The command that continues.
+        /// The command line that resumes the run.
         resume: String,
     },
     /// A part of a drill was measured.
@@ -163,7 +154,7 @@ pub enum Event {
     DrillDone {
         /// Whether every requested part has passed.
         passed: bool,
-        /// Seconds it took.
+        /// Duration of the drill.
         seconds: f64,
         /// The result of each part.
         parts: Vec<Outcome>,
@@ -174,7 +165,7 @@ pub enum Event {
     RunDone {
         /// How many actions changed something.
         changed: usize,
-        /// Seconds it took.
+        /// Duration of the run.
         seconds: f64,
         /// Lines for the user: what was built, and what to do next.
         summary: Vec<String>,
@@ -183,7 +174,7 @@ pub enum Event {
 
 /// Receives every event.
 pub trait Sink: Send {
-    /// Takes an event. The run continues only when this returns.
+    /// Handles an event. The run continues only when this method returns.
     ///
     /// # Errors
     /// When the event can't be recorded. Then nothing more may be changed.

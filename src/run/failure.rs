@@ -12,23 +12,23 @@ use crate::node::{At, Lost, Pair};
 pub struct Failure {
     /// Exit code of hapair.
     pub exit: u8,
-    /// Id of the step in which it happened, if any.
+    /// Id of the step that failed, if any.
     pub step: Option<String>,
     /// Title of the action.
     pub action: Option<String>,
-    /// Node's name; `None` if it concerns both.
+    /// The node's name; `None` if the failure concerns both nodes.
     pub node: Option<String>,
-    /// The command as you would type it.
+    /// The failed command, as a user would type it.
     pub command: Option<String>,
-    /// Its exit code.
+    /// The failed command's exit code.
     pub code: Option<i32>,
-    /// Last lines of its standard error.
+    /// The last lines of the failed command's standard error.
     pub stderr: Vec<String>,
     /// What is wrong.
     pub what: String,
     /// What to do next.
     pub next: String,
-    /// The exact command that continues.
+    /// The exact command line that resumes the run.
     pub resume: Option<String>,
 }
 
@@ -105,7 +105,7 @@ impl std::fmt::Display for Failure {
 
 impl std::error::Error for Failure {}
 
-/// A node that can't be reached, with exit code 5.
+/// The failure for a node that can't be reached, with exit code 5.
 pub fn unreachable(node: &str, lost: &Lost) -> Failure {
     let next = match lost {
         Lost::HostKey(_) => "compare the fingerprint on the node's own console before you accept it",
@@ -119,17 +119,17 @@ pub fn unreachable(node: &str, lost: &Lost) -> Failure {
     Failure::new(exit::UNREACHABLE, Some(node), lost.to_string(), next)
 }
 
-/// Makes a failure from the node of a pair that did not answer.
+/// Returns a closure that turns a node's connection error into a [`Failure`].
 pub fn unanswered(pair: &Pair) -> impl Fn((At, Lost)) -> Failure {
     |(at, lost)| unreachable(&pair.at(at).name, &lost)
 }
 
-/// A node that does not meet the requirements, with exit code 4.
+/// The failure for a node that does not meet the requirements, with exit code 4.
 pub fn refused(node: Option<&str>, what: String, next: &str) -> Failure {
     Failure::new(exit::PREFLIGHT, node, what, next)
 }
 
-/// A node on which something could not be done, with exit code 1.
+/// The failure for an operation that went wrong on a node, with exit code 1.
 pub fn failed(node: Option<&str>, what: String, next: &str) -> Failure {
     Failure::new(exit::STEP_FAILED, node, what, next)
 }

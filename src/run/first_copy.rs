@@ -8,14 +8,12 @@ use crate::pair::facts::Facts;
 /// Roughly a gigabit link, assumed when neither a measurement nor the driver gives the speed.
 const GIGABIT: u64 = 110_000_000;
 
-/// The expected first copy.
+/// An estimate of the initial synchronisation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
 pub struct FirstCopy {
-    /// How much is copied.
     pub bytes: u64,
-    /// The expected speed.
     pub bytes_per_second: u64,
-    /// Whether the speed was measured. If not, the interfaces reported it, or it is a guess.
+    /// Whether the speed was measured. Otherwise the network interfaces reported the speed, or it is a guess.
     pub measured: bool,
 }
 
@@ -33,12 +31,12 @@ impl FirstCopy {
         Some(Self { bytes, bytes_per_second: bytes_per_second.max(1), measured: measured.is_some() })
     }
 
-    /// How long it takes if the disks keep up.
+    /// The duration, provided that the disks keep up with the link.
     pub fn seconds(&self) -> u64 {
         self.bytes / self.bytes_per_second
     }
 
-    /// `about 2 h 29 min: 1 TiB at 117 MB/s (measured)`.
+    /// Describes the estimate, such as `about 2 h 29 min: 1 TiB at 117 MB/s (measured)`.
     pub fn words(&self) -> String {
         let rate = self.bytes_per_second;
         let how = if self.measured { "measured" } else { "not measured" };
@@ -52,7 +50,7 @@ impl FirstCopy {
     }
 }
 
-/// The speed of the link in bytes per second as both nodes' interfaces report it: that of the slower one.
+/// The link speed in bytes per second: the lower of the speeds that the two nodes' network interfaces report.
 pub fn reported(answers: &Answers, facts: &[Facts; 2]) -> Option<u64> {
     let [first, second] = At::BOTH.map(|at| facts[at].link_bytes_per_second(answers.nodes[at].address));
     Some(first?.min(second?))

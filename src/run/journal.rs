@@ -1,16 +1,18 @@
-//! The journal: what can't be found out from the system later, recorded so that a run can resume wherever it was interrupted.
+//! The journal records what can't be read back from the system later, so that a run can resume wherever it was
+//! interrupted.
 //!
-//! It has one JSON object per line. An event that announces a change is on disk (fdatasync) before the change is made, and its result
-//! before the next change. Purely informative events are synced along with those. The first line names the format. Each line ends with
-//! a checksum over itself and the checksum of the line before it, so flipped bits, missing lines and misplaced lines are all detected.
-//! An incomplete last line was being written when the run ended: nothing that it announced was done, and it is dropped. Anything else
-//! that can't be read is an error: guessing here could cost data.
+//! The file has one JSON object per line. An event that announces a change is on disk (fdatasync) before the change is
+//! made, and the result is on disk before the next change. Purely informative events are synced along with the next
+//! such event. The first line names the format. Each line ends with a checksum over the line and the previous line's
+//! checksum, so flipped bits, missing lines and misplaced lines are all detected. An incomplete last line was being
+//! written when the run ended; the change that it announced was not made, so the line is dropped. Any other unreadable
+//! content is an error, because guessing could lose data.
 //!
-//! Formats: 1 (before 0.2) has no checksums; it is read, and rewritten as 2 when a run opens it.
+//! Format 1 (before release 0.2) has no checksums. A run that opens such a journal rewrites it in format 2.
 //!
-//! The last runs are kept completely, and of earlier ones only what `undo` and `status` need ([`trim`]).
+//! The most recent runs are stored in full. Of earlier runs, only what `undo` and `status` need remains ([`trim`]).
 //!
-//! The journal never says that something is satisfied: on resume every check runs again.
+//! The journal is never taken as proof that something is satisfied: a resumed run repeats every check.
 
 mod pending;
 mod trim;
@@ -45,9 +47,8 @@ struct Header {
 /// A line of the journal.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Line {
-    /// When: RFC 3339, UTC.
+    /// Stored as RFC 3339, in UTC.
     pub time: jiff::Timestamp,
-    /// What.
     #[serde(flatten)]
     pub event: Event,
 }
@@ -57,18 +58,18 @@ pub struct Line {
 pub struct Journal {
     file: File,
     path: PathBuf,
-    /// Checksum of the last line, and how long the file is with it.
+    /// Checksum of the last line. `whole` is the file's length up to the end of that line.
     last: String,
     whole: u64,
-    /// A write failed: what the file ends with is not known, so nothing more is appended.
+    /// Set after a failed write. The end of the file is then unknown, so nothing more is appended.
     broken: bool,
 }
 
 impl Journal {
-    /// Opens the journal of a state folder, or creates it, and returns its lines.
+    /// Opens or creates the journal of a state folder, and returns its lines.
     ///
     /// # Errors
-    /// When it can't be read or written, is not a journal, has a newer format or belongs to another cluster.
+    /// When the file can't be read or written, is not a journal, has a newer format or belongs to another cluster.
     pub fn open(state: &Path, cluster: &str) -> Result<(Self, Vec<Line>)> {
         let path = state.join(FILE);
         let Parsed { format, mut lines, whole, mut last } = load(&path, cluster)?;
@@ -90,7 +91,7 @@ impl Journal {
         Ok((Self { file, path, last, whole, broken: false }, lines))
     }
 
-    /// Reads a journal without opening it for writing. Returns no lines if there is none.
+    /// Reads a journal without opening it for writing. Returns no lines if there is no journal.
     ///
     /// # Errors
     /// As [`Journal::open`].
@@ -103,7 +104,7 @@ impl Journal {
             bail!("an earlier write to the journal {} failed; nothing more is changed", self.path.display());
         }
         let (bytes, check) = sealed(line, &self.last)?;
-        // A single write: only a power cut or a full disk can tear a line, never another line.
+        // Use a single write, so that only a power failure or a full disk can tear a line, never a concurrent write.
         let kept = || if tells_only(&line.event) { Ok(()) } else { self.file.sync_data() };
         match (&self.file).write_all(&bytes).and_then(|()| kept()) {
             Ok(()) => {
@@ -113,7 +114,7 @@ impl Journal {
             }
             Err(error) => {
                 self.broken = true;
-                // There may be half a line. If this fails, the next run drops it.
+                // The file may end in a partial line. If truncating fails, the next run drops that line.
                 let _ = self.file.set_len(self.whole);
                 Err(error)
                     .with_context(|| format!("writing the journal {}; nothing more is changed", self.path.display()))
@@ -159,7 +160,7 @@ fn begin(state: &Path, path: &Path, cluster: &str, lines: &[Line]) -> Result<(St
     Ok((last, bytes.len() as u64))
 }
 
-/// A complete line with its newline, and its checksum.
+/// Serialises a value as a complete line, with checksum and newline. Returns the line and the checksum.
 fn sealed<T: Serialize>(value: &T, before: &str) -> Result<(Vec<u8>, String)> {
     let text = serde_json::to_string(value).context("an event as JSON")?;
     let check = checksum(&text, before);
@@ -186,7 +187,7 @@ fn opened(line: &[u8], before: &str) -> Option<(String, String)> {
     (checksum(&text, before) == check).then(|| (text, check.to_owned()))
 }
 
-/// What a journal's bytes hold.
+/// The parsed content of a journal.
 struct Parsed {
     format: u32,
     lines: Vec<Line>,
@@ -198,7 +199,7 @@ struct Parsed {
 
 const PUT_BACK: &str = "restore the file from a backup, or move it away: the nodes are checked again in any case";
 
-/// What the journal at this path holds: nothing if there is none.
+/// Reads and parses the journal at `path`. A missing file counts as an empty journal.
 fn load(path: &Path, cluster: &str) -> Result<Parsed> {
     let bytes = match std::fs::read(path) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Vec::new(),
@@ -252,7 +253,7 @@ fn parse(bytes: &[u8], cluster: &str) -> Result<Parsed> {
                     parsed.lines.push(line);
                     parsed.last = check;
                 }
-                // After a power cut the file may have its full length but lack some bytes of the last line.
+                // After a power failure the file may have its full length but lack some bytes of the last line.
                 None if is_last && is_one_line(text) => break,
                 None => bail!("its line {} is damaged; {PUT_BACK}", index + 1),
             }
@@ -265,7 +266,8 @@ fn parse(bytes: &[u8], cluster: &str) -> Result<Parsed> {
     Ok(parsed)
 }
 
-/// Whether the rest of a file can be a single line that was being written. A checksum ends a line, so there can be none within it.
+/// Whether the rest of a file can be a single line that was being written. A checksum ends a line, so no checksum may
+/// occur before the end.
 fn is_one_line(rest: &[u8]) -> bool {
     let sealed = CHECK.len() + "0123456789abcdef\"}".len();
     rest.windows(CHECK.len()).position(|window| window == CHECK.as_bytes()).is_none_or(|at| rest.len() <= at + sealed)
@@ -309,7 +311,7 @@ mod tests {
             journal.event(&note("two")).expect("kept");
         }
         let whole = std::fs::read(&path).expect("read");
-        // Half a line, a line of zeros as a power cut leaves it, and a line whose middle was never written.
+        // Half a line, a line of zeros as left by a power failure, and a line whose middle was never written.
         for torn in [&b"{\"time\":\"2026-"[..], &[0; 200], b"{\"time\":\"20\0\0\0\0\0\0\"}\n"] {
             std::fs::write(&path, [&whole[..], torn].concat()).expect("torn");
             let (mut journal, lines) = Journal::open(state.path(), "x").expect("opens");
@@ -345,7 +347,7 @@ mod tests {
                 let mut flipped = bytes.clone();
                 flipped[place] ^= 1 << bit;
                 match parse(&flipped, "x") {
-                    // Only the last line may pass for one that was being written.
+                    // Only damage in the last line may be treated as an interrupted write.
                     Ok(parsed) => {
                         assert!(place >= last, "byte {place}, bit {bit}: {}", String::from_utf8_lossy(&flipped));
                         assert_eq!(parsed.lines[..], all[..2]);
@@ -356,8 +358,9 @@ mod tests {
         }
     }
 
-    /// A journal that is cut off anywhere and has flipped bits anywhere gives a prefix of what was written, or an error message. Runs the
-    /// same few hundred cases every time, or as many new ones as `GENERATED` says.
+    /// A journal that is truncated anywhere and has flipped bits anywhere yields either a prefix of what was written or
+    /// an error message. Runs the same few hundred cases every time, or as many random cases as the variable
+    /// `GENERATED` specifies.
     #[test]
     fn damage_gives_a_prefix_or_a_message() {
         use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};

@@ -1,4 +1,5 @@
-//! The lock on the state folder, which allows one run at a time. It names its owner, and the kernel releases it when the owner ends.
+//! The lock on the state folder, which allows one run at a time. The lock file names its owner, and the kernel releases
+//! the lock when the owner exits.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read as _, Seek as _, Write as _};
@@ -9,8 +10,8 @@ use anyhow::{Context, Result};
 use rustix::fs::{FlockOperation, flock};
 use rustix::process::{Pid, test_kill_process};
 
-/// How long a lock may outlive its process. A child that the process was just starting also holds the lock for a moment, from fork() to
-/// exec(). On a busy machine, or if the process is killed at that very moment, another run can notice that (flock(2)).
+/// How long a lock may outlive its process. A child that the process is starting also holds the lock from fork() to
+/// exec() (flock(2)). Another run can run into that on a busy machine, or if the process is killed at that moment.
 const AFTERLIFE: Duration = Duration::from_secs(10);
 
 /// The lock is held as long as this value lives.
@@ -79,7 +80,8 @@ impl Lock {
     }
 }
 
-/// Whether the process named as the owner has ended. For a process on another machine that can't be checked.
+/// Whether the process named as the owner has exited. Returns false for a process on another machine, which can't be
+/// checked.
 fn ended(owner: &str) -> bool {
     let here = rustix::system::uname().nodename().to_string_lossy().into_owned();
     let named = owner.strip_prefix("process ").and_then(|rest| rest.split_once(" on "));
@@ -89,10 +91,10 @@ fn ended(owner: &str) -> bool {
         && pid.is_some_and(|pid| test_kill_process(pid) == Err(rustix::io::Errno::SRCH))
 }
 
-/// Names the person for whom a node's web page runs a command.
+/// Environment variable that names the user for whom a node's web page runs a command.
 pub const AUTHOR: &str = "HAPAIR_AUTHOR";
 
-/// Who runs this, and where. On a node all are root, so it also says where they have come from.
+/// The user and machine that run this process. On a node everybody is root, so the SSH client's address is included.
 pub fn author() -> String {
     let variable = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     if let Some(named) = variable(AUTHOR) {
@@ -104,23 +106,21 @@ pub fn author() -> String {
     format!("{user}@{}{}", rustix::system::uname().nodename().to_string_lossy(), from.unwrap_or_default())
 }
 
-/// The parts of [`who`].
+/// The parsed parts of a line from [`who`].
 #[derive(Debug, Clone, Copy)]
 pub struct Who<'a> {
-    /// Its id.
+    /// The process id.
     pub process: u32,
-    /// Where it runs.
     pub host: &'a str,
-    /// When it began.
     pub since: jiff::Timestamp,
-    /// Earlier releases name none.
+    /// `None` for a line written by an earlier release.
     pub author: Option<&'a str>,
     /// The words after `hapair`.
     pub command: &'a str,
 }
 
 impl<'a> Who<'a> {
-    /// `None` for any other text.
+    /// Returns `None` if the text is not a line from [`who`].
     pub fn parse(text: &'a str) -> Option<Self> {
         let (head, command) = text.strip_prefix("process ")?.split_once(": hapair ")?;
         let (head, author) = head.split_once(", by ").map_or((head, None), |(head, author)| (head, Some(author)));
@@ -147,7 +147,7 @@ mod tests {
     #[test]
     fn the_error_for_a_state_folder_that_is_not_writable_says_what_to_do() {
         let state = tempfile::tempdir().expect("a folder");
-        // A mode alone would not keep root out.
+        // File permissions alone would not stop root.
         std::fs::create_dir(state.path().join("lock")).expect("a folder");
         let error = Lock::take(state.path(), "install").expect_err("no file");
         assert!(error.downcast_ref::<Held>().is_none());
@@ -171,7 +171,7 @@ mod tests {
     fn a_lock_held_by_the_child_of_a_dead_process_is_waited_for() {
         let state = tempfile::tempdir().expect("a folder");
         let first = Lock::take(state.path(), "install").expect("free");
-        // As if a dead process had written it: its pid is above the highest possible one (proc(5), pid_max).
+        // Simulate a dead owner with a pid above the highest possible one (proc(5), pid_max).
         let path = state.path().join("lock");
         let mine = who("install");
         let (_, rest) = mine.split_once(" on ").expect("its words");
@@ -185,7 +185,7 @@ mod tests {
                 assert!(free.load(Ordering::SeqCst), "not waited for");
             });
             begins.wait();
-            // Time for the other thread to take the lock too early.
+            // Give the other thread a chance to take the lock too early.
             std::thread::sleep(Duration::from_millis(100));
             free.store(true, Ordering::SeqCst);
             drop(first);

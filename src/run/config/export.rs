@@ -1,4 +1,4 @@
-//! Writes the pair's answers to a file, with the files that they name.
+//! Writes the pair's answers to a file, together with the files that the answers refer to.
 
 use std::collections::BTreeMap;
 use std::fs::Permissions;
@@ -12,24 +12,22 @@ use crate::answers::settings::{Named, Setting, Settings};
 use crate::answers::{Secret, edit, load};
 use crate::run::atomic;
 
-/// Writes answers so that they load on this machine, and returns them as they are then. What they name and this machine lacks goes into
-/// files beside them; no other file is overwritten. A file that is replaced and had comments of its own stays as `FILE.old`.
-///
-/// # Errors
-/// When a file can't be written.
+/// Writes answers so that they load on this machine, and returns the document as written. Referenced content that this
+/// machine lacks is written to new files next to the answers; no other file is overwritten. If the replaced answers
+/// file had comments that would be lost, it is saved as `FILE.old`.
 pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<()>) -> Result<Document> {
     let (base, mut values) = (atomic::folder(path), BTreeMap::new());
     let is_there = |name: &str, content: &Secret| read_named(name, base).as_ref() == Some(content);
     let old = Settings::of(&load::read(path).map(|(text, _)| text).unwrap_or_default(), &Named::new());
     for setting in document.settings().iter() {
         let Some(name) = &reference(setting, &old) else { continue };
-        // An alias follows its anchor.
+        // A YAML alias takes its value from its anchor.
         let is_alias = edit::find(&document.text, &setting.path).is_some_and(|node| node.origin.is_some());
         if is_alias || setting.name().is_some_and(|name| !document.named.contains_key(name)) {
             continue;
         }
         let content = &Secret::new(setting.value());
-        // A variable is gone with this shell, but whoever has set it wants no file instead.
+        // An environment variable disappears with this shell, but the user who set it does not want a file instead.
         if is_there(name, content) {
             values.insert(setting.key.clone(), setting.naming(name));
             continue;
@@ -58,7 +56,7 @@ pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<(
                     keep_old(path)?.display()
                 ))?;
             }
-            // It may get secrets that it did not have.
+            // The file may receive secrets that it did not contain before.
             if text != Document::new(&text, |_| None).masked() {
                 let mode = path.metadata()?.permissions().mode() & 0o770;
                 std::fs::set_permissions(path, Permissions::from_mode(mode))
@@ -71,8 +69,8 @@ pub fn write(path: &Path, document: &Document, tell: &dyn Fn(String) -> Result<(
     Ok(Document::new(&text, |name| read_named(name, base)))
 }
 
-/// The file or variable that is to hold a value. The file may be under version control: it keeps its own references, and gets no password
-/// unless it has one already.
+/// The file or variable that should store a setting's value. The answers file may be under version control, so its
+/// existing references are preserved, and no literal password is written to it unless it already contains one.
 fn reference(setting: &Setting, old: &Settings) -> Option<String> {
     let own = old.get(&setting.key).filter(|it| !it.key.starts_with("vms[")).and_then(Setting::name);
     let has_none = || old.iter().next().is_some() && !old.iter().any(|it| it.is_credential() && it.name().is_none());
@@ -80,10 +78,7 @@ fn reference(setting: &Setting, old: &Settings) -> Option<String> {
     own.or(setting.name()).map(str::to_owned).or_else(new)
 }
 
-/// Copies a file to `FILE.old`, or to the first name after that which is free.
-///
-/// # Errors
-/// When it can't be copied.
+/// Copies a file to `FILE.old` or, if that name is taken, to the first free `FILE.old-N`.
 pub fn keep_old(path: &Path) -> Result<PathBuf> {
     let bytes = std::fs::read(path).with_context(|| format!("reading {}", path.display()))?;
     let name = |number: u32| {
@@ -95,7 +90,7 @@ pub fn keep_old(path: &Path) -> Result<PathBuf> {
     Ok(old)
 }
 
-/// Replaces the text of a file that exists: it keeps its owner and permissions, and a link to it stays a link.
+/// Replaces the text of an existing file. Preserves the owner and the permissions, and writes through a symbolic link.
 pub(in crate::run) fn rewrite(path: &Path, text: &str) -> Result<()> {
     let written = path.canonicalize().and_then(|file| atomic::replace(&file, text.as_bytes()));
     written.with_context(|| format!("writing {}", path.display()))
@@ -118,7 +113,7 @@ mod tests {
         create(&file, "one").expect("written");
         std::fs::set_permissions(&file, Permissions::from_mode(0o666)).expect("a mode");
         std::os::unix::fs::symlink("pair.yaml", &link).expect("a link");
-        // Fails for anybody but root, and then the owner stays the same all the more.
+        // Only root can change the owner. For other users the test checks the original owner.
         let _ = std::os::unix::fs::chown(&file, Some(1234), Some(1234));
         let owner = || file.metadata().map(|it| (it.uid(), it.gid())).expect("the file");
         let before = owner();

@@ -1,7 +1,9 @@
-//! An answers file is a proposal: which revision it has last seen, and which later changes it would take back.
+//! Treats an answers file as a proposal: finds the revision that the file is based on, and the later changes that the
+//! file would revert.
 //!
-//! The file itself is not marked, since it may be generated, read-only or under version control. A revision notes the file that it came
-//! from, and so does the state folder. A file that neither knows is taken for a copy of the revision that it is most like.
+//! The file itself is not marked, since it may be generated, read-only or under version control. Instead, both the
+//! revision and the state folder record which file a revision came from. A file that neither records is assumed to be a
+//! copy of the most similar revision.
 
 use std::path::Path;
 
@@ -15,7 +17,7 @@ use crate::run::state;
 
 const FILE: &str = "files.json";
 
-/// That a file had everything of a revision.
+/// Records that an answers file contained all settings of a revision.
 #[derive(Debug, Serialize, Deserialize)]
 struct Sighting {
     file: FileVersion,
@@ -23,14 +25,11 @@ struct Sighting {
 }
 
 fn sightings(state: &Path) -> Vec<Sighting> {
-    // Without them a file is judged by its content.
+    // Without these records, a file is evaluated by its content alone.
     state::kept(state, FILE, "").ok().flatten().unwrap_or_default()
 }
 
-/// Notes in the state folder that a file has everything of this revision.
-///
-/// # Errors
-/// When that can't be written.
+/// Records in the state folder that a file contains all settings of this revision.
 pub fn note_seen(state: &Path, file: FileVersion, revision: &Revision) -> Result<()> {
     let mut all = sightings(state);
     if all.iter().any(|it| it.revision == revision.name && file.follows(&it.file)) {
@@ -42,15 +41,15 @@ pub fn note_seen(state: &Path, file: FileVersion, revision: &Revision) -> Result
     state::keep(state, FILE, &all)
 }
 
-/// A file that lacks changes of the pair.
+/// An answers file that lacks changes that were made to the pair.
 pub struct Stale {
     own: Settings,
-    /// The revision that it has last seen.
+    /// The settings of the revision that the file is based on.
     base: Settings,
     head: Settings,
-    /// Descriptions of the revisions after that one.
+    /// Descriptions of the revisions after `base`.
     later: Vec<String>,
-    /// The file may have been written since it has seen a revision.
+    /// Whether the file may have been modified since it was last recorded as matching a revision.
     is_edited: bool,
 }
 
@@ -61,7 +60,7 @@ impl std::fmt::Debug for Stale {
 }
 
 impl Stale {
-    /// `None` if the file takes nothing back. `history` is oldest first.
+    /// Returns `None` if the file would revert no change. `history` is ordered oldest first.
     pub fn judge(own: Settings, file: &FileVersion, state: &Path, history: &[Revision]) -> Option<Self> {
         let seen = sightings(state);
         let is_seen = |revision: &Revision| {
@@ -75,7 +74,7 @@ impl Stale {
         let mut all: Vec<Settings> = history.iter().map(|revision| revision.document().settings()).collect();
         let candidates = all.iter().enumerate().rev();
         let (base, _) = match known {
-            // It may have got later changes by hand, or be a newer copy.
+            // The file may have received later changes by hand, or be a newer copy.
             Some(_) => { candidates }.find(|(_, later)| lacking(&all[0], later, &own).is_empty())?,
             None => candidates
                 .min_by_key(|(_, revision)| revision.changes(&own).iter().filter(|it| is_known(it)).count())?,
@@ -85,14 +84,15 @@ impl Stale {
         (!lacking(&base, &head, &own).is_empty()).then_some(Self { own, base, head, later, is_edited })
     }
 
-    /// What its owner has changed in it, and the pair does not have.
+    /// The changes that the user made in the file and that the pair does not have.
     pub fn own_changes(&self) -> Vec<Change<'_>> {
         let mut changes = lacking(&self.base, &self.own, &self.head);
         changes.retain(|change| self.is_edited || is_known(change));
         changes
     }
 
-    /// Whether the pair has changed that key too, or has added or removed what it belongs to.
+    /// Whether the pair has also changed the key of `change`, or has added or removed the section that contains the
+    /// key.
     pub fn collides(&self, change: &Change<'_>) -> bool {
         let theirs = self.base.changes(&self.head);
         let comes_or_goes =
@@ -100,7 +100,7 @@ impl Stale {
         theirs.iter().any(|it| it.key == change.key || (it.part() == change.part() && comes_or_goes(it)))
     }
 
-    /// The changes that it lacks and the revisions that have made them, as indented lines.
+    /// The changes that the file lacks and the revisions that made them, as indented lines.
     pub fn difference(&self) -> String {
         const MOST: usize = 30;
         let changes = lacking(&self.base, &self.head, &self.own);
@@ -111,8 +111,8 @@ impl Stale {
     }
 }
 
-/// Whether a difference between a revision and a file is known to be one. Where the revision has lost a replaced secret, the file may
-/// still have that secret, and must not bring it back.
+/// Whether a difference between a revision and a file is certainly real. If a replaced secret was masked in the
+/// revision, the file may still contain that old secret, and must not bring it back.
 fn is_known(change: &Change<'_>) -> bool {
     change.new.is_none() || !change.old.is_some_and(|old| old.value().ends_with(MASK))
 }

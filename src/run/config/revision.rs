@@ -1,4 +1,4 @@
-//! One version of a pair's configuration, as the nodes keep it (docs/node-record.md).
+//! One version of a pair's configuration, as stored on the nodes (docs/node-record.md).
 
 use std::collections::BTreeMap;
 
@@ -19,28 +19,26 @@ pub const FORMAT: u32 = 1;
 pub struct Content {
     /// [`FORMAT`].
     pub format: u32,
-    /// Name of the cluster.
     pub cluster: String,
-    /// Name of the revision before it.
+    /// Name of the previous revision.
     pub parent: Option<String>,
-    /// When it was made.
     pub time: jiff::Timestamp,
     /// `user@machine`.
     pub author: String,
-    /// The command that made it.
+    /// The command that created the revision.
     pub command: String,
-    /// The file that has the same answers, if the command had one.
+    /// The answers file with the same content, if the command used a file.
     pub file: Option<FileVersion>,
     /// The answers as they were written.
     pub answers: String,
-    /// The secrets and small files that they name.
+    /// The secrets and small files that the answers refer to.
     pub named: BTreeMap<String, String>,
     /// The keys of Corosync and DRBD.
     pub keys: Secrets,
     /// The files of `--steps-dir` and `--templates-dir`, as `steps/NAME` and `templates/NAME`.
     #[serde(default)]
     pub overrides: BTreeMap<String, String>,
-    /// On the machines of a rehearsal.
+    /// Set on the machines of a rehearsal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lab: Option<LabProfile>,
     /// The pair's design, which the answers may leave out. Releases up to 0.3.0 did not write it.
@@ -51,50 +49,52 @@ pub struct Content {
 /// An answers file on some workstation, at some time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileVersion {
-    /// A hash of that machine's id.
+    /// A hash of the workstation's machine id.
     pub machine: String,
-    /// Its absolute path there.
+    /// The absolute path on that workstation.
     pub path: String,
-    /// When it was last written.
+    /// The file's modification time.
     pub modified: jiff::Timestamp,
 }
 
 impl FileVersion {
-    /// A file on this machine, as it is now.
+    /// The current version of a file on this machine.
     pub fn of(path: &std::path::Path) -> Self {
         let id = std::fs::read_to_string("/etc/machine-id").unwrap_or_default();
         let modified = path.metadata().and_then(|it| it.modified()).ok().and_then(|time| time.try_into().ok());
         Self {
             machine: short_hash(format!("hapair {}", id.trim()).as_bytes()),
-            // Not through links: deployment tools point one path at ever new files.
+            // Don't resolve symbolic links: deployment tools point one path at a new file each time.
             path: std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string(),
             modified: modified.unwrap_or_else(jiff::Timestamp::now),
         }
     }
 
-    /// Whether it is that file, or has come from it by edits. An older copy that was put back has not.
+    /// Whether this is the same file as `earlier`, unchanged or edited since. False for an older copy that was
+    /// restored.
     pub fn follows(&self, earlier: &Self) -> bool {
         (&self.machine, &self.path) == (&earlier.machine, &earlier.path) && self.modified >= earlier.modified
     }
 }
 
-/// Which earlier revisions are rewritten. Each loses its comments too, since a comment may quote a password.
+/// Selects which earlier revisions are rewritten. A rewritten revision also loses its comments, since a comment may
+/// quote a password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Forget {
-    /// Those with a secret that is no longer in use.
+    /// Revisions with a secret that is no longer in use.
     Secrets,
-    /// Also those that only have comments.
+    /// Revisions with such a secret, and revisions with comments.
     SecretsAndComments,
 }
 
 /// A revision with its name.
 #[derive(Clone)]
 pub struct Revision {
-    /// Its number and the checksum of its file: `000007-0f8c1d7a9be14c5f`.
+    /// The revision number and the checksum of the file: `000007-0f8c1d7a9be14c5f`.
     pub name: String,
-    /// What it says.
     pub content: Content,
-    /// Its file, which is copied byte for byte: a newer hapair may have written fields that this one does not know.
+    /// The raw file content, which is copied byte for byte: a newer hapair may have written fields that this version
+    /// does not know.
     pub(super) line: String,
 }
 
@@ -114,26 +114,24 @@ fn short_hash(bytes: &[u8]) -> String {
 }
 
 impl Revision {
-    /// Names a new revision.
-    ///
-    /// # Errors
-    /// None are known.
+    /// Creates a revision, and derives its name from the parent's number and the checksum of the content.
     pub fn new(content: Content) -> Result<Self> {
         let line = serde_json::to_string(&content)?;
         let name = format!("{:06}-{}", content.parent.as_deref().map_or(0, number) + 1, short_hash(line.as_bytes()));
         Ok(Self { name, content, line })
     }
 
-    /// Reads the file of a revision.
+    /// Parses the file of a revision.
     ///
     /// # Errors
-    /// Why it can't be used, to follow "its revision N". No error quotes the file.
+    /// The message says why the revision is unusable, and is worded to follow "its revision N". No error quotes the
+    /// file.
     pub(super) fn parse(name: &str, file: &str) -> Result<Self> {
         #[derive(Deserialize)]
         struct Head {
             format: u32,
         }
-        // One whose secrets were removed keeps its name, and has its new checksum on a second line.
+        // A revision whose secrets were removed keeps its name, and has its new checksum on a second line.
         let (line, checksum) = file.split_once('\n').unwrap_or((file, name.rsplit('-').next().unwrap_or_default()));
         ensure!(checksum == short_hash(line.as_bytes()), Damaged);
         let Head { format } = serde_json::from_str(line).ok().context(Damaged)?;
@@ -142,7 +140,8 @@ impl Revision {
         Ok(Self { name: name.to_owned(), content, line: file.to_owned() })
     }
 
-    /// Its file without the secrets that `head` no longer has; `None` if it has none.
+    /// The revision's file content without the secrets that `head` no longer uses; `None` if there is nothing to
+    /// remove.
     pub(super) fn without_replaced_secrets(&self, head: &Self, what: Forget) -> Option<String> {
         let (own, keys) = (self.document(), &self.content.keys);
         let left = own.without_replaced_secrets(&head.document());
@@ -161,12 +160,13 @@ impl Revision {
         Some(format!("{line}\n{}", short_hash(line.as_bytes())))
     }
 
-    /// From 1.
+    /// The revision number, counted from 1.
     pub fn number(&self) -> u64 {
         number(&self.name)
     }
 
-    /// Its answers. A name that it lacks stands for an empty text, and so never for a file or a variable of this machine.
+    /// The revision's answers. A reference that the revision does not store resolves to an empty string, never to a
+    /// file or a variable of this machine.
     pub fn document(&self) -> Document {
         let Content { answers, named, .. } = &self.content;
         Document::new(answers, |name| Some(Secret::new(named.get(name).map_or("", String::as_str))))
@@ -181,7 +181,7 @@ impl Revision {
         })
     }
 
-    /// Which one it is, who made it, when and how.
+    /// One line with the revision's number, time, author and command.
     pub fn describe(&self) -> String {
         let Content { time, author, command, .. } = &self.content;
         let time = crate::time::show(*time);
@@ -189,7 +189,7 @@ impl Revision {
     }
 }
 
-/// A file that is not what was written.
+/// The error for a revision file that is corrupt.
 #[derive(Debug)]
 pub(super) struct Damaged;
 

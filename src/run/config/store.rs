@@ -1,4 +1,4 @@
-//! The revisions on both nodes: which one counts, and how a node gets those that it lacks.
+//! The revisions on both nodes: finds the current revision, and copies missing revisions to a node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,31 +8,31 @@ use crate::answers::design::Design;
 use crate::node::{At, Cmd, Lost, Node, Output, Pair};
 use crate::run::failure::{Failure, failed, refused, unreachable};
 
-/// On each node.
+/// The folder of the revisions on each node.
 pub const FOLDER: &str = "/etc/hapair/config";
 
 const READ: &str = include_str!("read.sh");
 const WRITE: &str = include_str!("write.sh");
-/// Instead of a parent, for [`WRITE`].
+/// Passed to [`WRITE`] instead of a parent's name, to rewrite an existing revision.
 const IN_PLACE: &str = "in-place";
 
-/// What one node has.
+/// The revisions stored on one node.
 #[derive(Debug, Clone, Default)]
 pub struct Replica {
-    /// The node's name, by its record.
+    /// The node's name according to the node record.
     pub node: Option<String>,
-    /// The design of the pair that the node is or was part of, by its record or by what is installed there.
+    /// The design of the pair that the node is or was part of, according to the node record or the installed software.
     found_design: Option<Design>,
-    /// Oldest first.
+    /// The names of the revisions, oldest first.
     names: Vec<String>,
-    /// Those that were read and can be used, oldest first.
+    /// The revisions that were read and are usable, oldest first.
     revisions: Vec<Revision>,
-    /// Why its last revision can't be used, and whether an intact copy would help.
+    /// Why the last revision is unusable, and whether an intact copy would fix that.
     flaw: Option<(String, bool)>,
 }
 
 impl Replica {
-    /// The read for [`Replica::parse`]; of all revisions, or of the last one.
+    /// The read command for [`Replica::parse`]. Reads all revisions, or only the last one.
     pub fn read(all: bool) -> Cmd {
         Cmd::read_sh(READ, [if all { "all" } else { "last" }]).secret(true).timeout(Duration::from_secs(30))
     }
@@ -60,28 +60,28 @@ impl Replica {
         replica
     }
 
-    /// Its last revision, if that can be used.
+    /// The node's last revision, if it is usable.
     pub fn head(&self) -> Option<&Revision> {
         self.revisions.last().filter(|_| self.flaw.is_none())
     }
 
-    /// The design that the node is bound to; `None` if it is free for any.
+    /// The design that the node is bound to; `None` if the node can be used for any design.
     pub fn design(&self) -> Option<Design> {
         self.head().map(Revision::design).or(self.found_design)
     }
 
-    /// Why it has revisions, but no [`Replica::head`].
+    /// Why there is no [`Replica::head`] although the node has revisions.
     pub fn flaw(&self) -> Option<&str> {
         self.flaw.as_ref().map(|(what, _)| what.as_str())
     }
 
-    /// The names without that of a damaged last revision.
+    /// The revision names, except for a damaged last revision.
     fn intact(&self) -> &[String] {
         &self.names[..self.names.len() - usize::from(matches!(self.flaw, Some((_, true))))]
     }
 }
 
-/// What the nodes have that answer.
+/// The revisions of the nodes that responded.
 #[derive(Debug, Clone, Default)]
 pub struct Store {
     names: [String; 2],
@@ -89,10 +89,10 @@ pub struct Store {
 }
 
 impl Store {
-    /// Asks both nodes at once, and returns why one did not answer.
+    /// Queries both nodes in parallel. Also returns the error for each node that did not respond.
     pub fn read(pair: &Pair, cluster: &str, all: bool) -> (Self, [Option<Lost>; 2]) {
         let replies = At::both(|at| pair.at(at).exec(&Replica::read(all)));
-        // The check of the nodes' records refuses those of another pair.
+        // Ignore the revisions of another pair. The check of the node records refuses such a node.
         let is_ours = |replica: &Replica| replica.head().is_none_or(|head| head.content.cluster == cluster);
         let replicas = replies.each_ref().map(|reply| reply.as_ref().ok().map(Replica::parse).filter(is_ours));
         let lost = At::BOTH.map(|at| replies[at].as_ref().err().filter(|_| pair.absent() != Some(at)).cloned());
@@ -109,12 +109,12 @@ impl Store {
         usable.max_by_key(|(_, _, head)| (head.number(), head.content.time))
     }
 
-    /// The revision that counts; `None` for a pair that keeps none yet.
+    /// The current revision; `None` for a pair that stores none yet.
     pub fn head(&self) -> Option<&Revision> {
         self.leader().map(|(_, _, head)| head)
     }
 
-    /// The design that the pair has; `None` if no node that answers is bound to one.
+    /// The pair's design; `None` if no responding node is bound to a design.
     pub fn design(&self) -> Option<Design> {
         self.head().map(Revision::design).or_else(|| self.each().find_map(|(_, replica)| replica.design()))
     }
@@ -124,7 +124,7 @@ impl Store {
         self.replicas[At::First].is_some() && (is_single || self.replicas[At::Second].is_some())
     }
 
-    /// The node that has not answered, if its peer has a configuration.
+    /// The node that did not respond, if its peer has a configuration.
     pub fn silent(&self) -> Option<At> {
         At::BOTH.into_iter().find(|at| self.replicas[*at].is_none() && self.head().is_some())
     }
@@ -134,7 +134,7 @@ impl Store {
         self.leader().map_or(&[], |(_, replica, _)| &replica.revisions)
     }
 
-    /// Why no revision may be added: one would get lost. Histories are never merged.
+    /// The failure to report if adding a revision would lose an existing one. Histories are never merged.
     pub fn conflict(&self) -> Option<Failure> {
         let leading = self.leader().map_or(&[][..], |(_, replica, _)| &replica.names);
         let (at, other) = self.each().find(|(_, replica)| !leading.starts_with(&replica.names))?;
@@ -152,17 +152,17 @@ impl Store {
         Some(refused(None, what, &next))
     }
 
-    /// The node that answers and lacks revisions.
+    /// The node that responded but lacks revisions.
     pub fn behind(&self) -> Option<At> {
         let (_, leader, _) = self.leader().filter(|_| self.conflict().is_none())?;
         self.each().find(|(_, replica)| replica.intact() != leader.names).map(|(at, _)| at)
     }
 
-    /// Removes the secrets that are no longer in use from the earlier revisions that were read, and returns the numbers of those. That
-    /// needs no lock: nothing else writes to them.
+    /// Removes secrets that are no longer in use from the earlier revisions that were read, and returns the numbers of
+    /// the affected revisions. Needs no lock, because nothing else writes to earlier revisions.
     ///
     /// # Errors
-    /// A [`Failure`]: a node does not answer (5), or can't be written (1).
+    /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
     pub fn forget_secrets(&self, pair: &Pair, what: Forget, dry_run: bool) -> Result<BTreeSet<u64>, Failure> {
         let mut changed = BTreeSet::new();
         for (at, replica) in self.each() {
@@ -178,17 +178,19 @@ impl Store {
         Ok(changed)
     }
 
-    /// Copies to a node what it lacks, and says so. The caller holds the nodes' lock.
+    /// Copies missing revisions to the node that is behind, and returns a note for the user. The caller must hold the
+    /// nodes' lock.
     ///
     /// # Errors
-    /// A [`Failure`]: a node does not answer (5), or can't be written (1).
+    /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
     pub fn catch_up(&self, pair: &Pair) -> Result<Option<String>, Failure> {
         let Some(at) = self.behind() else { return Ok(None) };
         let (source, target) = (pair.at(at.peer()), pair.at(at));
         let all = Replica::parse(&source.exec(&Replica::read(true)).map_err(|lost| unreachable(&source.name, &lost))?);
         let has = self.replicas[at].as_ref().map_or(0, |replica| replica.intact().len());
         for (index, name) in all.names.iter().enumerate().skip(has) {
-            // An old revision that is damaged must not keep the later ones from the node; it stays a damaged one there.
+            // A damaged old revision must not block the later ones. The target gets a damaged revision of that name
+            // too.
             let line = all.revisions.iter().find(|it| it.name == *name).map_or("", |it| &it.line);
             write(target, name, index.checked_sub(1).map(|before| all.names[before].as_str()), line)?;
         }
@@ -197,10 +199,11 @@ impl Store {
     }
 }
 
-/// Adds a revision on one node after the other. From the first one on it counts. The caller holds the nodes' lock.
+/// Adds a revision to one node after the other. The revision takes effect once the first node has stored it. The caller
+/// must hold the nodes' lock.
 ///
 /// # Errors
-/// A [`Failure`]: a node does not answer (5), or can't be written (1).
+/// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
 pub fn add(pair: &Pair, revision: &Revision) -> Result<(), Failure> {
     pair.present()
         .try_for_each(|(_, node)| write(node, &revision.name, revision.content.parent.as_deref(), &revision.line))

@@ -1,4 +1,5 @@
-//! One action on one node (or on the pair): records the intent, runs the orders, and checks until the action is satisfied.
+//! Applies one action on one node (or on the pair): records the intent, runs the write commands, and checks until the
+//! action is satisfied.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -19,9 +20,9 @@ use crate::run::ticker;
 
 /// How many lines of a failed command's stderr are shown.
 const TAIL: usize = 12;
-/// How often it is said that a command still runs.
+/// Interval between reports that a command is still running.
 const STILL: Duration = Duration::from_secs(15);
-/// How often a command is asked for its progress.
+/// Interval between queries for a command's progress.
 const PROGRESS: Duration = Duration::from_secs(3);
 /// Pause between two checks while waiting for the end state.
 const BETWEEN: Duration = Duration::from_secs(2);
@@ -29,7 +30,7 @@ const BETWEEN: Duration = Duration::from_secs(2);
 const LONGEST_PAUSE: Duration = Duration::from_secs(120);
 
 impl Engine<'_> {
-    /// Carries out one action, and returns 1 if it changed something.
+    /// Applies one action. Returns 1 if the action changed something, otherwise 0.
     pub(super) fn instance(
         &self,
         step: &PlannedStep,
@@ -42,10 +43,10 @@ impl Engine<'_> {
         };
         let settle = instance.settle();
         let reboots = settle.as_ref().is_some_and(|settle| settle.reboots);
-        // An action on both nodes does not always reboot the first one.
+        // A pair-wide action does not always reboot the first node.
         let down = instance.reboots().unwrap_or(at);
         let orders = self.orders(step, action, at, seen)?;
-        // A resumed run may only have to wait for a reboot that was ordered before.
+        // A resumed run may only have to wait for a reboot that an earlier run requested.
         if reboots && !orders.is_empty() {
             self.remember_boot(step, down)?;
         }
@@ -71,7 +72,8 @@ impl Engine<'_> {
         Ok(1)
     }
 
-    /// Runs the orders of an action, up to the first that fails. `reboots`: the last one may end its own connection.
+    /// Runs the write commands of an action, stopping at the first failure. If `reboots` is set, the last command may
+    /// drop its own connection.
     pub(super) fn give_orders(
         &self,
         step: &PlannedStep,
@@ -89,7 +91,7 @@ impl Engine<'_> {
             .try_for_each(|(number, order)| self.order(step, action, order, reboots && number == orders.len()))
     }
 
-    /// Records the intent, unless the action is satisfied. Returns when that was.
+    /// Records the intent and returns the start time, or `None` if the action is already satisfied.
     pub(super) fn announce(
         &self,
         step: &PlannedStep,
@@ -140,7 +142,7 @@ impl Engine<'_> {
         })
     }
 
-    /// The commands that are still missing on a node in this state.
+    /// The write commands that a node in the state `seen` still needs.
     pub(super) fn orders(
         &self,
         step: &PlannedStep,
@@ -151,7 +153,8 @@ impl Engine<'_> {
         let Some(instance) = action.on(at) else { return Ok(Vec::new()) };
         let orders = seen.with(0, &self.memory(), |seen| instance.orders(at, seen));
         let mut orders = orders.map_err(|error| self.failure(step, action, at, format!("{error:#}"), ""))?;
-        // What is done once for the pair is ordered on the first node. Without that node, the second one does it.
+        // Commands that run once for the pair are addressed to the first node. If the first node is absent, the second
+        // node runs them.
         if self.pair.absent() == Some(At::First) {
             let own: Vec<Cmd> = orders.iter().filter(|it| it.at == At::Second).map(|it| it.cmd.clone()).collect();
             orders.retain(|order| order.at == At::Second || !own.contains(&order.cmd));
@@ -162,9 +165,10 @@ impl Engine<'_> {
         Ok(orders)
     }
 
-    /// Carries out an action that switches off the peer but may hit this machine instead: when the link is cut the slower node loses, and
-    /// BMCs can be mixed up. In that case the run continues after the boot, as after a reboot of its own. However it ends, later boots
-    /// continue nothing.
+    /// Applies an action that powers off the peer but may hit this machine instead: the slower node loses when the link
+    /// is cut, and BMCs can be mixed up. In that case the run continues after the boot, as it does after a planned
+    /// reboot. Whatever the result, the continuation unit is removed afterwards, so that later boots don't resume the
+    /// run.
     fn with_continuation(
         &self,
         step: &PlannedStep,
@@ -206,14 +210,14 @@ impl Engine<'_> {
 
     fn order(&self, step: &PlannedStep, action: &PlannedAction, order: &Order, reboots: bool) -> Result<(), Stop> {
         let node = self.pair.at(order.at);
-        // If it was needed all the same, the check that follows says so.
+        // If the skipped command was needed after all, the following check reports that.
         if node.transport.is_absent() {
             return Ok(());
         }
         let name = if order.cmd.is_for_witness() { "the witness" } else { &node.name };
         self.say(&Event::Command { node: name.to_owned(), command: order.cmd.shown() })?;
         let still = |so_far: Duration| {
-            // If nobody listens any more, the next event reports that.
+            // If the sink has failed, the next event reports the error.
             let _ = self.say(&Event::CommandRuns { node: name.to_owned(), seconds: so_far.as_secs() });
         };
         let output = match ticker::during(STILL, still, || self.exec_with_progress(step, action, order)) {
@@ -237,7 +241,7 @@ impl Engine<'_> {
             127 => "this command does not exist on the node".to_owned(),
             code => format!("the command failed with exit code {code}"),
         };
-        // The output may repeat the secret.
+        // The output may contain the secret.
         let (stderr, next) = if order.cmd.secret {
             let hidden = "(not shown: the command was given a secret, which its output may repeat)".to_owned();
             let next = "check the node's own logs, or do by hand there what the action does: that shows the error";
@@ -255,7 +259,7 @@ impl Engine<'_> {
         Err(failure.into())
     }
 
-    /// Runs an order, and reports its progress meanwhile if the action can tell. Ctrl-C cancels it if the action can do that.
+    /// Runs a write command. If the action supports it, reports progress meanwhile and cancels the command on Ctrl-C.
     fn exec_with_progress(&self, step: &PlannedStep, action: &PlannedAction, order: &Order) -> Result<Output, Lost> {
         let node = self.pair.at(order.at);
         let command = match action.on(order.at) {
@@ -265,7 +269,7 @@ impl Engine<'_> {
         let (read, next) = (Cmd::read(command.progress.clone()), Mutex::new(Instant::now()));
         let report = |so_far: Duration| {
             if self.cancel.requested() && !command.cancel.is_empty() {
-                // If this fails, the order goes on to its end.
+                // If cancelling fails, the write command runs to completion.
                 let _ = node.exec(&Cmd::write(command.cancel.clone()));
                 return;
             }
@@ -274,9 +278,9 @@ impl Engine<'_> {
             }
             let began = Instant::now();
             let Some(mut next) = next.lock().ok().filter(|next| **next <= began) else { return };
-            // The order goes on whether or not this works.
+            // The write command continues whether or not this query works.
             let progress = node.exec(&read).ok().and_then(|output| command::progress(&output.text()));
-            // On a slow node, asking must not take the time that the order needs.
+            // On a slow node, progress queries must not take time away from the write command.
             *next = began + 10 * began.elapsed();
             if progress.is_some() {
                 let _ = self.say(&Event::Waiting {
@@ -349,7 +353,8 @@ impl Engine<'_> {
                 };
                 return Err(self.failure(step, action, at, what, next).into());
             }
-            // Whatever runs on a node continues by itself, so stopping here is harmless, except in the middle of a reboot.
+            // Operations on a node continue without hapair, so stopping here is harmless, except in the middle of a
+            // reboot.
             if self.cancel.requested() && !settle.reboots {
                 return self.interrupted(step);
             }
@@ -360,21 +365,23 @@ impl Engine<'_> {
                 progress,
                 seconds: began.elapsed().as_secs(),
             })?;
-            // The connection of the check may be from before the change.
+            // The connection that the check used may predate the network change.
             if !next.is_empty() && (!cuts_network || self.reconnect(at).is_ok()) {
                 for order in &next {
                     self.order(step, action, order, false)?;
                 }
                 continue;
             }
-            // On a slow node a check is work in itself. Most of the node's time must go to what the run is waiting for.
+            // On a slow node a check causes real load. Most of the node's time must go to the operation that the run is
+            // waiting for.
             let has_waited = action.on(at).is_some_and(|it| it.watches(at) != it.reads(at));
             std::thread::sleep(if has_waited { BETWEEN.saturating_sub(looking.elapsed()) } else { BETWEEN.max(pause) });
             self.until_a_sign(action, at);
         }
     }
 
-    /// Makes a new connection through a node's network: to it, or from it to its peer if hapair runs there.
+    /// Opens a new connection over a node's network: to the node, or from the node to its peer if hapair runs on the
+    /// node.
     fn reconnect(&self, at: At) -> Result<(), (At, Lost)> {
         let far = if self.local == Some(at) && self.pair.absent().is_none() { at.peer() } else { at };
         let node = self.pair.at(far);
@@ -382,7 +389,8 @@ impl Engine<'_> {
         node.exec(&Cmd::read(["true"])).map(drop).map_err(|lost| (far, lost))
     }
 
-    /// Waits for an action's sign, if it has one. Not for ever: only a full check shows what went wrong.
+    /// Polls the action's completion indicator (`sign`), if there is one. The wait is limited, because only a full
+    /// check shows what went wrong.
     fn until_a_sign(&self, action: &PlannedAction, at: At) {
         const LIMIT: Duration = Duration::from_secs(30);
         let Some((shown_by, sign)) = action.on(at).and_then(|instance| instance.sign()) else { return };

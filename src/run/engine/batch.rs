@@ -1,5 +1,5 @@
-//! Actions whose checks share a round trip: the same action for several VMs, and files that follow each other. The check after their
-//! orders also serves as the check before the next action.
+//! Actions whose checks share a round trip: the same action for several VMs, and consecutive files. The check after
+//! their write commands also serves as the check before the next action.
 
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
@@ -11,11 +11,11 @@ use crate::node::At;
 use crate::plan::action::{Action, State};
 use crate::plan::{PlannedAction, PlannedStep};
 
-/// The index of an action whose orders are given, and when its intent was recorded.
+/// The index of an action whose write commands have run, and the time at which its intent was recorded.
 type Begun = (usize, Instant);
 
-/// Splits actions into series: those of one kind, each with another title and, except for files, for another VM. Any other action is a
-/// series of its own.
+/// Splits actions into series. A series consists of consecutive actions of one kind that have distinct titles and,
+/// except for files, belong to distinct VMs. Any other action forms a series of its own.
 fn series(actions: &[PlannedAction]) -> Vec<Vec<&PlannedAction>> {
     let is_file = |action: &PlannedAction| matches!(action.any(), Some(Action::File(_)));
     let kind = |action: &PlannedAction| {
@@ -42,7 +42,8 @@ fn series(actions: &[PlannedAction]) -> Vec<Vec<&PlannedAction>> {
 }
 
 impl Engine<'_> {
-    /// Carries out a step on both nodes at once, and returns how many of its actions changed something. `seen` is its check.
+    /// Applies a step on both nodes in parallel, and returns how many actions changed something. `seen` is the result
+    /// of the step's check.
     pub(super) fn in_series(&self, step: &PlannedStep, seen: &Looked) -> Result<usize, Stop> {
         let all = series(&step.actions);
         let mut ahead = seen.split(all.iter().map(Vec::len));
@@ -88,8 +89,9 @@ impl Engine<'_> {
         (0..series.len()).filter(is_open).map(|index| (series[index], seen.slice(index, 1))).collect()
     }
 
-    /// Gives the orders of all on both nodes, and then checks them together with the actions in `next`. Returns the number of changes,
-    /// and the check of `next` unless it had to wait for the end state after that check.
+    /// Runs the write commands of all `open` actions on both nodes, and then checks those actions together with the
+    /// actions in `next`. Returns the number of changes and the check result for `next`. That result is `None` if an
+    /// action still had to be waited for after the check.
     fn batch(
         &self,
         step: &PlannedStep,
@@ -112,7 +114,8 @@ impl Engine<'_> {
                 self.interrupted(step)
             }
             Err(stop) => {
-                // The journal gets what has succeeded, unless asking would only wait for a lost node. The first failure is the one to report.
+                // Record the successful actions in the journal, unless the check would only wait for an unreachable
+                // node. The first failure is the one to report.
                 if !matches!(&stop, Stop::Failed(failure) if failure.exit == exit::UNREACHABLE) {
                     let _ = self.finish(step, &actions, &begun, &[]);
                 }

@@ -1,4 +1,4 @@
-//! Queries: all reads of many actions in one round trip to each node.
+//! Queries the nodes: sends the read commands of many actions to each node in one round trip.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -8,28 +8,24 @@ use crate::plan::action::{Action, Memory, ProbeOutputs, State};
 use crate::plan::{PlannedAction, PlannedStep};
 use crate::run::failure::{Failure, unanswered};
 
-/// The results of the reads of some actions.
+/// The outputs of the read commands of a list of actions.
 #[derive(Debug, Clone)]
 pub struct Looked {
     outputs: [Arc<Vec<Output>>; 2],
-    /// For each action and node: the indexes of its outputs.
+    /// For each action and node, the indexes into `outputs`.
     places: Vec<[Vec<usize>; 2]>,
 }
 
 /// The state of an action on a node that it applies to.
 #[derive(Debug)]
 pub struct Judged<'p> {
-    /// The action's step.
     pub step: &'p PlannedStep,
-    /// The action.
     pub action: &'p PlannedAction,
-    /// The node.
     pub at: At,
-    /// The state there.
     pub state: State,
 }
 
-/// Queries both nodes at once, and judges all actions of these steps.
+/// Queries both nodes in parallel, and evaluates all actions of these steps.
 ///
 /// # Errors
 /// A [`Failure`] with exit code 5 when a node can't be queried.
@@ -50,7 +46,7 @@ pub fn look(pair: &Pair, actions: &[&PlannedAction]) -> Result<Looked, (At, Lost
     ask(pair, actions, |action, at| action.reads(at))
 }
 
-/// [`look`] for an action whose orders are given.
+/// Like [`look`], for an action whose write commands have already run.
 pub(super) fn watch(pair: &Pair, action: &PlannedAction) -> Result<Looked, (At, Lost)> {
     ask(pair, &[action], |action, at| action.watches(at))
 }
@@ -88,7 +84,7 @@ fn again(pair: &Pair, reads: &[Vec<Cmd>; 2], outputs: &mut [Vec<Output>; 2]) -> 
     Ok(())
 }
 
-/// Adds a read and returns its index. What several actions read (/proc/drbd) is read only once.
+/// Adds a read command and returns its index. A command that several actions need (/proc/drbd) runs only once.
 fn place(reads: &mut Vec<Cmd>, read: Cmd) -> usize {
     match reads.iter().position(|known| *known == read) {
         Some(index) => index,
@@ -106,12 +102,12 @@ impl Looked {
         Looked { outputs: self.outputs.clone(), places: self.places[first..first + count].to_vec() }
     }
 
-    /// The results for each of these steps, which are those that were queried.
+    /// Splits the results by step. `steps` must be the steps that were queried.
     pub(super) fn by_step(&self, steps: &[&PlannedStep]) -> VecDeque<Looked> {
         self.split(steps.iter().map(|step| step.actions.len()))
     }
 
-    /// The results in consecutive groups, with these numbers of actions.
+    /// Splits the results into consecutive groups. `counts` gives the number of actions in each group.
     pub(super) fn split(&self, counts: impl Iterator<Item = usize>) -> VecDeque<Looked> {
         let mut first = 0;
         let own = |count: usize| {
@@ -122,14 +118,14 @@ impl Looked {
         counts.map(own).collect()
     }
 
-    /// The states of all actions of these steps, which are those that were queried.
+    /// The states of all actions of `steps`, which must be the steps that were queried.
     pub fn judged<'p>(&self, steps: impl IntoIterator<Item = &'p PlannedStep>, memory: &Memory) -> Vec<Judged<'p>> {
         let actions = steps.into_iter().flat_map(|step| step.actions.iter().map(move |action| (step, action)));
         let states = actions.enumerate().flat_map(|(index, (step, action))| {
             let states = self.states(index, action, memory).into_iter();
             states.map(move |(at, state)| Judged { step, action, at, state })
         });
-        // Whether the fencing needs a new proof is known only once the old one has had its chance to be kept.
+        // Whether fencing needs a new proof is known only after the attempt to carry over the old proof.
         let (mut may_keep_proofs, mut has_new_devices) = (false, false);
         let in_order = states.map(|judged| match (judged.action.any(), &judged.state) {
             (Some(Action::FencingIdentity(_)), State::Drift(_)) => {
@@ -145,7 +141,7 @@ impl Looked {
                 has_new_devices = true;
                 judged
             }
-            // A wrong configuration must not stand in the way of its own correction.
+            // A wrong configuration must not block its own correction.
             (Some(Action::FencingShot(_) | Action::FencingCut(_)), State::Refused(_)) if has_new_devices => {
                 Judged { state: State::Unknown("the cluster still has other fencing devices".to_owned()), ..judged }
             }
@@ -159,8 +155,8 @@ impl Looked {
         action.each().map(|(at, _)| (at, self.state(index, action, at, memory))).collect()
     }
 
-    /// The state of an action on a node. After a timeout it is unknown, whatever the kind of action: what did not answer is never taken
-    /// for absent.
+    /// The state of an action on a node. After a timeout the state is unknown for every kind of action: a missing
+    /// response never counts as a missing resource.
     pub fn state(&self, index: usize, action: &PlannedAction, at: At, memory: &Memory) -> State {
         let Some(instance) = action.on(at) else { return State::Satisfied };
         match self.late(index, action) {

@@ -6,13 +6,13 @@ use super::Line;
 use crate::plan::action::undoing::Begun;
 use crate::run::event::Event;
 
-/// What an earlier run left unfinished: the last event that announced a change and has no result. Two can be open at once, one on each
-/// node.
+/// The action that an earlier run left unfinished: the last event that announced a change and has no result. Two
+/// actions can be unfinished at once, one on each node.
 pub fn unfinished(lines: &[Line]) -> Option<&Event> {
     let mut open: Vec<&Event> = Vec::new();
     for line in lines {
         match &line.event {
-            // This run has checked again what an earlier run left open.
+            // A later run has rechecked whatever an earlier run left unfinished.
             Event::RunStarted { .. } | Event::RunDone { .. } | Event::DrillDone { .. } => open.clear(),
             // The step is done, so its actions without a result are satisfied by now.
             Event::StepDone { step: done, .. } => {
@@ -28,11 +28,12 @@ pub fn unfinished(lines: &[Line]) -> Option<&Event> {
     open.pop()
 }
 
-/// Boot id of each node before a reboot that an earlier run ordered and whose end no run has recorded. `names`: the nodes.
+/// For each node in `names`, the boot id from before a reboot that an earlier run requested and whose completion no run
+/// has recorded.
 pub fn rebooted(lines: &[Line], names: &[String; 2]) -> [Option<String>; 2] {
     let mut open: [Option<String>; 2] = [None, None];
     for line in lines {
-        // The node whose reboot is over; `None`: both.
+        // The node whose reboot is over; `None` means both nodes.
         let over = match &line.event {
             Event::Rebooting { node, boot_id } => {
                 if let Some(index) = names.iter().position(|name| name == node) {
@@ -40,7 +41,7 @@ pub fn rebooted(lines: &[Line], names: &[String; 2]) -> [Option<String>; 2] {
                 }
                 continue;
             }
-            // After a failure the next run may order the reboot once more.
+            // After a failure, the next run may request the reboot again.
             Event::Failed(failure) => failure.node.as_ref(),
             Event::ActionDone { node: Some(node), .. } => Some(node),
             Event::RunDone { .. } | Event::DrillDone { .. } => None,
@@ -55,7 +56,7 @@ pub fn rebooted(lines: &[Line], names: &[String; 2]) -> [Option<String>; 2] {
     open
 }
 
-/// Each action that a run began, whatever its result.
+/// Every action that any run has started, whatever the result.
 pub fn begun(lines: &[Line]) -> BTreeSet<Begun> {
     let one = |line: &Line| match &line.event {
         Event::ActionStarting { step, title, node, .. } => {
@@ -66,7 +67,7 @@ pub fn begun(lines: &[Line]) -> BTreeSet<Begun> {
     lines.iter().filter_map(one).collect()
 }
 
-/// Whether an install was begun, and none has ever reached its last step.
+/// Whether an install was started and no install has ever completed the last step.
 pub fn is_first_install_unfinished(lines: &[Line]) -> bool {
     lines.iter().any(|line| matches!(&line.event, Event::RunStarted { command, .. } if command == "install"))
         && !lines.iter().any(|line| matches!(&line.event, Event::StepDone { step, .. } if step == "verify"))

@@ -1,4 +1,5 @@
-//! Shortens a long journal: the last runs are kept completely, and of earlier ones only what is needed later.
+//! Shortens a long journal: keeps the most recent runs in full, and only the lines of earlier runs that are needed
+//! later.
 
 use std::collections::HashMap;
 
@@ -8,14 +9,14 @@ use crate::run::event::Event;
 /// How many runs are kept completely.
 pub const RUNS: usize = 20;
 
-/// The lines to keep; `None` if that is all of them. Of the earlier runs these are the first start of each action, which `undo` needs,
-/// the last end of each step, which `status` reports, and the result of the last drill.
+/// The lines to keep; `None` if no line can be dropped. From the earlier runs, keeps the first start of each action
+/// (for `undo`), the last end of each step (for `status`), and the result of the last drill.
 pub(super) fn trimmed(lines: &[Line]) -> Option<Vec<Line>> {
     let starts: Vec<usize> =
         (0..lines.len()).filter(|index| matches!(lines[*index].event, Event::RunStarted { .. })).collect();
     let first = *starts.get(starts.len().checked_sub(RUNS)?).filter(|first| **first > 0)?;
     let mut wanted: HashMap<(&str, &str, Option<&str>), usize> = HashMap::new();
-    // The start of a run tells whether it was an undo that had undone the step.
+    // Also keep the run's `RunStarted` line, which shows whether the step was completed by an undo.
     let mut run = 0;
     let mut runs: HashMap<&str, usize> = HashMap::new();
     for (index, line) in lines[..first].iter().enumerate() {
