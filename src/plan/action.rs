@@ -1,11 +1,12 @@
 //! Actions: the smallest units that are checked, applied and checked again.
 //!
-//! An action runs nothing itself. It lists the reads it needs ([`Act::reads`]), judges their output
-//! ([`Act::judge`]) and lists the commands that make the missing changes ([`Act::orders`]). The engine
-//! runs them: all reads of a step go to a node in one round trip, and after the orders the action is judged again,
-//! as often as [`Act::settle`] allows. If it is not [`State::Satisfied`] by then, it has failed, whatever the commands returned.
+//! An action runs nothing itself. It lists the read commands that it needs ([`Act::reads`]), evaluates their output
+//! ([`Act::judge`]) and lists the write commands that make the missing changes ([`Act::orders`]). The engine runs the
+//! commands, and sends all reads of a step to a node in one round trip. After the writes, the engine evaluates the
+//! action again, for as long as [`Act::settle`] allows. An action that is not [`State::Satisfied`] by then has failed,
+//! whatever its commands returned.
 //!
-//! A judgement covers *everything* that the orders set; otherwise a half-done action would count as done.
+//! The evaluation must cover *everything* that the writes set; otherwise a half-done action would count as done.
 
 pub mod address;
 pub mod backup_job;
@@ -98,13 +99,14 @@ pub enum Scope {
 /// The current state of an action.
 #[derive(Debug, Clone, PartialEq)]
 pub enum State {
-    /// Everything it sets is already set.
+    /// Everything that the action sets is already in place.
     Satisfied,
-    /// Something is missing; this is what would change.
+    /// Something is missing. Contains the change that applying the action would make.
     Drift(Change),
-    /// Can't be determined before an earlier step has run; says what is missing (`drbdadm is not installed`).
+    /// The state can't be determined until an earlier step has run. The text names what is missing (`drbdadm is not
+    /// installed`).
     Unknown(String),
-    /// Must not be applied.
+    /// The action must not be applied.
     Refused(Refusal),
 }
 
@@ -140,7 +142,7 @@ impl State {
         }
     }
 
-    /// Marks a refusal by an action on both nodes as one that concerns only this node.
+    /// Marks a refusal from a pair-wide action as concerning only this node.
     #[must_use]
     pub fn only(self, at: At, name: &str) -> State {
         match self {
@@ -150,17 +152,15 @@ impl State {
     }
 }
 
-/// A command and where it runs.
+/// A write command and the node that it runs on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Order {
-    /// Which node.
     pub at: At,
-    /// What runs there; its exit code must be 0.
+    /// The command must exit with 0.
     pub cmd: Cmd,
 }
 
 impl Order {
-    /// A command for this node.
     pub fn new(at: At, cmd: Cmd) -> Self {
         Self { at, cmd }
     }
@@ -171,34 +171,32 @@ impl Order {
     }
 }
 
-/// A value that only a node can supply, and only once its step is reached. Orders that are generated earlier contain a
-/// placeholder for it.
+/// A value that only a node can supply, and only once its step is reached. Write commands that are generated earlier
+/// contain a placeholder for the value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Told {
-    /// The placeholder: an argument or the whole standard input of an order.
+    /// The placeholder: an argument or the whole standard input of a write command.
     pub text: String,
     /// The node that supplies the value.
     pub at: At,
-    /// The read that returns it.
+    /// The read command that prints the value.
     pub read: Cmd,
 }
 
-/// What an action takes on a fresh pair, for a script that is run by hand.
+/// What an action does on a fresh pair, for a script that is run by hand.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ByHand {
-    /// The same orders that an install gives.
+    /// The same write commands that an install runs.
     pub orders: Vec<Order>,
-    /// The placeholders in them for values that the nodes will supply.
+    /// The placeholders in `orders` for values that the nodes will supply.
     pub told: Vec<Told>,
-    /// What hapair would judge from its reads; whoever runs the script has to decide it instead.
+    /// A decision that hapair would make from its reads, and that the person who runs the script has to make instead.
     pub decide: Option<String>,
 }
 
 impl ByHand {
-    /// The orders that an action gives on `at` when its reads return `outputs`, in which `told` are only placeholders.
-    ///
-    /// # Errors
-    /// As [`Act::orders`].
+    /// Collects the write commands that an action generates for `at` when its reads return `outputs`. `told` lists the
+    /// placeholders that `outputs` contains.
     pub fn when(action: &dyn Act, at: At, outputs: [Vec<Output>; 2], told: Vec<Told>) -> Result<Self> {
         let [first, second] = outputs;
         let seen = ProbeOutputs { outputs: [&first, &second], ..ProbeOutputs::NOTHING };
@@ -211,12 +209,11 @@ pub(crate) fn says(text: impl Into<Vec<u8>>) -> Output {
     Output { stdout: text.into(), ..Output::default() }
 }
 
-/// How long to wait for the end state after the orders, and how.
+/// How to wait for the end state after the write commands, and for how long.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settle {
     /// What to wait for; completes "waiting for": `both nodes to be online`.
     pub what: String,
-    /// Time limit.
     pub limit: Duration,
     /// The node reboots, so the connection may be lost while waiting.
     pub reboots: bool,
@@ -236,92 +233,99 @@ pub trait Act {
     /// One line for the user, without the node's name.
     fn title(&self) -> String;
 
-    /// Commands (all of them [`crate::node::Effect::Read`]) whose outputs [`Act::judge`] needs from this node.
-    /// They must be harmless on any machine, whatever is installed there.
+    /// The commands (all of them [`crate::node::Effect::Read`]) whose outputs [`Act::judge`] needs from this node. The
+    /// commands must be harmless on any machine, whatever is installed there.
     fn reads(&self, at: At) -> Vec<Cmd>;
 
-    /// Takes the place of [`Act::reads`] once the orders are given. It has the same outputs, and may wait on the node until they change.
+    /// Used instead of [`Act::reads`] after the writes have run. The commands have the same outputs, but may block on
+    /// the node until the outputs change.
     fn watches(&self, at: At) -> Vec<Cmd> {
         self.reads(at)
     }
 
-    /// True if its reads test whether something else answers (a BMC, the peer's sshd): then [`Act::judge`] interprets a timeout
-    /// ([`crate::node::Output::LATE`]). After a timeout nothing is known about any other action, so it is not judged.
+    /// Whether the reads test that something else responds (a BMC, the peer's sshd), so that [`Act::judge`] interprets
+    /// a timeout ([`crate::node::Output::LATE`]) itself. For any other action a timeout leaves the state unknown, and
+    /// the action is not evaluated.
     fn judges_silence(&self) -> bool {
         false
     }
 
-    /// Determines the current state. Pure: the same outputs give the same state. `at` is the node of an action of
-    /// [`Scope::Node`]; for [`Scope::Pair`] it is the first.
+    /// Evaluates the current state. Must be pure: the same outputs give the same state. With [`Scope::Node`], `at` is
+    /// the action's node; with [`Scope::Pair`], `at` is the first node.
     fn judge(&self, at: At, seen: &ProbeOutputs<'_>) -> State;
 
-    /// The commands that make the missing changes, in order; called only after [`State::Drift`]. None for an action that only
-    /// checks or waits.
+    /// The write commands that make the missing changes, in order. Called only after [`State::Drift`]. Empty for an
+    /// action that only checks or waits.
     ///
     /// # Errors
-    /// When the orders can't be derived from what was seen.
+    /// When the commands can't be derived from the outputs in `seen`.
     fn orders(&self, _at: At, _seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         Ok(Vec::new())
     }
 
-    /// The same orders for a fresh pair of which nothing is known yet.
+    /// The write commands for a fresh pair about which nothing is known yet.
     ///
     /// # Errors
-    /// When they can't be determined without querying a node.
+    /// When the commands can't be determined without querying a node.
     fn by_hand(&self, at: At) -> Result<ByHand> {
         Ok(ByHand { orders: self.orders(at, &ProbeOutputs::NOTHING)?, ..ByHand::default() })
     }
 
-    /// A cheap read of one node that fails as long as the end state ([`Act::settle`]) can't have been reached yet. It runs between two
-    /// full checks, so that a node that has just booted can use its processor for its own startup. An action of [`Scope::Node`] reads
-    /// its own node.
+    /// A cheap read on one node that fails as long as the end state ([`Act::settle`]) can't have been reached. The
+    /// engine polls this read between two full checks, which leaves the CPU of a freshly booted node to its own
+    /// startup. An action of [`Scope::Node`] reads its own node.
     fn sign(&self) -> Option<(At, Cmd)> {
         None
     }
 
-    /// Its orders do only a part of the work each time: they are given again until nothing is missing.
+    /// Whether each round of writes does only part of the work. The engine then calls [`Act::orders`] again until
+    /// nothing is missing.
     fn in_parts(&self) -> bool {
         false
     }
 
-    /// Repeated for several VMs, it neither needs nor disturbs what it does for another one, and its orders are soon over. So the orders
-    /// for all are given after one check, and are followed by one, which also reads for the next action.
+    /// Whether the instances of this action for several VMs are independent of each other and quick to apply. The
+    /// engine then checks them all once, runs all their writes, and checks once more. That last check also does the
+    /// reads of the next action.
     fn can_be_batched(&self) -> bool {
         false
     }
 
-    /// For an action on both nodes: the orders of one need not wait for those of the other.
+    /// For a pair-wide action: whether the writes on the two nodes may run in parallel.
     fn nodes_in_parallel(&self) -> bool {
         false
     }
 
-    /// What it waits for may take hours and needs no lock on the pair, so other runs may work meanwhile.
+    /// Whether the wait may take hours and needs no lock on the pair, so that other runs may work in the meantime.
     fn goes_on_alone(&self) -> bool {
         false
     }
 
-    /// Its orders may cut the node off. From then on each check and order gets a new connection, and may fail to get one for a while.
+    /// Whether the writes may disconnect the node. If so, each later check and write uses a new connection, and
+    /// connecting may fail for a while.
     fn cuts_network(&self) -> bool {
         false
     }
 
-    /// How long to wait for the end state after the orders; `None`: it must be reached at once.
+    /// How long to wait for the end state after the writes; `None` if the end state must be reached at once.
     fn settle(&self) -> Option<Settle> {
         None
     }
 
-    /// For an action on both nodes: which one its orders reboot, if its [`Settle`] says that they reboot one.
+    /// For a pair-wide action whose [`Settle`] announces a reboot: the node that is rebooted.
     fn reboots(&self) -> Option<At> {
         None
     }
 
-    /// The commands that undo it on a node, in order; none where that is impossible, unnecessary or left to another action. The
-    /// lists of both nodes have the same length. Each command first checks whether there is anything to undo.
+    /// The commands that undo the action on a node, in order. Empty if undoing is impossible, unnecessary or left to
+    /// another action. The lists for both nodes must have the same length. Each command first checks whether there is
+    /// anything to undo.
     fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<command::Command> {
         Vec::new()
     }
 
-    /// Whether it is undone after the other actions of its step, because it reads what they leave behind.
+    /// Whether the action is undone after the other actions of its step, because its undo reads what their undo leaves
+    /// behind.
     fn undo_last(&self) -> bool {
         false
     }
@@ -345,8 +349,7 @@ pub struct RenderedFile {
     pub path: String,
     /// Mode, such as 0o644.
     pub mode: u32,
-    /// Content.
     pub content: Vec<u8>,
-    /// Holds a secret.
+    /// Whether the file contains a secret.
     pub secret: bool,
 }

@@ -26,26 +26,25 @@ pub const POOL_RESERVE: &str = "pool-reserve";
 /// What the user wants to do with a VM.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VmOperation {
-    /// Start it.
     Start,
-    /// Shut it down and keep it down.
+    /// Shut the VM down and keep it stopped.
     Stop,
-    /// The same by cutting its power.
+    /// Power the VM off without a shutdown, and keep it stopped.
     PowerOff,
-    /// Stop it if it runs, and start it.
+    /// Stop the VM if it is running, then start it.
     Restart {
-        /// By cutting its power.
+        /// Power the VM off instead of shutting it down.
         force: bool,
     },
-    /// Move it to this node while it runs.
+    /// Live-migrate the VM to this node.
     Move(At),
-    /// Take a snapshot of its disk with this name.
+    /// Take a snapshot with this name.
     Snapshot(String),
     /// Remove this snapshot.
     RemoveSnapshot(String),
-    /// Roll its disk back to this snapshot.
+    /// Roll the VM's disks back to this snapshot.
     Rollback(String),
-    /// Grow a disk, of which the first has the number 0, to this size in MiB.
+    /// Grow the disk with this number (counted from 0) to this size in MiB.
     Grow(u32, u64),
 }
 
@@ -63,7 +62,7 @@ impl VmOperation {
         }
     }
 
-    /// Whether it changes the VM's disks, and so needs each node that is in the cluster.
+    /// Whether the operation changes the VM's disks, and so needs every node that is in the cluster.
     pub fn changes_disks(&self) -> bool {
         matches!(self, Self::Snapshot(_) | Self::Rollback(_) | Self::Grow(..))
     }
@@ -85,27 +84,26 @@ pub struct Disks {
 /// A VM and its current state.
 #[derive(Debug)]
 pub struct VmState<'a> {
-    /// Its name.
     pub name: &'a str,
     /// Names of the nodes.
     pub nodes: [&'a str; 2],
     /// State of the cluster.
     pub view: ClusterView,
-    /// The node that `view` is from, which takes the orders for the cluster.
+    /// The node that `view` was read from. Cluster commands run on this node.
     pub cluster_node: At,
     /// The node that can't be reached.
     pub absent: Option<At>,
     /// Whether the check [`POOL_RESERVE`] applies.
     pub keep_reserve: bool,
-    /// Whether it runs under KVM, which has to be told when a disk has grown.
+    /// Whether the VM runs under KVM, which has to be notified when a disk has grown.
     pub kvm: bool,
     /// Seconds that the guest gets to shut down.
     pub shutdown_timeout: u64,
-    /// `None` if its disks are files on the shared mount.
+    /// `None` if the VM's disks are files on the shared mount.
     pub disks: Option<Disks>,
 }
 
-/// The move of a resource that runs on `host`.
+/// The operation that live-migrates a resource from `host` to `to`.
 pub fn move_invocation(vm: &str, nodes: [&str; 2], host: At, to: At) -> Invocation {
     let (node, host, peer) = (nodes[to], nodes[host], nodes[to.peer()]);
     Invocation::new("vm-move", json!({"vm": vm, "node": node, "host": host, "peer": peer, "run": run_id()}))
@@ -116,7 +114,7 @@ fn refuse<T>(what: impl Into<String>, next: impl Into<String>) -> Result<T, Refu
 }
 
 impl VmState<'_> {
-    /// The node that it runs on.
+    /// The node that the VM runs on.
     pub fn runs_on(&self) -> Option<At> {
         let resource = self.view.resources.iter().find(|resource| resource.id == self.name)?;
         At::BOTH.into_iter().find(|at| resource.nodes.iter().any(|node| node == self.nodes[*at]))
@@ -128,7 +126,7 @@ impl VmState<'_> {
         At::BOTH.into_iter().filter(move |at| absent != Some(*at))
     }
 
-    /// Its snapshots: node and name.
+    /// The VM's snapshots, each as node and name.
     pub fn snapshots(&self) -> Vec<(At, &str)> {
         let Some(disks) = &self.disks else { return Vec::new() };
         let own = |at: At| disks.lvm[at].snapshots(self.name).map(move |label| (at, label));
@@ -138,7 +136,7 @@ impl VmState<'_> {
     /// Checks the preconditions, and works out the variables of the operation's file.
     ///
     /// # Errors
-    /// Why this is not possible now, and what to do about it.
+    /// A refusal that explains why the operation is not possible now, and what to do about it.
     pub fn prepare(&self, operation: &VmOperation) -> Result<Invocation, Refusal> {
         let invocation = match operation {
             VmOperation::Start => self.start(),
@@ -230,7 +228,7 @@ impl VmState<'_> {
         let Some(host) = self.runs_on() else {
             return refuse(format!("{name} is not running"), format!("hapair vm start {name}"));
         };
-        // With OCFS2, a move that fails halfway costs the guest a restart.
+        // With OCFS2, a live migration that fails halfway restarts the guest.
         self.refuse_unavailable(to)?;
         self.refuse_full_pool("moved")?;
         self.refuse_unreachable_storage(to)?;

@@ -1,4 +1,5 @@
-//! A static address, perhaps on the card that hapair logs in through. The node applies it like a bridge, with the same rollback.
+//! Sets a static address, possibly on the interface that hapair logs in through. The node applies the change like a new
+//! bridge, with the same rollback.
 
 use anyhow::{Context as _, Result, anyhow};
 use serde::{Deserialize, Serialize};
@@ -13,13 +14,13 @@ use crate::change::Change;
 use crate::node::{At, Cmd};
 use crate::pair::network;
 
-/// The address of one card.
+/// The static address of one network interface.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Address {
-    /// The card; empty on the node that has fewer addresses to get than its peer.
+    /// The interface name. Empty in the padding entries of the node that gets fewer addresses than its peer.
     pub interface: String,
-    /// With its prefix length.
+    /// The address with its prefix length.
     pub address: String,
     /// The default gateway, or empty.
     pub gateway: String,

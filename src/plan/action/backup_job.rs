@@ -1,4 +1,5 @@
-//! A job of `hapair-backup` on a node. It runs in a unit of its own: hapair starts it and watches, and may leave and come back.
+//! A job of `hapair-backup` on a node. The job runs in its own systemd unit. hapair starts and watches the job, and may
+//! disconnect and resume watching later.
 
 use std::sync::{Arc, OnceLock};
 
@@ -21,29 +22,29 @@ pub struct BackupJob {
     pub title: String,
     /// `backup`, `restore`, `verify` or `import`.
     pub kind: String,
-    /// The VM.
     pub vm: String,
-    /// Tells this job from earlier ones.
+    /// Distinguishes this job from earlier jobs.
     pub token: String,
-    /// The arguments of its kind.
+    /// Arguments specific to the kind of job.
     #[serde(default, deserialize_with = "words")]
     pub args: Vec<String>,
-    /// Its standard input.
+    /// The job's standard input.
     #[serde(default)]
     pub input: String,
-    /// The node has just been seen without a running job for the VM, so it is not asked again before the start.
+    /// The caller has just found that no job is running for the VM, so the node is not queried again before the start.
     #[serde(default, deserialize_with = "flag")]
     pub is_new: bool,
-    /// The run that it belongs to, for colleagues to see; empty in a preview.
+    /// The run that started the job, shown to other administrators; empty in a preview.
     #[serde(skip)]
     pub who: String,
-    /// The job, once it was seen to have succeeded. On the node, the next job for the VM replaces its record.
+    /// The job's result, set once the job has succeeded. It is saved here because the next job for the VM replaces the
+    /// record on the node.
     #[serde(skip)]
     pub finished: Arc<OnceLock<Job>>,
 }
 
 impl BackupJob {
-    /// The words of a request to the program that runs it.
+    /// The command line for a request to the program that runs this kind of job.
     fn request<'a>(&self, words: &[&'a str]) -> Vec<&'a str> {
         [if self.kind == import::JOB { &import::PROGRAM[..] } else { &[PROGRAM] }, words].concat()
     }
@@ -58,7 +59,7 @@ impl Act for BackupJob {
         if self.is_new { Vec::new() } else { vec![Cmd::read(self.request(&["state", &self.vm]))] }
     }
 
-    /// Asking again and again would take time from the job, and notice its end late.
+    /// Blocks on the node, because polling would slow the job down and detect its end late.
     fn watches(&self, _at: At) -> Vec<Cmd> {
         vec![Cmd::read(self.request(&["state", &self.vm, "--wait"]))]
     }
@@ -93,7 +94,7 @@ impl Act for BackupJob {
             .request(&["start", &self.kind, &self.vm, &self.token])
             .into_iter()
             .chain(self.args.iter().map(String::as_str));
-        // In the environment, which the program of an earlier release ignores.
+        // Passed in the environment, because the program of an earlier release ignores an unknown variable.
         let who = format!("{}={}", crate::pair::backup::WHO, self.who);
         let words = ["env", &who].into_iter().filter(|_| !self.who.is_empty()).chain(words);
         Ok(vec![Order::new(at, Cmd::write(words).stdin(self.input.clone()))])

@@ -21,7 +21,7 @@ const MENU: &str = "/boot/grub/grub.cfg";
 const LEGACY_MENU: &str = "/boot/grub/menu.lst";
 const ENVIRONMENT: &str = "/boot/grub/grubenv";
 
-/// GRUB's default entry is Xen.
+/// Ensures that GRUB's default entry boots Xen.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BootEntry {
@@ -45,7 +45,7 @@ fn is_legacy(loader: &str) -> bool {
 /// An entry of GRUB's menu, or a submenu.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Entry {
-    /// As the menu shows it.
+    /// The title as the menu shows it.
     pub title: String,
     id: String,
     entries: Vec<Entry>,
@@ -267,7 +267,7 @@ submenu 'Advanced options for Debian GNU/Linux (with Xen hypervisor)' $menuentry
         let xen = |text: String| next_of_grub(&text).is_some_and(|entry| entry.xen.is_some());
         assert!(!xen(saved.clone()));
         assert!(xen(saved + "# GRUB Environment Block\nsaved_entry=2\n####"));
-        // grub-reboot: applies once, whatever the default is.
+        // An entry set by grub-reboot applies once, whatever the default is.
         assert!(!xen(GRUB.to_owned() + "# GRUB Environment Block\nnext_entry=0\n####"));
     }
 

@@ -19,22 +19,22 @@ use crate::pair::network::{self, Bonding, Configuration, Edit, Problem};
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Bridge {
-    /// Its name.
     pub name: String,
-    /// The network card or bond that it is on.
+    /// The network interface or bond that the bridge is created on.
     pub interface: String,
-    /// The VLAN there; 0: none.
+    /// The VLAN id on that interface; 0 means no VLAN.
     #[serde(deserialize_with = "number")]
     pub vlan: u16,
-    /// The node's address for DRBD. If that moves to the bridge, the node leaves a running cluster meanwhile.
+    /// The node's address for DRBD. If this address moves to the bridge, the node leaves a running cluster during the
+    /// change.
     pub cluster_address: String,
     /// Whether stopping the cluster also releases the storage.
     #[serde(deserialize_with = "flag")]
     pub can_leave: bool,
-    /// The VMs, none of which may be stopped for that.
+    /// The VMs, none of which may be stopped when the node leaves the cluster.
     #[serde(deserialize_with = "words")]
     pub vms: Vec<String>,
-    /// Addresses that have to answer afterwards if they did before, beside the gateways.
+    /// Addresses, besides the gateways, that must still respond after the change if they responded before.
     #[serde(deserialize_with = "words")]
     pub neighbours: Vec<String>,
     /// The interfaces to which an earlier step gives a static address.
@@ -46,7 +46,7 @@ pub struct Bridge {
     /// `active-backup` or `lacp` makes this a bond, with `interface` as its first member.
     #[serde(default)]
     pub bond_mode: String,
-    /// Its other members.
+    /// The bond's other members.
     #[serde(default, deserialize_with = "words")]
     pub bond_others: Vec<String>,
 }
@@ -141,7 +141,7 @@ impl Act for Bridge {
             None => vec!["begin", &self.name, &port, edit.manager.name()],
         };
         let begin = network_change::begin(words.into_iter().chain(self.neighbours.iter().map(String::as_str)), &edit);
-        // As long as for the migration of large guests.
+        // The timeout allows for the live migration of large guests.
         let leave = self.must_leave(&node).then(|| leave.timeout(Duration::from_secs(12 * 3600)));
         Ok(leave.into_iter().chain([begin]).map(|cmd| Order::new(at, cmd)).collect())
     }

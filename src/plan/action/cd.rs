@@ -1,4 +1,4 @@
-//! A VM's CD, as the same file on both nodes: the VM has to find it wherever it starts or moves.
+//! Copies a VM's CD image to the same path on both nodes, so that the VM finds it wherever it starts or migrates.
 
 use std::time::Duration;
 
@@ -20,34 +20,34 @@ use crate::plan::variables::UPLOADS;
 
 const COPY: &str = include_str!("cd/copy.sh");
 
-/// A DVD over a link of 1 MB/s.
+/// Timeout in seconds: enough for a DVD over a link of 1 MB/s.
 const LIMIT: u64 = 4 * 3600;
 
-/// An ISO that is copied to both nodes. Once one has it, the source may be gone.
+/// An ISO that is copied to both nodes. Once one node has a copy, the source is not needed any more.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cd {
     /// Name of the VM.
     pub vm: String,
-    /// The ISO.
+    /// The path of the source ISO.
     pub source: String,
-    /// It is on the second node.
+    /// The source is on the second node.
     #[serde(deserialize_with = "flag")]
     pub on_second: bool,
-    /// It is on the machine where hapair runs.
+    /// The source is on the machine where hapair runs.
     #[serde(deserialize_with = "flag")]
     pub here: bool,
-    /// It must not be uploaded, since only the pair names it.
+    /// The source must not be uploaded, because its path comes only from the configuration stored on the pair.
     #[serde(skip)]
     pub is_withheld: bool,
-    /// Its copy on each node.
+    /// The path of the copy on each node.
     pub path: String,
     /// Names of the nodes, in order.
     pub nodes: [String; 2],
 }
 
 impl Cd {
-    /// The node that gets it first.
+    /// The node that gets the ISO first.
     fn first(&self) -> At {
         if self.on_second { At::Second } else { At::First }
     }
@@ -69,7 +69,7 @@ impl Cd {
         At::BOTH.map(|at| seen.named(at, &self.named_reads(at)))
     }
 
-    /// Its size, once it is known to be a CD.
+    /// Returns the ISO's size in bytes, after checking that the source is a CD image.
     fn size(&self, found: &[Outputs; 2]) -> Result<u64, State> {
         if let Some(size) = found.iter().find_map(|node| node["copy"].line().parse().ok()) {
             return Ok(size);
@@ -117,7 +117,7 @@ impl Act for Cd {
             Ok(size) => size,
             Err(state) => return state,
         };
-        // An upload counts what is there already.
+        // An upload does its own check for space, which allows for the part that is already uploaded.
         let lacking = |at: &At| !(found[*at]["copy"].ok() || self.here && *at == At::First);
         for at in At::BOTH.into_iter().filter(lacking) {
             if let Some(free) = upload::free(&found[at]["upload"]).filter(|free| *free < size) {
@@ -177,7 +177,7 @@ mod tests {
 
     const ISO: &str = "source-size 4194304\nsource-cd 4344303031\nsource-blocks 00080000\n";
 
-    /// The state and the order, for an ISO on the second node.
+    /// The state and the write command for an ISO on the second node.
     fn outcome(copies: [bool; 2], source: &str, free_kib: u64) -> (State, String) {
         let cd: Cd = serde_yaml::from_str(
             "{vm: web, source: /a.iso, on_second: true, here: false, path: /m/cd.iso, nodes: [a, b]}",

@@ -1,9 +1,10 @@
 //! Objects of the CIB: cluster properties, defaults, resources with their constraints, fencing levels.
 //!
-//! They are loaded with `cibadmin -M -c` (create or modify): loading the same objects again is not an error, whereas `-C` would
-//! exit with 108, and a plain `-M` of something new with 105. A template may hold one section, or `<configuration>` with several:
-//! all of it is one change, so no resource starts before its constraints exist. Merging removes nothing, so a fencing device that
-//! has become a different one is replaced (`cibadmin -R --xpath`), each in a single change, so that it is never missing.
+//! The objects are loaded with `cibadmin -M -c` (create or modify), so loading them again is not an error. `-C` would
+//! exit with 108 for an existing object, and a plain `-M` with 105 for a new one. A template may contain one section,
+//! or `<configuration>` with several. Either way it is loaded as one change, so no resource starts before its
+//! constraints exist. Merging removes nothing, so a fencing device that has changed fundamentally is replaced
+//! (`cibadmin -R --xpath`). Each replacement is a single change, so the device is never missing.
 
 mod compare;
 
@@ -22,28 +23,30 @@ use crate::change::Change;
 use crate::node::{At, Cmd};
 use crate::pair::cluster::NOT_CONNECTED;
 
-/// Sections that `cibadmin -o` knows. It takes any word: of an unknown one it prints the whole CIB, with exit code 0.
+/// The sections that `cibadmin -o` knows. cibadmin accepts any word, and for an unknown one prints the whole CIB with
+/// exit code 0.
 const SECTIONS: [&str; 7] =
     ["configuration", "crm_config", "rsc_defaults", "op_defaults", "resources", "constraints", "fencing-topology"];
 
-/// For the time in which the cluster takes over what is already running.
+/// The hold that is active while the cluster adopts resources that are already running.
 const HOLD: Hold = Hold("hapair-takeover");
 
-/// `$1`: seconds, `$2`: `again` or nothing, `$3`: id of the hold. Succeeds once the cluster, left to itself, would stop nothing.
+/// Succeeds once the cluster would stop nothing if it were released. `$1`: timeout in seconds, `$2`: `again` or empty,
+/// `$3`: the id of the hold.
 const FOUND_RUNNING: &str = include_str!("cib/takeover.sh");
 
-/// Keeps the cluster from acting, by means of maintenance mode. The property is in its own set with this id, which nothing else
-/// ever uses: so the next run recognises a run that was killed in between, and finishes its work.
+/// Keeps the cluster from acting by turning on maintenance mode. The property is in its own property set, whose id
+/// nothing else uses. The next run can therefore recognise a run that was killed during the hold, and finish its work.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Hold(pub(super) &'static str);
 
 impl Hold {
-    /// Whether the live CIB contains it.
+    /// Whether the live CIB contains this hold.
     pub(super) fn is_in(self, live: &str) -> bool {
         live.contains(self.0)
     }
 
-    /// From here on the cluster observes but does not act.
+    /// The command that starts the hold. From then on the cluster monitors but does not act.
     pub(super) fn begin(self) -> Cmd {
         let id = self.0;
         let set = format!(
@@ -52,7 +55,8 @@ impl Hold {
         Cmd::write(["cibadmin", "-M", "-c", "-o", "crm_config", "--xml-pipe"]).stdin(set)
     }
 
-    /// Releases the cluster once it would stop nothing; `again`: an earlier run was interrupted in between.
+    /// The commands that release the cluster once it would stop nothing. `again`: an earlier run was interrupted during
+    /// the hold.
     pub(super) fn end(self, again: bool) -> [Cmd; 2] {
         let limit = Duration::from_secs(300);
         let words = [limit.as_secs().to_string(), if again { "again" } else { "" }.to_owned(), self.0.to_owned()];
@@ -73,15 +77,15 @@ pub struct Cib {
     /// Template from which the objects are rendered.
     #[serde(default)]
     pub template: Option<String>,
-    /// The objects.
+    /// The objects as XML.
     #[serde(default)]
     pub content: Option<String>,
     /// What the objects are, for messages: `the cluster's properties`.
     pub title: String,
-    /// `true`: contains a password, so it is never shown, not even as a diff.
+    /// The objects contain a password, so they are never shown, not even as a diff.
     #[serde(default, deserialize_with = "flag")]
     pub secret: bool,
-    /// `true`: what these resources describe may already be running and must keep running.
+    /// The resources may already be running outside the cluster, and must keep running when the cluster adopts them.
     #[serde(default, deserialize_with = "flag")]
     pub takeover: bool,
 }
@@ -104,7 +108,7 @@ impl Cib {
         Cmd::write(["cibadmin", "-M", "-c", "-o", section, "--xml-pipe"]).stdin(objects).secret(self.secret)
     }
 
-    /// Replaces the device with that id in a single change of the CIB, so that fencing stays enabled.
+    /// Replaces a fencing device in a single change of the CIB, so that fencing stays enabled.
     fn replace(&self, device: Replaced) -> Cmd {
         let place = format!("//primitive[@id='{}']", device.id);
         let words = ["cibadmin", "-R", "--xpath", place.as_str(), "--xml-pipe"];
@@ -163,7 +167,8 @@ impl Act for Cib {
     }
 
     fn undo(&self, _at: At, undoing: &Undoing<'_>) -> Vec<Command> {
-        // Nothing is running in a cluster that is stopped; its state is removed as a whole after this.
+        // The result if the CIB can't be read and the cluster is undone too: a stopped cluster runs nothing, and its
+        // whole state is removed afterwards.
         const GOES: &str = "exit 0";
         const STAYS: &str = r"{
     command -v cibadmin >/dev/null && [ -s /var/lib/pacemaker/cib/cib.xml ] || exit 0
@@ -239,7 +244,7 @@ fn not_read(seen: &ProbeOutputs<'_>) -> String {
     }
 }
 
-/// Up to four ids; of a longer list, the first three and how many more there are.
+/// Lists up to four ids. A longer list is shortened to the first three and the number of remaining ids.
 fn named(ids: &[String]) -> String {
     match ids.len() {
         0..=4 => ids.join(", "),
@@ -321,7 +326,7 @@ mod tests {
         assert!(matches!(state, State::Drift(_)));
         let orders = orders.expect("orders");
         assert_eq!(orders.len(), 4);
-        // What the cluster found before may no longer be true.
+        // The results of the cluster's earlier probes may be stale.
         assert_eq!(orders[2].cmd.argv[5], "again");
     }
 

@@ -21,19 +21,21 @@ pub fn vm_disk(answers: &Answers, vm: &str, number: usize) -> String {
     format!("{}/{vm}-disk{number}.img", vm_folder(answers, vm))
 }
 
-/// MAC addresses of the network cards that hapair gives a VM: the user's, or those derived from the VM's id.
+/// MAC addresses of the network interfaces that hapair gives a VM: as set by the user, or else derived from the VM's
+/// id.
 pub(crate) fn vm_macs(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<String> {
     let cards = vm.interfaces().iter().enumerate();
     cards.map(|(number, card)| card.mac.clone().unwrap_or_else(|| card_mac(answers, vm, id, number))).collect()
 }
 
-/// The address that is derived for the card at this place.
+/// The derived MAC address of the network interface with the index `place`.
 pub(crate) fn card_mac(answers: &Answers, vm: &Vm, id: &VmId, place: usize) -> String {
-    // The first card has had this address since before a VM could have several.
+    // The first interface is derived from the name alone, so that existing VMs keep their address.
     mac(id.seed(&answers.cluster), &if place == 0 { vm.name.clone() } else { format!("{}/{place}", vm.name) })
 }
 
-/// Where a file from the machine where hapair runs is kept on the first node, until its disk is copied.
+/// The folder on the first node where a file uploaded from the machine that runs hapair is stored until it is copied
+/// into a disk.
 pub(crate) const UPLOADS: &str = "/var/lib/hapair/import";
 
 pub(super) fn vm_variables(answers: &Answers, vm: &Vm, id: &VmId) -> Value {
@@ -59,7 +61,7 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm, id: &VmId) -> Value {
     let macs = vm_macs(answers, vm, id);
     let model = vm.devices.nic_model;
     let cards = vm.interfaces().iter().zip(&macs).zip(vm.pci_buses()).map(|((card, mac), bus)| {
-        // libvirt would put an e1000 behind a bridge, where its place depends on the other devices.
+        // libvirt would put an e1000 behind a PCI bridge, where its address depends on the other devices.
         let bus = if card.pci_bus.is_some() || model == NicModel::E1000 { bus } else { 0 };
         json!({"bridge": card.bridge, "mac": mac, "model": model, "pci_bus": bus})
     });
@@ -87,14 +89,15 @@ pub(super) fn vm_variables(answers: &Answers, vm: &Vm, id: &VmId) -> Value {
         "mac": macs.first().cloned().unwrap_or_else(|| card_mac(answers, vm, id, 0)),
         "volumes": volumes,
         "firmware": firmware,
-        // Where its UEFI keeps boot entries and other variables. Empty with a BIOS, and with Xen, which stores none.
+        // Where the VM's UEFI stores boot entries and other variables. Empty with a BIOS, and with Xen, which stores
+        // none.
         "uefi_variables": variables,
     })
 }
 
-/// A disk of a VM, as the variable `volume` in an action that is repeated for each of them.
+/// The variable `volume` for one disk of a VM, used by actions that are repeated for each disk.
 fn volume(answers: &Answers, vm: &Vm, number: usize, disk: &Disk) -> Value {
-    // Unique among all disks of all VMs: no name of a VM contains a `+`.
+    // Unique among all disks of all VMs, because a VM's name can't contain a `+`.
     let id = if number == 0 { vm.name.clone() } else { format!("{}+{number}", vm.name) };
     let origin = match &disk.image {
         Image::From(origin) => Some(origin),
@@ -103,13 +106,13 @@ fn volume(answers: &Answers, vm: &Vm, number: usize, disk: &Disk) -> Value {
     let letter = char::from(b'a' + u8::try_from(number).unwrap_or(25).min(25));
     let target = match vm.devices.disk_bus {
         DiskBus::Virtio => format!("vd{letter}"),
-        // The rest of the first controller is for CDs.
+        // The remaining ports of the first SATA controller are reserved for CDs.
         DiskBus::Sata => format!("sd{}", "abcghijklmnopqrs".chars().nth(number).unwrap_or('z')),
     };
     json!({
         "id": id,
         "number": number,
-        // Whether the guest sees it as a disk.
+        // Whether the guest sees the volume as a disk.
         "disk": true,
         "letter": letter,
         "target": target,
@@ -131,7 +134,7 @@ fn volume(answers: &Answers, vm: &Vm, number: usize, disk: &Disk) -> Value {
     })
 }
 
-/// What holds the UEFI variables of a VM, as one more volume. Its size is that of the file that it begins as.
+/// The additional volume that stores a VM's UEFI variables. Its size is the size of the file that initializes it.
 fn store(answers: &Answers, vm: &Vm, path: &str) -> Value {
     let origin = match &vm.source {
         VmSource::Made { uefi_variables, .. } => uefi_variables.clone(),
@@ -162,10 +165,10 @@ pub(crate) fn backing(vm: &str, number: u32) -> String {
     if number == 0 { mirror(vm) } else { format!("{}+volume_{number}", mirror(vm)) }
 }
 
-/// The DRBD volume of a VM's UEFI variables: after all disks that it may ever have.
+/// The DRBD volume number of a VM's UEFI variables, higher than the number of any disk.
 pub(crate) const UEFI_VOLUME: u32 = 16;
 
-/// The DRBD volume of a VM's TPM; its agent knows this number too.
+/// The DRBD volume number of a VM's TPM state. The VM's resource agent uses this number too.
 pub(crate) const TPM_VOLUME: u32 = 17;
 const TPM_BYTES: u64 = 4 << 20;
 
@@ -178,13 +181,13 @@ pub(crate) fn volumes(answers: &Answers, vm: &Vm) -> Vec<u32> {
         .collect()
 }
 
-/// Whether the UEFI of a VM stores its variables. With Xen it does not.
+/// Whether a VM's UEFI variables are stored. Xen does not store them.
 fn keeps_variables(answers: &Answers, vm: &Vm) -> bool {
     answers.hypervisor.kind == HypervisorKind::Kvm
         && matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. })
 }
 
-/// Replaces the variables that differ if a VM has a mirror of its own: none of its files is on a shared mount.
+/// Overrides the variables that differ for a VM with its own mirror, none of whose files is on a shared mount.
 pub(super) fn mirrored(vm: &mut Value, number: u32, answers: &Answers) {
     const FOLDER: &str = "/etc/hapair/vms";
     let name = vm["name"].as_str().unwrap_or_default().to_owned();
@@ -207,7 +210,7 @@ pub(super) fn mirrored(vm: &mut Value, number: u32, answers: &Answers) {
         // The UEFI variables take half a MiB.
         volume["mib"] = json!(volume["mib"].as_u64().unwrap_or(0).max(1));
         volume["backing_mib"] = json!(volume_mib(volume["mib"].as_u64().unwrap_or(0)));
-        // For drbdadm.
+        // The name by which drbdadm addresses the volume.
         volume["resource"] = json!(if single { mirror(&name) } else { format!("{}/{index}", mirror(&name)) });
     }
     vm["volumes"] = json!(volumes);

@@ -15,19 +15,20 @@ use crate::plan::action::disk_copy::COPY;
 use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::{self, backing};
 
-/// Fill level in percent from which a pool takes no new snapshots. A full pool stops all VMs.
+/// Pool usage in percent at which new snapshots are refused. A full pool stops all VMs.
 const FULL: u8 = 90;
-/// How many kept snapshots a VM may have, so that the operator of one VM can't use up the room of all.
+/// The maximum number of unscheduled snapshots per VM, so that the operator of one VM can't use up the space of all
+/// VMs.
 const MOST_KEPT: usize = 10;
-/// The largest `keep_snapshots`, and the new snapshot that is taken before the oldest expires.
+/// The largest `keep_snapshots`, plus one for the new snapshot that is taken before the oldest expires.
 const MOST_SCHEDULED: usize = 101;
 
 impl VmState<'_> {
-    /// The VM's disks, if both copies of each are equal, or if the only copy that can be reached is the good one. `why` says what needs
-    /// that.
+    /// Returns the VM's disks if both copies of each are in sync, or if the only reachable copy is up to date. `why`
+    /// names the operation that requires this.
     ///
     /// # Errors
-    /// The VM has no mirror of its own, or its copies are in any other state.
+    /// When the VM has no mirror of its own, or its copies are in any other state.
     pub fn synced_disks(&self, why: &str) -> Result<&Disks, Refusal> {
         let Some(disks) = &self.disks else {
             return refuse(
@@ -103,7 +104,7 @@ impl VmState<'_> {
 
     pub(super) fn snapshot(&self, label: &str) -> Result<Invocation, Refusal> {
         let disks = self.synced_disks("a snapshot")?;
-        // On the node where nothing writes to the disks: the VM does not notice.
+        // Take the snapshot on the node where the VM does not write, so that the VM is not affected.
         let at = self.absent.unwrap_or(self.writer(disks)).peer();
         if let Some((there, _)) = self.snapshots().into_iter().find(|(_, known)| *known == label) {
             return refuse(
@@ -130,7 +131,7 @@ impl VmState<'_> {
             "volumes": volumes,
             "disconnects": several && self.absent.is_none(),
             "pauses": pauses,
-            // A scheduled snapshot of the same label is of the same hour, and serves as well.
+            // A scheduled snapshot with the same label is from the same hour, so either snapshot will do.
             "may_collide": self.absent.is_some() && !is_scheduled(label),
             "other_label": format!("{label:.26}.{}", run_id()),
         });
@@ -180,8 +181,8 @@ impl VmState<'_> {
         Ok(Invocation::new("vm-snapshot-remove", json!({"label": label, "node": self.nodes[at], "volumes": volumes})))
     }
 
-    /// Writes the blocks through DRBD. Its metadata is inside the volume, so replacing the volume beneath it would bring back old
-    /// generation numbers.
+    /// Rolls back by writing the snapshot's blocks through DRBD. DRBD's metadata is inside the volume, so replacing the
+    /// backing volume would restore old generation identifiers.
     pub(super) fn rollback(&self, label: &str) -> Result<Invocation, Refusal> {
         let name = self.name;
         let at = self.holder(label)?;
@@ -218,7 +219,8 @@ impl VmState<'_> {
             .with(json!({"generation": crate::plan::variables::uuid(&run_id(), label)})))
     }
 
-    /// Whether the new part of a disk has to be copied. Xen shows it to a running guest at once, so hapair can't write there.
+    /// Whether the added part of a disk needs a resync. Xen exposes the added part to a running guest at once, so
+    /// hapair can't write to it.
     fn grows_with_resync(&self) -> bool {
         !self.kvm && self.runs_on().is_some()
     }
@@ -226,7 +228,7 @@ impl VmState<'_> {
     pub(super) fn grow(&self, number: u32, mib: u64) -> Result<Invocation, Refusal> {
         let name = self.name;
         let disks = self.synced_disks("a larger disk")?;
-        // The last volumes may be those of the UEFI variables and the TPM.
+        // The last volumes may contain the UEFI variables and the TPM state, which are not disks.
         if !disks.volumes.contains(&number) || number >= variables::UEFI_VOLUME {
             return refuse(
                 format!("{name} has no disk {}", number + 1),

@@ -1,4 +1,4 @@
-//! The disk of a VM that was removed from the pair.
+//! Deletes the disks of a VM that was removed from the pair.
 
 use crate::answers::{Answers, Layout};
 use crate::node::Cmd;
@@ -9,7 +9,8 @@ use crate::plan::step::Step;
 use crate::plan::variables;
 use crate::plan::{Plan, PlannedAction, PlannedStep};
 
-/// What a node notes about a guest or its data, by the start of the path. The backups tidy up their own notes.
+/// Path prefixes of the state files that a node has about a guest or its data. The backups clean up their own state
+/// files.
 const NOTES: &[&str] = &[
     "/run/hapair/cancelled-",
     "/run/hapair/killed-",
@@ -35,7 +36,7 @@ const NOTES: &[&str] = &[
     "/var/lib/hapair/vm-id-",
 ];
 
-/// Sets the arguments to the VM's own volumes, and those of its snapshots and its last backup.
+/// Sets the shell's positional parameters to the volumes of the VM, of its snapshots and of its last backup.
 const VOLUMES: &str = r#"
 export LVM_SUPPRESS_FD_WARNINGS=1
 group=$1 vm=$2
@@ -85,9 +86,9 @@ pub fn disk_is_gone(answers: &Answers, vm: &str) -> Plan {
             Command { scope: Scope::Pair, ..delete }
         }
     };
-    // The next VM of this name is another guest.
+    // A later VM with this name is a different guest, and must not inherit these state files.
     let mut notes: Vec<String> = NOTES.iter().map(|start| format!("{start}{vm}")).collect();
-    // One that was edited by hand has outlasted the VM's other files.
+    // If this file was edited by hand, it was not removed with the VM's other files.
     notes.push(format!("/var/lib/hapair/identity-{vm}.conf"));
     let forgotten = r#"for note; do [ ! -e "$note" ] || exit 1; done"#;
     let forget = script(format!("forget what has happened to {vm}"), r#"rm -f "$@""#, forgotten, &notes);
@@ -105,7 +106,7 @@ mod tests {
     use crate::judge::preflight::samples;
     use crate::node::{Transport as _, local::Local};
 
-    /// The volumes that are deleted for a VM when these exist.
+    /// Returns the volumes that are deleted for `vm` when the volumes in `there` exist.
     fn deleted(vm: &str, there: &str) -> String {
         let mut answers = samples::answers();
         answers.storage.layout = Layout::DrbdPerVm;

@@ -1,4 +1,4 @@
-//! States of the storage in which stopping or moving a VM would cost a restart, or a node.
+//! Storage states in which stopping or migrating a VM would restart the VM or get a node fenced.
 
 use super::{VmState, refuse};
 use crate::node::At;
@@ -6,11 +6,8 @@ use crate::pair::lvm::{GROUP, POOL};
 use crate::pair::refusal::Refusal;
 
 impl VmState<'_> {
-    /// A write that waits for room in either pool keeps the device open: the stop would fail, and the node would be fenced.
-    /// `verb` completes "can't be".
-    ///
-    /// # Errors
-    /// When the VM runs and a pool is full.
+    /// Refuses if the VM is running and either node's pool is full. A write that waits for space keeps the device open,
+    /// so the stop would fail and the node would be fenced. `verb` completes the phrase "can't be".
     pub fn refuse_full_pool(&self, verb: &str) -> Result<(), Refusal> {
         let Some(disks) = self.disks.as_ref().filter(|_| self.runs_on().is_some()) else { return Ok(()) };
         for at in At::BOTH {
@@ -29,7 +26,7 @@ impl VmState<'_> {
         Ok(())
     }
 
-    /// Refuses a move to a node that can't reach a good copy of the VM's disks.
+    /// Refuses a live migration to a node that can't reach an up-to-date copy of the VM's disks.
     pub(super) fn refuse_unreachable_storage(&self, to: At) -> Result<(), Refusal> {
         const NEXT: &str = "`hapair status` says what to do";
         let Some(disks) = &self.disks else {

@@ -45,7 +45,7 @@ fn found(disks: Option<Disks>, state: &str) -> VmState<'static> {
     }
 }
 
-/// What is done and where, or why it is refused.
+/// The title and the nodes of each planned action, or the reason for the refusal.
 fn plan(found: &VmState<'_>, operation: &VmOperation) -> Result<Vec<String>, String> {
     let invocation = found.prepare(operation).map_err(|refusal| format!("{}; {}", refusal.what, refusal.next))?;
     let plan =
@@ -102,7 +102,7 @@ fn a_snapshot_is_taken_where_the_vm_does_not_run() {
 
 #[test]
 fn a_snapshot_is_refused_if_it_could_grow_into_the_room_of_the_disks() {
-    // A pool of 10 GiB that is almost empty, with disks of 8 GiB. The 1 GiB of web is full.
+    // An almost empty pool of 10 GiB, with disks of 8 GiB in total. The 1 GiB disk of `web` is fully allocated.
     let with = |snapshots: &[&str], label: &str, keep_reserve| {
         let snapshots: String =
             snapshots.iter().map(|it| format!("volume={it}|1077936128|Vwi-a-tz--||100|\n")).collect();
@@ -115,7 +115,8 @@ fn a_snapshot_is_refused_if_it_could_grow_into_the_room_of_the_disks() {
         assert!(with(&[other], "new", true).is_err_and(|why| why.contains("not reserved for disks")), "{other}");
     }
     assert!(with(&["web+old"], "new", false).is_ok());
-    // Scheduled snapshots and those of backups give way, so they neither need nor take a reservation.
+    // Scheduled snapshots and backup snapshots are removed when space runs out, so they neither need nor use a
+    // reservation.
     assert!(with(&["web+old"], "auto-2027-01-01-0000", true).is_ok());
     assert!(with(&["web+auto-2027-01-01-0000", "_backup+web+0+7"], "new", true).is_ok());
 }

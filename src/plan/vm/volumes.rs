@@ -1,4 +1,4 @@
-//! Volumes that come and go while a VM exists: those of a disk that is removed, and those of a clone.
+//! Operations that delete or create volumes of an existing VM: removing a disk, and cloning.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,11 @@ use crate::plan::operation::{Invocation, run_id};
 use crate::plan::variables::{UEFI_VOLUME, backing, mirror};
 
 impl VmState<'_> {
-    /// The minor number of a volume that the answers no longer have, and its deletion.
+    /// Prepares the deletion of a volume that was removed from the answers. Returns the volume's minor number and the
+    /// operation.
     ///
     /// # Errors
-    /// The other volumes have no two equal copies.
+    /// When the copies of the other volumes are not in sync.
     pub fn delete_disk(&self, number: u32) -> Result<(u32, Invocation), Refusal> {
         let (name, disks) = (self.name, self.synced_disks("the removal of a disk")?);
         let is_its = |volume: &&str| match volume.split('+').collect::<Vec<_>>()[..] {
@@ -29,10 +30,12 @@ impl VmState<'_> {
         Ok((minor, Invocation::new("disk-remove", json!({"number": number + 1, "minor": minor, "volumes": volumes}))))
     }
 
-    /// The size in MiB of each disk of a clone, and the thin snapshots that become its volumes.
+    /// Prepares a clone. Returns the size in MiB of each disk, and the operation that creates the clone's volumes as
+    /// thin snapshots.
     ///
     /// # Errors
-    /// Copies that differ, no such snapshot, volumes of that name, or too little room.
+    /// When the copies are not in sync, the snapshot does not exist, volumes with the new name exist, or the pool has
+    /// too little space.
     pub fn copy_disks(&self, new: &str, label: Option<&str>) -> Result<(Vec<u64>, Invocation), Refusal> {
         let (name, disks) = (self.name, self.synced_disks("a clone")?);
         let at = label.map_or(Ok(self.writer(disks)), |label| self.holder(label))?;

@@ -6,7 +6,7 @@
 
 use super::Entry;
 
-/// `$1` menu, `$2` arguments for Xen.
+/// Sets Xen's arguments and makes Xen the default entry. `$1`: the menu file, `$2`: the arguments for Xen.
 pub(super) const SET: &str = r##"set -eu
 menu=$1
 new=$menu.hapair-new
@@ -44,7 +44,7 @@ pub(super) fn next_entry(text: &str) -> Option<Entry> {
             _ => {}
         }
     }
-    // GRUB keeps the entry for `saved` in a separate block, which is not read here: it counts as the first entry.
+    // GRUB stores the entry for `default saved` in a separate block, which is not read here, so assume the first entry.
     let number = default.parse::<usize>().unwrap_or(0);
     (number < entries.len()).then(|| entries.swap_remove(number))
 }
