@@ -54,7 +54,7 @@ use spec::{cache_folder, spec};
 use times::Times;
 use wait::{Interrupted, Wait};
 
-/// How long a machine may stay off while we wait for it to come up.
+/// How long a machine may stay off while the rehearsal waits for it to boot.
 const OFF_AT_MOST: Duration = Duration::from_secs(120);
 /// Environment variable with the folder for this run's files: the outer process creates it, the inner one uses it.
 const SCRATCH: &str = "HAPAIR_SCRATCH";
@@ -70,7 +70,7 @@ pub fn run(args: &Options, places: GlobalOptions, scenario: &dyn Scenario) -> Re
     let saved_answers = args.load.as_deref().map(saved::answers).transpose()?;
     let answers = match saved_answers.as_ref().or(args.answers.as_ref()) {
         Some(path) => load::file(path, Secrets::Leave)?.answers,
-        // What the wizard recommends.
+        // The layout that the wizard recommends.
         None => mapping::with_layout(mapping::tutorial(), Layout::DrbdPerVm),
     };
     let answers = match args.layout {
@@ -133,7 +133,7 @@ fn rehearse(
 ) -> Result<u8> {
     let began = Instant::now();
     let rest = scratch.to_owned();
-    // The machines always end with this process, but their disks are files that have to be removed.
+    // The machines always end with this process, but their disk files have to be removed explicitly.
     let cancel = Cancel::listen_and(move || drop(cache::remove(&rest)))?;
     let spec = spec(args, engine, &answers, &places, scratch)?;
     let tell = |text: &str| say(text);
@@ -287,14 +287,14 @@ pub fn until_up(lab: &mut dyn Lab, pair: &Pair, cancel: &Cancel) -> Result<()> {
         let mut seen_on = Instant::now();
         loop {
             let answer = node.exec(&Cmd::read(["true"]));
-            // Checked after the attempt, which may take longer than a machine may stay off.
+            // Check after the SSH attempt, which may take longer than `OFF_AT_MOST`.
             if lab.is_on(machine) {
                 seen_on = Instant::now();
             }
             match answer {
                 Ok(output) if output.ok() => break,
                 Ok(output) => bail!("{}: `true` exited with code {}", node.name, output.code),
-                // A reset by its BMC leaves it off for a moment.
+                // A reset by the BMC leaves the machine off for a moment.
                 Err(_) if seen_on.elapsed() > OFF_AT_MOST => bail!("{} has stopped", node.name),
                 Err(lost) => {
                     node.transport.reset();

@@ -1,4 +1,4 @@
-//! The events of a run: each one is in the journal before it is shown.
+//! The events of a run. Each event is written to the journal before it is displayed.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -10,21 +10,21 @@ use crate::run::lock::Lock;
 use crate::run::setup::Setup;
 use crate::run::state;
 
-/// The state folder, locked for one run, with its journal and the run's screen.
+/// The state folder, locked for one run, with the journal and the screen that displays the run's events.
 pub struct Log {
-    /// The command that this run carries out.
+    /// The command that this run executes.
     pub command: String,
-    /// The journal of earlier runs.
+    /// The journal lines of earlier runs.
     pub lines: Vec<Line>,
     sinks: Mutex<Sinks>,
 }
 
 #[derive(Default)]
 struct Sinks {
-    /// `None` while another run may write to it.
+    /// `None` while another run may write to the journal.
     journal: Option<Journal>,
     screen: Option<Box<dyn Sink>>,
-    /// `None` if a sequence holds it, too.
+    /// `None` also when a sequence of commands holds the lock.
     lock: Option<Lock>,
     doing: Arc<Mutex<String>>,
 }
@@ -58,10 +58,10 @@ impl Sink for Sinks {
 }
 
 impl Log {
-    /// Locks the state folder for a run of `command`. Nothing is shown yet.
+    /// Locks the state folder for a run of `command`. Events are not displayed until [`Log::show_on`] is called.
     ///
     /// # Errors
-    /// When another run holds the lock (7), or the journal can't be read.
+    /// When another run holds the lock (exit code 7), or the journal can't be read.
     pub fn begin(setup: &Setup, command: &str) -> Result<Self> {
         state::make(&setup.state)?;
         let lock = Lock::take(&setup.state, command)?;
@@ -70,27 +70,24 @@ impl Log {
         Ok(log)
     }
 
-    /// The same when this process holds the lock already.
-    ///
-    /// # Errors
-    /// When the journal can't be read.
+    /// Like [`Log::begin`], when this process already holds the lock.
     pub fn begin_locked(setup: &Setup, command: &str) -> Result<Self> {
         let (journal, lines) = Journal::open(&setup.state, &setup.answers.cluster)?;
         let sinks = Mutex::new(Sinks { journal: Some(journal), ..Sinks::default() });
         Ok(Self { command: command.to_owned(), lines, sinks })
     }
 
-    /// For a run that can't wait for the state folder: its events are only shown.
+    /// A log that only displays events, for a run that can't wait for the state folder's lock.
     pub fn without_journal(command: &str) -> Self {
         Self { command: command.to_owned(), lines: Vec::new(), sinks: Mutex::default() }
     }
 
-    /// Whether it has the state folder to itself.
+    /// Whether this run has exclusive use of the state folder.
     pub fn has_journal(&self) -> bool {
         self.sinks().journal.is_some()
     }
 
-    /// Leaves the state folder to other runs. Until [`Log::resume`], events are only shown.
+    /// Releases the state folder for other runs. Until [`Log::resume`], events are only displayed.
     pub fn pause(&self) {
         let mut sinks = self.sinks();
         (sinks.journal, sinks.lock) = (None, None);
@@ -118,30 +115,22 @@ impl Log {
     }
 
     /// Writes an event to the journal, and shows it.
-    ///
-    /// # Errors
-    /// When it can't be written.
     pub fn say(&self, event: &Event) -> Result<()> {
         self.sinks().event(event)
     }
 
-    /// The same for a note.
-    ///
-    /// # Errors
-    /// When it can't be written.
+    /// Writes a note to the journal, and displays it.
     pub fn note(&self, text: String) -> Result<()> {
         self.say(&Event::Note { text })
     }
 
-    /// Writes a note to the journal only, because the user has read it already.
-    ///
-    /// # Errors
-    /// When it can't be written.
+    /// Writes a note to the journal only, because the user has already seen it.
     pub fn keep_note(&self, text: String) -> Result<()> {
         self.sinks().keep(&Event::Note { text })
     }
 
-    /// Always what the run is doing, as a [`Claim`](super::record::Claim) takes it.
+    /// A shared, continuously updated description of what the run is doing, in the format that a
+    /// [`Claim`](super::record::Claim) expects.
     pub fn doing(&self) -> Arc<Mutex<String>> {
         Arc::clone(&self.sinks().doing)
     }
@@ -152,7 +141,7 @@ impl Log {
     }
 
     fn sinks(&self) -> MutexGuard<'_, Sinks> {
-        // A screen that panicked has shown its panic. The journal is still in order.
+        // If a screen panicked, the panic has been printed, and the journal is still consistent.
         self.sinks.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

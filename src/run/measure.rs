@@ -1,4 +1,5 @@
-//! Reads the images that VMs come from: the sizes that the answers leave to them, and whether they can be copied.
+//! Inspects the source images of VMs: reads the disk sizes that the answers omit, and checks that the images can be
+//! copied.
 
 use std::path::Path;
 
@@ -16,19 +17,16 @@ use crate::pair::image::{self, File, Reading, inspection};
 /// The size of a disk that was read from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Measured {
-    /// Which VM, from 0.
+    /// Index of the VM in the answers.
     pub vm: usize,
-    /// Which of its disks, from 0.
+    /// Index of the disk in the VM.
     pub disk: usize,
-    /// In bytes.
     pub bytes: u64,
 }
 
 impl Setup {
-    /// Runs a read on one of the machines that a file can be on. The connection to the nodes is made once.
-    ///
-    /// # Errors
-    /// When the state folder can't be created.
+    /// Runs a read command on the machine that has a file: this machine or a node. `pair` caches the connections to the
+    /// nodes.
     pub fn read_where(&self, machine: Machine, pair: &mut Option<Pair>, read: &Cmd) -> Result<Result<Output, Lost>> {
         let Some(at) = node(machine) else { return Ok(Local::new().exec(read)) };
         let known = match pair.take() {
@@ -38,10 +36,10 @@ impl Setup {
         Ok(pair.insert(known).at(at).exec(read))
     }
 
-    /// Makes sure that these files are CDs.
+    /// Checks that these files are CD images.
     ///
     /// # Errors
-    /// A [`Failure`](super::failure::Failure) with exit code 4 when one is not.
+    /// A [`Failure`](super::failure::Failure) with exit code 4 when a file is missing or is not a CD image.
     pub fn inspect_cds<'a>(&self, vm: &Vm, cds: impl IntoIterator<Item = &'a Origin>) -> Result<()> {
         let mut pair = None;
         let refuse = |(what, next): image::Problem| refused(None, format!("{}: {what}", vm.name), &next);
@@ -55,10 +53,11 @@ impl Setup {
         Ok(())
     }
 
-    /// Makes sure that the images and CDs of a new VM can be copied. An image or a node that isn't there is left to the preflight.
+    /// Checks that the images and CDs of a new VM can be copied. A missing disk image or an unreachable node is left to
+    /// the preflight checks.
     ///
     /// # Errors
-    /// A [`Failure`](super::failure::Failure) with exit code 4 when one can't.
+    /// A [`Failure`](super::failure::Failure) with exit code 4 when an image can't be copied.
     pub fn inspect_images(&self, vm: &Vm) -> Result<()> {
         let mut pair = None;
         let refuse = |(what, next): image::Problem| refused(None, format!("{}: {what}", vm.name), &next);
@@ -80,11 +79,12 @@ impl Setup {
         Ok(())
     }
 
-    /// Reads the images of VMs that have no `disk` in the answers; returns what was added to the answers. An image that has not been
-    /// downloaded is left out.
+    /// Reads the image of each disk that has no size in the answers, and fills in the size. Returns the sizes that were
+    /// added. Skips images that have not been downloaded.
     ///
     /// # Errors
-    /// A [`Failure`](super::failure::Failure) with exit code 4 when an image can't be used, or does not tell the size of its disk.
+    /// A [`Failure`](super::failure::Failure) with exit code 4 when an image is unusable, or does not state the size of
+    /// its disk.
     pub fn measure(&mut self) -> Result<Vec<Measured>> {
         let mut measured = Vec::new();
         let mut pair = None;
@@ -95,21 +95,22 @@ impl Setup {
                     continue;
                 }
                 let read = Reading::of(vm, origin).read(&origin.path);
-                // Whatever the command does next reports a node that does not answer.
+                // The command's next operation reports the unreachable node.
                 let Ok(output) = self.read_where(origin.machine, &mut pair, &read)? else { return Ok(measured) };
                 let missing = || {
                     let what = format!("{}: there is no file {}", vm.name, origin.path);
                     let next = "put it there, or correct `from`; if the VM exists already, add the size of this disk";
                     refused(None, what, next)
                 };
-                // Other files are no obstacle here: the size is in the image itself, and its VM may exist already.
+                // Accept an image that depends on other files: the size is in the image itself, and the VM may already
+                // exist.
                 let disk = File::parse(&output).ok_or_else(missing)?.disk_in(name(origin), origin.member.as_deref());
                 let disk = disk.map_err(|(what, next)| refused(None, format!("{}: {what}", vm.name), &next))?;
                 let bytes = disk.bytes.filter(|bytes| *bytes > 0).ok_or_else(|| {
                     let what = format!("{}: {} does not tell how large the disk in it is", vm.name, origin.path);
                     refused(None, what, "add its size, or decompress the file")
                 })?;
-                // Disks have whole MiB. One that came with less, such as that of cloud-init, gets the smallest size.
+                // Disk sizes are whole MiB. A very small image, such as cloud-init's, gets the minimum disk size.
                 let bytes = bytes.next_multiple_of(1 << 20).max(size::SMALLEST_DISK);
                 measured.push(Measured { vm: index, disk: number, bytes });
                 if let VmSource::Made { disks, .. } = &mut self.answers.vms[index].source {
@@ -134,24 +135,24 @@ pub fn download_images<'a>(disks: impl IntoIterator<Item = &'a Disk>) -> Result<
     Ok(())
 }
 
-/// Deletes a VM's downloads that have no checksum: the next VM from the same URL should get what is there by then.
+/// Deletes a VM's downloads that have no checksum, so that the next VM from the same URL gets the current image.
 pub fn forget_downloads(vm: &Vm) {
     for disk in vm.disks() {
         if let Image::From(Origin { path, download: Some(download), .. }) = &disk.image
             && download.sha256.is_none()
         {
-            // It may never have been on this machine.
+            // The file may never have been downloaded to this machine.
             let _ = std::fs::remove_file(path);
         }
     }
 }
 
-/// What the user calls it.
+/// The image's name in messages: the URL or the path that the user gave.
 fn name(origin: &Origin) -> &str {
     origin.download.as_ref().map_or(&origin.path, |download| &download.url)
 }
 
-/// The node that a machine is, if it is one.
+/// Converts a machine to a node; `None` for the local machine.
 fn node(machine: Machine) -> Option<At> {
     match machine {
         Machine::First => Some(At::First),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::part::Part;
 
-/// How it ended.
+/// How a part of a drill ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "result", content = "why", rename_all = "kebab-case")]
 pub enum Verdict {
@@ -14,7 +14,7 @@ pub enum Verdict {
     Passed,
     /// The reasons, one sentence each.
     Failed(Vec<String>),
-    /// Not run, and why.
+    /// The part was not run, for this reason.
     Skipped(String),
 }
 
@@ -30,14 +30,14 @@ impl Verdict {
     }
 }
 
-/// A change in one of the lanes of the picture.
+/// A state change in one lane of the report's timeline.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Moment {
     /// Seconds since the fault; negative before it.
     pub at: f64,
-    /// `node1`, `DRBD on node1`, `/drbd0 on node1`, `vm01`.
+    /// The lane's label, such as `node1`, `DRBD on node1`, `/drbd0 on node1` or `vm01`.
     pub lane: String,
-    /// The state from then on.
+    /// The new state.
     pub state: String,
     /// Whether the state is as it should be.
     pub good: bool,
@@ -46,39 +46,38 @@ pub struct Moment {
 /// A command that was run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Done {
-    /// Node.
     pub node: String,
-    /// As you would type it.
+    /// The command line as a user would type it.
     pub command: String,
 }
 
 /// A period without acknowledgements, in seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Pause {
-    /// Time of the last acknowledgement before it.
+    /// Time of the last acknowledgement before the pause.
     pub from: f64,
-    /// Time of the first one after it.
+    /// Time of the first acknowledgement after the pause.
     pub to: f64,
 }
 
 impl Pause {
-    /// Its length.
+    /// The duration of the pause.
     #[must_use]
     pub fn seconds(&self) -> f64 {
         self.to - self.from
     }
 }
 
-/// The stages of a takeover, in seconds since the fault.
+/// The stages of a failover, in seconds since the fault.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Takeover {
     /// The node was declared lost.
     pub lost: f64,
-    /// It was fenced.
+    /// The lost node was fenced.
     pub fenced: f64,
-    /// The first of its mirrors was Primary on the survivor.
+    /// The first of the lost node's mirrors became Primary on the survivor.
     pub promoted: Option<f64>,
-    /// The last of its VMs was started there.
+    /// The last of the lost node's VMs was started on the survivor.
     pub started: Option<f64>,
     /// DRBD let the survivor's own VMs write again.
     pub writing: Option<f64>,
@@ -103,39 +102,36 @@ impl Takeover {
 /// The result of a part.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Outcome {
-    /// Which part.
     pub part: Part,
-    /// Passed, failed or skipped.
     #[serde(flatten)]
     pub verdict: Verdict,
-    /// When it began.
     pub began: jiff::Timestamp,
-    /// What was done.
+    /// The commands that the part ran.
     pub commands: Vec<Done>,
     /// Seconds from the fault to the end of the measurement.
     pub seconds: f64,
     /// Seconds in which the service acknowledged nothing: the sum of all pauses of a second or more.
     pub seconds_without_service: f64,
-    /// These pauses, in seconds since the fault.
+    /// The pauses of a second or more, in seconds since the fault.
     pub pauses: Vec<Pause>,
     /// Writes acknowledged.
     pub acknowledged: u64,
     /// Writes acknowledged and not on disk.
     pub lost: u64,
-    /// Which writes these are, when they were acknowledged, and what is on disk instead, in words.
+    /// Descriptions of the lost writes: which writes, when they were acknowledged, and what is on disk instead.
     pub losses: Vec<String>,
-    /// Lines of the counter that were torn by a power cut; none of them was acknowledged.
+    /// Lines of the write counter that a power failure left incomplete. None of them was acknowledged.
     pub torn: u64,
     /// The nodes that ran the service, in order.
     pub served_by: Vec<String>,
-    /// How each VM moved, in words, if the part is a move.
+    /// A description of each VM's migration, if the part migrates VMs.
     #[serde(default)]
     pub moved: Vec<String>,
     /// Nodes that rebooted.
     pub booted: Vec<String>,
     /// Fencing events, in words.
     pub fenced: Vec<String>,
-    /// Where the time went, if a node was fenced.
+    /// The timing of the failover, if a node was fenced.
     #[serde(default)]
     pub takeover: Option<Takeover>,
     /// State of DRBD at the end, one line for each node.
@@ -144,7 +140,7 @@ pub struct Outcome {
     pub ocfs2: Vec<String>,
     /// Seconds from the fault until the pair was fully redundant again.
     pub redundant_after: Option<f64>,
-    /// What changed, and when.
+    /// The timeline of state changes.
     pub story: Vec<Moment>,
 }
 
@@ -176,7 +172,7 @@ impl Outcome {
         }
     }
 
-    /// Judges the measurements. `seen`: everything else that went wrong.
+    /// Sets the verdict from the measurements. `seen` lists all other problems that were observed.
     #[must_use]
     pub fn judged(mut self, mut seen: Vec<String>) -> Self {
         if self.lost > 0 {

@@ -1,6 +1,7 @@
-//! The record on a node (docs/node-record.md): which pair the node belongs to, what hapair created there, and which run is working on it.
+//! The record on a node (docs/node-record.md): which pair the node belongs to, what hapair created there, and which run
+//! is working on the node.
 //!
-//! It is read with the survey, before anything is changed. A run claims it before its first change.
+//! The record is read with the survey, before anything is changed. A run claims the record before its first change.
 
 mod claim;
 mod earlier;
@@ -17,7 +18,7 @@ pub use claim::{Claim, EVERY as RENEWED_EVERY};
 pub use earlier::wait_for_previous_run;
 pub use install::Install;
 
-/// Format of `record`.
+/// Format version of the `record` file.
 pub const FORMAT: u32 = 1;
 
 /// After this many seconds without a renewal the owner of a lock counts as dead.
@@ -25,7 +26,7 @@ pub const DEAD_AFTER: u64 = 180;
 
 const READ: &str = include_str!("record/read.sh");
 
-/// `record`: which pair a node belongs to.
+/// The `record` file: which pair a node belongs to.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Belongs {
     /// Name of the cluster.
@@ -34,68 +35,70 @@ pub struct Belongs {
     pub install: String,
     /// The node's own name.
     pub node: String,
-    /// When it was written.
+    /// When the record was written.
     pub since: String,
 }
 
-/// `lock`: which run is working on a node.
+/// The `lock` file: which run is working on a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Held {
     /// Identifies the state folder that the run works from.
     pub owner: String,
     /// Process, host and start time of the run.
     pub who: String,
-    /// Seconds since its last renewal, by the node's own uptime.
+    /// Seconds since the lock was last renewed, by the node's own uptime.
     pub age: u64,
 }
 
 /// Everything in a node's record.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeRecord {
-    /// Which pair the node belongs to; `None` if hapair has never been there.
+    /// Which pair the node belongs to; `None` if hapair has never changed the node.
     pub belongs: Option<Belongs>,
-    /// The format of the record, if it is newer than ours.
+    /// The format of the record, if it is newer than [`FORMAT`].
     pub newer: Option<u32>,
-    /// Which run is working there.
+    /// The run that holds the node's lock.
     pub held: Option<Held>,
-    /// Device UUID of the DRBD metadata that was created there.
+    /// Device UUID of the DRBD metadata that hapair created on the node.
     pub drbd: Option<String>,
     /// Device UUID of the peer's DRBD metadata.
     pub peer: Option<String>,
     /// UUID of the file system.
     pub ocfs2: Option<String>,
-    /// How many processes of hapair's commands are running there. If no run is at work, an interrupted one left them.
+    /// How many processes of hapair's write commands are running on the node. If no run is active, an interrupted run
+    /// left them behind.
     pub orders: usize,
-    /// The VMs whose disks a restore is writing from there.
+    /// The VMs whose disks are being written by a restore that runs on the node.
     pub restoring: Vec<String>,
     /// The VMs whose import has not been cut over.
     pub importing: Vec<String>,
-    /// The marks of [`crate::pair::unfinished`] that it has, with their texts.
+    /// The node's markers of [`crate::pair::unfinished`] work, with their texts.
     pub unfinished: std::collections::BTreeMap<String, String>,
-    /// It keeps commands that its peer has missed.
+    /// Whether the node stores commands that its peer has missed.
     pub has_missed_work: bool,
-    /// It is a throw-away machine of a rehearsal.
+    /// Whether the node is a throw-away machine of a rehearsal.
     pub lab: bool,
-    /// It has begun without its peer, and that has not finished joining.
+    /// Set if the node was installed without its peer, and the peer has not finished joining.
     pub single: Option<Single>,
-    /// The design that its pair was installed with; `None` without a record.
+    /// The design that the node's pair was installed with; `None` without a record.
     pub design: Option<Design>,
 }
 
-/// How far the peer of a node is that has begun alone.
+/// For a node that was installed alone, how far the peer has got with joining.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Single {
-    /// It has never been in the cluster.
+    /// The peer has never been in the cluster.
     Alone,
-    /// It may be a member, and may have copies.
+    /// The peer may be a cluster member, and may have copies of the data.
     Joining,
 }
 
 impl NodeRecord {
-    /// Keeps what a rehearsal waives away from real servers, and what a single node does without away from a pair.
+    /// Refuses answers that don't fit the node: a rehearsal's relaxed settings on a real server, an assumed design that
+    /// differs from the installed design, or single-node settings on a pair.
     ///
     /// # Errors
-    /// A [`Failure`] with exit code 4 when the answers are not for such a node.
+    /// A [`Failure`] with exit code 4.
     pub fn refuse_unfit_answers(&self, answers: &Answers, at: At) -> Result<(), Failure> {
         if answers.throw_away() && !self.lab {
             let what =
@@ -174,17 +177,17 @@ pub fn parse(output: &Output) -> NodeRecord {
 /// What a run has to do according to the records of both nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Verdict {
-    /// Id of the nodes' install, if this state folder has to take it over.
+    /// Id of the nodes' install, if this state folder has to adopt that install.
     pub adopt: Option<String>,
     /// Notes for the user.
     pub notes: Vec<String>,
 }
 
-/// Judges the records of both nodes for a run that may change something. `own`: the install of the state folder, if it has one.
-/// `owner` identifies the folder.
+/// Evaluates the records of both nodes for a run that may change something. `own` is the id of the state folder's
+/// install, if there is one. `owner` identifies the state folder.
 ///
 /// # Errors
-/// A [`Failure`]: a node belongs to another pair (4), or another run is working on it (7).
+/// A [`Failure`] if a node belongs to another pair (exit code 4), or another run is working on a node (7).
 pub fn judge(answers: &Answers, records: &[NodeRecord; 2], own: Option<&str>, owner: &str) -> Result<Verdict, Failure> {
     let verdict = of_this_pair(answers, records, own)?;
     for (node, record) in answers.nodes.iter().zip(records) {
@@ -275,7 +278,7 @@ pub fn of_this_pair(answers: &Answers, records: &[NodeRecord; 2], own: Option<&s
     Ok(verdict)
 }
 
-/// Another run is working on a node.
+/// The failure for a node that another run has locked.
 fn locked(node: &str, who: &str, age: u64) -> Failure {
     let what = format!("another run is working there: {who}; its last sign of life is {age} s old");
     let next =

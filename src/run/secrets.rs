@@ -1,4 +1,4 @@
-//! Generates the secrets, saves them in the state folder, and takes them over from nodes that already have some.
+//! Generates the secrets, saves them in the state folder, and imports them from nodes that already have secrets.
 
 use std::path::Path;
 
@@ -16,30 +16,22 @@ use crate::run::state;
 
 const FILE: &str = "secrets.json";
 
-/// With a mirror for each VM, its file there has the secret.
+/// When each VM has its own mirror, the VMs' resource files in this folder contain the shared secret.
 const VM_RESOURCES: &str = "/etc/drbd.d";
 
 impl Setup {
-    /// The pair's keys as its configuration has them, or else the state folder.
-    ///
-    /// # Errors
-    /// As [`Secrets::existing`].
+    /// The pair's keys from the stored configuration, or else from the state folder.
     pub fn keys(&self) -> Result<Option<Secrets>> {
         self.stored_keys().map_or_else(|| Secrets::existing(&self.state), |keys| Ok(Some(keys)))
     }
 
-    /// The keys to compare the nodes with. Nothing is saved, and one that does not exist yet is a placeholder.
-    ///
-    /// # Errors
-    /// As [`Secrets::of_pair`].
+    /// The keys to compare with those on the nodes. Saves nothing, and uses a placeholder for a key that does not exist
+    /// yet.
     pub fn keys_to_compare(&self, pair: &Pair, platform: &Platform) -> Result<Secrets> {
         self.keys()?.map_or_else(|| Ok(Secrets::placeholders().with_those_in_use(pair, platform)?.0), Ok)
     }
 
-    /// The keys to install, with notes about where they are from. The state folder gets them too.
-    ///
-    /// # Errors
-    /// As [`Secrets::of_pair`].
+    /// The keys to install, with notes about their origin. Also saves the keys in the state folder.
     pub fn keys_to_install(&self, pair: &Pair, platform: &Platform) -> Result<(Secrets, Vec<String>)> {
         if let Some(keys) =
             self.stored_keys().filter(|keys| Secrets::existing(&self.state).ok().flatten().as_ref() != Some(keys))
@@ -55,8 +47,8 @@ impl Setup {
 }
 
 impl Secrets {
-    /// The secrets of the state folder, if it has any. One that was once printed is replaced by its placeholder, so that a comparison with
-    /// the nodes shows that it has to change.
+    /// The secrets of the state folder, if it has any. A secret that an earlier release printed is replaced by its
+    /// placeholder, so that a comparison with the nodes shows that the secret has to change.
     ///
     /// # Errors
     /// When the file exists and can't be read.
@@ -69,8 +61,8 @@ impl Secrets {
         Ok(kept.map(|kept| kept.with_in_place_of_public(Self::placeholders())))
     }
 
-    /// The secrets of the state folder. If it has none, those that the nodes use, and new ones for what neither node has.
-    /// The second value says what was taken over, and from where.
+    /// The secrets of the state folder. If the folder has none, imports the secrets that the nodes use, and generates
+    /// any that neither node has. The second value lists what was imported, and from where.
     ///
     /// # Errors
     /// When the file can't be read or written, or a node can't be queried.
@@ -79,7 +71,7 @@ impl Secrets {
             if !secrets.is_public().contains(&true) {
                 return Ok((secrets, Vec::new()));
             }
-            // Saved before they are used.
+            // Save the new secrets before they are used.
             let secrets = secrets.with_in_place_of_public(Self::random()?);
             secrets.keep(state)?;
             let why = "a key of this cluster was publicly known, because hapair used to print it: it is replaced by a new one";
@@ -90,7 +82,8 @@ impl Secrets {
         Ok((secrets, taken))
     }
 
-    /// The same with the secrets that the nodes use, and notes that say where these were found.
+    /// Replaces these secrets with the ones that the nodes use. Also returns notes that say where each secret was
+    /// found.
     fn with_those_in_use(self, pair: &Pair, platform: &Platform) -> Result<(Self, Vec<String>)> {
         let path = |key: &str| -> String {
             platform.groups.get("paths").and_then(|paths| paths.get(key)).cloned().unwrap_or_default()
@@ -100,7 +93,7 @@ impl Secrets {
         let of_vms = ["grep", "-rhs", "--include=vm-*.res", "shared-secret", VM_RESOURCES];
         let reads = [Cmd::read(["cat", "--", &drbd]), Cmd::read(["cat", "--", &key]), Cmd::read(of_vms)];
         let outputs = pair.read_both([&reads, &reads]).map_err(unanswered(pair))?;
-        // What `read` finds in one of these files, on the first node where there is something, and that node's name.
+        // The name of the first node on which `read` finds a value in the given file, and that value.
         let first = |file: usize, read: &dyn Fn(&Output) -> Option<String>| {
             let mut nodes = pair.0.iter().zip(&outputs);
             nodes.find_map(|(node, outputs)| Some((&node.name, read(outputs.get(file).filter(|out| out.ok())?)?)))
@@ -125,10 +118,7 @@ impl Secrets {
         Ok((secrets, taken))
     }
 
-    /// New secrets, not saved anywhere.
-    ///
-    /// # Errors
-    /// When the system provides no random bytes.
+    /// Generates new secrets without saving them. Fails if the system provides no random bytes.
     pub fn random() -> Result<Self> {
         Ok(Self {
             drbd_shared_secret: random::hex::<20>()?,
@@ -137,7 +127,7 @@ impl Secrets {
         })
     }
 
-    /// Removes the secrets from the state folder. Each pair has its own on its nodes.
+    /// Removes the secrets from the state folder. Each pair still has its secrets on its nodes.
     pub(super) fn forget(state: &Path) -> Result<()> {
         let path = state.join(FILE);
         if path.exists() {
@@ -225,7 +215,7 @@ mod tests {
         );
     }
 
-    /// As earlier releases printed them.
+    /// The secrets that earlier releases printed.
     fn printed() -> Secrets {
         Secrets {
             drbd_shared_secret: "made-by-hapair-at-install".to_owned(),
@@ -273,7 +263,7 @@ mod tests {
             let (secrets, taken) = Secrets::of_pair(state.path(), &pair, platform).expect("made");
             assert_eq!((secrets.is_public(), taken), ([false; 3], Vec::new()), "{}", platform.id);
 
-            // An earlier release took it over and saved it: the next install generates new ones, once.
+            // An earlier release imported the printed key and saved it. The next install generates new keys, once.
             printed().keep(state.path()).expect("kept");
             assert_eq!(Secrets::existing(state.path()).expect("read"), Some(Secrets::placeholders()));
             let (first, told) = Secrets::of_pair(state.path(), &pair, platform).expect("renewed");

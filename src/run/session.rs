@@ -1,6 +1,7 @@
-//! What a command knows about a pair: the survey of the nodes, and what earlier runs have learnt about them.
+//! What a command knows about a pair: the survey of the nodes, and what earlier runs have recorded about them.
 //!
-//! Read-only commands and runs that change something judge by the same knowledge, so a run does what the others announce.
+//! Read-only commands and runs that make changes evaluate the same information, so a run does what the read-only
+//! commands predict.
 
 use std::sync::Arc;
 
@@ -27,17 +28,17 @@ use crate::run::setup::{Setup, Survey};
 /// Which nodes must answer.
 #[derive(Debug, Clone, Copy)]
 pub enum Needs {
-    /// Both, for this reason.
+    /// Both nodes. The string is the reason, for the error message.
     Both(&'static str),
-    /// Each node that the connections do not leave out as absent, for this reason.
+    /// Every node that the connections don't mark as absent. The string is the reason, for the error message.
     Present(&'static str),
-    /// At least one.
+    /// At least one node.
     Either,
-    /// This one; the other is neither identified nor locked.
+    /// Only this node. The peer is neither identified nor locked.
     Only(At),
 }
 
-/// One command at work on one pair. `S` is `()` for a session without a survey: see [`Session::live`].
+/// One command working on one pair. `S` is `()` for a session without a survey: see [`Session::live`].
 pub struct Session<'a, S = Survey> {
     /// Answers, steps and templates.
     pub setup: &'a Setup,
@@ -45,46 +46,44 @@ pub struct Session<'a, S = Survey> {
     pub pair: Pair,
     /// The survey of the nodes.
     pub survey: S,
-    /// The node that it does without.
+    /// The node that the session works without.
     pub absent: Option<At>,
-    /// Which install it is, and what it created.
+    /// The install's identity, and what the install created.
     pub install: Install,
     /// What actions may know about the install, with the reboots that are still pending.
     pub memory: Memory,
-    /// A node had a lock, perhaps of a run that is long dead.
+    /// Whether a node had a lock, possibly from a run that died long ago.
     pub was_locked: bool,
-    /// The node that has changed the pair while its peer was down, until that peer has caught up.
+    /// The node that changed the pair while its peer was down. Set until the peer has caught up.
     pub ahead: Option<At>,
     restoring: Vec<String>,
 }
 
 impl<'a> Session<'a> {
-    /// For a read-only command: saves nothing and waits for nothing. A command that only compares the nodes with the plan surveys no more
-    /// than that needs.
+    /// Opens a session for a read-only command, which saves nothing and waits for nothing. `depth` lets a command that
+    /// only compares the nodes with the plan use a smaller survey.
     ///
     /// # Errors
-    /// A [`Failure`]: a node can't be reached (5), or its release is not supported (4).
+    /// A [`Failure`] if a node can't be reached (exit code 5), or its release is not supported (4).
     pub fn to_look(setup: &'a Setup, pair: Pair, depth: Depth) -> Result<Self> {
         let survey = setup.survey(&pair, depth)?;
         Self::surveyed(setup, pair, survey)
     }
 
-    /// The same when the nodes have been surveyed already.
-    ///
-    /// # Errors
-    /// When the state folder can't be read.
+    /// Like [`Session::to_look`], when the nodes have already been surveyed.
     pub fn surveyed(setup: &'a Setup, pair: Pair, survey: Survey) -> Result<Self> {
         let install = Install::known(&setup.state, &setup.answers, &survey.records)?;
         let lines = Journal::read(&setup.state, &setup.answers.cluster)?;
         Ok(Self::knowing(setup, pair, survey, install, &lines))
     }
 
-    /// For a run that may change something and holds the lock of the state folder. Refuses the nodes of another pair, and waits until
-    /// the commands of an earlier run have ended on the nodes before it judges them. `lines`: those of the journal. The second value has
-    /// notes about the install.
+    /// Opens a session for a run that may change something and holds the state folder's lock. Refuses the nodes of
+    /// another pair, and waits for the leftover commands of an earlier run before it evaluates the nodes. `lines` are
+    /// the journal's lines. The second value contains notes about the install.
     ///
     /// # Errors
-    /// A [`Failure`]: a node can't be reached (5) or belongs to another pair (4), another run is working there (7), Ctrl-C (130).
+    /// A [`Failure`] if a node can't be reached (exit code 5), belongs to another pair (4) or is locked by another run
+    /// (7), or on Ctrl-C (130).
     pub fn to_change(
         setup: &'a Setup,
         pair: Pair,
@@ -100,7 +99,7 @@ impl<'a> Session<'a> {
         }
         let (install, notes) = Install::settle(&setup.state, &setup.answers, &survey.records)?;
         if record::wait_for_previous_run(&pair, &setup.answers.storage.resource, &survey.records, cancel, tell)? {
-            // Those commands may have changed the nodes since the survey.
+            // The earlier run's commands may have changed the nodes since the survey.
             survey = setup.survey(&pair, Depth::Whole)?;
         }
         let session = Self::knowing(setup, pair, survey, install, lines);
@@ -119,7 +118,7 @@ impl<'a> Session<'a> {
         Self { setup, pair, survey, absent, install, memory, was_locked, ahead, restoring }
     }
 
-    /// The plan to compare with the nodes. It has the pair's keys, or placeholders for those that don't exist yet.
+    /// The plan to compare with the nodes. Contains the pair's keys, or placeholders for keys that don't exist yet.
     ///
     /// # Errors
     /// As [`Setup::plan`].
@@ -127,7 +126,7 @@ impl<'a> Session<'a> {
         let secrets = if self.survey.records.iter().any(|record| record.belongs.is_some()) {
             self.setup.keys_to_compare(&self.pair, &self.survey.platform)?
         } else {
-            // Fresh machines have none to ask for.
+            // Fresh machines have no keys to query.
             self.setup.keys()?.unwrap_or_else(Secrets::placeholders)
         };
         self.setup.plan(&self.survey.platform, &self.survey.found, &secrets)
@@ -135,8 +134,9 @@ impl<'a> Session<'a> {
 }
 
 impl<'a> Session<'a, ()> {
-    /// For work on a running pair. It does without the survey of an install, which needs both nodes and would hang on a frozen mirror.
-    /// Refuses the nodes of another pair. With `cancel` it is for a run that changes something, and waits as [`Session::to_change`] does.
+    /// Opens a session for work on a running pair. Skips the install survey, which needs both nodes and would hang on a
+    /// frozen mirror. Refuses the nodes of another pair. Pass `cancel` for a run that changes something; the session
+    /// then waits as [`Session::to_change`] does.
     ///
     /// # Errors
     /// As [`Session::to_change`].
@@ -192,7 +192,7 @@ impl<'a> Session<'a, ()> {
 impl<S> Session<'_, S> {
     /// The claim that locks both nodes for a run before its first change.
     pub fn claim(&self, log: &Log) -> Claim {
-        // A run that works beside the one that has the state folder must not pass for it.
+        // A run that works alongside the holder of the state folder needs a different owner id.
         let place = if log.has_journal() { self.setup.state.clone() } else { self.setup.state.join("beside") };
         let owner = self.install.owner(&place);
         let mut claim = Claim::new(&self.pair, &self.setup.answers, &self.install, owner, &lock::who(&log.command));
@@ -200,7 +200,7 @@ impl<S> Session<'_, S> {
         claim.without(self.absent)
     }
 
-    /// The node of the pair that is down, and that has to catch up on what this session changes.
+    /// The node that is down, and that will have to catch up on this session's changes.
     pub fn lost(&self) -> Option<At> {
         self.pair.absent().filter(|_| !self.setup.answers.is_single())
     }
@@ -232,10 +232,10 @@ impl<S> Session<'_, S> {
         Ok(())
     }
 
-    /// For a change to the volumes that a backup may be reading.
+    /// Refuses a change to a VM's volumes while a backup job may be reading them.
     ///
     /// # Errors
-    /// A job for that VM runs on a node (7).
+    /// A [`Failure`] with exit code 7 if a job for the VM is running on a node.
     pub fn refuse_during_job(&self, vm: &str) -> Result<(), Failure> {
         for node in At::BOTH.map(|at| self.pair.at(at)) {
             let job = node.exec(&Job::read(vm)).ok().and_then(|output| Job::parse(&output.text()));
@@ -247,7 +247,7 @@ impl<S> Session<'_, S> {
         Ok(())
     }
 
-    /// Queries both nodes at once, and judges all actions of a plan.
+    /// Queries both nodes in parallel, and evaluates all actions of a plan.
     ///
     /// # Errors
     /// A [`Failure`] with exit code 5 when a node can't be queried.

@@ -1,6 +1,7 @@
-//! From the command line to a plan: what every command needs, in the order in which it can fail.
+//! Turns the command line into a plan: the preparation that every command needs.
 //!
-//! First the answers, so that a typing mistake touches no node. Then the connections to the nodes, then the survey of them.
+//! The answers are loaded first, so that a typing mistake is reported before any node is contacted. The connections to
+//! the nodes come next, and then the survey.
 
 mod commit;
 mod connect;
@@ -39,7 +40,7 @@ use crate::run::{first_copy, state};
 
 pub use open::{Amend, Purpose};
 
-/// Files and folders, according to the command line.
+/// The command-line options for files and folders.
 #[derive(Debug, Clone, Default, clap::Args)]
 #[command(next_help_heading = "Files and folders")]
 pub struct GlobalOptions {
@@ -70,12 +71,12 @@ pub struct GlobalOptions {
 }
 
 impl GlobalOptions {
-    /// The command line of a hapair command, with these places and an answers file.
+    /// The command line of a hapair command, with these options and an answers file.
     pub fn command(&self, name: &str, answers: &Path) -> String {
         command_line(name, &self.options(&config::Source::File(answers.to_owned())))
     }
 
-    /// The options with which a command finds a pair in these places.
+    /// The command-line words that reproduce these options and select the pair at `source`.
     pub fn options(&self, source: &config::Source) -> Vec<String> {
         let mut words = source.options();
         for (option, value) in [
@@ -119,28 +120,24 @@ impl GlobalOptions {
 pub struct Setup {
     /// The user's decisions.
     pub answers: Answers,
-    /// What the answers were made from; `None` if a program has made them (in a rehearsal).
+    /// The input from which the answers were built; `None` if a program generated them (in a rehearsal).
     pub config: Option<Config>,
     /// Warnings about the answers file: allowed, but worth mentioning.
     pub warnings: Vec<String>,
-    /// Paths of the answers' secrets that come from the environment.
+    /// The paths, within the answers, of the secrets that come from environment variables.
     pub from_environment: Vec<String>,
-    /// All steps.
     pub catalog: Catalog,
-    /// All templates.
     pub templates: Templates,
-    /// All platforms.
     pub platforms: Vec<Platform>,
     /// The cluster's state folder; may not exist yet.
     pub state: PathBuf,
-    /// Where things are.
     pub places: GlobalOptions,
     /// Preflight checks to skip; see [`crate::judge::preflight::checks::may_ignore`].
     pub ignore: Vec<String>,
-    /// Warnings that the user has just read on the wizard's last screen. An install records them in its journal, but does not show them
-    /// again.
+    /// Warnings that the user has just read on the wizard's last screen. An install records them in its journal, but
+    /// does not show them again.
     pub told: Vec<String>,
-    /// Connections that the next use of the nodes takes over.
+    /// Open connections, to be reused the next time the nodes are contacted.
     pub opened: connect::Opened,
 }
 
@@ -149,7 +146,7 @@ pub struct Setup {
 pub struct Survey {
     /// Facts of each node.
     pub facts: [Facts; 2],
-    /// Platform of both.
+    /// The platform of both nodes.
     pub platform: Platform,
     /// The findings that go into the plan.
     pub found: Found,
@@ -158,10 +155,7 @@ pub struct Survey {
 }
 
 impl Setup {
-    /// Reads an answers file, the steps and the templates, and asks no node.
-    ///
-    /// # Errors
-    /// When any of them is invalid.
+    /// Reads and validates an answers file, the steps and the templates, without contacting a node.
     pub fn load(answers: &Path, places: GlobalOptions, secrets: SecretValues) -> Result<Self> {
         Self::open(&config::Source::File(answers.to_owned()), places, secrets, Purpose::Offline)
     }
@@ -185,7 +179,7 @@ impl Setup {
         if let Some(machines) = places.lab {
             answers.rehearse_on(machines);
         }
-        // At the same time, because parsing them is most of the work of a command that needs no node.
+        // Load both in parallel, because parsing them is most of the work of a command that needs no node.
         let (catalog, templates) = std::thread::scope(|scope| {
             let templates = scope.spawn(|| Templates::load(places.templates_dir.as_deref()));
             let catalog = Catalog::load(places.steps_dir.as_deref());
@@ -215,7 +209,7 @@ impl Setup {
         self.answers.names().map(str::to_owned)
     }
 
-    /// Refuses, for this reason, while there is only one node.
+    /// Fails while the second node has not joined. `why` explains why the command needs both nodes.
     ///
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) with exit code 4.
@@ -248,7 +242,7 @@ impl Setup {
         self.config.as_ref()?.source.file()
     }
 
-    /// The event that begins a run of `command`, with the steps that `runs` selects.
+    /// The event that starts a run of `command`, with the steps that `runs` selects.
     pub fn started(&self, command: &str, plan: &Plan, runs: impl Fn(&str) -> bool) -> Event {
         let steps = plan.steps.iter().filter(|step| runs(&step.step.id));
         Event::RunStarted {
@@ -266,7 +260,8 @@ impl Setup {
         }
     }
 
-    /// Skips the proof of the fencing. The option takes the cluster's name, and [`crate::command::consent::without_proof`] asks again.
+    /// Skips the fencing proof. The option takes the cluster's name as confirmation, and
+    /// [`crate::command::consent::without_proof`] asks again.
     ///
     /// # Errors
     /// [`WrongUsage`] when the name is that of another cluster.
@@ -286,7 +281,8 @@ impl Setup {
     /// Surveys both nodes in parallel, with one round trip to each.
     ///
     /// # Errors
-    /// A [`Failure`](crate::run::failure::Failure): a node can't be reached (5) or its release is not supported (4).
+    /// A [`Failure`](crate::run::failure::Failure) if a node can't be reached (exit code 5) or its release is not
+    /// supported (4).
     pub fn survey(&self, pair: &Pair, depth: Depth) -> Result<Survey> {
         let (facts, records) = self.read(pair, depth)?;
         self.judged(facts, records)
@@ -310,7 +306,7 @@ impl Setup {
         Ok(([first, second], [first_record, second_record]))
     }
 
-    /// Makes a survey for these answers from facts that are known already.
+    /// Builds the survey for these answers from facts that have already been read.
     ///
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) when a release is not supported (4).
@@ -318,7 +314,7 @@ impl Setup {
         let platform = self.platform(&facts)?;
         let mut found =
             Found { is_joining: records[0].single.is_some() && !self.answers.is_single(), ..self.found(&facts) };
-        // The survey does not tell which VMs Heartbeat 2 has, so there all VMs go by their names.
+        // The survey can't list the VMs under Heartbeat 2, so on that platform all VMs are identified by name.
         for vm in self.answers.vms.iter().filter(|_| platform.messaging == "corosync") {
             found.vm_ids.entry(vm.name.clone()).or_insert(VmId::random()?);
         }
@@ -392,7 +388,8 @@ impl Setup {
         }
     }
 
-    /// A survey without querying the nodes: the platform of the answers, or `debian-12` if that is `auto`.
+    /// A substitute for the survey that does not query the nodes. Uses the platform in the answers, or `debian-12` for
+    /// `auto`.
     ///
     /// # Errors
     /// When there is no such platform.
@@ -411,7 +408,8 @@ impl Setup {
         self.plan_of(&self.answers, platform, found, secrets)
     }
 
-    /// The same plan for a script that is run by hand. Each password is replaced by the name that the script has for it.
+    /// Like [`Setup::plan`], for a script that is run by hand. Each password is replaced by the name that the script
+    /// uses for it.
     ///
     /// # Errors
     /// As [`Setup::plan`].
@@ -425,7 +423,7 @@ impl Setup {
         self.plan_of(&answers, platform, found, &Secrets::placeholders())
     }
 
-    /// The same plan for display, with placeholders for all secrets.
+    /// Like [`Setup::plan`], for display. All secrets are replaced by placeholders.
     ///
     /// # Errors
     /// As [`Setup::plan`].
@@ -444,7 +442,7 @@ impl Setup {
             return Err(refused(None, what, "add the size to the VM in the answers; with `vm add`: --disk SIZE").into());
         }
         for vm in &answers.vms {
-            // A VM that the cluster has already stays as it is.
+            // A VM that is already defined in the cluster is accepted as it is.
             let read = if found.defined.contains(&vm.name) { taken::read } else { taken::describe };
             let why = vm.definition().and_then(|own| read(language(answers), &own.text).err().map(|why| (own, why)));
             if let Some((own, why)) = why {
@@ -472,7 +470,8 @@ fn command_line(name: &str, options: &[String]) -> String {
     quote::line(&words.chain(options.iter().cloned()).collect::<Vec<_>>())
 }
 
-/// Replaces the passwords in the configurations of existing guests, and user data, which may have some, for a plan that is shown.
+/// For a plan that is displayed: masks the passwords in the definitions of existing guests, and cloud-init user data,
+/// which may contain passwords.
 fn hide_guest_secrets(answers: &mut Answers) {
     for vm in &mut answers.vms {
         if let VmSource::Made { definition: Some(definition), .. } = &mut vm.source

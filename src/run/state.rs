@@ -1,4 +1,5 @@
-//! The state folder: `$XDG_STATE_HOME/hapair/<cluster>/`. It holds the journal, the secrets, the lock and the known host keys.
+//! The state folder, `$XDG_STATE_HOME/hapair/<cluster>/`, which contains the journal, the secrets, the lock and the
+//! known host keys.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::ErrorKind;
@@ -30,9 +31,6 @@ pub fn folder(state_dir: Option<&Path>, cluster: &str) -> Result<PathBuf> {
 }
 
 /// Creates the folder, accessible to its owner only.
-///
-/// # Errors
-/// When it can't be created.
 pub fn make(folder: &Path) -> Result<()> {
     DirBuilder::new()
         .recursive(true)
@@ -41,10 +39,8 @@ pub fn make(folder: &Path) -> Result<()> {
         .with_context(|| format!("creating the state folder {}; choose another one with --state-dir", folder.display()))
 }
 
-/// Reads a file of the folder, if it exists; `damaged` tells the user what to do when it can't be parsed.
-///
-/// # Errors
-/// When the file exists but can't be read or parsed.
+/// Reads a JSON file in the folder; `None` if the file does not exist. `damaged` tells the user what to do when the
+/// file can't be parsed.
 pub fn kept<T: DeserializeOwned>(folder: &Path, name: &str, damaged: &str) -> Result<Option<T>> {
     let path = folder.join(name);
     match fs::read_to_string(&path) {
@@ -57,9 +53,6 @@ pub fn kept<T: DeserializeOwned>(folder: &Path, name: &str, damaged: &str) -> Re
 }
 
 /// Writes a file of the folder atomically, synced to disk and readable by its owner only.
-///
-/// # Errors
-/// When it can't be written.
 pub fn keep(folder: &Path, name: &str, content: &impl Serialize) -> Result<()> {
     let path = folder.join(name);
     let write = || {

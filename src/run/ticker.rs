@@ -1,9 +1,9 @@
-//! Does something now and then while something else runs.
+//! Calls a function periodically while other work runs.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-/// Does the work, and calls `meanwhile` with the time so far each time that `every` has passed.
+/// Runs `work`, and calls `meanwhile` with the elapsed time at intervals of `every`.
 pub fn during<T>(every: Duration, meanwhile: impl Fn(Duration) + Send, work: impl FnOnce() -> T) -> T {
     let (running, ended) = mpsc::channel::<()>();
     std::thread::scope(|scope| {

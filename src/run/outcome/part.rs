@@ -3,7 +3,7 @@
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-/// A part. They are in order: from weekly routine to what nobody wants to see.
+/// A part of a drill. The parts are ordered from routine operations to the most severe faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Part {
@@ -47,7 +47,7 @@ impl Part {
         matches!(self, Part::MovePower | Part::PoolFull)
     }
 
-    /// Its name: `cluster-link`.
+    /// The part's name on the command line, such as `cluster-link`.
     #[must_use]
     pub fn id(self) -> &'static str {
         match self {
@@ -67,7 +67,7 @@ impl Part {
         }
     }
 
-    /// Its title, for lists.
+    /// The part's title, for lists.
     #[must_use]
     pub fn title(self) -> &'static str {
         match self {
@@ -87,19 +87,21 @@ impl Part {
         }
     }
 
-    /// Whether the part cuts links between the nodes. As long as they are cut, nothing may be held up by waiting for a node's answer.
+    /// Whether the part cuts links between the nodes. While the links are cut, the drill must not block on a node's
+    /// response.
     #[must_use]
     pub fn cuts_links(self) -> bool {
         matches!(self, Part::ClusterLink | Part::ReplicationLink | Part::BothLinks | Part::FencingDead)
     }
 
-    /// Whether a node may go down without an orderly shutdown, so that its peer has to replay its journal.
+    /// Whether a node may go down without a clean shutdown, so that the peer has to replay that node's file system
+    /// journal.
     #[must_use]
     pub fn may_end_a_node(self) -> bool {
         !matches!(self, Part::Migrate | Part::Standby | Part::Halt | Part::DiskError | Part::PoolFull)
     }
 
-    /// How the fault ends, in words.
+    /// Describes how the fault is undone.
     #[must_use]
     pub fn restored(self) -> &'static str {
         match self {
@@ -134,7 +136,7 @@ impl Part {
         }
     }
 
-    /// What the part needs to pass, besides that no write is lost and the pair is redundant again.
+    /// What must happen for the part to pass, in addition to no write being lost and the pair becoming redundant again.
     #[must_use]
     pub fn expected(self) -> &'static str {
         match self {
@@ -163,12 +165,12 @@ impl std::fmt::Display for Part {
     }
 }
 
-/// The requested parts, each once and in order; if none is named, all that such a pair runs by default.
-/// `mirrored`: each VM has its own mirror.
+/// The requested parts, in order and without duplicates. If `only` is empty, the default parts for the pair. `mirrored`
+/// means that each VM has its own mirror.
 #[must_use]
 pub fn asked(only: &[Part], mirrored: bool) -> Vec<Part> {
     let usual = |part: &Part| match part {
-        // Only when it is named.
+        // Runs only when requested by name.
         Part::PoolFull => false,
         part => mirrored || !part.needs_mirrors(),
     };

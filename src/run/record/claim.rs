@@ -19,20 +19,20 @@ pub const EVERY: Duration = Duration::from_secs(30);
 
 /// What a run needs to claim both nodes.
 pub struct Claim {
-    /// The nodes.
     pub pair: Pair,
-    /// For colleagues: the percentage or `-`, and the current action. Each renewal takes it to the nodes.
+    /// The run's progress, shown to other users: a percentage or `-`, then the current action. Each renewal sends the
+    /// text to the nodes.
     pub doing: Arc<Mutex<String>>,
-    /// Which state folder, on which machine: see [`Install::owner`].
+    /// Identifies the state folder and its machine: see [`Install::owner`].
     owner: String,
     /// Process, host, start time and command of the run.
     who: String,
-    /// The record for each node that has none.
+    /// For each node, the record to write if the node has none.
     records: [String; 2],
     gone: Option<At>,
     taken: AtomicBool,
     lost: AtomicBool,
-    /// A renewal that crosses a release would find the lock gone.
+    /// Serialises renewal and release. A renewal that overlapped a release would find the lock gone.
     busy: Mutex<()>,
 }
 
@@ -71,21 +71,22 @@ impl Claim {
         Self { gone, ..self }
     }
 
-    /// The command for one node; `what`: `claim`, `seize`, `renew` or `release`. Exit code 7: another run holds the lock.
+    /// The lock command for one node. `what` is `claim`, `seize`, `renew` or `release`. The command exits with code 7
+    /// if another run holds the lock.
     pub fn order(&self, what: &str, at: At) -> Cmd {
         let (dead, doing) = (DEAD_AFTER.to_string(), self.doing.lock().map(|text| text.clone()).unwrap_or_default());
         Cmd::write_sh(CLAIM, [what, &self.owner, &self.who, &dead, &self.records[at], &doing])
             .timeout(Duration::from_secs(60))
     }
 
-    /// Takes the locks from whichever run has them; that run ends when it next renews them. A node that can't be locked is no obstacle.
+    /// Takes the locks by force. The run that held them stops at its next renewal. Ignores a node that can't be locked.
     pub fn seize(&self) {
         let results = At::both(|at| (self.gone != Some(at)).then(|| self.pair.at(at).exec(&self.order("seize", at))));
         self.taken.store(results.iter().flatten().flatten().any(Output::ok), Ordering::SeqCst);
         self.announce();
     }
 
-    /// Records in the nodes' audit logs that the run begins to change something. Taking the locks does this too.
+    /// Records in the nodes' audit logs that the run starts to make changes. Taking the locks does this too.
     pub fn announce(&self) {
         let nodes = At::BOTH.into_iter().filter(|at| self.gone != Some(*at)).map(|at| self.pair.at(at));
         audit::begin_changes(nodes.filter(|node| node.transport.is_connected()));
@@ -95,13 +96,13 @@ impl Claim {
         self.busy.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether it has locked the nodes.
+    /// Whether this claim has locked the nodes.
     pub fn is_taken(&self) -> bool {
         self.taken.load(Ordering::SeqCst)
     }
 
-    /// Runs the command on each node with an open connection. A node that is away is reconnected by the run's own work, or its lock
-    /// expires: after a failure the user must not wait for it.
+    /// Runs the lock command on each node that has an open connection. After a failure, the user must not have to wait
+    /// for an unreachable node: either the run's own work reconnects to that node, or the node's lock expires.
     fn where_connected(&self, what: &str) -> [Option<Output>; 2] {
         At::both(|at| {
             let node = self.pair.at(at);
@@ -111,7 +112,7 @@ impl Claim {
         })
     }
 
-    /// Locks both nodes, and writes their records where there are none.
+    /// Locks both nodes, and writes the record on each node that has none.
     ///
     /// # Errors
     /// A [`Failure`] with exit code 7 when another run is working there, 5 when a node can't be reached.
@@ -144,20 +145,17 @@ impl Claim {
         Ok(())
     }
 
-    /// Runs `work`, renews the locks that it takes, and releases them at the end.
+    /// Runs `work`, renews any locks that `work` takes, and releases the locks at the end.
     ///
     /// # Errors
-    /// A [`Failure`] with exit code 7 when another run has taken over a node meanwhile, because this one gave no sign of life.
+    /// A [`Failure`] with exit code 7 when another run has taken a node's lock in the meantime.
     pub fn during<T>(&self, cancel: &Cancel, work: impl FnOnce() -> T) -> Result<T, Failure> {
         let done = self.renewed_during(cancel, work);
         self.release();
         done
     }
 
-    /// The same, but the locks stay.
-    ///
-    /// # Errors
-    /// As [`Claim::during`].
+    /// Like [`Claim::during`], but does not release the locks.
     pub fn renewed_during<T>(&self, cancel: &Cancel, work: impl FnOnce() -> T) -> Result<T, Failure> {
         let done = ticker::during(EVERY, |_| self.renew(cancel), work);
         if self.lost.load(Ordering::SeqCst) {
@@ -169,7 +167,7 @@ impl Claim {
         Ok(done)
     }
 
-    /// Renews the locks, if they are taken. If another run has taken one, this run is interrupted.
+    /// Renews the locks, if they are held. If another run has taken a lock, this run is interrupted.
     pub fn renew(&self, cancel: &Cancel) {
         let _alone = self.alone();
         // If a node does not answer right now (a reboot), its lock is not lost.

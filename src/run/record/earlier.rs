@@ -1,4 +1,5 @@
-//! Commands that an earlier run left running: when hapair or its connection ends, a command on a node does not.
+//! Waits for commands that an earlier run left running. A command on a node keeps running when hapair exits or the
+//! connection drops.
 
 use std::time::{Duration, Instant};
 
@@ -8,16 +9,18 @@ use crate::node::{At, Pair};
 use crate::run::cancel::Cancel;
 use crate::run::failure::{Failure, unanswered};
 
-/// How long to wait for them: enough for a fencing command, or for a file system on a large disk. A command that takes longer may hang
-/// until this run removes the cause, and each destructive command checks by itself whether its device is in use.
+/// How long to wait for leftover commands: enough for a fencing command, or for creating a file system on a large disk.
+/// A command that takes longer may hang until this run removes the cause. Continuing is safe, because each destructive
+/// command checks whether its device is in use.
 const LIMIT: Duration = Duration::from_secs(600);
 const EVERY: Duration = Duration::from_secs(1);
 
-/// Waits until they have ended on both nodes: something half done must not be judged, nor be done twice at the same time. `records` are
-/// those just read from the nodes, `resource` is the DRBD resource. Returns whether there was something to wait for.
+/// Waits until the leftover commands have ended on both nodes, so that half-finished work is neither evaluated nor
+/// started a second time. `records` were just read from the nodes, and `resource` is the DRBD resource. Returns whether
+/// there was anything to wait for.
 ///
 /// # Errors
-/// A [`Failure`]: a node can't be queried (5), Ctrl-C (130).
+/// A [`Failure`] if a node can't be queried (exit code 5), or on Ctrl-C (130).
 pub fn wait_for_previous_run(
     pair: &Pair,
     resource: &str,

@@ -1,4 +1,5 @@
-//! The state folder's own part of the record: which install it made or took over, and what the nodes have reported about it.
+//! The state folder's part of the record: which install the folder created or adopted, and what the nodes have reported
+//! about that install.
 
 use std::collections::BTreeSet;
 use std::os::unix::ffi::OsStrExt as _;
@@ -19,7 +20,8 @@ use crate::run::state;
 
 const FILE: &str = "install.json";
 
-/// Which install it is, from which state folder, and what it created: if a node loses that information, it is still known here.
+/// Identifies an install and its state folder, and lists what the install created. This copy survives if a node loses
+/// its record.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Install {
     /// Id of the install: the same in both nodes' records.
@@ -32,19 +34,16 @@ pub struct Install {
     /// UUID of the file system.
     #[serde(default)]
     pub ocfs2: Option<String>,
-    /// The pair's design, for commands that can't ask its nodes. Releases up to 0.3.0 did not write it.
+    /// The pair's design, for commands that can't query the nodes. Releases up to 0.3.0 did not write this field.
     #[serde(default)]
     pub design: Option<Design>,
-    /// Ids of the other installs of this name that the state folder has made or taken over.
+    /// Ids of other installs with the same cluster name that the state folder has created or adopted.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub others: BTreeSet<String>,
 }
 
 impl Install {
     /// Loads the install of a state folder, if it has one.
-    ///
-    /// # Errors
-    /// When its file exists and can't be read.
     pub fn load(state: &Path) -> Result<Option<Self>> {
         state::kept(
             state,
@@ -53,7 +52,8 @@ impl Install {
         )
     }
 
-    /// The install of a state folder for these nodes: one of its others, if the nodes belong to that.
+    /// Loads the state folder's install for these nodes. Switches to an install in `others` if the nodes belong to that
+    /// install.
     fn load_for(state: &Path, records: &[NodeRecord; 2]) -> Result<Option<Self>> {
         let theirs = records.iter().find_map(|record| Some(&record.belongs.as_ref()?.install));
         Ok(Self::load(state)?.map(|own| match theirs.filter(|id| own.others.contains(*id)) {
@@ -68,11 +68,8 @@ impl Install {
         self
     }
 
-    /// For two nodes that belong to no pair: they get neither the id nor the keys of a pair that the state folder has seen. The UUIDs
-    /// stay, since the data on their disks may have outlasted their systems.
-    ///
-    /// # Errors
-    /// When the state folder can't be read or written.
+    /// Starts a new install for two nodes that belong to no pair, so that they get neither the id nor the keys of an
+    /// earlier pair. The UUIDs are preserved, since the data on the disks may have outlived the operating systems.
     pub fn renew(state: &Path) -> Result<()> {
         Secrets::forget(state)?;
         let Some(own) = Self::load(state)? else { return Ok(()) };
@@ -95,7 +92,7 @@ impl Install {
         };
         install.learn(records);
         install.design = Some(answers.design());
-        // The keys in the folder are those of the pair that it has worked on last.
+        // The keys in the state folder belong to the pair that the folder was last used for.
         if Self::load(state)?.is_some_and(|last| last.id != install.id) {
             Secrets::forget(state)?;
         }
@@ -103,10 +100,8 @@ impl Install {
         Ok((install, verdict.notes))
     }
 
-    /// What is known about the install, for a read-only command: saves nothing. The records of nodes of another pair are ignored.
-    ///
-    /// # Errors
-    /// When the state folder can't be read.
+    /// What is known about the install, for a read-only command. Saves nothing, and ignores the records of nodes that
+    /// belong to another pair.
     pub fn known(state: &Path, answers: &Answers, records: &[NodeRecord; 2]) -> Result<Self> {
         let own = Self::load_for(state, records)?;
         let id = own.as_ref().map(|own| own.id.as_str());
@@ -118,7 +113,7 @@ impl Install {
         Ok(install)
     }
 
-    /// The install of the state folder, for a dry run: saves nothing.
+    /// The state folder's install, for a dry run. Saves nothing.
     ///
     /// # Errors
     /// When these are the nodes of another pair, or the state folder can't be read.
@@ -128,19 +123,18 @@ impl Install {
         Ok(own.unwrap_or_default())
     }
 
-    /// A new install; `id` is that of the nodes, if they have one.
-    ///
-    /// # Errors
-    /// When the system provides no random bytes.
+    /// Creates an install. `id` is the nodes' install id, if they have one. Fails if the system provides no random
+    /// bytes.
     pub fn new(id: Option<String>) -> Result<Self> {
         let id = id.map_or_else(random::hex::<16>, Ok)?;
         Ok(Self { id, seat: random::hex::<16>()?, ..Self::default() })
     }
 
-    /// The owner of the nodes' locks while a run works from this state folder. Two runs from the same folder are kept apart by the
-    /// folder's own lock, so only a copy of the folder, on another machine or on this one, has to count as another owner.
+    /// The owner id for the nodes' locks while a run works from this state folder. The folder's own lock already
+    /// separates two runs from the same folder, so only a copy of the folder, on this or another machine, has to count
+    /// as a different owner.
     pub fn owner(&self, state: &Path) -> String {
-        // Not the host name: the step `hosts` may change it.
+        // Don't use the host name, because the step `hosts` may change it.
         let machine = std::fs::read_to_string("/etc/machine-id").unwrap_or_default();
         let path = state.canonicalize().unwrap_or_else(|_| state.to_owned());
         let mut sum = Sha256::new();
@@ -151,7 +145,7 @@ impl Install {
         format!("{:x}", sum.finalize())[..32].to_owned()
     }
 
-    /// Takes over what the nodes have recorded, and keeps what they have lost.
+    /// Copies the UUIDs that the nodes have recorded, and preserves those that the nodes have lost.
     pub fn learn(&mut self, records: &[NodeRecord; 2]) {
         for at in At::BOTH {
             let (own, peer) = (&records[at], &records[at.peer()]);
@@ -170,9 +164,6 @@ impl Install {
     }
 
     /// Saves the install in a state folder, atomically.
-    ///
-    /// # Errors
-    /// When it can't be written.
     pub fn keep(&self, state: &Path) -> Result<()> {
         state::keep(state, FILE, self)
     }

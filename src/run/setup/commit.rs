@@ -1,4 +1,5 @@
-//! Makes a command's answers the pair's next revision. Only the runner does that, while it holds the lock of both nodes.
+//! Stores a command's answers as the pair's next revision. Only the runner does this, while it holds the locks of both
+//! nodes.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -18,7 +19,7 @@ use crate::run::config::{Config, export, proposal};
 use crate::run::failure::{Failure, unreachable};
 use crate::{exit, folder};
 
-/// Receives what was done.
+/// Callback that reports what was done.
 type Tell<'a> = &'a (dyn Fn(String) -> Result<()> + Sync);
 
 impl Setup {
@@ -31,7 +32,8 @@ impl Setup {
         Ok(self.has_to_catch_up() || config.changes_file() || self.draft(keys, "", None)?.is_some())
     }
 
-    /// For a preview: a sentence, if a pair that keeps its configuration would get a new revision.
+    /// For a preview: a sentence that announces the new revision, if the pair stores its configuration and would get
+    /// one.
     ///
     /// # Errors
     /// As [`Setup::has_to_commit`].
@@ -47,10 +49,10 @@ impl Setup {
         self.config.as_ref().is_some_and(|config| config.known().is_behind)
     }
 
-    /// Copies to a node the revisions that it lacks, and returns what both had before.
+    /// Copies missing revisions to the node that is behind. Returns what both nodes stored before the copy.
     ///
     /// # Errors
-    /// A [`Failure`]: a node does not answer (5), or can't be written (1).
+    /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
     pub fn catch_up(&self, pair: &Pair, tell: Tell<'_>) -> Result<Store> {
         let (store, lost) = Store::read(pair, &self.answers.cluster, false);
         if let Some((at, lost)) = At::BOTH.into_iter().find_map(|at| Some((at, lost[at].as_ref()?))) {
@@ -61,11 +63,12 @@ impl Setup {
         Ok(store)
     }
 
-    /// Writes these answers to their file and to both nodes, as far as they differ from what is there. `keys` are those of the plan; a
-    /// pair that keeps no configuration yet gets none without them.
+    /// Writes the answers to the answers file and to both nodes, wherever they differ from what is stored. `keys` are
+    /// the plan's keys; without them, a pair that stores no configuration yet does not get one.
     ///
     /// # Errors
-    /// A [`Failure`]: the nodes disagree (4) or do not answer (5), or another run has changed the configuration meanwhile (7).
+    /// A [`Failure`] if the nodes disagree (exit code 4) or don't respond (5), or another run has changed the
+    /// configuration in the meantime (7).
     pub fn commit(&self, pair: &Pair, keys: Option<&Secrets>, command: &str, tell: Tell<'_>) -> Result<()> {
         let Some(config) = &self.config else { return Ok(()) };
         let store = self.catch_up(pair, tell)?;
@@ -77,7 +80,8 @@ impl Setup {
             let what = format!("the pair's configuration has changed since this command read it: {now}");
             return Err(Failure::new(exit::LOCKED, None, what, "run this command again").into());
         }
-        // The file first. A revision says that its file has all of it, so a file that was left behind would take it back unnoticed.
+        // Write the file first. A revision claims that its file contains all of its settings, so an outdated file would
+        // silently revert the revision.
         let file = config.write_file(tell)?;
         if let Some(content) = self.draft(keys, command, file)? {
             let revision = Revision::new(content)?;
@@ -89,10 +93,11 @@ impl Setup {
         self.note_seen()
     }
 
-    /// Removes the secrets that the last revision no longer has from the earlier ones. For the end of a run: until then they may be needed.
+    /// Removes the secrets that the latest revision no longer uses from the earlier revisions. Call this at the end of
+    /// a run, because the old secrets may be needed until then.
     ///
     /// # Errors
-    /// A [`Failure`]: a node does not answer (5), or can't be written (1).
+    /// A [`Failure`] with exit code 5 if a node does not respond, or 1 if a write fails.
     pub fn forget_replaced_secrets(&self, pair: &Pair, tell: Tell<'_>) -> Result<()> {
         if self.config.as_ref().and_then(Config::head).is_none_or(|head| head.content.parent.is_none()) {
             return Ok(());
@@ -107,10 +112,7 @@ impl Setup {
         tell("the replaced passwords and keys were removed from the earlier revisions".to_owned())
     }
 
-    /// Notes in the state folder that the file has everything of the pair's last revision, if it has.
-    ///
-    /// # Errors
-    /// When that can't be written.
+    /// If the answers file contains all settings of the pair's latest revision, records that in the state folder.
     pub fn note_seen(&self) -> Result<()> {
         let Some(known) = self.config.as_ref().map(Config::known) else { return Ok(()) };
         match (&known.file, &known.head) {
@@ -121,13 +123,14 @@ impl Setup {
         }
     }
 
-    /// The next revision, unless the last one says the same.
+    /// The content of the next revision; `None` if it would equal the latest revision.
     fn draft(&self, keys: Option<&Secrets>, command: &str, file: Option<FileVersion>) -> Result<Option<Content>> {
         let (config, overrides) = (self.config()?, self.overrides()?);
         let (head, document) = (config.head(), &config.document);
         let Some(keys) = keys.or(head.as_ref().map(|head| &head.content.keys)) else { return Ok(None) };
         if let Some(head) = &head {
-            // Comments and logins differ between workstations, which must not take turns at storing theirs.
+            // Comments and logins differ between workstations. Ignore such differences, or each workstation would store
+            // a new revision in turn.
             let is_author = match (&config.known().file, &head.content.file) {
                 (Some((own, _)), theirs) => theirs.as_ref().is_some_and(|theirs| own.follows(theirs)),
                 (None, _) => true,
@@ -170,12 +173,12 @@ impl Setup {
 }
 
 impl Config {
-    /// Whether the answers differ from what their file says.
+    /// Whether the answers differ from the content of the answers file.
     pub fn changes_file(&self) -> bool {
         self.known().file.as_ref().is_some_and(|(_, own)| own.text != self.document.text)
     }
 
-    /// Brings the file up to these answers, and returns its version if it then has them.
+    /// Updates the answers file. Returns the file's version if the file then matches the answers.
     fn write_file(&self, tell: Tell<'_>) -> Result<Option<FileVersion>> {
         let (Some(path), Some((version, own))) = (self.source.file(), self.known().file.clone()) else {
             return Ok(None);

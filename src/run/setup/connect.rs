@@ -18,13 +18,13 @@ use crate::run::config::Source;
 use crate::run::failure::unreachable;
 use crate::run::state;
 
-/// How long a node that did not answer is not tried again.
+/// How long to wait before retrying a node that did not respond.
 const STILL_LOST: Duration = Duration::from_secs(5);
 
 /// A connection, or why there is none.
 pub(super) type Attempt = Result<Arc<dyn Transport>, Lost>;
 
-/// For each node, an attempt that has been made already, and when.
+/// For each node, an earlier connection attempt and its time.
 #[derive(Default)]
 pub struct Opened([Mutex<Option<(Instant, Attempt)>>; 2]);
 
@@ -35,7 +35,7 @@ impl std::fmt::Debug for Opened {
 }
 
 impl Setup {
-    /// Connections to both nodes; none is made before the first command.
+    /// Connections to both nodes. Each is opened when its first command runs.
     ///
     /// # Errors
     /// A [`Failure`](crate::run::failure::Failure) with exit code 5 when a host key is not the expected one.
@@ -47,8 +47,8 @@ impl Setup {
         Ok(self.pair(&ways, may_write))
     }
 
-    /// Read-only connections, one of which may be dead: if a node is gone or its host key is not the expected one, every command on it
-    /// fails with that reason, and the other node can still be queried.
+    /// Read-only connections that tolerate a dead node. If a node is unreachable or has an unexpected host key, every
+    /// command on that node fails with that reason, and the other node can still be queried.
     ///
     /// # Errors
     /// When the state folder can't be created.
@@ -64,7 +64,7 @@ impl Setup {
         Ok(self.pair(&self.ways()?, may_write))
     }
 
-    /// Connections in which one node answers for its peer, which is not contacted.
+    /// Connections in which the peer stands in for the `lost` node, which is not contacted.
     ///
     /// # Errors
     /// When the state folder can't be created.
@@ -75,7 +75,7 @@ impl Setup {
     }
 
     fn ways(&self) -> Result<[Attempt; 2]> {
-        // For the list of known host keys.
+        // The state folder contains the list of known host keys.
         state::make(&self.state)?;
         Ok(At::both(|at| self.way(at)))
     }
@@ -85,7 +85,8 @@ impl Setup {
             let transport = ways[at].clone().map_or_else(|lost| Arc::new(lost) as _, |way| guarded(way, may_write));
             Node { name: self.answers.nodes[at].name.clone(), transport }
         }));
-        // The witness is reached through the first node's connection, and no work without that node needs it.
+        // Commands for the witness are routed through the first node's transport. No operation without the first node
+        // needs the witness.
         if let Some(witness) = self.answers.witness.as_ref().filter(|_| pair.absent() != Some(At::First)) {
             let (target, host_key) = (self.target_of(&witness.ssh), witness.host_key.clone());
             let connect = move || Ok(guarded(open(target.clone(), host_key.as_deref())?, may_write));
@@ -100,7 +101,7 @@ impl Setup {
         self.target_of(&node.ssh)
     }
 
-    /// The same for any machine.
+    /// Like [`Setup::target`], for any machine.
     pub fn target_of(&self, reach: &Reach) -> Option<Target> {
         let target = self.places.target(reach, self.state.join("known_hosts"))?;
         Some(Target {
@@ -135,14 +136,15 @@ impl Setup {
         }
     }
 
-    /// On a node, the peer's name leads over DRBD's link. A broken cable there must not look like a dead peer.
+    /// A fallback connection over the second link. On a node, the peer's name resolves to DRBD's link, and a broken
+    /// cable there must not look like a dead peer.
     fn over_second_link(&self, peer: &NodeAnswers) -> Option<Connect> {
         self.config.as_ref().filter(|config| config.source == Source::ThisNode)?;
         let (target, address) = (self.target(peer)?, peer.second_address?.to_string());
         Some(Box::new(move || Ok(Arc::new(Ssh::new(host_key::at_address(&target, &address)?)))))
     }
 
-    /// The address at which a node answers, if it refuses the key there.
+    /// The login target at which a node responds but rejects the SSH key, if there is one.
     ///
     /// # Errors
     /// When the state folder can't be created.
@@ -158,8 +160,8 @@ impl Setup {
         Ok(None)
     }
 
-    /// Reads from the nodes before the command proper, which then gets the same connections and does not wait for a dead node again.
-    /// `look` also returns why a node did not answer.
+    /// Queries the nodes before the main command runs. The main command then reuses the connections, and does not wait
+    /// for a dead node again. `look` also returns the error for each node that did not respond.
     pub(super) fn look_first<T>(&self, look: impl FnOnce(&Pair) -> (T, [Option<Lost>; 2])) -> Result<T> {
         let ways = self.ways()?;
         let (found, lost) = look(&self.pair(&ways, false));
@@ -169,18 +171,18 @@ impl Setup {
         Ok(found)
     }
 
-    /// Keeps an attempt for the next connection to that node.
+    /// Saves a connection attempt for the next connection to the node.
     pub(super) fn reuse(&self, at: At, attempt: Attempt) {
         *self.opened.0[at].lock().unwrap_or_else(PoisonError::into_inner) = Some((Instant::now(), attempt));
     }
 
-    /// Takes what another setup of the same nodes has kept.
+    /// Takes the saved connections from another setup for the same nodes.
     pub(super) fn take_connections(&mut self, other: &mut Self) {
         self.opened = std::mem::take(&mut other.opened);
     }
 }
 
-/// A connection that may write; `None` is this machine.
+/// Opens a connection that may write. A `target` of `None` means this machine.
 pub(super) fn open(target: Option<Target>, host_key: Option<&str>) -> Attempt {
     let Some(target) = target else { return Ok(Arc::new(Local::new().sudo(!rustix::process::geteuid().is_root()))) };
     host_key::settle(&target, host_key)?;

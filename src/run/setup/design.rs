@@ -1,7 +1,7 @@
-//! Finds out which design a pair has, for an answers file that leaves it out. [`crate::answers::design`] has the rule.
+//! Determines a pair's design when the answers file omits it. [`crate::answers::design`] describes the rule.
 //!
-//! The nodes know it: from their last revision, or else from their record. Where they are not asked or do not answer, the state folder
-//! stands in for them.
+//! The design comes from the nodes' latest revision, or else from their record. If the nodes are not queried or don't
+//! respond, it comes from the state folder.
 
 use std::path::Path;
 
@@ -16,17 +16,18 @@ use crate::run::config::store::Store;
 use crate::run::record::Install;
 use crate::run::state;
 
-/// The design of the install that a cluster's state folder has made or taken over.
+/// The design of the install that a cluster's state folder has created or adopted.
 fn remembered(state: &Path) -> Option<Design> {
-    // The commands that need the file report it if it is damaged.
+    // Ignore a damaged file here. The commands that need the file report the damage.
     Some(Install::load(state).ok()??.design.unwrap_or(Design::TUTORIAL))
 }
 
 impl Config {
-    /// Loads the text of the answers file before any node has been asked.
+    /// Loads the text of the answers file before any node has been queried.
     ///
-    /// The file says where the nodes are, so it has to be loaded first, although it may be valid only with the design that they have.
-    /// With `nodes_follow`, any design that makes it valid will do until [`Setup::with_design_of`] has the right one.
+    /// The file says where the nodes are, so it has to be loaded first, although it may be valid only with the nodes'
+    /// design. With `nodes_follow`, any design that makes the file valid is accepted until [`Setup::with_design_of`]
+    /// finds the right design.
     pub(super) fn load_file(&mut self, places: &GlobalOptions, nodes_follow: bool) -> Result<Loaded, LoadError> {
         let settings = Settings::of(&self.document.text, &Named::new());
         let state = settings.get("cluster").and_then(|it| state::folder(places.state_dir.as_deref(), &it.written).ok());
@@ -49,7 +50,7 @@ impl Config {
 }
 
 impl Setup {
-    /// Asks the nodes for their design, unless the answers or the state folder have told it.
+    /// Queries the nodes for their design, unless the answers or the state folder already specify it.
     pub(super) fn with_known_design(self) -> Result<Self> {
         let config = self.config()?;
         if !config.depends_on_the_pair() || config.installed.is_some() && config.installed == remembered(&self.state) {
@@ -59,7 +60,7 @@ impl Setup {
         self.with_design_of(&store)
     }
 
-    /// Loads the answers file again if the nodes have another design than the one that it was loaded with.
+    /// Reloads the answers file if the nodes' design differs from the design that the file was loaded with.
     pub(super) fn with_design_of(mut self, store: &Store) -> Result<Self> {
         let mut config = self.config()?.clone();
         let installed = store.design().or_else(|| match config.source.file() {

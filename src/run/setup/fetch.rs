@@ -17,17 +17,19 @@ use crate::run::config::store::{FOLDER, Replica};
 use crate::run::failure::{Failure, refused, unreachable};
 use crate::run::{atomic, state};
 
-/// A node vouches for the host keys of its peer.
+/// Prints the host keys that a node knows for its peer.
 const PEER_KEYS: &str = r#"ssh-keygen -F "$(sed -n 's/^peer=//p' /var/lib/hapair/record)" -f /root/.ssh/known_hosts"#;
 
-/// The state folder that has the host keys while the cluster's name is not known. No cluster has this name.
+/// Name of the state folder that stores host keys while the cluster's name is still unknown. No cluster can have this
+/// name.
 const NO_CLUSTER: &str = ".hosts";
 
-/// What the machines have said that were asked.
+/// The replies of the machines that were queried.
 pub(super) struct Fetched {
     pub(super) head: Revision,
     replies: Vec<Reply>,
-    /// From the login that the peer of the one `--host` had the last time. Its configuration is not used.
+    /// With a single `--host`, the reply from the login that the peer had last time. The configuration in this reply is
+    /// not used.
     early: Option<Reply>,
 }
 
@@ -35,12 +37,12 @@ struct Reply {
     reach: Reach,
     attempt: Attempt,
     replica: Replica,
-    /// Of [`GlobalOptions::read_ahead`].
+    /// The outputs of [`GlobalOptions::read_ahead`].
     ahead: Option<Outputs>,
 }
 
 impl Fetched {
-    /// `logins`: those of `--host`; none on a node.
+    /// Queries the machines in `logins`, which come from `--host`. On a node, `logins` is empty.
     pub(super) fn ask(logins: &[String], places: &GlobalOptions) -> Result<Self> {
         let parse = |login: &String| match net::reach(login) {
             Ok(reach) if reach != Reach::Local => Ok(reach),
@@ -58,7 +60,7 @@ impl Fetched {
             all_known_hosts(places)?
         };
         let named = reaches.len();
-        // A login takes most of a short command's time, so both are made at once.
+        // Logging in takes most of a short command's time, so log in to both nodes in parallel.
         if let [only @ Reach::Ssh { .. }] = &reaches[..] {
             let last_peer = std::fs::read_to_string(peer_note(places, only)?).ok();
             reaches.extend(last_peer.and_then(|login| parse(&login).ok()));
@@ -101,13 +103,13 @@ impl Fetched {
             (Some(Reach::Ssh { user, port, .. }), _) => {
                 Reach::Ssh { user: user.clone(), host: other.name.clone(), port: *port }
             }
-            // The step ssh-keys has set this login up.
+            // The step `ssh-keys` has set up this login.
             _ => Reach::Ssh { user: "root".to_owned(), host: other.name.clone(), port: None },
         };
         Ok(logins.map(|login| login.or(named.clone()).unwrap_or(guessed.clone())))
     }
 
-    /// Passes the connections and the host keys on to the setup. Returns what was read ahead.
+    /// Passes the connections and the host keys on to the setup. Returns the read-ahead outputs.
     pub(super) fn hand_to(self, setup: &Setup) -> Result<[Option<Outputs>; 2]> {
         let (mut early, mut ahead) = (self.early, [None, None]);
         for reply in self.replies {
@@ -127,7 +129,7 @@ impl Fetched {
                     host_key::vouch(&peer, &keys.map(|output| output.text()).unwrap_or_default()).map_err(lost)?;
                 }
                 match early {
-                    // The key of a node that was replaced is known only now.
+                    // The host key of a replaced node has only just become known, so connect again.
                     Some(Reply { attempt: Err(Lost::HostKey(_)), .. }) => {}
                     _ if setup.answers.is_single() => {}
                     Some(early) => {
@@ -148,7 +150,7 @@ impl Fetched {
 
 impl Reply {
     fn ask(reach: &Reach, places: &GlobalOptions, known_hosts: &Path) -> Self {
-        // On a node they would only delay the login to its peer.
+        // On a node, the read-ahead commands would only delay the login to the peer.
         let ahead = if *reach == Reach::Local { &[][..] } else { &places.read_ahead };
         let reads: Vec<Cmd> = [Replica::read(false)].into_iter().chain(ahead.iter().map(|it| it.1.clone())).collect();
         let ask = |transport: Arc<dyn Transport>| Ok((transport.exec_all(&reads)?, transport));
@@ -165,7 +167,7 @@ impl Reply {
         At::BOTH.into_iter().find(|at| self.replica.node.as_deref() == Some(answers.names()[*at]))
     }
 
-    /// Why it gave no configuration.
+    /// Why this reply contains no configuration.
     fn failure(&self) -> Failure {
         let name = if self.reach == Reach::Local { "this machine".to_owned() } else { self.reach.to_string() };
         match (&self.attempt, self.replica.flaw()) {
@@ -190,7 +192,7 @@ impl Reply {
     }
 }
 
-/// One list with the host keys of all pairs that were ever reached from here.
+/// Merges the host keys of all pairs that this machine has ever contacted into one file, and returns its path.
 fn all_known_hosts(places: &GlobalOptions) -> Result<PathBuf> {
     let folder = state::folder(places.state_dir.as_deref(), NO_CLUSTER)?;
     state::make(&folder)?;
@@ -201,7 +203,7 @@ fn all_known_hosts(places: &GlobalOptions) -> Result<PathBuf> {
     Ok(all)
 }
 
-/// The file with the login that the peer of this node had the last time.
+/// The file that stores the login last used for the peer of `node`.
 fn peer_note(places: &GlobalOptions, node: &Reach) -> Result<PathBuf> {
     Ok(state::folder(places.state_dir.as_deref(), NO_CLUSTER)?.join(format!("peer-of-{node}")))
 }

@@ -1,4 +1,5 @@
-//! From the command line to the answers that count: those of the pair, or those of a file that takes nothing back.
+//! Finds the answers that apply to a command: the pair's stored answers, or an answers file that reverts none of the
+//! pair's changes.
 
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -22,15 +23,16 @@ use crate::run::{atomic, state};
 /// What a command does with the answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Purpose {
-    /// It makes the pair follow them, or shows how: a stale file is refused.
+    /// The command applies the answers to the pair, or previews that. A stale file is refused.
     Propose,
-    /// It works on the pair as it is: the pair's answers take the place of a stale file.
+    /// The command works on the pair as it is. The pair's answers replace a stale file.
     Follow,
-    /// It takes them as they are, and asks the nodes only for a design that neither the file nor the state folder names.
+    /// The command uses the answers as written. The nodes are queried only if neither the file nor the state folder
+    /// names the design.
     AsWritten,
-    /// It takes them as they are. With a file it asks no node.
+    /// The command uses the answers as written. With a file, no node is queried.
     Offline,
-    /// It needs only their logins until it has called [`Setup::compared`].
+    /// The command needs only the logins from the answers until it calls [`Setup::compared`].
     Deferred,
 }
 
@@ -38,15 +40,16 @@ pub enum Purpose {
 pub type Amend<'a> = &'a dyn Fn(&str) -> Result<String>;
 
 impl Setup {
-    /// Finds the answers for a command. A node that does not answer is no error here.
+    /// Finds the answers for a command. An unresponsive node is not an error here.
     ///
     /// # Errors
-    /// Invalid answers (3); a stale file, or a node without a configuration (4); no node that `--host` names answers (5).
+    /// When the answers are invalid (exit code 3), the file is stale or a node has no configuration (4), or no node
+    /// named by `--host` responds (5).
     pub fn open(source: &Source, places: GlobalOptions, secrets: Secrets, purpose: Purpose) -> Result<Self> {
         Self::open_amended(source, places, secrets, purpose, &|text| Ok(text.to_owned()))
     }
 
-    /// The same with an edit, without which the answers may be invalid.
+    /// Like [`Setup::open`], but first applies an edit, without which the answers may be invalid.
     ///
     /// # Errors
     /// As [`Setup::open`].
@@ -83,7 +86,7 @@ impl Setup {
                 Self::configured(loaded, config, places.clone())?
             }
             Source::Hosts(_) | Source::ThisNode => {
-                // What a UPS or a timer starts may have no HOME.
+                // A process started by a UPS monitor or a timer may have no HOME.
                 if *source == Source::ThisNode && state::folder(places.state_dir.as_deref(), "").is_err() {
                     places.state_dir = std::env::home_dir().map(|home| home.join(".local/state/hapair"));
                 }
@@ -111,7 +114,7 @@ impl Setup {
         }
     }
 
-    /// Makes up for the comparison with the pair that [`Purpose::Deferred`] has left out.
+    /// Performs the comparison with the pair that [`Purpose::Deferred`] postponed.
     ///
     /// # Errors
     /// As [`Setup::open`].
@@ -145,14 +148,15 @@ impl Setup {
                 before.is_none_or(|before| before.name != head.name)
             }
             Some((version, own)) => {
-                // A command that needs no secret may not find it. It has not been changed then.
+                // A command that needs no secrets may be unable to read one. Such a secret counts as unchanged.
                 let stored = head.document();
                 let own = Document::new(&own.text, |name| own.named.get(name).or(stored.named.get(name)).cloned());
                 let is_author = head.content.file.as_ref().is_some_and(|file| version.follows(file));
                 inherits = !(is_author && purpose == Purpose::Propose);
                 if !is_author && !stored.settings().changes(&own.settings()).is_empty() {
                     let all = self.read_store(true)?;
-                    // With the nodes lost in between, the file is compared with the one revision that is known.
+                    // If the nodes have become unreachable in the meantime, compare the file with the one known
+                    // revision.
                     let history = if all.history().is_empty() { store.history() } else { all.history() };
                     config.stale = Stale::judge(own.settings(), &version, &self.state, history).map(Arc::new);
                 }
@@ -185,7 +189,7 @@ impl Setup {
         Ok(next)
     }
 
-    /// Reads the revisions of the nodes that answer; all of them, or the last one.
+    /// Reads all revisions, or only the last one, from the nodes that respond.
     ///
     /// # Errors
     /// When the state folder can't be created.
@@ -193,10 +197,7 @@ impl Setup {
         self.look_first(|pair| Store::read(pair, &self.answers.cluster, all))
     }
 
-    /// What the answers were made from.
-    ///
-    /// # Errors
-    /// When they were made by a program.
+    /// The input from which the answers were built. Fails if a program generated the answers.
     pub fn config(&self) -> Result<&Config> {
         self.config.as_ref().context("there is no answers file")
     }
@@ -204,7 +205,8 @@ impl Setup {
     /// The text of the answers, to be edited.
     ///
     /// # Errors
-    /// A [`Failure`] with exit code 4 for a stale file with changes of its own, which an update of it would drop.
+    /// A [`Failure`] with exit code 4 if the file is stale and has changes of its own, which updating the file would
+    /// drop.
     pub fn text(&self) -> Result<&str> {
         let config = self.config()?;
         match &config.stale {
@@ -213,10 +215,11 @@ impl Setup {
         }
     }
 
-    /// The setup for an edited text, which may name a new file `beside` it. Nothing is written before the runner stores it.
+    /// The setup for an edited text, which may refer to the new file `beside`. Nothing is written until the runner
+    /// stores the answers.
     ///
     /// # Errors
-    /// When it is invalid (3).
+    /// When the text is invalid (exit code 3).
     pub fn edited(&self, text: &str, beside: Option<&Beside>) -> Result<Self> {
         let mut config = self.config()?.clone();
         config.beside.extend(beside.cloned());
@@ -226,9 +229,9 @@ impl Setup {
         Ok(next)
     }
 
-    /// The command that brings the answers file up to date. The file itself says where the pair is.
+    /// The command that updates the answers file. The file itself says where the pair is.
     fn export_command(&self) -> String {
-        // After `--answers`.
+        // Skip the word `--answers`, so that the path becomes the positional argument.
         let options = self.config.iter().flat_map(|config| config.options.iter().skip(1).cloned());
         super::command_line("config export", &options.collect::<Vec<_>>())
     }
@@ -242,7 +245,7 @@ impl Setup {
 }
 
 impl Config {
-    /// The setup for a text in the place of this document's.
+    /// Builds the setup from `text` instead of this configuration's document.
     fn load(&self, text: &str, places: GlobalOptions) -> Result<Setup> {
         let mut kept = if self.is_pairs() { self.document.named.clone() } else { Named::new() };
         let beside = |(name, text): &Beside| (name.clone(), Secret::new(text.trim_end_matches(['\r', '\n'])));
@@ -266,7 +269,7 @@ impl Config {
                 (answers.nodes[at].initial_ssh, answers.nodes[at].login_user) = (None, None);
             }
         }
-        // `local` meant the machine of whoever wrote it.
+        // `local` referred to the machine on which the answers were written.
         let was_local =
             |head: Revision| head.document().settings().get("witness.ssh").is_some_and(|it| it.written == "local");
         if let Some(witness) = answers.witness.as_mut().filter(|it| it.ssh == Reach::Local && self.logins.is_some())
@@ -281,7 +284,7 @@ impl Config {
     }
 }
 
-/// The places with the pair's own steps and templates, where no option names others.
+/// Points the options at the pair's stored steps and templates, unless the command line names other folders.
 fn with_overrides(mut places: GlobalOptions, head: &Revision) -> Result<GlobalOptions> {
     if head.content.overrides.is_empty() {
         return Ok(places);

@@ -1,5 +1,5 @@
-//! A file of this machine goes to the nodes only if it was named here. The pair's answers and steps are whatever root on a node has made
-//! of them.
+//! Restricts uploads: a file on this machine goes to the nodes only if a user named it on this machine. The pair's
+//! stored answers and steps can't be trusted for that, because root on a node can change them.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::plan::action::Action;
 use crate::run::config::Source;
 use crate::run::{atomic, state};
 
-/// In the state folder, so that `install` can finish an interrupted `vm add`.
+/// The list of permitted uploads. Stored in the state folder, so that `install` can finish an interrupted `vm add`.
 const NAMED: &str = "uploads.json";
 
 /// Each VM's files on this machine.
@@ -34,7 +34,7 @@ impl Setup {
         serde_json::from_slice(&text).unwrap_or_default()
     }
 
-    /// Notes the files that an edit has added.
+    /// Records the local files that an edit has added as permitted uploads.
     pub(super) fn note_uploads(&self, edited: &Answers) -> Result<()> {
         let (before, mut added) = (local_files(&self.answers), local_files(edited));
         added.retain(|(vm, file)| !before.iter().any(|(known, old)| known == vm && old.path == file.path));
@@ -47,7 +47,7 @@ impl Setup {
         atomic::write(&path, &serde_json::to_vec(&named)?, 0o600).with_context(|| format!("writing {}", path.display()))
     }
 
-    /// Makes the plan refuse every other upload.
+    /// Makes the plan refuse to upload any file that was not named on this machine.
     pub(super) fn withhold_uploads(&self, mut plan: Plan) -> Plan {
         let Some(config) = self.config.as_ref().filter(|config| config.source != Source::ThisNode) else { return plan };
         let has_pairs_steps = self.places.steps_dir.as_ref().is_some_and(|folder| folder.starts_with(&self.state));
