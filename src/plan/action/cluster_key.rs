@@ -1,9 +1,10 @@
 //! Replaces the key of a running cluster: both nodes get the new one, then their daemons load it, and the VMs keep running.
 //!
-//! A new key that is only in its file is dangerous: after the next boot of one node the two would not hear each other, and one
-//! would switch the other off. So the cluster is put into maintenance mode before the first file is written, and stays there until
-//! the daemons have the key. That mode also tells a later run that this one was interrupted. A node on which the cluster is not
-//! running gets its key from the action `file`, as on a fresh pair.
+//! A new key that is on disk but not loaded is dangerous: after the next boot of one node, the nodes could not
+//! communicate, and one would fence the other. The cluster is therefore put into maintenance mode before the first file
+//! is written, and stays in that mode until the daemons have loaded the key. The maintenance mode also shows a later
+//! run that this run was interrupted. A node on which the cluster is not running gets its key from the action `file`,
+//! as on a fresh pair.
 
 use std::time::Duration;
 
@@ -24,7 +25,7 @@ const HOLD: Hold = Hold("hapair-new-key");
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClusterKey {
-    /// Its file.
+    /// The path of the key file.
     pub path: String,
     /// Template from which the content is rendered.
     #[serde(default)]
@@ -35,7 +36,7 @@ pub struct ClusterKey {
     /// `base64` when `content` is binary.
     #[serde(default)]
     pub encoding: String,
-    /// Octal.
+    /// The file mode, in octal.
     pub mode: String,
     /// `corosync` or `heartbeat`.
     pub daemon: String,
@@ -63,7 +64,7 @@ impl ClusterKey {
         daemon.ok()
     }
 
-    /// Whether the daemon runs while the file holds another key.
+    /// Whether the daemon is running while the key file contains a key other than the wanted one.
     fn has_another(at: At, seen: &ProbeOutputs<'_>, wanted: &RenderedFile) -> bool {
         let [_stat, file, _daemon, _cib] = seen.of(at);
         Self::runs(at, seen) && file.ok() && file.stdout != wanted.content
@@ -113,7 +114,7 @@ impl Act for ClusterKey {
         for at in At::BOTH.into_iter().filter(|at| file[*at].stdout != wanted.content) {
             orders.extend(self.file().orders(at, seen)?);
         }
-        // Each on its own: a daemon that is not connected does not hear the other.
+        // Reload on each node separately: a daemon that is not connected would miss a request sent by its peer.
         for at in At::BOTH.into_iter().filter(|at| Self::runs(*at, seen)) {
             orders.push(Order::new(at, Cmd::write_sh(RELOAD, [&self.daemon]).timeout(Duration::from_secs(120))));
         }

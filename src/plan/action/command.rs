@@ -1,4 +1,4 @@
-//! A command, with a read that tells whether it is needed.
+//! A generic command, guarded by a read-only check of whether the command is needed.
 
 use std::time::Duration;
 
@@ -15,9 +15,10 @@ use crate::node::{At, Cmd, quote};
 use crate::pair::device::bytes;
 use crate::pair::refusal::RefusalKind;
 
-/// Exit code of a check that can't see what it checks for; the reason is on stderr. What can't be seen does not count as absent.
+/// Exit code of a check that can't determine the state; the reason is on stderr. An unknown state does not count as
+/// absent.
 pub const UNSEEN: i32 = 112;
-/// Exit code of a check whose end state will not come by waiting; the reason is on stderr.
+/// Exit code of a check whose end state will never be reached by waiting; the reason is on stderr.
 const GIVEN_UP: i32 = 121;
 
 /// A command that runs unless another one succeeds. Arguments are passed one by one: no shell splits them.
@@ -34,19 +35,20 @@ pub struct Command {
     /// Seconds that `run` may take.
     #[serde(default = "timeout", deserialize_with = "number")]
     pub timeout: u64,
-    /// Seconds to wait after `run` until `unless` succeeds; 0 or an empty text: it must succeed at once.
+    /// Seconds to wait after `run` for `unless` to succeed. With 0 or an empty string, `unless` must succeed at once.
     #[serde(default, deserialize_with = "wait")]
     pub wait: u64,
-    /// Program and arguments that undo it, if it is to be undone; run only while `unless` succeeds.
+    /// Program and arguments that undo the command; empty if it is not undone. They run only while `unless` succeeds.
     #[serde(default)]
     pub undo: Vec<String>,
-    /// `node` (each) or `pair` (once, on the first).
+    /// `node` (run on each node) or `pair` (run once, on the first node).
     #[serde(default)]
     pub scope: Scope,
-    /// Program and arguments of a read that is repeated while `run` runs. It prints the bytes that are done, left, and done per second.
+    /// Program and arguments of a read that is polled while `run` is running. The read prints three numbers: bytes
+    /// done, bytes left, and bytes per second.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub progress: Vec<String>,
-    /// Program and arguments that make `run` give up without harm; for Ctrl-C.
+    /// Program and arguments that abort `run` safely; used on Ctrl-C.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cancel: Vec<String>,
     /// The node may be cut off for a while, or come back at another address.
@@ -88,7 +90,8 @@ impl Command {
     }
 }
 
-/// A command that undoes something unless `nothing` succeeds. Both are scripts, which get values only as arguments.
+/// Builds a command that runs the shell script `run` unless the script `nothing` succeeds. Values are passed to both
+/// scripts only as arguments.
 pub fn script<S: Into<String>>(
     title: impl Into<String>,
     run: &str,
@@ -109,7 +112,7 @@ pub fn progress(output: &str) -> Option<Progress> {
     Some(Progress { percent: Some(percent.into()), eta_seconds: left.checked_div(rate), detail })
 }
 
-/// What stands for a command on a node where there is nothing to do.
+/// A no-op command, as a placeholder on a node where there is nothing to do.
 pub fn nothing(title: String) -> Command {
     script(title, ":", ":", [""; 0])
 }

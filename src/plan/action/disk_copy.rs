@@ -81,7 +81,7 @@ impl Act for DiskCopy {
         if !made && volumes.iter().flatten().any(is_filled) {
             return State::Unknown(format!("the disk {} does not exist on both nodes yet", self.backing));
         }
-        // Reported before anything is changed.
+        // Check the source first, so that a problem with it is reported before anything is changed.
         match self.source(seen) {
             Err(state) => state,
             Ok(_) if !made => State::Unknown(format!("the disk {} does not exist yet", self.backing)),
@@ -133,7 +133,7 @@ mod tests {
         let volume = "volume=vm-web|1077936128|Vwi-aotz--|hapair-empty|1|\n";
         assert!(matches!(judge(volume, raw), State::Drift(_)));
         assert!(matches!(judge("", raw), State::Unknown(_)));
-        // It holds the VM's own data by now: the image may be gone.
+        // The disk already contains the VM's own data, so the image may be gone.
         assert_eq!(judge(&volume.replace("hapair-empty", ""), ""), State::Satisfied);
     }
 

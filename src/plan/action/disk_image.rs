@@ -13,7 +13,7 @@ use super::{Act, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 use crate::pair::image;
 
-/// `$1` path, `$2` size in MiB, `$3` guard, `$4` source (or empty).
+/// `$1` path, `$2` size in MiB, `$3` the mount point that must be mounted, `$4` source (or empty).
 const MAKE: &str = r#"
 set -eu
 path=$1 mib=$2 guard=$3 source=$4
@@ -49,7 +49,6 @@ const READ: &str = r#"stat -c 'image %F' -- "$1" 2>/dev/null; exit 0"#;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DiskImage {
-    /// Its path.
     pub path: String,
     /// Size in MiB. A copied image is grown to this size, never truncated.
     #[serde(deserialize_with = "number")]
@@ -101,8 +100,8 @@ impl Act for DiskImage {
                 }
             }
         }
-        // A missing source is reported before anything is changed, whether the mount is there yet or not. It is not needed if one
-        // node sees the disk: then the other one is being replaced.
+        // A missing source is reported before anything is changed, even if the file system is not mounted yet. The
+        // source is not needed if one node sees the disk, because then the other node is being replaced.
         if !self.source.is_empty()
             && At::BOTH.into_iter().all(|at| there(at).is_none())
             && let Err(state) = format::raw(source[At::First], &self.source)

@@ -11,7 +11,8 @@ use crate::pair::cluster::MANAGED;
 use crate::pair::drbd::{self, View};
 use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
 
-/// Sees both nodes: their files must be identical, and a split brain can be recognised only by comparing the two.
+/// A pair-wide action, because the files of both nodes must be identical, and a split brain can be recognised only by
+/// comparing the nodes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DrbdConnection {
@@ -19,7 +20,7 @@ pub struct DrbdConnection {
     pub nodes: [String; 2],
     /// DRBD resource.
     pub resource: String,
-    /// Its minor.
+    /// The resource's minor number.
     #[serde(deserialize_with = "number")]
     pub minor: u32,
     /// `8.0`, `8.4` or `9`.
@@ -34,7 +35,8 @@ pub struct DrbdConnection {
     pub is_alone: bool,
 }
 
-/// The resource's shared secret must not be shown, neither in the commands that would run nor in error messages.
+/// Runs `drbdadm adjust`. The resource's shared secret must not be shown, neither in the commands that would run nor in
+/// error messages.
 const ADJUST: &str = r#"
 # $1 resource, $2 minor
 up=
@@ -84,7 +86,7 @@ done
 "#;
 
 impl DrbdConnection {
-    /// The first file that is not the same on both nodes, in words.
+    /// A message about the first file that is not identical on both nodes.
     fn mismatch(&self, seen: &ProbeOutputs<'_>) -> Option<String> {
         let [_state, checksums, _adjustment] = seen.of_both();
         let texts = checksums.map(Output::text);
@@ -112,8 +114,9 @@ impl DrbdConnection {
         adjustment.text().lines().any(|line| line.trim_start().starts_with("drbd"))
     }
 
-    /// `drbdadm adjust` detaches a disk whose name has changed, and the mirror may have degraded since the preflight. This is no
-    /// refusal of `judge`, which would also stop the install that writes the old name back.
+    /// Fails if `drbdadm adjust` would detach the only usable copy. `adjust` detaches a disk whose name has changed,
+    /// and the mirror may have degraded since the preflight. The check is not a refusal in `judge`, because that would
+    /// also stop the install that restores the old name.
     fn ensure_a_copy_stays(&self, views: &[View; 2], seen: &ProbeOutputs<'_>) -> Result<()> {
         let ([_state, _checksums, adjustments], minor) = (seen.of_both(), self.minor.to_string());
         let is_detach = |line: &str| line.split_whitespace().skip(1).take(2).eq(["detach", minor.as_str()]);
@@ -214,12 +217,12 @@ impl Act for DrbdConnection {
     }
 }
 
-/// A resource, as each node sees it; the outputs of [`drbd::look`] come first.
+/// Parses each node's output of [`drbd::look`] into its view of the resource.
 pub(super) fn views(states: [&Output; 2], resource: &str, minor: u32) -> [View; 2] {
     states.map(|state| drbd::view(state, resource, minor))
 }
 
-/// What neither waiting nor `drbdadm adjust` fixes: a split brain, a failed disk.
+/// Detects problems that neither waiting nor `drbdadm adjust` fixes: a split brain or a failed disk.
 pub(super) fn trouble(views: &[View; 2], resource: &str, nodes: &[String; 2], dialect: &str) -> Option<State> {
     if let (Some(a), Some(b)) = (&views[0].gi, &views[1].gi) {
         let apart = views.iter().all(|v| v.device.as_ref().is_none_or(|d| !d.connected()));

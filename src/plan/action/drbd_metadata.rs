@@ -1,4 +1,4 @@
-//! DRBD's metadata on the backing devices: created once, and only where nothing is lost without consent.
+//! Creates DRBD's metadata on the backing devices: once, and without destroying data unless the user has consented.
 
 use anyhow::{Result, anyhow};
 use serde::{Deserialize, Serialize};
@@ -10,29 +10,30 @@ use crate::pair::device::{self, Device, Evidence, Holds, Target};
 use crate::pair::refusal::RefusalKind;
 use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
 
-/// Metadata of a resource on both nodes' devices. Sees both nodes: if one has lost its record, the other still has it.
+/// The metadata of a resource on both nodes' devices. The action is pair-wide, because a node that has lost its record
+/// of the metadata can recover the record from its peer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DrbdMetadata {
     /// Names of the nodes, in order.
     pub nodes: [String; 2],
-    /// Backing device of each.
+    /// The backing device of each node.
     pub devices: [String; 2],
-    /// Consent of each: serial or by-id name, or empty.
+    /// Each node's consent to erase its device: the serial or by-id name, or empty.
     #[serde(default)]
     pub erase: [String; 2],
-    /// Name of the cluster: its own file system is never erased.
+    /// The cluster's name. A file system that belongs to this cluster is never erased.
     pub cluster: String,
     /// DRBD resource, as in its configuration.
     pub resource: String,
-    /// Its minor.
+    /// The resource's minor number.
     #[serde(deserialize_with = "number")]
     pub minor: u32,
     /// `8.0`, `8.4` or `9`.
     pub dialect: String,
 }
 
-/// `probe`'s arguments, and the dialect as `$5`.
+/// Takes the arguments of `probe`, and the dialect as `$5`.
 const MAKE: &str = include_str!("drbd_metadata/make.sh");
 const CREATE: &str = r#"
 note making "$(printf '%s\n' "$now" | sed -n 's/^identity=//p')" || exit 1
@@ -54,13 +55,14 @@ record
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Todo {
     Nothing,
-    /// The metadata is ours and only the record is lost; says who still knows it.
+    /// hapair created the metadata, and only the node's record of that is lost. The text names who still has the
+    /// record.
     Record(String),
     Finish {
         complete: bool,
     },
     Make,
-    /// Says what will be lost.
+    /// The text describes the data that will be lost.
     Erase(String),
 }
 
@@ -127,7 +129,7 @@ pub(super) fn evidence(cluster: &str, at: At, devices: &[Device; 2], seen: &Prob
     Evidence { uuids, cluster: cluster.to_owned(), peer: peer.generation }
 }
 
-/// What was found on both nodes; otherwise both refusals merged into one, or the worse of two states.
+/// Combines the results of both nodes. Two refusals are merged into one; of two other failures the worse is returned.
 pub(super) fn both<T>(nodes: &[String; 2], found: [Result<T, State>; 2]) -> Result<[T; 2], State> {
     match found {
         [Ok(first), Ok(second)] => Ok([first, second]),
@@ -139,8 +141,8 @@ pub(super) fn both<T>(nodes: &[String; 2], found: [Result<T, State>; 2]) -> Resu
     }
 }
 
-/// What a device is assumed to report to a script that is run by hand: that it is empty, or holds something that the answers allow to
-/// be erased. The probe runs when the step is reached.
+/// The probe output that is assumed for a script that is run by hand: the device is empty, or contains something that
+/// the answers allow to be erased. The real probe runs when the script reaches the step.
 pub(super) fn assumed(at: At, target: &Target<'_>, erase: &str) -> Told {
     let holds = if erase.is_empty() { "head=zero\ntail=zero".to_owned() } else { format!("serial={erase}\nhead=data") };
     let (device, node, size) = (target.device, at.index() + 1, device::SMALLEST);

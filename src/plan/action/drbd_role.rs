@@ -9,19 +9,20 @@ use crate::pair::cluster::MANAGED;
 use crate::pair::drbd::{self, Role};
 use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
 
-/// Primary on this node, once both disks are UpToDate.
+/// Promotes the resource on this node, once both disks are UpToDate.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DrbdRole {
     /// DRBD resource.
     pub resource: String,
-    /// Its minor.
+    /// The resource's minor number.
     #[serde(deserialize_with = "number")]
     pub minor: u32,
 }
 
-// A second Primary on data that is still being copied would be switched off by its own handlers if the link failed:
-// so the node itself checks once more. Both nodes run this at once, and DRBD refuses a promotion that crosses the peer's.
+// The script checks the disk states again, because a second Primary whose data is still being copied would be powered
+// off by its own handlers if the link failed. The script retries, because both nodes run it at once and DRBD refuses a
+// promotion that coincides with the peer's.
 const PRIMARY: &str = r#"
 managed "drbd-$1-clone" && exit 0
 for try in 1 2 3 4 last; do
@@ -71,7 +72,7 @@ impl Act for DrbdRole {
 
     fn settle(&self) -> Option<Settle> {
         Some(Settle::within(
-            // If Pacemaker promotes it, the peer may have to boot first.
+            // If Pacemaker does the promotion, the peer may have to boot first.
             300,
             format!("{} to become Primary", self.resource),
             // `drbdadm role` is `drbdadm state` in 8.0.

@@ -19,7 +19,7 @@ pub struct DrbdSync {
     pub nodes: [String; 2],
     /// DRBD resource; with a volume, such as `vm-web/1`, if it has several.
     pub resource: String,
-    /// Its minor.
+    /// The minor number of the resource or volume.
     #[serde(deserialize_with = "number")]
     pub minor: u32,
     /// `8.0`, `8.4` or `9`.
@@ -50,8 +50,8 @@ case $3 in
 esac
 "#;
 
-// Right before the one command that decides whose data is good, this node checks once more: neither side may hold
-// any data yet. 4 is the identifier that create-md writes (UUID_JUST_CREATED in drbd.h).
+// Checks again that neither side contains data, right before the command that decides whose data is good. 4 is the
+// identifier that create-md writes (UUID_JUST_CREATED in drbd.h).
 const FRESH: &str = r#"
 state=$(drbdadm dstate "$1") || exit $?
 gi=$(drbdadm get-gi "$1" </dev/null) || exit $?
@@ -181,12 +181,12 @@ impl Act for DrbdSync {
                 );
             }
         }
-        // Between two states: Connected, but the bitmap exchange has not begun.
+        // A transient state: Connected, but the bitmap exchange has not started.
         State::drift(format!("wait for {}: {} {}/{}", self.resource, a.connection, a.disk, b.disk))
     }
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        // Assumes that DRBD is connected and nothing was ever written: the orders themselves check that again.
+        // Assumes that DRBD is connected and nothing was ever written. The generated commands verify that themselves.
         let new = format!(
             "version: 8.4.11 (api:1/proto:86-101)\n {}: cs:Connected ro:Secondary/Secondary ds:Inconsistent/Inconsistent C \
              r-----\n=== gi\n0000000000000004:0:0:0:0:0\n",
@@ -220,7 +220,7 @@ impl Act for DrbdSync {
         Ok(orders)
     }
 
-    /// A full copy takes the whole link.
+    /// Full copies are not batched, because each uses the whole link.
     fn can_be_batched(&self) -> bool {
         self.mode == "skip"
     }

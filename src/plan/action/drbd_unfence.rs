@@ -1,6 +1,7 @@
 //! Lifts the ban of DRBD's fence handler once both copies are up to date.
 //!
-//! The target of a resync normally does that itself, but a replacement node is synchronised before it is in the cluster.
+//! The target of a resync normally lifts the ban itself, but a replacement node is synchronised before it joins the
+//! cluster.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -21,7 +22,7 @@ const REMOVE: &str = include_str!("drbd_unfence/remove.sh");
 pub struct DrbdUnfence {
     /// DRBD resource.
     pub resource: String,
-    /// Its minor.
+    /// The resource's minor number.
     #[serde(deserialize_with = "number")]
     pub minor: u32,
 }
@@ -33,7 +34,7 @@ impl DrbdUnfence {
         let views = views(state, &self.resource, self.minor);
         let in_sync = views.iter().all(|view| view.device.as_ref().is_some_and(Device::whole));
         let (at, cib) = first_ok(cib).filter(|_| in_sync)?;
-        // The id that crm-fence-peer.sh gives it.
+        // The id that crm-fence-peer.sh gives the ban.
         let id = format!("drbd-fence-by-handler-{0}-drbd-{0}-clone", self.resource);
         ids(&cib.text(), "rsc_location").contains(&id).then_some((at, id))
     }

@@ -14,13 +14,14 @@ use crate::plan::step::when::When;
 pub enum Loop {
     /// Each virtual machine of the answers, as `vm`.
     Vms,
-    /// Each disk of each virtual machine, as `volume`, with its VM as `vm`. `image` in `when` is that of the disk.
+    /// Each disk of each virtual machine, as `volume`, with its VM as `vm`. `image` in `when` refers to the disk's
+    /// image.
     Volumes,
     /// Each bond of the answers, as `bond`.
     Bonds,
     /// Each bridge of the answers, as `network`.
     Networks,
-    /// Each static address of the node, as `interface`. On the node that has fewer, the rest are empty.
+    /// Each static address of the node, as `interface`. The node with fewer addresses gets empty entries for the rest.
     Interfaces,
     /// Each CD of each virtual machine, as `cd`, with its VM as `vm`.
     Cds,
@@ -29,7 +30,7 @@ pub enum Loop {
 /// An action as written in a step: exactly one kind, with its templates, and the answers for which it applies.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Entry {
-    /// Equality on enumerated answers or on the platform.
+    /// Conditions on the answers or the platform under which the action runs.
     #[serde(default)]
     pub when: When,
     /// Repeats the action.
@@ -43,7 +44,7 @@ pub struct Entry {
     action: Map<String, Value>,
 }
 
-/// The fields of an action under its kind, which must be the only one.
+/// Deserializes an action's kind and fields, and checks that the entry has exactly one kind.
 fn one_kind<'de, D: Deserializer<'de>>(from: D) -> Result<Map<String, Value>, D::Error> {
     let mut action = Map::deserialize(from)?;
     if let Some(unknown) = action.keys().find(|kind| !KINDS.contains(&kind.as_str())) {
@@ -58,7 +59,8 @@ fn one_kind<'de, D: Deserializer<'de>>(from: D) -> Result<Map<String, Value>, D:
             return Err(D::Error::custom(format!("{count} actions in one entry: {names}; each needs its own dash")));
         }
     }
-    // An omitted field may have a template as its default: that is filled in like the templates that are written out.
+    // The default of an omitted field may be a template. Insert such defaults, so that they are rendered like explicit
+    // templates.
     let typed = typed(action.clone()).and_then(|action| Ok(serde_json::to_value(action)?));
     let typed = typed.map_err(|error| D::Error::custom(format!("{error:#}")))?;
     let fields = action.values_mut().next().and_then(Value::as_object_mut);
@@ -77,7 +79,7 @@ fn typed(action: Map<String, Value>) -> Result<Action> {
 }
 
 impl Entry {
-    /// Whether it is an action of this kind.
+    /// Whether the entry is an action of this kind.
     pub fn is(&self, kind: &str) -> bool {
         self.action.contains_key(kind)
     }
@@ -94,10 +96,8 @@ impl Entry {
         typed(action)
     }
 
-    /// The same with its templates as they are: typed fields that are templates don't have their value yet.
-    ///
-    /// # Errors
-    /// As [`Entry::filled`].
+    /// Parses the action without rendering its templates, so typed fields that are templates don't have their real
+    /// values.
     pub fn action(&self) -> Result<Action> {
         typed(self.action.clone())
     }

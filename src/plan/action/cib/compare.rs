@@ -1,12 +1,12 @@
-//! Objects of the CIB, compared by id.
+//! Compares the wanted CIB objects with the live CIB, by id.
 //!
-//! Each of our elements and attributes must be in the live CIB with the same value. What others added is left
-//! alone, and the order of elements does not matter. An `nvpair` is identified by its set and its name, because
-//! `crm_attribute` and the cluster itself give it other ids.
+//! Each wanted element and attribute must be in the live CIB with the same value. Additions by others are left alone,
+//! and the order of elements does not matter. An `nvpair` is identified by its set and its name, because
+//! `crm_attribute` and the cluster itself assign their own ids.
 //!
-//! A fencing device is entirely ours: if it has another agent, or parameters that are not in the answers, it is replaced as a
-//! whole. If merged, it would keep parameters that were meant for the previous agent, and an old `pcmk_host_map` could get the
-//! wrong node shot.
+//! Fencing devices are managed entirely by hapair. A device with a different agent, or with parameters that are not in
+//! the answers, is replaced as a whole. Merging would keep parameters meant for the previous agent, and an old
+//! `pcmk_host_map` could get the wrong node fenced.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -18,11 +18,12 @@ use crate::pair::quorum;
 use crate::plan::action::{fencing_delay, fencing_limit};
 use crate::plan::template::attribute;
 
-/// Set once and left to the user from then on: a VM that somebody stopped must stay stopped in a later run.
+/// An attribute that is set once and then left to the user: a VM that somebody stopped must stay stopped in a later
+/// run.
 const LEFT_TO_THE_USER: &str = "target-role";
 
-/// Parameters that only a new resource gets. Pacemaker restarts a VM whose parameters change, and none of these is worth that:
-/// a VM that was defined without them, or with other values, keeps what it has.
+/// Parameters that are set only on a new resource. Pacemaker restarts a VM whose parameters change, and these
+/// parameters are not worth a restart. An existing VM keeps its values, or stays without them.
 const ONLY_WHEN_NEW: [&str; 1] = ["migrateuri"];
 
 /// What is missing from the live CIB, and what would be sent.
@@ -43,16 +44,16 @@ pub(super) struct Comparison {
 /// A fencing device that replaces the one with the same id.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Replaced {
-    /// Its id.
     pub id: String,
-    /// The new device.
+    /// The XML of the new device.
     pub xml: String,
 }
 
-/// Wraps objects in their section, unless they already include it: `cibadmin` then loads either all of them or none.
+/// Wraps objects in their section element, unless they are already wrapped, so that `cibadmin` loads either all of them
+/// or none.
 ///
 /// # Errors
-/// When they are not well-formed XML. Pacemaker 2.1 would silently load whatever libxml2 can recover from them.
+/// When the objects are not well-formed XML. Pacemaker 2.1 would silently load whatever libxml2 can recover from them.
 pub(super) fn in_section(section: &str, objects: &str) -> Result<String> {
     let objects = objects.trim();
     if let Ok(document) = Document::parse(objects)
@@ -79,7 +80,7 @@ pub(super) fn top(section: &str, objects: &str) -> Result<Vec<(String, String)>>
         .collect())
 }
 
-/// The sections of a configuration, or the only one.
+/// The sections of a `<configuration>`, or `root` itself if it is a single section.
 fn sections<'a, 'input>(root: Node<'a, 'input>) -> Vec<Node<'a, 'input>> {
     if root.has_tag_name("configuration") { elements(root).collect() } else { vec![root] }
 }
@@ -87,7 +88,7 @@ fn sections<'a, 'input>(root: Node<'a, 'input>) -> Vec<Node<'a, 'input>> {
 /// Compares a section with the output of `cibadmin -Q -o configuration`.
 ///
 /// # Errors
-/// When either of them is not XML, or when one of our ids belongs to something else in the live CIB.
+/// When either input is not XML, or when a wanted id belongs to something else in the live CIB.
 pub(super) fn compare(section: &str, objects: &str, live: &str) -> Result<Comparison> {
     let wanted = in_section(section, objects)?;
     let wanted = Document::parse(&wanted).context("the wanted objects are not well-formed XML")?;
@@ -118,7 +119,7 @@ struct Walk<'w, 'live> {
 }
 
 impl Walk<'_, '_> {
-    /// `owner` is the innermost element with an id: it names the difference.
+    /// `owner` is the innermost enclosing element with an id. A difference is reported under that id.
     fn element(&mut self, wanted: Node<'_, '_>, live: Option<Node<'_, '_>>, owner: Node<'_, '_>) -> Result<()> {
         let owner = if wanted.attribute("id").is_some() { wanted } else { owner };
         let Some(live) = live else {
@@ -158,8 +159,8 @@ impl Walk<'_, '_> {
         Ok(())
     }
 
-    /// Checks that the ids of a new element are not in use, except by what it replaces: the cluster would reject it with no more
-    /// explanation than "does not conform".
+    /// Checks that the ids of a new element are not in use, except by the element that it replaces. The cluster would
+    /// reject a duplicate id with no more explanation than "does not conform".
     fn free(&self, wanted: Node<'_, '_>, replaces: Option<Node<'_, '_>>) -> Result<()> {
         for node in wanted.descendants().filter(Node::is_element) {
             let id = node.attribute("id").filter(|_| !node.has_tag_name("resource_ref"));
@@ -192,7 +193,8 @@ fn is_left(nvpair: Node<'_, '_>, attribute: &str) -> bool {
     name.is_some_and(|name| name == LEFT_TO_THE_USER || ONLY_WHEN_NEW.contains(&name))
 }
 
-/// Whether the resource already exists without a parameter that only a new one gets; `live` is the set it would belong to.
+/// Whether `nvpair` is an [`ONLY_WHEN_NEW`] parameter that an existing resource lacks. `live` is the live set that the
+/// parameter would belong to.
 fn is_too_late(nvpair: Node<'_, '_>, live: Option<Node<'_, '_>>) -> bool {
     nvpair.has_tag_name("nvpair")
         && nvpair.attribute("name").is_some_and(|name| ONLY_WHEN_NEW.contains(&name))
@@ -200,12 +202,13 @@ fn is_too_late(nvpair: Node<'_, '_>, live: Option<Node<'_, '_>>) -> bool {
         && counterpart(nvpair, live).is_none()
 }
 
-/// Whether the live fencing device with this id is a different one: it has another agent, or parameters beyond the wanted ones.
+/// Whether the live fencing device with this id has to be replaced, because it has a different agent or additional
+/// parameters.
 fn stale(wanted: Node<'_, '_>, live: Node<'_, '_>) -> bool {
     if !wanted.has_tag_name("primitive") || wanted.attribute("class") != Some("stonith") {
         return false;
     }
-    // A limit in the answers takes the place of a measured one.
+    // A timeout set in the answers overrides a measured timeout.
     let is_limit = |id: &str| id.ends_with("-params-pcmk_reboot_timeout");
     let has_limit = wanted.descendants().any(|node| node.attribute("id").is_some_and(is_limit));
     let is_measured = |id: &str| id == fencing_delay::SET || id.ends_with(fencing_limit::SET) && !has_limit;
@@ -234,7 +237,7 @@ fn counterpart<'a>(wanted: Node<'_, '_>, parent: Option<Node<'a, 'a>>) -> Option
         .find(|child| wanted.attribute(key).is_none() || child.attribute(key) == wanted.attribute(key))
 }
 
-/// An element's start tag on one line; with `live`, it keeps the id that it has there.
+/// Serializes an element's start tag on one line. If `live` is given, the element keeps its id from the live CIB.
 fn tag(node: Node<'_, '_>, live: Option<Node<'_, '_>>) -> String {
     let mut text = format!("<{}", node.tag_name().name());
     for attribute in node.attributes() {
@@ -250,7 +253,7 @@ fn tag(node: Node<'_, '_>, live: Option<Node<'_, '_>>) -> String {
     text
 }
 
-/// An element as lines of XML; with `live`, it keeps the ids that it has there.
+/// Serializes an element as lines of XML. If `live` is given, the elements keep their ids from the live CIB.
 fn written(node: Node<'_, '_>, live: Option<Node<'_, '_>>, depth: usize) -> String {
     let indent = "  ".repeat(depth);
     // A device that is replaced as a whole keeps none of the old ids.
@@ -261,7 +264,7 @@ fn written(node: Node<'_, '_>, live: Option<Node<'_, '_>>, depth: usize) -> Stri
     format!("{indent}{}\n{inner}{end}", tag(node, live))
 }
 
-/// XML parsers normalise attribute values: any white space other than a space would turn into one.
+/// Escapes an attribute value, including tabs and line breaks, which XML parsers would normalise to spaces.
 fn escaped(value: &str) -> String {
     attribute(value).replace('\n', "&#10;").replace('\r', "&#13;").replace('\t', "&#9;")
 }
@@ -316,7 +319,7 @@ mod tests {
         for old in [vm("", "300s"), vm(&way("tcp://%n-fast"), "300s"), wanted.clone()] {
             assert!(compare("resources", &wanted, &live(&old)).expect("compares").ids.is_empty(), "{old}");
         }
-        // Nor when another part of it changes.
+        // The VM does not get `migrateuri` when another of its settings changes, either.
         let found = compare("resources", &wanted, &live(&vm("", "90s"))).expect("compares");
         assert_eq!(found.ids, ["k1-start"]);
         assert!(
@@ -410,7 +413,7 @@ mod tests {
         assert!(device.xml.contains("name=\"target-role\" value=\"Stopped\""), "{}", device.xml);
         assert!(Document::parse(&device.xml).is_ok(), "{}", device.xml);
         assert!(found.diff.contains("-    <nvpair id=\"fence-node1-params-passwd\" name=\"passwd\" value=\"old\"/>"));
-        // Loaded after it, with the ids that exist by then.
+        // The payload is loaded after the replacement, so it uses the ids that exist by then.
         assert!(found.payload.contains("id=\"fence-node1-params-ip\"") && !found.payload.contains("x-ip"));
     }
 

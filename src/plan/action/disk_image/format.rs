@@ -1,14 +1,15 @@
-//! What to do about a file that is not a raw disk image.
+//! Rejects a file that is not a raw disk image, with advice on how to convert it.
 //!
-//! `image: file:` copies a disk image as it is, so only a raw one will do: in any other format the guest's firmware finds nothing to
-//! boot, which shows only after hours of copying.
+//! `image: file:` copies a disk image unchanged, so only a raw image works. With any other format the guest's firmware
+//! finds nothing to boot, which would show only after hours of copying.
 
 use crate::node::{Output, quote};
 use crate::pair::image::File;
 use crate::pair::image::Format::{Archive, Cd, Disk, Other, Packed};
 use crate::plan::action::State;
 
-/// A raw disk image on the first node, or why the file at `path` is not one; from the output of [`crate::pair::image::READ`].
+/// Parses the output of [`crate::pair::image::READ`] for `path` on the first node. Refuses a file that is missing or
+/// not a raw disk image.
 pub(in crate::plan::action) fn raw(output: &Output, path: &str) -> Result<File, State> {
     let file = File::parse(output).ok_or_else(|| {
         let next = "put it there, or name another one in the answers".to_owned();
@@ -20,7 +21,7 @@ pub(in crate::plan::action) fn raw(output: &Output, path: &str) -> Result<File, 
     }
 }
 
-/// Why a guest could not use it as it is, and what to do; nothing for a raw disk.
+/// Returns why a guest can't use the file as it is, and the remedy; `None` for a raw disk image.
 fn complaint(file: &File, path: &str) -> Option<(String, String)> {
     let line = |words: &[&str]| quote::line(&words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>());
     let size = match file.bytes >> 20 {
@@ -32,7 +33,7 @@ fn complaint(file: &File, path: &str) -> Option<(String, String)> {
     let disk = file.disk(path).ok();
     let others = disk.as_ref().map(|disk| file.other_files(disk)).unwrap_or_default();
     Some(match file.format()? {
-        // Converting it would copy them too.
+        // Converting the image would copy the contents of the other files too.
         Disk(name, _) if !others.is_empty() => (
             format!("{path} ({size}) is a {name} image that refers to other files: {}", others.join(", ")),
             "if every one of them belongs to this guest, name it as `from` instead, with `other_files: true`".to_owned(),

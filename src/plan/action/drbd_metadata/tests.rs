@@ -154,10 +154,10 @@ fn a_lost_record_is_written_again_and_nothing_is_erased() {
             assert!(!script.contains("wipefs -q -a") && !script.ends_with(CREATE), "{script}");
         }
     }
-    // Without either of them the consent applies.
+    // If neither the peer nor the state folder has the record, the consent to erase applies.
     let state = with(&lost, &peers(""), &none, |seen| action("A1").judge(At::First, seen));
     assert!(matches!(&state, State::Drift(c) if c.risk == Risk::DestroysData), "{state:?}");
-    // DRBD is running on it.
+    // DRBD is attached to the device.
     let state =
         with(&(probe("") + "attached=r0\n" + DRBD), &peers(""), &none, |seen| action("A1").judge(At::First, seen));
     assert!(matches!(&state, State::Drift(c) if c.risk == Risk::None), "{state:?}");
