@@ -1,4 +1,5 @@
-//! The proof that one node can switch the other off: how far it has got, judged from what both nodes report.
+//! The proof that one node can fence the other: a real fencing test, whose progress is evaluated from what both nodes
+//! report.
 
 mod wrong;
 
@@ -22,18 +23,18 @@ use crate::plan::unique;
 
 const READY: &str = include_str!("../../pair/fencing/ready.sh");
 
-/// A proof that a node can be switched off, as a step describes it.
+/// The parameters of a fencing proof, as given in a step.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Trial {
     /// Names of the nodes.
     pub nodes: [String; 2],
-    /// The one that is switched off.
+    /// The node that is fenced.
     pub victim: String,
-    /// Its addresses on the cluster's links, for the proof that cuts them; empty ones are ignored.
+    /// The victim's addresses on the cluster links, for the proof that cuts those links. Empty entries are ignored.
     #[serde(default)]
     pub links: Vec<String>,
-    /// Method of the answers.
+    /// The fencing method from the answers.
     pub method: String,
     /// Where the shared file system is mounted.
     #[serde(default)]
@@ -41,80 +42,80 @@ pub struct Trial {
     /// `true`: the proof is skipped, and that is recorded.
     #[serde(default, deserialize_with = "flag")]
     pub skip: bool,
-    /// To renew a proof while the victim is in standby: the boot id with which it came back from that proof, which no longer counts.
+    /// Set to renew a proof while the victim is in standby: the boot id that the victim had after the old proof. The
+    /// old proof is then ignored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renews: Option<String>,
 }
 
-/// What both nodes report about it.
+/// What both nodes report about a fencing proof.
 #[derive(Debug, Clone)]
 pub struct Observation<'a> {
     trial: &'a Trial,
-    /// The node that is to be switched off.
+    /// The node that is to be fenced.
     pub victim: At,
     kept: [Kept; 2],
     views: [ClusterView; 2],
-    /// The current fencing configuration, in the form in which records keep it.
+    /// The current fencing configuration, in the form in which the records store it.
     pub configuration: String,
-    /// Each node's DRBD: `Primary/Secondary`, preceded by connection and disks unless all is well; `-` if it is not up.
+    /// Each node's DRBD roles (`Primary/Secondary`), preceded by the connection and disk states if those are not
+    /// healthy; `-` if DRBD is not up.
     drbd: [String; 2],
     mounted: [bool; 2],
     /// When the victim was last fenced successfully, according to the other node's fencing history.
     fenced: String,
 }
 
-/// How far the proof has got.
+/// The progress of a fencing proof.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Stage {
-    /// Recorded, for the current configuration.
+    /// A proof is recorded for the current configuration.
     Proved(Proof),
     /// Skipped on request.
     Skipped,
     /// Not tried yet, or tried without effect.
     Open,
-    /// The node was switched off; says what is not yet as before.
+    /// The victim was fenced. Lists what has not yet returned to its earlier state.
     Returning(Vec<String>),
-    /// The node was switched off, and everything is as before: the proof that results from it.
+    /// The victim was fenced, and the pair has fully recovered. Contains the resulting proof.
     Back(Proof),
-    /// Something else was switched off.
+    /// The wrong machine was fenced.
     Wrong(Refusal),
 }
 
-/// How far the test with the cluster link cut has got.
+/// The progress of the proof in which the cluster link is cut.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Cut {
     /// Not tried yet, or tried without effect.
     Open,
-    /// The node with this name was switched off; says what is not yet as before.
+    /// The named node was fenced. Lists what has not yet returned to its earlier state.
     Returning(String, Vec<String>),
     /// Done, not needed, or not possible here.
     Over,
-    /// Both nodes were switched off, or something else was.
+    /// Both nodes were fenced, or the wrong machine was.
     Wrong(Refusal),
 }
 
 impl Trial {
-    /// The node that is to be switched off.
-    ///
-    /// # Errors
-    /// The action's state, if the step names no node of the pair.
+    /// The node that is to be fenced. Fails with the action's state if `victim` is not a node of the pair.
     pub fn at(&self) -> Result<At, State> {
         let at = At::BOTH.into_iter().find(|at| self.nodes[*at] == self.victim);
         at.ok_or_else(|| State::Unknown(format!("{} is neither of the two nodes", self.victim)))
     }
 
-    /// Name of the node that switches it off.
+    /// The name of the node that fences the victim.
     pub fn by(&self) -> &str {
         self.nodes.iter().find(|name| **name != self.victim).map_or("its peer", String::as_str)
     }
 
-    /// Name of a record about it on the nodes.
+    /// The file name of a record about this proof on the nodes, with the extension `end`.
     pub fn file(&self, end: &str) -> String {
         format!("fencing-{}.{end}", self.victim)
     }
 
-    /// Recognises that something else was switched off, even while the cluster is not running on both nodes: the node that gave the
-    /// order was rebooted, or Pacemaker has stopped on the intended victim because it was told that the node had been fenced.
+    /// Detects that the wrong machine was fenced, even while the cluster is not running on both nodes. Either the node
+    /// that requested the fencing was rebooted, or Pacemaker has stopped on the intended victim after being notified
+    /// that the victim was fenced.
     fn wrong(&self, victim: At, seen: &ProbeOutputs<'_>) -> Option<Refusal> {
         let by = victim.peer();
         let outputs = At::BOTH.map(|at| seen.named(at, &probes()));
@@ -132,19 +133,14 @@ impl Trial {
         probes().into_iter().map(|(_, read)| read).collect()
     }
 
-    /// Like [`Trial::observe`], but if something else was switched off, that is the state.
-    ///
-    /// # Errors
-    /// As [`Trial::observe`].
+    /// Like [`Trial::observe`], but if that fails and the wrong machine was fenced, the error is a refusal that reports
+    /// this.
     pub fn watch(&self, seen: &ProbeOutputs<'_>) -> Result<Observation<'_>, State> {
         self.observe(seen)
             .map_err(|state| self.at().ok().and_then(|victim| self.wrong(victim, seen)).map_or(state, State::Refused))
     }
 
-    /// Evaluates the output of the reads.
-    ///
-    /// # Errors
-    /// The action's state, if the nodes can't be judged yet.
+    /// Evaluates the output of the reads. Fails with the action's state if the nodes can't be evaluated yet.
     pub fn observe(&self, seen: &ProbeOutputs<'_>) -> Result<Observation<'_>, State> {
         let victim = self.at()?;
         let by = victim.peer();
@@ -165,7 +161,7 @@ impl Trial {
         let told = At::BOTH.map(|at| sbd::parse(&outputs[at]["sbd"]));
         let parts = by_sbd(&xml).then(|| told.each_ref().map(|sbd| sbd.as_ref().map_err(Clone::clone)));
         let names = self.nodes.each_ref().map(String::as_str);
-        // A configuration that can't be read is no reason to switch a node off again, and no proof either.
+        // An unreadable configuration is no reason to fence a node again, but does not count as proved either.
         let configuration = Configuration::new(cib, salt, names, parts).text().map_err(State::Unknown)?;
         Ok(Observation {
             views,
@@ -190,14 +186,15 @@ fn probes() -> Reads {
         ("drbd", Cmd::read(["cat", "/proc/drbd"])),
         ("mounts", Cmd::read(["cat", "/proc/mounts"])),
         ("cib", Cmd::read(["cibadmin", "-Q", "-o", "configuration"])),
-        // The whole history: without `--verbose` it is meant to print the last success, but has been seen to print an older one
-        // (stonith_admin 2.1.5, with three events for one node). Of all nodes, so that one look answers for both victims.
+        // Read the whole history. Without `--verbose`, stonith_admin should print the last success, but version 2.1.5
+        // printed an older one when a node had three events. Read the history of all nodes, so that one query serves
+        // both victims.
         ("history", Cmd::read(["stonith_admin", "--history", "*", "--verbose", "--output-as=xml"])),
         ("sbd", sbd::look()),
     ]
 }
 
-/// The roles as one word, preceded by the connection and the disks unless those are as they should be.
+/// The DRBD roles as one word, preceded by the connection and disk states if those are not healthy.
 fn roles(proc: &str) -> String {
     match drbd::proc(proc).minor(drbd::MINOR) {
         None => "-".to_owned(),
@@ -208,7 +205,7 @@ fn roles(proc: &str) -> String {
     }
 }
 
-/// The same if each VM has its own device, without the roles: they change when the VM moves.
+/// Like `roles`, for the layout with one device per VM. The roles are omitted, because they change when a VM migrates.
 fn all_devices(proc: &str) -> String {
     let devices = drbd::proc(proc).devices;
     match devices.iter().find(|device| !device.whole()) {
@@ -218,7 +215,7 @@ fn all_devices(proc: &str) -> String {
     }
 }
 
-/// When a node was last fenced successfully; empty if it never was, or if the cluster does not say.
+/// When a node was last fenced successfully; empty if it never was, or if the cluster's history is unavailable.
 fn last_success(xml: &str, victim: &str) -> String {
     let Ok(document) = Document::parse(xml) else { return String::new() };
     document
@@ -232,12 +229,12 @@ fn last_success(xml: &str, victim: &str) -> String {
 }
 
 impl Observation<'_> {
-    /// What the node that gives the order has recorded.
+    /// The records of the node that requests the fencing.
     fn by(&self) -> &Kept {
         &self.kept[self.victim.peer()]
     }
 
-    /// The cluster, as that node sees it.
+    /// The cluster as seen by the node that requests the fencing.
     fn view(&self) -> &ClusterView {
         &self.views[self.victim.peer()]
     }
@@ -250,7 +247,7 @@ impl Observation<'_> {
         proofs.find(|proof| proof.configuration == self.configuration && proof.is_for(&self.kept[at]))
     }
 
-    /// Whether the victim has taken the place of a machine that was proved.
+    /// Whether the victim has replaced a machine for which a proof exists.
     pub fn is_replacement(&self) -> bool {
         self.by().proofs.get(&self.trial.victim).is_some_and(|proof| !proof.is_for(&self.kept[self.victim]))
     }
@@ -271,7 +268,8 @@ impl Observation<'_> {
         skipped.is_some_and(|skipped| skipped.configuration == self.configuration)
     }
 
-    /// The attempt for the current configuration. The shooter's record is preferred: it also says how long the fencing took.
+    /// The record of the attempt for the current configuration. The fencing node's record is preferred, because it also
+    /// contains the duration of the fencing.
     fn attempt(&self) -> Option<&Fields> {
         [self.by(), &self.kept[self.victim]]
             .into_iter()
@@ -280,7 +278,6 @@ impl Observation<'_> {
             .find(|attempt| attempt.get("configuration") == Some(&self.configuration))
     }
 
-    /// How far the proof has got.
     pub fn stage(&self) -> Stage {
         if let Some(proof) = self.proof_of(&self.trial.victim) {
             return Stage::Proved(proof.clone());
@@ -302,12 +299,11 @@ impl Observation<'_> {
         if missing.is_empty() { Stage::Back(self.proves(attempt)) } else { Stage::Returning(missing) }
     }
 
-    /// How far the test with the cluster link cut has got.
     pub fn cut(&self) -> Cut {
         match (self.stage(), self.attempt()) {
             (Stage::Proved(_) | Stage::Skipped | Stage::Back(_), _) => Cut::Over,
             (_, None) => Cut::Open,
-            // It was left to an explicit order, or is not possible here.
+            // The proof was left to an explicit fencing request, or cutting the link is not possible here.
             (_, Some(attempt)) if attempt.get("way").is_none_or(|way| way != "cut") => Cut::Over,
             (_, Some(attempt)) if attempt.contains_key("cut-not") => Cut::Over,
             (Stage::Wrong(wrong), _) => Cut::Wrong(wrong),
@@ -323,14 +319,15 @@ impl Observation<'_> {
         }
     }
 
-    /// What is not as it was before the attempt.
+    /// Lists what has not yet returned to its state before the attempt.
     fn missing(&self, attempt: &Fields) -> Vec<String> {
         let mut missing = self.missing_members();
-        // Right after the victim has joined, its peer returns the second vote, and both lose the quorum for a moment.
+        // Right after the victim has joined, its peer gives up its second vote, and both nodes lose quorum for a
+        // moment.
         if self.kept.iter().any(|kept| kept.lacks_vote) {
             missing.push("the nodes do not ask for the witness's vote yet".to_owned());
         }
-        // After a renewal, the end of the standby waits for the storage.
+        // For a renewal the storage is not checked here: ending the standby waits for the storage.
         for at in At::BOTH.into_iter().filter(|_| self.trial.renews.is_none()) {
             let node = &self.trial.nodes[at];
             let field = |key: &str| attempt.get(&format!("{key}-{}", at.index() + 1)).map_or("", String::as_str);
@@ -349,11 +346,11 @@ impl Observation<'_> {
         self.views.iter().flat_map(|view| view.missing_membership(&self.trial.nodes)).collect()
     }
 
-    /// Why the proof must not be tried now; empty if it may.
+    /// The reasons why the proof must not be attempted now; empty if it may be.
     pub fn obstacles(&self) -> Vec<String> {
         let mut found = self.missing_members();
         let view = self.view();
-        // An order waits for those that the cluster starts by itself.
+        // Devices that the cluster is about to start are no obstacle: a separate command waits for them.
         let (starting, devices): (Vec<_>, Vec<_>) = view.fencing_devices().partition(|device| device.will_start());
         if !devices.is_empty() {
             let devices: Vec<String> = devices.iter().map(|device| device.top().to_owned()).collect();
@@ -365,7 +362,7 @@ impl Observation<'_> {
         let is_detached = self.trial.renews.is_some() && self.drbd[self.victim] == "-";
         for at in At::BOTH.into_iter().filter(|_| !is_detached) {
             let drbd = &self.drbd[at];
-            // Something precedes the roles: it is not connected, or a disk is not UpToDate.
+            // A space means that states precede the roles: DRBD is not connected, or a disk is not UpToDate.
             if drbd.contains(' ') {
                 found.push(format!("DRBD on {} is {drbd}", self.trial.nodes[at]));
             }
@@ -374,26 +371,26 @@ impl Observation<'_> {
         found
     }
 
-    /// The order to wait for fencing devices that do not run yet: after a change of their parameters, or because one did not answer in
-    /// time on a node that was busy with the proof before.
+    /// A command that waits for fencing devices that are not running yet. That happens after a change of their
+    /// parameters, or when a device timed out on a node that was busy with the previous proof.
     pub fn wait_for_devices(&self) -> Option<Order> {
         let starting: Vec<&ResourceView> = self.view().fencing_devices().filter(|device| device.will_start()).collect();
         let wait = Cmd::write_sh(READY, starting.iter().map(|device| &device.id)).timeout(Duration::from_secs(660));
         (!starting.is_empty()).then(|| Order::new(self.victim.peer(), wait))
     }
 
-    /// Whether the other node has yet to be switched off: the second node's turn comes after the first's.
+    /// Whether the other node's proof must come first: the second node is fenced only after the first.
     pub fn waits_for_other(&self) -> bool {
         self.victim == At::Second && self.proof_of(self.trial.by()).is_none()
     }
 
-    /// Resources that would die with the victim: all but fencing devices and clones.
+    /// The resources that fencing the victim would kill: all except fencing devices and clones.
     pub fn vms_on_victim(&self) -> Vec<String> {
         let there = self.mortal().filter(|resource| resource.nodes.iter().any(|node| node == &self.trial.victim));
         there.map(|resource| resource.id.clone()).collect()
     }
 
-    /// Whether anything runs that would die with one of the nodes.
+    /// Whether any resource is running that fencing one of the nodes would kill.
     pub fn runs_vms(&self) -> bool {
         self.mortal().any(|resource| !resource.nodes.is_empty())
     }
@@ -442,7 +439,7 @@ impl Observation<'_> {
             date: by.now.clone(),
             seconds,
             device_seconds: field("device-seconds").parse().ok(),
-            // A run that was interrupted and resumed later can't tell: it was not watching.
+            // Unknown if the run was interrupted and resumed later, because nothing was watching in between.
             whole_after: seconds.and(began).map(|began| by.uptime.saturating_sub(began)),
             old_boot: field("old-boot"),
             new_boot: self.kept[self.victim].boot.clone(),

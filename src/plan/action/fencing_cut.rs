@@ -1,9 +1,10 @@
-//! Cuts the cluster link without ordering any fencing: the cluster itself has to switch one of the two nodes off.
+//! Cuts the cluster link without requesting any fencing: the cluster itself has to fence one of the two nodes.
 //!
-//! An explicit order proves the device; this proves that the cluster uses it, and that the two nodes don't switch each other off.
-//! Only Corosync's UDP traffic is cut, and only for a while, by a rule that removes itself. It runs after an order has proved the
-//! other direction, and replaces the order for the node that is switched off in such a case: the one whose device has no delay.
-//! If the outcome does not prove that, `fencing-shot`, which comes next, gives the order.
+//! An explicit fencing request proves that the device works. This action proves that the cluster uses the device, and
+//! that the nodes don't fence each other. Only Corosync's UDP traffic is cut, and only for a while, by a rule that
+//! removes itself. The action runs after an explicit request has proved the other direction. It replaces the request
+//! for the node that loses a split: the node whose device has no delay. If the outcome does not prove that direction,
+//! the next action, `fencing-shot`, requests the fencing.
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use crate::node::{At, Cmd};
 use crate::pair::fencing::keep;
 
 const CUT: &str = concat!(include_str!("../../pair/fencing/device_time.sh"), include_str!("../../pair/fencing/cut.sh"));
-/// The script that drills use to cut links, too.
+/// Drills use the same script to cut links.
 const LINK: &str = include_str!("../../drill/link.sh");
 const UNLINK: &str = include_str!("../../drill/unlink.sh");
 
@@ -27,7 +28,7 @@ const UNLINK: &str = include_str!("../../drill/unlink.sh");
 /// (`templates/corosync/`); fencing levels may try several devices, each for two minutes.
 const SECONDS: u64 = 300;
 
-/// A node that the cluster switched off by itself while the link was cut.
+/// Proves that the cluster fences a node by itself while the link is cut.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FencingCut(pub Trial);
 
@@ -58,9 +59,10 @@ impl Act for FencingCut {
             Cut::Returning(who, missing) => {
                 waiting(&format!("the cluster switched {who} off; wait until everything is as before"), &missing)
             }
-            // Either node may lose, and no VM is killed for a proof: this is left to an explicit order, for which VMs are moved away.
+            // Either node may lose, and no VM is killed for a proof. Leave the proof to an explicit request, before
+            // which the VMs are migrated away.
             Cut::Open if found.runs_vms() => State::Satisfied,
-            // Nor is the node that has survived its peer put at risk.
+            // After a node was replaced, don't put the surviving node at risk either.
             Cut::Open if found.is_replacement() => State::Satisfied,
             Cut::Open => {
                 let obstacles = found.obstacles();
@@ -79,14 +81,15 @@ impl Act for FencingCut {
         }
     }
 
-    /// Which of the two goes down has to be watched from outside: by hand, each node is switched off by an explicit order.
+    /// Empty, because the outcome has to be watched from outside the pair. A manual install fences each node by an
+    /// explicit request.
     fn by_hand(&self, _at: At) -> Result<ByHand> {
         Ok(ByHand::default())
     }
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let found = self.0.observe(seen).map_err(unanswered)?;
-        // It has been done; all that is left is to wait.
+        // The node was already fenced, so only waiting remains.
         if matches!(found.cut(), Cut::Returning(..)) {
             return Ok(Vec::new());
         }
@@ -95,7 +98,7 @@ impl Act for FencingCut {
             bail!("the pair is not healthy: {}", obstacles.join("; "));
         }
         let (file, note) = (self.0.file("trying"), format!("{}way=cut\n", found.note()));
-        // The cluster needs them at once when the link is cut.
+        // The fencing devices must be running as soon as the link is cut.
         let mut orders = Vec::from_iter(found.wait_for_devices());
         orders.extend(Order::both(&keep(&file, &note, "")));
         let words = [&self.0.victim, &file, &SECONDS.to_string(), LINK, UNLINK, self.0.by()].map(str::to_owned);
@@ -111,7 +114,7 @@ impl Act for FencingCut {
     }
 
     fn settle(&self) -> Option<Settle> {
-        // Without a name, because either node may lose.
+        // The text names no node, because either node may lose.
         let what = "the node that the cluster switched off to come back as before".to_owned();
         FencingShot(self.0.clone()).settle().map(|settle| Settle { what, ..settle })
     }

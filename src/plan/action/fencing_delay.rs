@@ -1,10 +1,12 @@
-//! The head start of the node that runs more VMs, for when both nodes try to switch each other off (`priority-fencing-delay`).
+//! Sets the fencing delay that lets the node with more VMs win when both nodes try to fence each other
+//! (`priority-fencing-delay`).
 //!
-//! Pacemaker adds up the priorities of what runs on each node. A VM counts 10. Where each node has a fencing device of its own, those
-//! count 2 on the first node and 1 on the second: so there is no tie, and a node in standby has nothing. Otherwise the device's own delay
-//! breaks a tie, and the head start has to outlast that.
+//! Pacemaker adds up the priorities of the resources on each node. A VM counts 10. If each node has its own fencing
+//! device, the devices count 2 on the first node and 1 on the second, so there is no tie, and a node in standby has a
+//! total of 0. Otherwise the device's own delay breaks a tie, and the priority delay has to be longer than that.
 //!
-//! The values are in sets of their own. They say nothing about how a node is switched off, so a proof holds with them and without.
+//! The values are in separate attribute sets. They don't affect how a node is powered off, so a fencing proof is valid
+//! with and without them.
 
 use anyhow::{Context as _, Result};
 use roxmltree::{Document, Node};
@@ -18,30 +20,31 @@ use crate::pair::fencing::{look, parse};
 
 /// The id of the set that overrides the device's own delay.
 pub const SET: &str = "hapair-fencing-delay";
-/// The id of the set with the head start.
+/// The id of the property set that contains `priority-fencing-delay`.
 const HEAD_START: &str = "hapair-head-start";
-/// Seconds on top of the device's time: the node with the head start may first have to elect itself controller, and to wait for the
-/// device's monitor.
+/// Seconds added to the device's measured time. The favoured node may first have to elect itself controller, and wait
+/// for the device's monitor operation.
 const MARGIN: u64 = 4;
-/// By how many seconds the delay may be longer than it need be. Each update measures again, and never gets quite the same.
+/// The delay may be this many seconds longer than necessary. Each update measures again, and gets a slightly different
+/// time.
 const SLACK: u64 = 5;
 
-/// Who shoots first.
+/// Decides which node fences first in a split.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FencingDelay {
-    /// The id of the device that switches the first node off; empty if the method has no such device.
+    /// The id of the device that fences the first node; empty if the method has no such device.
     pub device: String,
-    /// The same for the second node.
+    /// The id of the device that fences the second node.
     #[serde(default = "second_device")]
     pub second_device: String,
-    /// Seconds of head start, unless they are measured.
+    /// The delay in seconds if there is no measurement.
     #[serde(default = "usual")]
     pub usual: String,
-    /// The head start may be less than the usual one, if the devices have been that quick in their proofs.
+    /// The delay may be shorter than `usual` if the devices were quick enough in their proofs.
     #[serde(deserialize_with = "flag")]
     pub fast: bool,
-    /// With a witness only one node has quorum, and only that one fences.
+    /// Whether the pair has a witness. Then only one node has quorum, and only that node fences.
     #[serde(deserialize_with = "flag")]
     pub witness: bool,
 }
@@ -68,13 +71,13 @@ fn overridden<'a>(cib: &'a Document<'_>) -> Option<&'a str> {
 }
 
 impl FencingDelay {
-    /// The head start that it should have, and those that will do.
+    /// The ideal delay in seconds, and the range of acceptable delays.
     fn wanted(&self, seen: &ProbeOutputs<'_>) -> (u64, std::ops::RangeInclusive<u64>) {
         let [_cib, record] = seen.of_both();
         let usual: u64 = self.usual.parse().unwrap_or_default();
         let proofs = At::BOTH.into_iter().flat_map(|at| parse(record[at]).proofs.into_values());
         let times: Vec<Option<u64>> = proofs.map(|proof| proof.device_seconds).collect();
-        // A device whose proof has no time may be the slower one.
+        // A device whose proof has no measured time may be the slower device.
         let least = if self.fast && !times.contains(&None) { 0 } else { usual };
         let exactly = |seconds: u64| (seconds, seconds..=seconds);
         match times.into_iter().flatten().max() {
@@ -82,14 +85,15 @@ impl FencingDelay {
             _ if self.device.is_empty() => exactly(2 * usual),
             Some(slowest) => {
                 let (best, low) = (least.max(slowest + MARGIN), least.max(slowest + MARGIN / 2));
-                // The more a device takes, the more it varies; and much of that is the power-on, which needs no head start.
+                // A slower device also varies more, and much of its time is the power-on, which the delay need not
+                // cover.
                 (best, least.max(low - slowest / 8)..=best + SLACK + slowest / 8)
             }
             None => exactly(usual),
         }
     }
 
-    /// Each device with its priority. It runs on the peer of the node that it switches off.
+    /// Each device with its priority. A device runs on the peer of the node that it fences.
     fn priorities(&self) -> impl Iterator<Item = (&str, u64)> {
         [(self.device.as_str(), 1), (self.second_device.as_str(), 2)].into_iter().filter(|(id, _)| !id.is_empty())
     }
@@ -139,7 +143,7 @@ impl Act for FencingDelay {
         }
     }
 
-    /// By hand nothing is measured.
+    /// A manual install has no measurements.
     fn by_hand(&self, at: At) -> Result<ByHand> {
         ByHand::when(self, at, [vec![says("<configuration/>"), says("")], vec![says(""), says("")]], Vec::new())
     }
@@ -149,7 +153,7 @@ impl Act for FencingDelay {
         let (at, cib) = first_ok(cib).context("the cluster does not answer")?;
         let text = cib.text();
         let mut commands = Vec::new();
-        // The device of an earlier method.
+        // Remove the override from the device of an earlier fencing method.
         if overridden(&Document::parse(&text)?).is_some_and(|device| device != self.device) {
             commands.push(Cmd::write(["cibadmin", "-D", "--xpath", &format!("//instance_attributes[@id='{SET}']")]));
         }
@@ -191,10 +195,10 @@ mod tests {
         assert_eq!(judge(&fast, &six, &["2", "12"]), "16 s");
         assert_eq!(judge(&fast, &six, &["4", "1"]), "Satisfied");
         assert_eq!(judge(&delay(true, true), &six, &["2"]), "0 s");
-        // The witness is gone, or the pair is patient again.
+        // The witness was removed, or the timing is `patient` again.
         assert_eq!(judge(&fast, &fast.objects(0), &["2"]), "6 s");
         assert_eq!(judge(&delay(false, false), &six, &["2"]), "10 s");
-        // With a slow BMC, both would be switched off.
+        // With a slow BMC and the default delay, both nodes would be fenced.
         assert_eq!(judge(&delay(false, false), &fast.objects(10), &["50", ""]), "54 s");
         assert_eq!(judge(&delay(false, false), &fast.objects(54), &["50", "56"]), "Satisfied");
     }

@@ -1,7 +1,7 @@
-//! Fencing devices that run and, as far as the cluster knows, can shoot each node.
+//! Checks that the fencing devices run and, as far as the cluster knows, can fence each node.
 //!
-//! This does not shoot. A device that answers its monitor may still switch off the wrong machine: only real
-//! fencing can show that.
+//! This action fences nothing. A device that passes its monitor may still power off the wrong machine, which only real
+//! fencing can show.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -18,20 +18,21 @@ use crate::pair::fencing::object::{Object, WATCHDOG, beside, is_ours, objects};
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FencingDevice {
-    /// Names of the nodes: each needs a device that can shoot it.
+    /// Names of the nodes. Each node needs a device that can fence it.
     pub nodes: [String; 2],
     /// Ids of the devices and levels that the method has, separated by white space.
     #[serde(deserialize_with = "words")]
     pub objects: Vec<String>,
-    /// Seconds.
+    /// How long to wait for the devices, in seconds.
     #[serde(default = "limit", deserialize_with = "number")]
     pub limit: u64,
-    /// `true`: what hapair has loaded for an earlier method is removed, once the devices of this one run.
+    /// Remove the objects that hapair loaded for an earlier method, once the devices of the current method run.
     #[serde(default, deserialize_with = "flag")]
     pub replace: bool,
 }
 
-/// What keeps the pair from fencing, as one node sees it. The devices in `left` are to be removed, so they don't have to run.
+/// Lists what keeps the pair from fencing, as one node sees it. The devices in `left` are to be removed, so they don't
+/// have to run.
 pub(super) fn missing(view: &ClusterView, left: &[&Object]) -> Vec<String> {
     let mut missing = Vec::new();
     if !view.fencing_enabled {
@@ -41,8 +42,8 @@ pub(super) fn missing(view: &ClusterView, left: &[&Object]) -> Vec<String> {
     if tops.is_empty() {
         missing.push("the CIB has no fencing device".to_owned());
     } else {
-        // A run that was killed while the cluster was taking over running resources (step boot) leaves it in maintenance
-        // mode: the devices run all the same, and that step, which comes later, ends the mode.
+        // A run that was killed while the cluster was adopting running resources (step `boot`) leaves the cluster in
+        // maintenance mode. The devices still run, and the step `boot`, which comes later, ends that mode.
         let mut view = view.clone();
         if view.maintenance {
             view.maintenance = false;
@@ -124,7 +125,7 @@ impl Act for FencingDevice {
     fn reads(&self, at: At) -> Vec<Cmd> {
         vec![
             Cmd::read(CRM_MON),
-            // The peer shoots: what a node can do to itself does not count.
+            // Ask whether this node can fence its peer. A node's ability to fence itself does not count.
             Cmd::read(["stonith_admin", "--list", &self.nodes[at.peer()]]),
             Cmd::read(["cibadmin", "-Q", "-o", "configuration"]),
         ]
@@ -180,7 +181,7 @@ impl Act for FencingDevice {
     }
 
     fn settle(&self) -> Option<Settle> {
-        // Runs on the first node, which is to shoot the second; its own device runs there.
+        // Runs on the first node, which has to fence the second. The device for the second node runs there.
         let other = crate::node::quote::word(&self.nodes[usize::from(self.objects != [WATCHDOG])]);
         Some(Settle::within(
             self.limit,
@@ -245,11 +246,11 @@ mod tests {
     fn devices_of_ssh_that_a_change_to_ipmi_left_are_refused_with_the_command() {
         assert_eq!(ipmi(&cib(BMCS, "", "")), State::Satisfied);
         let State::Refused(refusal) = ipmi(&cib(&(BMCS.to_owned() + SSH), "", "")) else { panic!("not refused") };
-        // At the start of a run this is no reason to refuse everything: the new devices have to be loaded first.
+        // Not a preflight refusal, which would stop the whole run before the new devices are loaded.
         assert_eq!(refusal.kind, RefusalKind::Failed);
         assert!(refusal.what.contains("fencing device stonith-ssh (external/ssh): it reports success"), "{refusal:?}");
         assert!(refusal.next.contains("cibadmin -D --xpath \"//clone[@id='stonithclone']\""), "{refusal:?}");
-        // The old ones stay until the new ones are there.
+        // The old devices stay until the new devices exist.
         let State::Drift(change) = ipmi(&cib(SSH, "", "")) else { panic!("not drift") };
         assert!(change.summary.contains("fence-node1 is not in the CIB"), "{}", change.summary);
     }

@@ -1,7 +1,7 @@
-//! Keeps the proofs of the fencing when only the address or the login of a BMC changes.
+//! Keeps the fencing proofs valid when only the address or the login of a BMC changes.
 //!
-//! With the proofs, both nodes record which machine each BMC has said it belongs to. If the same machines answer to the new logins, these
-//! may switch them, and nothing else has changed, the proofs still hold.
+//! Along with the proofs, both nodes record which machine each BMC reports that it belongs to. The proofs stay valid if
+//! the new logins reach the same machines, are allowed to switch their power, and nothing else has changed.
 
 use std::time::Duration;
 
@@ -16,21 +16,22 @@ use crate::pair::fencing::identity::{self, Query};
 use crate::pair::fencing::{self, Fields, Proof, is_of, keep};
 
 const RECORD: &str = "fencing.bmcs";
-/// A BMC takes seconds, so it is asked only about logins that are not in the record, and only once there is a proof.
+/// Querying a BMC takes seconds, so the script runs the query only if the logins differ from the recorded ones and a
+/// proof exists.
 const IF_NEW: &str = r#"read -r logins
 for proof in /var/lib/hapair/fencing-*.proved; do [ -e "$proof" ] || exit 0; done
 read -r known 2>/dev/null </var/lib/hapair/fencing.bmcs
 [ "$known" = "logins=$logins" ] || exec "$@""#;
 
-/// BMCs whose machines are known.
+/// Records which machine each BMC belongs to.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FencingIdentity {
     /// Names of the nodes.
     pub nodes: [String; 2],
-    /// For each node, what it asks the BMCs of its peer; as JSON.
+    /// For each node, the queries that it sends to its peer's BMCs, as JSON.
     pub queries: String,
-    /// It only refuses BMCs that are swapped, before the cluster gets them.
+    /// Only refuse swapped BMCs, before they are loaded into the cluster, and record nothing.
     #[serde(default, deserialize_with = "flag")]
     pub only_check: bool,
 }
@@ -41,7 +42,7 @@ impl std::fmt::Debug for FencingIdentity {
     }
 }
 
-/// A BMC, as it has answered now and as it is recorded.
+/// A BMC's current and recorded identity.
 struct Bmc {
     device: String,
     victim: At,
@@ -55,7 +56,7 @@ impl FencingIdentity {
         serde_json::from_str(&self.queries).unwrap_or_default()
     }
 
-    /// It stays in a file that only root can read, as the passwords themselves do.
+    /// A hash of the logins. Like the passwords themselves, the hash is stored only in a file that only root can read.
     fn logins(&self) -> String {
         format!("{:x}", Sha256::digest(&self.queries))
     }
@@ -82,7 +83,8 @@ impl FencingIdentity {
         all
     }
 
-    /// What is left to write, and whether proofs are among it. The records come last, so that an interrupted run finds the old ones.
+    /// The remaining writes, and whether they include proofs. The BMC records are written last, so that a run after an
+    /// interruption still finds the old records.
     fn missing(&self, seen: &ProbeOutputs<'_>) -> Option<(Vec<Order>, bool)> {
         let (kept, bmcs) = (At::BOTH.map(|at| fencing::parse(output(seen, at, 0))), self.bmcs(seen));
         let cib = At::BOTH.into_iter().map(|at| output(seen, at, 1)).find(|cib| cib.ok())?.text();

@@ -1,7 +1,8 @@
-//! How long the first fencing device may take (`pcmk_reboot_timeout`), from the time that it has taken in its proofs.
+//! Sets the timeout of the first fencing device (`pcmk_reboot_timeout`) from the time that the device took in its
+//! proofs.
 //!
-//! An agent switches off and on again, and a limit that strikes in between leaves the node off. The value is in a set of its own, like
-//! the head start, and a proof holds with it and without.
+//! An agent powers a node off and on again, and a timeout in between leaves the node off. Like the fencing delay, the
+//! value is in a separate attribute set, and a proof is valid with and without it.
 
 use anyhow::{Context as _, Result};
 use roxmltree::Document;
@@ -14,47 +15,49 @@ use super::{Act, ByHand, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 use crate::pair::fencing::{hash, is_of, keep, look, parse};
 
-/// The id of the set is that of its device and this.
+/// The suffix that is appended to a device's id to form the id of the attribute set.
 pub const SET: &str = "-measured-limit";
-/// Seconds for a level that has yet to be timed, and the most that leaves the next one a chance before OCFS2 resets the survivor.
+/// The timeout in seconds for a level that has not been timed yet. It is also the longest timeout that gives the next
+/// level a chance before OCFS2 resets the survivor.
 const GENEROUS: u64 = 100;
-/// The note with the seconds that were added. A node that its watchdog has reset waits so much longer for its fencing to be reported.
+/// The file that stores the seconds added to the default timeout. A node that was reset by its watchdog waits that much
+/// longer for its fencing to be reported.
 const ADDED: &str = "fencing-added";
 
-/// A limit that fits the devices.
+/// Adapts the fencing timeout to the devices' measured speed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FencingLimit {
-    /// Their ids; none if the answers set the limit.
+    /// The devices' ids; empty if the answers set the timeout.
     #[serde(deserialize_with = "words")]
     pub devices: Vec<String>,
-    /// Seconds that they get without this.
+    /// The default timeout in seconds.
     #[serde(deserialize_with = "number")]
     pub usual: u64,
-    /// Another level waits for them.
+    /// Whether another fencing level follows these devices.
     #[serde(deserialize_with = "flag")]
     pub followed: bool,
     /// The pair has OCFS2.
     #[serde(deserialize_with = "flag")]
     pub shared: bool,
-    /// No proof is going to be made.
+    /// The fencing proof is skipped.
     #[serde(deserialize_with = "flag")]
     pub skip: bool,
 }
 
 impl FencingLimit {
-    /// The limit for a device that has taken so long.
+    /// The timeout for a device that took `seconds` in its proof.
     fn for_time(&self, seconds: u64) -> u64 {
         let limit = match (self.followed, self.shared) {
             (true, true) => (2 * seconds).min(GENEROUS),
             (true, false) => 2 * seconds,
-            // An agent asks twenty times for a machine that does not come on again.
+            // An agent polls twenty times for a machine that does not power on again.
             (false, _) => 4 * seconds,
         };
         limit.max(self.usual)
     }
 
-    /// The limit, and how much the measurement has added to the usual one.
+    /// The timeout, and the seconds that the measurement has added to the default.
     fn wanted(&self, cib: &str, seen: &ProbeOutputs<'_>) -> (u64, u64) {
         let [_cib, record, _added] = seen.of_both();
         let kept = record.map(parse);
@@ -86,7 +89,7 @@ impl Act for FencingLimit {
             return State::Unknown("the cluster is not running yet".to_owned());
         };
         let (limit, added) = self.wanted(&text, seen);
-        // Each update measures again, and never gets quite the same.
+        // Allow a tolerance: each update measures again, and gets a slightly different time.
         let is_near = |now: u64, wanted: u64| now.abs_diff(wanted) <= limit / 4;
         let fits = |id: &String| {
             is_near(value(&cib, &format!("{id}{SET}-own")).unwrap_or(self.usual), limit)
@@ -99,7 +102,7 @@ impl Act for FencingLimit {
         }
     }
 
-    /// By hand nothing is measured.
+    /// A manual install has no measurements.
     fn by_hand(&self, _at: At) -> Result<ByHand> {
         Ok(ByHand::default())
     }

@@ -5,24 +5,26 @@ use crate::node::At;
 use crate::pair::fencing::{Fields, Kept};
 use crate::pair::refusal::{Refusal, RefusalKind};
 
-/// A node that is switched off goes down with the order, or some seconds after it. One that still answers this many seconds
-/// after the cluster reported success was not hit.
+/// A fenced node goes down within seconds of the request. A node that still responds this many seconds after the
+/// cluster reported success was not fenced.
 const GRACE: u64 = 120;
-/// Seconds that an order may take. Used if the record does not say how long it took, because the run was interrupted meanwhile.
+/// The longest time in seconds that a fencing request may take. Used if the run was interrupted and the record lacks
+/// the real duration.
 const LONGEST: u64 = 900;
 
-/// Fencing that was shown not to work is not tried again before somebody has looked into it.
+/// Fencing that was shown not to work is not tried again until an administrator has investigated.
 fn refused(what: String, next: String) -> Refusal {
     Refusal::new(RefusalKind::Failed, what, next)
 }
 
 impl Trial {
-    /// Recognises that the node that gave the order was switched off itself.
+    /// Detects that the node that requested the fencing was fenced itself.
     pub(super) fn mixed_up(&self, victim: At, kept: &[Kept; 2], attempt: &Fields) -> Option<Refusal> {
         let boot = |at: At| kept[at].boot.as_str();
         let field = |key: &str| attempt.get(key).map_or("", String::as_str);
         let (name, shooter) = (&self.victim, self.by());
-        // Recorded but never ordered (the run was interrupted in between), or refused by the device: the reboot had another cause.
+        // If fencing was recorded but never requested (the run was interrupted in between), or the device refused it,
+        // the reboot had another cause.
         if field("ordered") != "yes" {
             return None;
         }
@@ -38,7 +40,8 @@ impl Trial {
         let wrong = |what| Some(refused(what, next));
         let alone = boot(victim) == field("old-boot");
         if field("way") == "cut" {
-            // Only the shooter was rebooted: the victim was quicker, and that is not a mistake.
+            // With the link cut, either node may win. If only the requesting node was rebooted, the victim was quicker,
+            // which is not an error.
             if alone {
                 return None;
             }
@@ -62,8 +65,8 @@ impl Trial {
         })
     }
 
-    /// Recognises that the cluster reported success although the victim still answers and was never down. `fenced`: when the victim
-    /// was last fenced successfully, according to the cluster.
+    /// Detects that the cluster reported success although the victim still responds and was never down. `fenced`: when
+    /// the victim was last fenced successfully, according to the cluster.
     pub(super) fn ran_on(&self, victim: At, kept: &[Kept; 2], attempt: &Fields, fenced: &str) -> Option<Refusal> {
         let (name, shooter) = (&self.victim, self.by());
         let (victim, by) = (&kept[victim], &kept[victim.peer()]);

@@ -14,7 +14,7 @@ fn judged(nodes: &Nodes) -> State {
     nodes.with(|seen| cut().judge(At::First, seen))
 }
 
-/// The pair after the order.
+/// The pair after the commands that cut the link.
 fn ordered() -> Nodes {
     let mut nodes = pair();
     let orders = nodes.with(|seen| cut().orders(At::First, seen)).unwrap();
@@ -51,7 +51,7 @@ fn fencing_by_the_cluster_itself_needs_no_order() {
     nodes.mounts[1] = String::new();
     let State::Drift(change) = judged(&nodes) else { panic!("{:?}", judged(&nodes)) };
     assert!(change.summary.starts_with("the cluster switched node2 off; wait"), "{}", change.summary);
-    // A run that was killed here has nothing left to order: it has been done.
+    // A run that was killed here has no commands left to run, because the node was already fenced.
     assert_eq!(nodes.with(|seen| cut().orders(At::First, seen)).unwrap().len(), 0);
     nodes.mounts = Nodes::new().mounts;
     assert_eq!((judged(&nodes), nodes.shot()), (State::Satisfied, State::Satisfied));
@@ -61,7 +61,7 @@ fn fencing_by_the_cluster_itself_needs_no_order() {
     let orders = nodes.with(|seen| proof(false).orders(At::First, seen)).unwrap();
     nodes.keep(&orders);
     assert_eq!((judged(&nodes), nodes.shot(), nodes.proof()), (State::Satisfied, State::Satisfied, State::Satisfied));
-    // Like any proof, it becomes void.
+    // Like any proof, this proof becomes invalid when the configuration changes.
     nodes.cib = nodes.cib.replace("value=\"node1\"", "value=\"node7\"");
     assert!(matches!(judged(&nodes), State::Drift(_)));
 }
@@ -78,7 +78,7 @@ fn where_the_other_node_was_quicker_it_is_left_to_an_order() {
     assert_eq!(judged(&nodes), State::Satisfied);
     assert!(matches!(nodes.shot(), State::Drift(_)), "{:?}", nodes.shot());
     assert!(matches!(nodes.proof(), State::Unknown(_)));
-    // By order then, as if nothing had been tried; and after that the link is not cut again.
+    // The node is then fenced by an explicit request, as if nothing had been tried, and the link is not cut again.
     let orders = nodes.with(|seen| shot().orders(At::First, seen)).unwrap();
     nodes.keep(&orders);
     assert_eq!(judged(&nodes), State::Satisfied);
@@ -103,7 +103,7 @@ fn it_is_skipped_where_it_is_not_possible() {
     let over = |cut: FencingCut, nodes: &Nodes| nodes.with(|seen| cut.judge(At::First, seen)) == State::Satisfied;
     assert!(over(FencingCut(Trial { method: "ssh".to_owned(), ..trial(false) }), &pair()));
     assert!(over(FencingCut(trial(true)), &pair()));
-    // A VM runs on the node that should win: it may lose.
+    // A VM runs on the node that should win, but that node may lose.
     assert!(over(cut(), &Nodes::new()));
     let mut nodes = ordered();
     nodes.kept[0].push_str("fencing-node2.trying ordered=no\nfencing-node2.trying cut-not=no tc\n");
@@ -115,7 +115,7 @@ fn it_is_skipped_where_it_is_not_possible() {
     assert!(nodes.with(|seen| cut().orders(At::First, seen)).is_err());
 }
 
-/// The real script on this machine, with a `stonith_admin` whose history grows or does not.
+/// Runs the real script on this machine, with a fake `stonith_admin` whose history either gains an event or does not.
 #[test]
 fn the_link_is_restored_whatever_the_outcome() {
     use crate::node::{Transport as _, local::Local};
@@ -149,7 +149,7 @@ fn the_link_is_restored_whatever_the_outcome() {
     // Nothing is fenced.
     let (code, noted, whole) = run("true", "0");
     assert_eq!((code, noted.as_str(), whole.as_str()), (1, "way=cut\nordered=yes\nordered=no\n", "node1\n"));
-    // It can't be cut here.
+    // The link can't be cut on this node.
     let (code, noted, _) = run("echo 'no tc' >&2; exit 9", "60");
     assert_eq!((code, noted.as_str()), (0, "way=cut\nordered=yes\nordered=no\ncut-not=no tc\n"));
 }
