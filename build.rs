@@ -1,8 +1,8 @@
-//! Rebuilds when a step, a template or a page is added or removed: the folders are embedded in the binary, and
-//! the embedding macro alone does not notice a new file. Gives `--version` its words, and `hapair build` those by which
-//! two builds are compared.
+//! Triggers a rebuild when a step, a template or a page is added or removed: the folders are embedded in the binary,
+//! and the embedding macro alone does not notice a new file. Also generates the text of `--version` and the build
+//! identifier that `hapair build` prints, which is used to compare two builds.
 
-// Built before there is a node or a transport.
+// A build script has no node or transport to run commands through.
 #![allow(clippy::disallowed_methods)]
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
@@ -27,7 +27,7 @@ fn main() {
     println!("cargo::rustc-env=HAPAIR_BUILD={version} {} {:016x}", time.as_deref().unwrap_or("0"), hash.finish());
 }
 
-/// Hashes a file, or all in a folder.
+/// Hashes a file, or a folder recursively.
 fn add(path: &Path, hash: &mut DefaultHasher) {
     let mut inside: Vec<_> = path.read_dir().into_iter().flatten().flatten().map(|entry| entry.path()).collect();
     inside.sort();
@@ -37,15 +37,15 @@ fn add(path: &Path, hash: &mut DefaultHasher) {
     }
 }
 
-/// The commit that a release is built from, with `-dirty` where a file differs from it; `None` where that can't be told: in an
-/// unpacked tarball, or without git. A build for tests has none, or each commit would build all of them anew.
+/// The commit that a release is built from, with `-dirty` if a file differs from the commit. `None` in an unpacked
+/// tarball or without git. Also `None` for non-release builds, because otherwise every commit would rebuild all tests.
 fn commit() -> Option<String> {
-    // A tarball may lie in somebody else's repository.
+    // Check for `.git` here, because a tarball may have been unpacked inside an unrelated repository.
     if std::env::var("PROFILE").ok()? != "release" || !Path::new(".git").exists() {
         return None;
     }
     println!("cargo::rerun-if-changed=Cargo.toml");
-    // The log of HEAD grows with each commit, HEAD itself only with another branch.
+    // The reflog of HEAD changes with each commit; HEAD itself changes only when the branch is switched.
     for name in ["HEAD", "logs/HEAD"] {
         let path = git(&["rev-parse", "--git-path", name])?;
         if Path::new(&path).exists() {

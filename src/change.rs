@@ -1,4 +1,4 @@
-//! What an action would change, at what risk, and how far it has got.
+//! Describes a change that an action would make, with its risk and progress.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 pub struct Change {
     /// One line, without the node's name: `write /etc/hosts`.
     pub summary: String,
-    /// Unified diff of a file; never of one that holds a secret.
+    /// Unified diff of a file. Never set for a file that contains a secret.
     pub diff: Option<String>,
     /// What may be lost.
     pub risk: Risk,
@@ -21,21 +21,18 @@ impl Change {
         Self { summary: summary.into(), diff: None, risk: Risk::None, progress: None }
     }
 
-    /// Adds a diff.
     #[must_use]
     pub fn diff(mut self, diff: impl Into<String>) -> Self {
         self.diff = Some(diff.into());
         self
     }
 
-    /// Sets the risk.
     #[must_use]
     pub fn risk(mut self, risk: Risk) -> Self {
         self.risk = risk;
         self
     }
 
-    /// Sets the progress.
     #[must_use]
     pub fn progress(mut self, progress: Progress) -> Self {
         self.progress = Some(progress);
@@ -47,7 +44,6 @@ impl Change {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Risk {
-    /// Nothing.
     None,
     /// The cluster's daemons restart.
     RestartsCluster,
@@ -57,7 +53,7 @@ pub enum Risk {
     DestroysData,
 }
 
-/// How far something has got.
+/// The progress of a long-running change.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Progress {
     /// 0 to 100, if known.

@@ -1,4 +1,4 @@
-//! The command line. Scripts rely on it: commands, options and their values stay as they are.
+//! The command line. Scripts rely on it, so commands, options and their values must stay stable.
 
 pub mod alerts;
 pub mod backup;
@@ -65,7 +65,7 @@ pub struct Cli {
 /// The answers file of a command that needs one; see [`crate::command::answers_file`].
 #[derive(Debug, Clone, Args)]
 pub struct AnswersArg {
-    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the pair's own]
+    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the stored answers]
     #[arg(long, value_name = "FILE")]
     pub answers: Option<PathBuf>,
 }
@@ -73,7 +73,7 @@ pub struct AnswersArg {
 /// Arguments of `install`; they also work without the word `install`.
 #[derive(Debug, Clone, Args)]
 pub struct InstallArgs {
-    /// The answers file [default of `install`: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the pair's own]
+    /// The answers file [default of `install`: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the stored answers]
     #[arg(long, value_name = "FILE")]
     pub answers: Option<PathBuf>,
     /// When hapair runs on one of the nodes (`ssh: local`): continue automatically after that node reboots into Xen, and after the
@@ -94,13 +94,13 @@ pub struct RunArgs {
     /// Show what would be done, and change nothing
     #[arg(long)]
     pub dry_run: bool,
-    /// Skip the preflight check with this name, which its error shows; can be repeated
+    /// Skip a preflight check, by the name shown in its error message; can be repeated
     #[arg(long, value_name = "NAME")]
     pub ignore: Vec<String>,
     /// Allow VMs even though fencing was never tested; confirm with the cluster's name. `status` keeps reminding you
     #[arg(long, value_name = "CLUSTER")]
     pub skip_fencing_proof: Option<String>,
-    /// Confirm with the cluster's name that the VMs may be shut down for new addresses
+    /// Allow the VMs to be shut down for an address change; confirm with the cluster's name
     #[arg(long, value_name = "CLUSTER")]
     pub confirm: Option<String>,
 }
@@ -108,7 +108,7 @@ pub struct RunArgs {
 /// Arguments of the operations on a running pair.
 #[derive(Debug, Clone, Args)]
 pub struct OperationArgs {
-    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the pair's own]
+    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the stored answers]
     #[arg(long, value_name = "FILE", global = true)]
     pub answers: Option<PathBuf>,
     /// Output format
@@ -218,35 +218,35 @@ pub enum Command {
         /// Refresh at this interval until Ctrl-C; without a number, every 2 seconds
         #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "2", value_parser = clap::value_parser!(u64).range(1..=3600))]
         watch: Option<u64>,
-        /// Only the health: don't compare the nodes with the answers, which takes most of the time
+        /// Show only the health; skip the slow comparison of the nodes with the answers
         #[arg(long)]
         health: bool,
     },
     /// Show what has happened to the nodes and the VMs, and why
     Events {
-        /// Leave out the other VMs
+        /// Hide the events of all VMs except this one
         vm: Option<String>,
         /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
-        /// How far to look back
+        /// How many days of events to show
         #[arg(long, value_name = "COUNT", default_value_t = 7, value_parser = clap::value_parser!(u16).range(1..=3650))]
         days: u16,
         /// Output format
         #[arg(long, value_enum, default_value = "text")]
         format: Format,
     },
-    /// Write the state and the events to a file, for someone who helps
+    /// Write the state and the events to a file, for a support request
     ///
-    /// It has no password and no key.
+    /// The file contains no passwords or keys.
     Report {
         /// The answers file
         #[command(flatten)]
         answers: AnswersArg,
-        /// The file to create [default: one with the pair's name and the time]
+        /// The file to create [default: named after the pair and the current time]
         #[arg(long, value_name = "FILE")]
         out: Option<PathBuf>,
-        /// How far the events go back
+        /// How many days of events to include
         #[arg(long, value_name = "COUNT", default_value_t = crate::command::report::DAYS, value_parser = clap::value_parser!(u16).range(1..=3650))]
         days: u16,
     },
@@ -263,7 +263,8 @@ pub enum Command {
     },
     /// Manage who may use the nodes' web page and API
     ///
-    /// The page is set up by `install`, from the section `web` of the answers file. One node is enough for a change.
+    /// The page is set up by `install`, from the section `web` of the answers file. A change needs only one node to be
+    /// up.
     User {
         /// How to run it
         #[command(flatten)]
@@ -275,9 +276,9 @@ pub enum Command {
     /// On a node: serve the web page; hapair-web.service runs this
     #[command(hide = true, subcommand)]
     WebService(web::service::Part),
-    /// Show, edit or export the answers that the pair keeps
+    /// Show, edit or export the answers stored on the pair
     ///
-    /// Both nodes keep them, with every earlier revision.
+    /// Both nodes store the answers, including every earlier revision.
     Config {
         /// How to run it
         #[command(flatten)]
@@ -319,7 +320,8 @@ pub enum Command {
     /// Shows the packages and asks for confirmation. Each node is drained, upgraded, and restarted through its fencing device; the VMs
     /// keep running. Run it again to continue after an interruption.
     Update {
-        /// Upgrade to this release, the one after the nodes'; under Xen each guest is restarted once
+        /// Upgrade to this release, which must directly follow the installed one; under Xen each guest is restarted
+        /// once
         #[arg(long, value_name = "ID")]
         release: Option<String>,
         /// How to run it
@@ -339,14 +341,14 @@ pub enum Command {
         /// How to run it
         #[command(flatten)]
         args: OperationArgs,
-        /// Skip this check of the preflight; can be repeated
+        /// Skip this preflight check; can be repeated
         #[arg(long, value_name = "NAME", global = true)]
         ignore: Vec<String>,
         /// What to do
         #[command(subcommand)]
         order: backup::BackupCommand,
     },
-    /// Enlarge the pool of the VMs' disks
+    /// Enlarge the storage pool for the VMs' disks
     Pool {
         /// How to run it
         #[command(flatten)]
@@ -355,7 +357,7 @@ pub enum Command {
         #[command(subcommand)]
         order: pool::PoolCommand,
     },
-    /// Add or remove a third machine whose vote decides
+    /// Add or remove a witness: a third machine with a tie-breaking vote
     Witness {
         /// How to run it
         #[command(flatten)]
@@ -383,7 +385,7 @@ pub enum Command {
     },
     /// Test the alerts by mail and webhook
     ///
-    /// They are set up by `install`, from the section `alerts` of the answers file.
+    /// Alerts are set up by `install`, from the section `alerts` of the answers file.
     Alerts {
         /// How to run it
         #[command(flatten)]
@@ -394,7 +396,8 @@ pub enum Command {
     },
     /// Recover from a lost node or a split brain
     ///
-    /// `hapair status` says when one of these is needed. Both ask for confirmation, and continue if they are run again.
+    /// `hapair status` reports when a recovery is needed. `alone` and `split-brain` ask for confirmation; run them
+    /// again to continue after an interruption.
     Recover {
         /// How to run it
         #[command(flatten)]
@@ -440,17 +443,17 @@ pub enum Command {
     Rehearse(lab::Options),
     /// Print the JSON Schema of the answers file
     Schema,
-    /// Print what tells this build from others
+    /// Print the identifier of this build
     #[command(hide = true)]
     Build,
-    /// On a node: ask the guests that have a check; a timer runs this
+    /// On a node: run the guests' health checks; a timer runs this
     #[command(hide = true)]
     GuestCheck {
-        /// Wait until this guest answers instead, if another VM comes after it
+        /// Instead, wait until this guest responds, if another VM starts after it
         #[arg(long, value_name = "VM")]
         wait: Option<String>,
     },
-    /// On a node: respond to a power cut; hapair-ups.service runs this
+    /// On a node: respond to a power failure; hapair-ups.service runs this
     #[command(hide = true)]
     Ups {
         /// How to run it
@@ -460,26 +463,26 @@ pub enum Command {
         #[command(subcommand)]
         order: ups::UpsCommand,
     },
-    /// On a node: let scheduled snapshots give way if the pool fills; a timer runs this
+    /// On a node: delete scheduled snapshots if the pool fills up; a timer runs this
     #[command(hide = true)]
     ScheduledSnapshots {
-        /// Take and expire the snapshots also while the other node is up
+        /// Take and expire the snapshots even while the other node is up
         #[arg(long)]
         take: bool,
     },
-    /// On a node: note the guests that have crashed, and move one that keeps crashing; a timer runs this
+    /// On a node: record guest crashes, and move a guest that keeps crashing; a timer runs this
     #[command(hide = true)]
     CrashCheck,
     /// On a node: apply on the peer what was changed while the peer was down; a timer runs this
     #[command(hide = true)]
     CatchUp,
-    /// On a node: adjust its votes, and its right to take over the peer's VMs; systemd runs this
+    /// On a node: adjust the node's quorum votes and its permission to fail over the peer's VMs; systemd runs this
     #[command(hide = true, subcommand)]
     Quorum(crate::command::quorum::Order),
     /// On a node: compare and repair the copies of the mirrors; hapair-copies runs this
     #[command(hide = true)]
     Copies(crate::copies::Options),
-    /// On a node: note what it and its guests use
+    /// On a node: record the resource usage of the node and its guests
     #[command(hide = true)]
     Sample,
     /// Print the completion script for a shell

@@ -1,4 +1,4 @@
-//! Reads and writes a device past the page cache, which knows nothing of what DRBD or a guest has written.
+//! Reads and writes a device with direct I/O, because the page cache does not see what DRBD or a guest has written.
 
 use std::fs::File;
 use std::io;
@@ -7,10 +7,10 @@ use std::os::unix::fs::{FileExt as _, FileTypeExt as _};
 use anyhow::{Context as _, Result};
 use rustix::fs::{Mode, OFlags};
 
-/// Direct I/O needs memory that begins at a multiple of the sector size.
+/// Direct I/O needs buffers that are aligned to the sector size.
 pub(crate) const ALIGNMENT: usize = 4096;
 
-/// An open device. LVM can't remove it meanwhile.
+/// An open device. LVM can't remove the device while it is open.
 pub(crate) struct Disk {
     file: File,
     memory: Vec<u8>,

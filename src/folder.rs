@@ -7,7 +7,7 @@ use anyhow::{Context, Result, anyhow};
 
 use crate::encoding;
 
-/// Every file below `dir` whose name ends in `.extension`: path relative to `dir`, and text; sorted.
+/// Returns the path (relative to `dir`) and text of every file below `dir` whose name ends in `.extension`, sorted.
 ///
 /// # Errors
 /// When a file can't be read or is not UTF-8.

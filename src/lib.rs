@@ -1,4 +1,5 @@
-//! hapair turns two fresh Linux machines into a high-availability pair: Xen or KVM, DRBD, OCFS2, Corosync and Pacemaker.
+//! hapair turns two fresh Linux machines into a high-availability pair: Xen or KVM, DRBD, OCFS2, Corosync and
+//! Pacemaker.
 //!
 //! Each module imports only from those below it in the list in `docs/architecture.md`; `tests/files/imports.rs` enforces that.
 

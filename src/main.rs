@@ -31,7 +31,7 @@ use hapair::run::setup::{GlobalOptions, Purpose, Setup};
 use hapair::ui::report::Format;
 
 fn main() -> ExitCode {
-    // It passes restic's options on, so the parser of all other commands never sees it.
+    // These commands pass options through to restic, so they bypass the regular parser.
     if std::env::args_os()
         .nth(1)
         .is_some_and(|word| word == hapair::backup::COMMAND || word == hapair::pair::import::COMMAND)
@@ -195,7 +195,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
         Command::Ups { order: UpsCommand::Wait, .. } => command::ups::watch::wait_for_mains().map(|()| exit::DONE),
         Command::Ups { args, order: UpsCommand::Respond(response) } => {
             let source = needed(args.answers.clone(), &places, "ups")?;
-            // One guest that has to restart is better than all.
+            // Skip the live migration check: restarting one guest is better than restarting all of them.
             let ignore = vec![command::node::LIVE_MIGRATION.to_owned()];
             let setup = Setup { ignore, ..open(&source, places, Secrets::Resolve, Purpose::AsWritten)? };
             operate(&source, &args, None, |how| command::ups::run(&setup, response, how))
@@ -270,7 +270,7 @@ fn config(args: &OperationArgs, places: GlobalOptions, order: ConfigCommand) -> 
     use command::config;
     let is_named = args.answers.is_some() || !places.hosts.is_empty();
     let source = match (command::answers_file::find(args.answers.clone(), &places.hosts, "config", |_| ()), &order) {
-        // A file that is to be brought up to date also says where its pair is.
+        // An existing export file that is being updated also provides the addresses of its pair.
         (found, ConfigCommand::Export { file })
             if !is_named && !matches!(found, Ok(Source::ThisNode)) && file.metadata().is_ok_and(|it| it.len() > 0) =>
         {
@@ -330,7 +330,7 @@ fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: c
     }
     let checks = [hapair::plan::vm::POOL_RESERVE];
     if matches!(order, cli::vm::Order::List) {
-        // It gets the VMs from the cluster, in its one round trip.
+        // `vm list` gets the VMs from the cluster, in a single round trip.
         may_ignore_live(&ignore, &checks)?;
         let places = GlobalOptions { read_ahead: command::vm::list::reads(None), ..places };
         return command::vm::list::run(&as_it_is(&source, places)?, args.format).map(|()| exit::DONE);
@@ -358,7 +358,7 @@ fn backup(args: &OperationArgs, places: &GlobalOptions, ignore: &[String], order
     use command::backup::{self, all, files, prune, restore, verify};
     may_ignore(ignore)?;
     let source = match &order {
-        // It needs no pair.
+        // Pruning does not contact a pair, so the source is a placeholder.
         BackupCommand::Prune(_) => Source::ThisNode,
         _ => needed(args.answers.clone(), places, "backup")?,
     };
@@ -393,13 +393,13 @@ fn backup(args: &OperationArgs, places: &GlobalOptions, ignore: &[String], order
     }
 }
 
-/// Prints the output of a command that is done with it.
+/// Prints a command's final output and returns the success exit code.
 fn print(text: &str) -> anyhow::Result<u8> {
     command::print(text)?;
     Ok(exit::DONE)
 }
 
-/// Where a command that needs a pair finds it; prints the path of a file that no option names.
+/// Finds the source of the answers for a command that needs a pair. Prints the file's path if no option named the file.
 fn needed(given: Option<PathBuf>, places: &GlobalOptions, command: &str) -> Result<Source, WrongUsage> {
     command::answers_file::find(given, &places.hosts, command, say)
 }
@@ -424,7 +424,7 @@ fn install(
     step: Option<(String, bool)>,
 ) -> anyhow::Result<u8> {
     may_ignore(&args.ignore)?;
-    // No node is asked before the command line has been accepted.
+    // Don't contact a node until the command line has been validated.
     let mut setup = Setup::open(source, places, Secrets::Resolve, Purpose::Deferred)?;
     if let Some(name) = &args.skip_fencing_proof {
         setup.skip_fencing_proof(name)?;

@@ -3,10 +3,7 @@
 use std::fmt::Write as _;
 use std::io;
 
-/// `N` random bytes.
-///
-/// # Errors
-/// When the system provides none (getrandom(2)).
+/// `N` random bytes from getrandom(2).
 pub fn bytes<const N: usize>() -> io::Result<[u8; N]> {
     let mut bytes = [0; N];
     getrandom::fill(&mut bytes)
@@ -15,9 +12,6 @@ pub fn bytes<const N: usize>() -> io::Result<[u8; N]> {
 }
 
 /// `N` random bytes as hexadecimal digits, two per byte.
-///
-/// # Errors
-/// When the system provides none.
 pub fn hex<const N: usize>() -> io::Result<String> {
     Ok(bytes::<N>()?.iter().fold(String::with_capacity(2 * N), |mut text, byte| {
         let _ = write!(text, "{byte:02x}");

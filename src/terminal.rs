@@ -7,22 +7,23 @@ use std::sync::OnceLock;
 use console::Term;
 use rustix::termios::{OptionalActions, Termios, tcsetattr};
 
-/// With the terminal itself: standard input is another one while the wizard asks.
+/// The original modes, and a descriptor of the terminal itself, because stdin is a different terminal while the wizard
+/// prompts.
 static BEFORE: OnceLock<(Termios, Option<OwnedFd>)> = OnceLock::new();
 
-/// Whether it is a terminal that can move its cursor. One whose `TERM` is `dumb` or not set can't.
+/// Whether stderr is a terminal that supports cursor movement. False if `TERM` is `dumb` or not set.
 pub fn can_draw() -> bool {
     let term = std::env::var("TERM").unwrap_or_default();
     io::stderr().is_terminal() && !term.is_empty() && term != "dumb"
 }
 
-/// Rows and columns. A serial line does not know its size and reports 0, or nothing.
+/// Rows and columns. Falls back to 24 by 80, because a serial line reports a size of 0 or none at all.
 pub fn size() -> (usize, usize) {
     let (rows, columns) = Term::stderr().size_checked().unwrap_or_default();
     (if rows == 0 { 24 } else { rows.into() }, if columns == 0 { 80 } else { columns.into() })
 }
 
-/// The original modes. The first call saves `now` as these.
+/// Returns the terminal's original modes. The first call saves `now` as the original modes.
 pub fn before(now: Termios) -> &'static Termios {
     &BEFORE.get_or_init(|| (now, io::stdin().as_fd().try_clone_to_owned().ok())).0
 }

@@ -1,30 +1,30 @@
-//! The one way in which a time is written for people.
+//! Formats and parses times, so that all output for people uses one format.
 
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 
-/// In the reader's zone: `2026-12-31 15:32:20 CET`.
+/// Formats a time in the local time zone: `2026-12-31 15:32:20 CET`.
 pub fn show(time: Timestamp) -> String {
     time.to_zoned(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
 }
 
-/// The same for a time that a node has written with its offset. Any other text stays as it is.
+/// Reformats a node's timestamp (with UTC offset) like [`show`]. Any other text is returned unchanged.
 pub fn reword(text: &str) -> String {
     of_node(text).map_or_else(|| text.to_owned(), show)
 }
 
-/// A time that a node has written with its offset.
+/// Parses a timestamp with UTC offset as a node prints it, including Pacemaker's formats.
 pub fn of_node(text: &str) -> Option<Timestamp> {
     let pacemakers = |format: &str| Timestamp::strptime(format, text).ok();
     text.parse().ok().or_else(|| ["%a %b %e %T %Y %z", "%F %T%.f %:z"].into_iter().find_map(pacemakers))
 }
 
-/// A limit that a user has typed, in that user's zone unless it has an offset. The limit includes all of the day, the minute or the
-/// second that it names.
+/// Parses an upper time limit typed by the user, in the local time zone unless the text has an offset. The limit
+/// includes the whole day, minute or second that the text names.
 ///
 /// # Errors
-/// What to type instead.
+/// A message that shows the accepted formats.
 pub fn parse_limit(text: &str) -> Result<Timestamp, String> {
     let local = || text.parse::<DateTime>()?.to_zoned(TimeZone::system());
     let span = match text.split_once([' ', 'T']) {

@@ -13,41 +13,43 @@ use crate::pair::backup::Which;
 pub enum BackupCommand {
     /// Back up VMs now, while they run
     ///
-    /// The work is done on a node, and goes on after Ctrl-C; the same command watches it again.
+    /// The backup runs on a node and continues after Ctrl-C. Run the same command again to follow its progress.
     Run {
         /// Names of the VMs [default: all]
         #[arg(value_name = "VM")]
         vms: Vec<String>,
     },
-    /// List the backups in the repository, also those of other pairs
+    /// List the backups in the repository, including those of other pairs
     List {
-        /// Only those of this VM
+        /// List only the backups of this VM
         vm: Option<String>,
         /// The repository
         #[command(flatten)]
         from: RepositoryArg,
     },
-    /// Make a VM from a backup, or overwrite the disks of one that is stopped
+    /// Create a VM from a backup, or overwrite the disks of a stopped VM
     Restore {
         /// Name of the VM in the backup
         #[arg(required_unless_present = "all")]
         vm: Option<String>,
-        /// Every VM of the saved pair that this one lacks, in their order
+        /// Restore, in order, every VM of the backed-up pair that is missing on this pair
         #[arg(long, conflicts_with_all = ["vm", "name", "confirm"])]
         all: bool,
-        /// Id of the backup, as `hapair backup list` shows it; with --all, any of that pair [default: the latest]
+        /// Id of the backup, as `hapair backup list` shows it; with --all, any backup of the pair to restore [default:
+        /// the latest]
         #[arg(long)]
         id: Option<String>,
-        /// The latest backup that was taken on that day or earlier; or until a time, such as '2027-01-31 14:30'
+        /// Use the latest backup taken on or before this day or time, such as '2027-01-31 14:30'
         #[arg(long, value_name = "DATE", value_parser = crate::time::parse_limit, conflicts_with_all = ["id", "all"])]
         date: Option<jiff::Timestamp>,
         /// The repository
         #[command(flatten)]
         from: RepositoryArg,
-        /// Its name on this pair; beside the original it gets no network card [default: its name in the backup]
+        /// Name of the restored VM; if the original still exists, the copy gets no network interface [default: the name
+        /// in the backup]
         #[arg(long = "as", value_name = "NAME")]
         name: Option<String>,
-        /// The bridge for the network cards of a new VM, or `none` [default: as in the backup]
+        /// The bridge for the network interfaces of a new VM, or `none` [default: as in the backup]
         #[arg(long)]
         bridge: Option<String>,
         /// Overwrite without a prompt: the name of the VM
@@ -59,11 +61,11 @@ pub enum BackupCommand {
         /// The backup
         #[command(flatten)]
         backup: BackupArg,
-        /// Seconds that the guest gets to come up
+        /// Seconds to wait for the guest to boot
         #[arg(long, value_name = "SECONDS", default_value_t = 300, value_parser = clap::value_parser!(u64).range(10..=7200))]
         timeout: u64,
     },
-    /// List the files in a backup, or fetch some
+    /// List or download the files in a backup
     Files {
         /// The backup
         #[command(flatten)]
@@ -71,20 +73,22 @@ pub enum BackupCommand {
         /// A file or a folder, as the guest sees it
         #[arg(default_value = "/")]
         path: String,
-        /// Fetch it into this folder
+        /// Download the file or folder into this folder
         #[arg(long, value_name = "DIR")]
         out: Option<PathBuf>,
-        /// Only this file system, such as /dev/sdb1, for one that the guest's fstab does not mount
+        /// Read only this file system, such as /dev/sdb1; use it for a file system that the guest's fstab does not
+        /// mount
         #[arg(long, value_name = "DEVICE")]
         filesystem: Option<String>,
     },
     /// On another machine: remove old backups from a repository that the nodes only append to
     ///
-    /// Needs restic, and neither answers nor nodes. The rules count for each VM, and one is enough to keep a backup.
+    /// Needs restic, but no answers file and no nodes. The retention rules apply to each VM separately, and a backup is
+    /// kept if any rule matches it.
     Prune(prune::Request),
 }
 
-/// Which repository is meant.
+/// Selects the primary repository or its copy.
 #[derive(Debug, Clone, Copy, Args)]
 pub struct RepositoryArg {
     /// Read from `backup.copy`
@@ -98,7 +102,7 @@ impl From<RepositoryArg> for Which {
     }
 }
 
-/// Which backup is meant.
+/// Selects a backup.
 #[derive(Debug, Args)]
 pub struct BackupArg {
     /// Name of the VM in the backup
@@ -106,7 +110,7 @@ pub struct BackupArg {
     /// Id of the backup, as `hapair backup list` shows it [default: the latest]
     #[arg(long)]
     id: Option<String>,
-    /// The latest backup that was taken on that day or earlier; or until a time, such as '2027-01-31 14:30'
+    /// Use the latest backup taken on or before this day or time, such as '2027-01-31 14:30'
     #[arg(long, value_name = "DATE", value_parser = crate::time::parse_limit, conflicts_with_all = ["id"])]
     date: Option<jiff::Timestamp>,
     /// The repository

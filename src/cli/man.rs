@@ -13,9 +13,6 @@ use crate::command::answers_file;
 use crate::exit;
 
 /// Writes `hapair.1` and `hapair-COMMAND.1`.
-///
-/// # Errors
-/// When a page can't be written.
 pub fn write(dir: &Path) -> Result<()> {
     fs::create_dir_all(dir).with_context(|| format!("creating {}", dir.display()))?;
     let mut cli = super::command();
@@ -29,7 +26,7 @@ pub fn write(dir: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The subcommands that have a place in the manual.
+/// The subcommands that appear in the manual.
 fn shown(command: &Command) -> impl Iterator<Item = &Command> {
     command.get_subcommands().filter(|command| !command.is_hide_set() && command.get_name() != "help")
 }
@@ -78,7 +75,7 @@ fn page(command: &Command, man: &Man) -> io::Result<Vec<u8>> {
     Ok(page)
 }
 
-/// A section with a list of terms.
+/// Writes a section that consists of a definition list.
 fn section<A: AsRef<str>, B: AsRef<str>>(page: &mut Vec<u8>, title: &str, list: &[(A, B)]) -> io::Result<()> {
     writeln!(page, ".SH {title}")?;
     for (term, words) in list {
@@ -87,7 +84,7 @@ fn section<A: AsRef<str>, B: AsRef<str>>(page: &mut Vec<u8>, title: &str, list: 
     Ok(())
 }
 
-/// Escapes text for roff: a `-` stays a plain ASCII hyphen, and no line is taken for a request.
+/// Escapes text for roff, so that `-` stays a plain ASCII hyphen and no line is parsed as a roff request.
 fn escaped(text: &str) -> String {
     let text = text.replace('\\', "\\e").replace('-', "\\-");
     if text.starts_with(['.', '\'']) { format!("\\&{text}") } else { text }

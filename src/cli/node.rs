@@ -10,7 +10,7 @@ use crate::command::replace::{NewBmc, Part, Replacement};
 pub enum NodeCommand {
     /// Move all VMs off a node, and keep it in standby
     ///
-    /// First checks that every VM can move live, and that the other node has a good copy of all data.
+    /// First checks that every VM can be live-migrated, and that the other node has a good copy of all data.
     Drain {
         /// Name of the node
         node: String,
@@ -25,27 +25,28 @@ pub enum NodeCommand {
         /// Name of the node
         node: String,
     },
-    /// Make a new machine take the place of a lost node
+    /// Replace a lost node with a new machine
     ///
-    /// It must run the same release, with the old node's addresses. The VMs keep running on the other node,
-    /// whose data is copied to the new one. At the end the new machine is fenced once, and a VM is moved there and back.
+    /// The new machine must run the same release and have the old node's addresses. The VMs keep running on the other
+    /// node, whose data is copied to the new machine. At the end the new machine is fenced once, and a VM is migrated
+    /// to it and back.
     Replace {
         /// Name of the node
         node: String,
         /// Fingerprint of the new machine's SSH host key [default: ask]
         #[arg(long, value_name = "SHA256:...")]
         host_key: Option<String>,
-        /// Its disk
+        /// The new machine's disk
         #[command(flatten)]
         disk: NewDisk,
-        /// Its BMC
+        /// The new machine's BMC
         #[command(flatten)]
         bmc: NewBmc,
     },
     /// Fill a node's new disk with the other node's data
     ///
-    /// Change the disk first. With `drbd-per-vm` the node may stay on; with OCFS2, power it off for that, and boot it again.
-    /// The VMs keep running.
+    /// Swap the disk first. With `drbd-per-vm` the node may stay on; with OCFS2, power the node off for the swap, and
+    /// boot it again. The VMs keep running.
     ReplaceDisk {
         /// Name of the node
         node: String,
@@ -61,17 +62,17 @@ pub struct NewDisk {
     /// The partition for the mirror [default: the one in the answers; ask if there is no such device]
     #[arg(long, value_name = "PATH")]
     device: Option<String>,
-    /// Your consent to destroy what it holds: the disk's serial number or by-id name
+    /// Allow all data on the disk to be destroyed; confirm with the disk's serial number or by-id name
     #[arg(long, value_name = "SERIAL")]
     erase: Option<String>,
 }
 
-/// What `hapair node` is asked for.
+/// The parsed request of `hapair node`.
 #[derive(Debug)]
 pub enum NodeRequest {
-    /// Planned work.
+    /// Planned maintenance.
     Planned(NodeOperation),
-    /// New hardware.
+    /// Replacement of a machine or a disk.
     Replace(Replacement),
 }
 

@@ -9,29 +9,30 @@ use crate::command::recover::Request;
 pub enum Case {
     /// Clear the failures of a VM or another resource, so that the cluster tries it again
     Retry {
-        /// Its name, as `status` has it
+        /// Name of the resource, as `status` shows it
         resource: String,
     },
     /// Repair the blocks in which the two copies of a mirror differ
     ///
-    /// Writes one node's version of what the comparison has found to both copies, also after a resync has overwritten it. What the
-    /// guest has written since stays. With a mirror for each VM, the VM may be running.
+    /// Writes one node's version of the differing blocks to both copies, even if a resync has overwritten that version
+    /// since the comparison. Blocks that the guest has written since then are kept. With a mirror for each VM, the VM
+    /// may be running.
     Copies {
-        /// The VM; leave it out with OCFS2, where all share one mirror
+        /// Name of the VM; omit it with OCFS2, where all VMs share one mirror
         vm: Option<String>,
-        /// The node whose version is right
+        /// The node whose version is correct
         #[arg(long, value_name = "NODE")]
         keep: String,
-        /// Confirm without a prompt: the name of the VM, or with OCFS2 that of the cluster
+        /// Confirm without a prompt: the name of the VM, or with OCFS2 the name of the cluster
         #[arg(long, value_name = "NAME")]
         confirm: Option<String>,
     },
-    /// Those that need a decision
+    /// Recoveries that need a decision
     #[command(flatten)]
     Repair(Repair),
 }
 
-/// What can cost data.
+/// Recoveries that can lose data.
 #[derive(Debug, Subcommand)]
 pub enum Repair {
     /// Run the VMs on one node while the other is gone
@@ -52,7 +53,7 @@ pub enum Repair {
     SplitBrain {
         /// Only the mirror of this VM [default: every mirror with a split brain]
         vm: Option<String>,
-        /// The node whose data stays
+        /// The node whose data is kept
         #[arg(long, value_name = "NODE")]
         keep: String,
         /// Confirm without a prompt: the name of the cluster

@@ -14,7 +14,7 @@ pub const GROUPS: &[(&str, &[&str])] = &[
     ("Remove", &["undo"]),
 ];
 
-/// The group for which the short screen has just one line.
+/// The group that the short help lists on a single line, by command name only.
 const BY_NAME: &str = "Maintain";
 
 /// Commands to start with.
@@ -44,7 +44,7 @@ fn commands(cli: &Command, short: bool) -> String {
             let _ = writeln!(text, "{group:9} {:9} {}", command.get_name(), about(command));
         }
     }
-    // The line about usage has said the first one already.
+    // The short help skips the first example, which the usage line already covers.
     for (index, (command, what)) in EXAMPLES.iter().skip(usize::from(short)).enumerate() {
         let _ = writeln!(text, "{:9} {command:36}  {what}", if index == 0 { "Examples" } else { "" });
     }
@@ -52,7 +52,7 @@ fn commands(cli: &Command, short: bool) -> String {
     text
 }
 
-/// The output of `hapair --help`: that screen, and the options of `hapair` without a command.
+/// The output of `hapair --help`: the grouped commands, then the options of `hapair` without a command.
 pub fn with_options(cli: &Command) -> String {
     let options = Command::new("hapair").version(super::VERSION).args(cli.get_arguments().cloned());
     format!("{}\n{}", commands(cli, false), options.max_term_width(100).help_template("{all-args}").render_long_help())

@@ -7,13 +7,13 @@ use crate::command::ups::Response;
 /// What to do.
 #[derive(Debug, Subcommand)]
 pub enum UpsCommand {
-    /// What the service runs when its time has come.
+    /// The actions that the UPS service triggers.
     #[command(flatten)]
     Respond(Response),
-    /// Read the UPS, and respond to it; hapair-ups.service runs this
+    /// Monitor the UPS and respond to its state; hapair-ups.service runs this
     #[command(hide = true)]
     Watch,
-    /// After a boot: wait for the mains, if this node has left because of its battery
+    /// After a boot: wait for mains power, if this node shut down because it was on battery
     #[command(hide = true)]
     Wait,
 }

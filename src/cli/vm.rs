@@ -17,7 +17,7 @@ use crate::plan::vm::{VmOperation, is_label};
 pub enum Order {
     /// Show where each VM runs, its snapshots and its addresses
     List,
-    /// Show all about one VM, with the changes that wait for a restart
+    /// Show the details of a VM, including changes that take effect at its next restart
     Show {
         /// Name of the VM
         name: String,
@@ -26,31 +26,33 @@ pub enum Order {
     Add {
         /// Name of the VM
         name: String,
-        /// Its properties
+        /// The VM's properties
         #[command(flatten)]
         keys: Box<Keys>,
-        /// A cloud image, or the disk or configuration of an existing guest: a file here, NODE:/path, or a URL
+        /// A cloud image, or the disk or configuration of an existing guest: a local file, NODE:/path, or a URL
         #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["config", "image"])]
         from: Option<String>,
-        /// Accept that its configuration uses files or devices of the node; hapair prints the checksum with their list
+        /// Allow the imported configuration to use files or devices of the node; hapair lists them and prints the
+        /// checksum
         #[arg(long, value_name = "VM:CHECKSUM", requires = "from")]
         confirm: Option<String>,
         /// The checksum that the download must have
         #[arg(long, value_name = "HEX", requires = "from")]
         sha256: Option<String>,
-        /// `raw` copies the disk as it is; with `auto` its content tells the format [default: what its configuration declares; raw for a block device; else auto]
+        /// `raw` copies the disk unchanged; `auto` detects the format from the content [default: as declared in the
+        /// guest's configuration; raw for a block device; else auto]
         #[arg(long, value_name = "FORMAT", requires = "from")]
         disk_format: Option<String>,
-        /// Also read the files that an image on a node names, such as its backing file
+        /// Also read the files that an image on a node refers to, such as its backing file
         #[arg(long, requires = "from")]
         other_files: bool,
-        /// The CD of an installer, here or as NODE:/path; once more for a CD with drivers
+        /// An installer CD: a local file or NODE:/path; repeat the option to add a driver CD
         #[arg(long, value_name = "FILE", conflicts_with = "config")]
         iso: Vec<String>,
-        /// Size of its disk, such as 20G [default: that of the image; 20G for an installer; else 1G]
+        /// Size of the disk, such as 20G [default: the size of the image; 20G for an installer; else 1G]
         #[arg(long, value_name = "SIZE")]
         disk: Option<String>,
-        /// What the disk starts as: `demo`, `blank`, or an image on the first node (file:PATH) [default: demo]
+        /// Initial content of the disk: `demo`, `blank`, or an image on the first node (file:PATH) [default: demo]
         #[arg(long, value_name = "IMAGE", conflicts_with = "config")]
         image: Option<String>,
         /// Your own configuration on the first node (file:PATH), instead of all other options
@@ -60,28 +62,28 @@ pub enum Order {
         #[command(flatten)]
         cloud: Box<Cloud>,
     },
-    /// Change memory, processors or hardware at the next start, or its CD now
+    /// Change a VM's memory, CPUs or hardware (at its next start), or its CD (at once)
     Change {
         /// Name of the VM
         name: String,
-        /// Its properties
+        /// The VM's properties
         #[command(flatten)]
         keys: Box<Keys>,
-        /// Take its CDs out now, and delete their copies on the nodes
+        /// Eject the VM's CDs now, and delete their copies on the nodes
         #[arg(long)]
         eject: bool,
     },
-    /// Add or remove a disk, while it runs
+    /// Add or remove a disk, while the VM runs
     #[command(subcommand)]
     Disk(devices::Disk),
-    /// Add or remove a network card, while it runs
+    /// Add or remove a network interface, while the VM runs
     #[command(subcommand)]
     Nic(devices::Nic),
     /// Create a VM with a copy of another one's disks
     Clone(clone::Request),
-    /// Move guests in from libvirt, Proxmox VE or ESXi; without names, list those of the host
+    /// Import guests from libvirt, Proxmox VE or ESXi; without names, list the guests of the source host
     Import {
-        /// Which, and how far.
+        /// Which guests to import, and up to which stage.
         #[command(flatten)]
         request: import::Request,
         /// Confirm without a prompt: the name of the VM or of the cluster
@@ -92,7 +94,7 @@ pub enum Order {
     Remove {
         /// Name of the VM
         name: String,
-        /// Also delete its disk, on both nodes; or delete the disk that a removed VM has left
+        /// Also delete the VM's disk, on both nodes; or delete the disk that a removed VM has left
         #[arg(long)]
         delete_disk: bool,
         /// Confirm without a prompt: the name of the VM or of the cluster
@@ -108,26 +110,26 @@ pub enum Order {
     Stop {
         /// Name of the VM
         name: String,
-        /// Cut its power instead; what it has not synced is lost
+        /// Force the VM off instead; data that the guest has not synced is lost
         #[arg(long)]
         force: bool,
     },
-    /// Shut a VM down and start it again, with the changes that wait for that
+    /// Shut a VM down and start it again, which applies its pending changes
     Restart {
         /// Name of the VM
         name: String,
-        /// Cut its power instead of shutting it down; what it has not synced is lost
+        /// Force the VM off instead of shutting it down; data that the guest has not synced is lost
         #[arg(long)]
         force: bool,
     },
-    /// Open its serial console, on whichever node it runs; Ctrl-] leaves it
+    /// Open a VM's serial console, on whichever node it runs; Ctrl-] exits
     Console {
         /// Name of the VM
         name: String,
-        /// Offer its screen to a VNC viewer on this machine instead, until Ctrl-C
+        /// Instead, forward the VM's screen to a VNC viewer on this machine, until Ctrl-C
         #[arg(long)]
         vnc: bool,
-        /// The port for that, on 127.0.0.1 [default: the first free one from 5900]
+        /// The VNC port on 127.0.0.1 [default: the first free port from 5900]
         #[arg(long, requires = "vnc")]
         port: Option<u16>,
     },
@@ -138,7 +140,7 @@ pub enum Order {
         /// Node to move to
         node: String,
     },
-    /// Take a snapshot of its disk, while it runs
+    /// Take a snapshot of a VM's disk, while the VM runs
     Snapshot {
         /// Name of the VM
         name: String,
@@ -148,7 +150,7 @@ pub enum Order {
         #[arg(long, requires = "label")]
         remove: bool,
     },
-    /// Roll its disk back to a snapshot; the VM must be off
+    /// Roll a VM's disk back to a snapshot; the VM must be off
     Rollback {
         /// Name of the VM
         name: String,
@@ -158,13 +160,13 @@ pub enum Order {
         #[arg(long, value_name = "NAME")]
         confirm: Option<String>,
     },
-    /// Enlarge its disk, while it runs
+    /// Enlarge a VM's disk, while the VM runs
     Grow {
         /// Name of the VM
         name: String,
         /// New total size, such as 20G
         size: String,
-        /// Which disk, if it has several
+        /// Number of the disk, if the VM has several
         #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=16))]
         disk: u32,
     },
@@ -182,82 +184,82 @@ pub struct Keys {
     /// A bridge that exists on both nodes, or `none`
     #[arg(long)]
     bridge: Option<String>,
-    /// MAC address of its network card
+    /// MAC address of the VM's network interface
     #[arg(long, value_name = "ADDRESS")]
     mac: Option<String>,
-    /// What starts the guest
+    /// Boot firmware of the guest
     #[arg(long, value_parser = ["bios", "uefi"])]
     firmware: Option<String>,
-    /// The system that its hardware is made for [default with --iso: linux]
+    /// The operating system to tailor the virtual hardware to [default with --iso: linux]
     #[arg(long, value_parser = ["linux", "windows"])]
     os: Option<String>,
-    /// `sata` is for a guest without virtio drivers
+    /// Disk bus; use `sata` for a guest without virtio drivers
     #[arg(long, value_parser = ["virtio", "sata"])]
     disk_bus: Option<String>,
-    /// The same for its network cards
+    /// Network interface model; use `e1000` or `e1000e` for a guest without virtio drivers
     #[arg(long, value_parser = ["virtio", "e1000", "e1000e"])]
     nic_model: Option<String>,
-    /// A CD for its drive, here or as NODE:/path
+    /// A CD image to insert: a local file or NODE:/path
     #[arg(long, value_name = "FILE")]
     cd: Option<String>,
-    /// Give it a TPM 2.0
+    /// Give the VM a TPM 2.0
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", value_parser = ["true", "false"])]
     tpm: Option<String>,
     /// Preferred node
     #[arg(long, value_name = "NODE")]
     prefer: Option<String>,
-    /// Time that the guest gets to shut down
+    /// Seconds to wait for the guest to shut down
     #[arg(long, value_name = "SECONDS")]
     shutdown_timeout: Option<String>,
-    /// VMs that start before it, separated by commas; or `none`
+    /// VMs that must start before this VM, separated by commas; or `none`
     #[arg(long, value_name = "VMS")]
     after: Option<String>,
-    /// 0 to 100; higher ones start earlier
+    /// Start priority, 0 to 100; VMs with a higher priority start earlier
     #[arg(long, value_name = "NUMBER")]
     priority: Option<String>,
-    /// How often it is backed up: hourly, daily, weekly or never
+    /// How often the VM is backed up: hourly, daily, weekly or never
     #[arg(long, value_name = "SCHEDULE")]
     backup: Option<String>,
-    /// What a working guest answers: `agent`, HOST:PORT, or `none`
+    /// Health check of the guest: `agent`, HOST:PORT, or `none`
     #[arg(long, value_name = "WHAT")]
     check: Option<String>,
-    /// Time for which it may not answer [default: 300]
+    /// Seconds for which the health check may fail before the guest counts as hung [default: 300]
     #[arg(long, value_name = "SECONDS")]
     check_timeout: Option<String>,
-    /// What is done then [default: report]
+    /// What to do when the guest hangs [default: report]
     #[arg(long, value_parser = ["report", "restart"])]
     on_hang: Option<String>,
-    /// The most that its disks read and write in a second, such as 50M; or `none`
+    /// Limit on disk throughput in bytes per second, such as 50M; or `none`
     #[arg(long, value_name = "BYTES")]
     disk_rate: Option<String>,
-    /// The same in requests
+    /// Limit on disk I/O operations per second
     #[arg(long, value_name = "NUMBER")]
     disk_iops: Option<String>,
     /// How often a snapshot is taken [default: never]
     #[arg(long, value_parser = ["hourly", "daily", "weekly", "never"])]
     snapshots: Option<String>,
-    /// How many of those are kept [default: 7]
+    /// How many scheduled snapshots to keep [default: 7]
     #[arg(long, value_name = "NUMBER")]
     keep_snapshots: Option<String>,
 }
 
-/// What cloud-init is told.
+/// The settings that are passed to cloud-init.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Cloud images")]
 pub struct Cloud {
     /// A public key that may log in, such as ~/.ssh/id_ed25519.pub; may be repeated
     #[arg(long, value_name = "FILE")]
     ssh_key: Vec<String>,
-    /// The user for that key [default: cloud-user]
+    /// The user who logs in with the SSH key [default: cloud-user]
     #[arg(long, value_name = "NAME")]
     user: Option<String>,
-    /// Its address, such as 192.0.2.10/24 [default: DHCP]
+    /// The guest's IP address, such as 192.0.2.10/24 [default: DHCP]
     #[arg(long, value_name = "CIDR")]
     address: Option<String>,
-    /// Its default gateway
+    /// The guest's default gateway
     #[arg(long, value_name = "IP", requires = "address")]
     gateway: Option<String>,
-    /// Its name server [default: the gateway]
+    /// The guest's name server [default: the gateway]
     #[arg(long, value_name = "IP", requires = "address")]
     dns: Option<String>,
     /// Your own user-data; it is copied beside the answers file
@@ -300,10 +302,11 @@ impl Keys {
 }
 
 impl Order {
-    /// For commands that edit a VM in the answers file: the VM's name, the edit, and the confirmation. `None` for all others.
+    /// For commands that edit a VM in the answers file: the VM's name, the edit, and the confirmation. `None` for all
+    /// other commands.
     ///
     /// # Errors
-    /// `change` without anything to change.
+    /// Fails if `change` is given nothing to change.
     pub fn described(&self) -> Result<Option<(String, described::VmEdit, Option<String>)>, WrongUsage> {
         Ok(match self.clone() {
             Self::Add {
@@ -352,7 +355,8 @@ impl Order {
         })
     }
 
-    /// For all other commands: the VM's name, what to do with it, and the confirmation. `None` for `list`, `show` and `console`.
+    /// For commands that operate on a VM without editing its answers: the VM's name, the operation, and the
+    /// confirmation. `None` for all other commands, including `list`, `show` and `console`.
     ///
     /// # Errors
     /// A node, snapshot name or size that is not valid.

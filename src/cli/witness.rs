@@ -10,15 +10,16 @@ use crate::command::witness::image::Image;
 pub enum WitnessCommand {
     /// Give a third machine a vote, and fence by the nodes' watchdogs when a BMC does not answer
     ///
-    /// The VMs keep running. Each node is drained, reset by its watchdog, and fenced once as a proof.
+    /// The VMs keep running. Each node is drained, reset by its watchdog, and fenced once as a test.
     Add(NewWitness),
-    /// Take its vote away, and stop fencing by the watchdogs
+    /// Remove the witness's vote, and stop fencing by the watchdogs
     ///
     /// The VMs keep running. If the pair was fenced by watchdogs, each node is drained and fenced once. If the watchdogs are the only
     /// method, change `fencing` in the answers first.
     Remove,
     /// Build a container image that makes a NAS the witness
     ///
-    /// The image has keys of its own, and lets root log in with your SSH key. Import it on the NAS's admin page.
+    /// The image contains its own keys, and lets root log in with your SSH key. Import the image on the NAS's admin
+    /// page.
     Image(Image),
 }

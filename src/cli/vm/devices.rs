@@ -11,7 +11,7 @@ pub type Parsed = (String, DeviceEdit, Option<String>);
 /// What to do with a disk.
 #[derive(Debug, Clone, Subcommand)]
 pub enum Disk {
-    /// Give a VM an empty disk
+    /// Add an empty disk to a VM
     Add {
         /// Name of the VM
         name: String,
@@ -19,7 +19,7 @@ pub enum Disk {
         #[arg(value_parser = size::disk)]
         size: u64,
     },
-    /// Take a disk from a VM, and delete it
+    /// Detach a disk from a VM, and delete the disk
     Remove {
         /// Name of the VM
         name: String,
@@ -31,24 +31,24 @@ pub enum Disk {
     },
 }
 
-/// What to do with a network card.
+/// What to do with a network interface.
 #[derive(Debug, Clone, Subcommand)]
 pub enum Nic {
-    /// Give a VM a network card
+    /// Add a network interface to a VM
     Add {
         /// Name of the VM
         name: String,
         /// A bridge that exists on both nodes
         bridge: String,
-        /// Its MAC address [default: one of its own]
+        /// MAC address of the interface [default: generated]
         #[arg(long, value_name = "ADDRESS")]
         mac: Option<String>,
     },
-    /// Take a network card from a VM
+    /// Remove a network interface from a VM
     Remove {
         /// Name of the VM
         name: String,
-        /// Number or MAC address of the card, as `vm show` lists it
+        /// Number or MAC address of the interface, as `vm show` lists it
         card: String,
     },
 }
