@@ -62,7 +62,7 @@ pub struct GlobalOptions {
     /// SSH configuration file to use instead of your own
     #[arg(long, global = true, hide_short_help = true, value_name = "FILE")]
     pub ssh_config: Option<PathBuf>,
-    /// The two nodes are throw-away machines of a rehearsal, and this is what runs their VMs; any other node is refused
+    /// Treat the nodes as throw-away rehearsal machines whose VMs run on this hypervisor; other nodes are refused
     #[arg(long, global = true, hide = true, env = "HAPAIR_LAB", value_name = "HYPERVISOR")]
     pub lab: Option<LabProfile>,
     /// Reads that go to the nodes of `--host` together with the request for the configuration, to save a round trip.

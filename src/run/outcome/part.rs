@@ -11,7 +11,7 @@ pub enum Part {
     Migrate,
     /// Put a node in standby and take it out again
     Standby,
-    /// Shut down a node in order
+    /// Shut down a node cleanly
     Halt,
     /// Cut a node's power
     Power,
@@ -19,7 +19,7 @@ pub enum Part {
     Panic,
     /// Cut Corosync's first link
     ClusterLink,
-    /// Cut the link of DRBD and O2CB
+    /// Cut the link that DRBD and O2CB use
     ReplicationLink,
     /// Cut all links between the nodes
     BothLinks,
