@@ -1,7 +1,8 @@
-//! A node is lost and stays away: the other node keeps the VMs running, and later the lost node rejoins the pair.
+//! Proves that when a node is lost and stays down, the other node keeps the VMs running, and the lost node later
+//! rejoins the pair.
 //!
-//! A node that comes back at once hides problems that only show while it is away: OCFS2 resets a node whose mirror has
-//! been suspended for 150 s. So with OCFS2 the node stays away for longer than that.
+//! A node that comes back at once hides problems that only appear during a long outage: OCFS2 resets a node whose
+//! mirror has been suspended for 150 s. With OCFS2, the node therefore stays down for longer than that.
 
 use std::time::{Duration, Instant};
 
@@ -20,16 +21,16 @@ const RETURN: Duration = Duration::from_secs(2700);
 /// Time limit for reading the VM's state once: while the mirror is suspended, the read never returns.
 const LOOK: Duration = Duration::from_secs(15);
 
-/// How a node is lost in a rehearsal, and stays away.
+/// How a node is lost in a rehearsal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub enum Loss {
-    /// It breaks: it is off and doesn't start again, but its BMC answers
+    /// The node fails: it is off and doesn't start again, but its BMC responds
     Power,
-    /// It breaks, and its BMC loses power too
+    /// The node fails, and its BMC loses power too
     Mains,
     /// The cable for DRBD is cut; the second cluster link stays up
     Cable,
-    /// It is shut down cleanly
+    /// The node is shut down cleanly
     Halt,
 }
 
@@ -40,8 +41,8 @@ pub struct Absence {
     time: Duration,
 }
 
-/// The absences that were asked for. By default, a loss that the pair can recover from by itself: with fencing by SSH
-/// that is a shutdown, since SSH can't switch off a node that doesn't answer.
+/// The requested absences. The default is a loss that the pair can recover from by itself. With fencing by SSH that is
+/// a clean shutdown, since SSH can't power off an unresponsive node.
 pub fn wanted(losses: &[Loss], answers: &Answers, seconds: Option<u64>) -> Vec<Absence> {
     let seconds = seconds.unwrap_or(if answers.storage.layout == Layout::Ocfs2 { 200 } else { 0 });
     let usual = [if answers.fencing.method.uses_ssh() { Loss::Halt } else { Loss::Power }];
@@ -49,28 +50,29 @@ pub fn wanted(losses: &[Loss], answers: &Answers, seconds: Option<u64>) -> Vec<A
     losses.iter().map(|loss| Absence { loss: *loss, time: Duration::from_secs(seconds) }).collect()
 }
 
-/// How long the VM may take to run again, by the host's clock: fencing, and then the time until OCFS2 considers the lost node dead.
-/// That is two and a half minutes, but five times as long on emulated machines.
+/// How long the VM may take to run again, by the host's clock: fencing, plus the time until OCFS2 considers the lost
+/// node dead. That takes two and a half minutes, or five times as long on emulated machines.
 fn takeover_limit(answers: &Answers) -> Duration {
     Duration::from_secs(600 * answers.pace()).div_f64(answers.clock_rate())
 }
 
-/// What is watched if there is no VM: the rehearsal itself writes to the shared mount.
+/// The name of the observed workload if there is no VM: the rehearsal itself writes to the shared mount.
 const NOBODY: &str = "a write to the shared mount";
 
-/// Returns a text that changes with every write: the VM's last tick, or without a VM what was just written on that node.
+/// Returns a text that changes with every write: the VM's last tick or, without a VM, the result of a new write on the
+/// node.
 fn last_write(stage: &Stage<'_>, at: At, vm: Option<&str>) -> Result<String> {
     if let Some(vm) = vm {
         return proof::last_tick(stage.setup, stage.pair, at, vm, LOOK).map(|tick| format!("{tick:?}"));
     }
     if stage.setup.answers.storage.layout == Layout::DrbdPerVm {
-        // Nothing is mirrored yet, so there is only the node itself.
+        // Without a VM nothing is mirrored, so only check that the node itself is alive.
         return proof::exec(stage.pair, at, &Cmd::read(["cat", "/proc/uptime"]));
     }
     write_to_mount(stage, at)
 }
 
-/// Creates a file on the shared mount and removes it; returns what was in it.
+/// Creates a file on the shared mount, removes it, and returns its content.
 fn write_to_mount(stage: &Stage<'_>, at: At) -> Result<String> {
     let file = format!("{}/.rehearsal-away", stage.setup.answers.storage.mount);
     let script = "cat /proc/uptime >\"$1\" && sync \"$1\" && cat \"$1\" && rm \"$1\"";
@@ -83,7 +85,7 @@ impl Absence {
         (self.loss != Loss::Cable).then_some(self.loss != Loss::Halt)
     }
 
-    /// What happens, for the output.
+    /// Describes the loss, for the output.
     pub fn title(&self) -> &'static str {
         match self.loss {
             Loss::Power => "a node stays off",
@@ -93,10 +95,7 @@ impl Absence {
         }
     }
 
-    /// Runs the proof.
-    ///
-    /// # Errors
-    /// When the VMs don't keep running, or the pair doesn't become healthy again.
+    /// Runs the proof. Fails if the VMs don't keep running, or the pair doesn't become healthy again.
     pub fn prove(&self, stage: &mut Stage<'_>) -> Result<()> {
         let vm = stage.setup.answers.vms.first().map(|vm| vm.name.clone());
         let host = match &vm {
@@ -106,13 +105,14 @@ impl Absence {
             }
             None => stage.pair.at(At::Second).name.clone(),
         };
-        // Lose the node that runs the VM: that is the worse case, since the VM has to move.
+        // Lose the node that runs the VM. That is the harder case, since the VM has to fail over.
         let lost = if host == stage.pair.at(At::First).name { At::First } else { At::Second };
         let boots = proof::boot_ids(stage.pair)?;
         let before = last_write(stage, lost, vm.as_deref())?;
         say(self.title());
         if stage.setup.answers.storage.layout == Layout::Ocfs2 {
-            // From now on the other node has to ask this one before it can look at the mount, and gets no answer until OCFS2 has given it up.
+            // After this write, the other node needs a lock from the lost node to access the mount, and blocks until
+            // OCFS2 declares the lost node dead.
             write_to_mount(stage, lost)?;
         }
         let began = Instant::now();
@@ -185,8 +185,8 @@ impl Absence {
         stage.lab.power_on(machine)
     }
 
-    /// Waits until the time is over and the VM writes; returns its longest silence. After a cut cable, either node may
-    /// be the one that carries on.
+    /// Waits until the absence has lasted long enough and the VM is writing. Returns the longest interval without a
+    /// write. After a cable cut, either node may be the survivor.
     fn watch(
         &self,
         stage: &Stage<'_>,
@@ -239,7 +239,7 @@ impl Absence {
             .with_context(|| format!("no node survived without a reset while {}", self.title()))
     }
 
-    /// A node's mirror, in one line.
+    /// The state of a node's mirrors, in one line.
     fn mirror_state(stage: &Stage<'_>, at: At) -> String {
         match proof::exec(stage.pair, at, &Cmd::read(["cat", "/proc/drbd"])) {
             Ok(text) => match proof::device_lines(&text).collect::<Vec<_>>().join("; ") {

@@ -1,8 +1,8 @@
 //! A BMC for each machine of a rehearsal: `ipmi_sim` from Debian's package openipmi, which speaks IPMI 2.0 over LAN
-//! like a real one. It really switches the machine: its chassis control asks this process, which cuts or restores the
-//! machine's power in the same way as the proofs do.
+//! like a real BMC. It really controls the machine's power: its chassis control calls back into this process, which
+//! cuts or restores the power in the same way as the proofs do.
 
-// It runs on this host and never on a node, so there is no transport for it to go through.
+// ipmi_sim runs on this host and never on a node, so it does not go through a transport.
 #![allow(clippy::disallowed_methods)]
 
 mod lan;
@@ -34,37 +34,32 @@ pub const PORT: u16 = 623;
 /// The program that simulates a BMC.
 pub const PROGRAM: &str = "ipmi_sim";
 
-/// How it differs from a real one, for the reader of the rehearsal's output.
+/// How the simulated BMC differs from a real one, for the rehearsal's output.
 pub const LIMIT: &str = "The BMCs are Debian's ipmi_sim: the protocol and the switching are real.";
 
-/// User at each BMC.
+/// The user name on each BMC.
 const USER: &str = "hapair";
 
-/// The program that ipmi_sim calls with `get power`, `set power 0`, `set reset 1`... It passes the arguments on and prints the answer.
+/// The script that ipmi_sim calls with `get power`, `set power 0`, `set reset 1` and so on. The script forwards its
+/// arguments to this process and prints the reply.
 const CONTROL: &str = include_str!("bmc/control.pl");
 
-/// Configuration of its management controller: what `mc info` reports.
+/// Configuration of ipmi_sim's management controller: what `mc info` reports.
 const CONTROLLER: &str = "mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02\nmc_enable 0x20\n";
 
-/// What a BMC switches.
+/// The power control of the machine that a BMC manages.
 pub trait Chassis: Send + Sync {
     /// Whether the machine has power and runs.
     fn is_on(&self) -> bool;
 
     /// Switches the power on; does nothing if it is on already.
-    ///
-    /// # Errors
-    /// When the machine can't be started.
     fn power_on(&self) -> Result<()>;
 
-    /// Cuts the power: whatever the machine hadn't written yet is lost.
-    ///
-    /// # Errors
-    /// When the machine can't be ended.
+    /// Cuts the power. Data that the machine has not written yet is lost.
     fn power_off(&self) -> Result<()>;
 }
 
-/// A BMC.
+/// A simulated BMC.
 #[derive(Debug)]
 pub struct Bmc {
     folder: PathBuf,
@@ -78,10 +73,10 @@ pub struct Bmc {
 }
 
 impl Bmc {
-    /// Starts a BMC that answers at `address` (and `port`, which is [`PORT`] except in tests) and switches `chassis`. A
-    /// reset leaves the machine without power for `dark`. The BMC answers before that: ipmitool asks again after a
-    /// second, and would reset the machine twice. Each BMC needs its own `folder`, best in memory, because the password
-    /// is stored there. User and password are set here.
+    /// Starts a BMC that listens at `address` and `port` ([`PORT`] except in tests), and controls `chassis`. A reset
+    /// leaves the machine without power for the duration `dark`. The BMC replies before that time is over, because
+    /// ipmitool retries after a second and would reset the machine twice. Each BMC needs its own `folder`, preferably
+    /// in memory, because the password is stored there. This function chooses the user and the password.
     ///
     /// # Errors
     /// When ipmi_sim is missing or can't be started, or the folder can't be written.
@@ -90,10 +85,7 @@ impl Bmc {
         Self::start_with_password(folder, address, port, chassis, dark, &password)
     }
 
-    /// The same with a given password; ipmi_sim accepts at most 16 characters.
-    ///
-    /// # Errors
-    /// As [`Bmc::start`].
+    /// Like [`Bmc::start`], with a given password. ipmi_sim accepts at most 16 characters.
     pub fn start_with_password(
         folder: &Path,
         address: &str,
@@ -107,7 +99,7 @@ impl Bmc {
             .with_context(|| format!("protect {}", folder.display()))?;
         let open = fs::File::open(folder).with_context(|| format!("open {}", folder.display()))?;
         let listener = UnixListener::bind(socket(&open)).with_context(|| format!("listen in {}", folder.display()))?;
-        // A saved pair finds the same BMCs again.
+        // Derive the GUID from the address, so that a saved pair finds the same BMCs again.
         let guid = format!("{:x}", Sha256::digest(format!("{address}:{port}")));
         let files = [
             ("lan.conf", settings(&lan::behind(address)?, port, password, &guid[..32])),
@@ -143,26 +135,24 @@ impl Bmc {
         Ok(bmc)
     }
 
-    /// Its address and login.
+    /// The BMC's address and login.
     pub fn access(&self) -> &answers::Bmc {
         &self.access
     }
 
-    /// The power commands that it has carried out, in order: `set power 0`, `set reset 1`.
+    /// The power commands that the BMC has executed, in order, such as `set power 0` or `set reset 1`.
     pub fn done(&self) -> Vec<String> {
         self.control.done().clone()
     }
 
-    /// Breaks the machine, or repairs it: a broken machine stays off whatever its BMC is told, and the BMC reports success.
+    /// Marks the machine as broken or repaired. A broken machine stays off whatever command its BMC receives, although
+    /// the BMC reports success.
     pub fn set_broken(&self, broken: bool) {
         self.control.broken.store(broken, Ordering::Relaxed);
     }
 
-    /// Cuts the BMC's own power, so that it no longer answers, or restores it. Its process ends at the latest with the
-    /// thread that calls this, so that none is left when hapair is killed.
-    ///
-    /// # Errors
-    /// When its process can't be started or ended.
+    /// Cuts or restores the BMC's own power. Without power, the BMC does not respond. The ipmi_sim process ends at the
+    /// latest with the calling thread, so that no process is left behind when hapair is killed.
     pub fn set(&mut self, up: bool) -> Result<()> {
         if !up {
             self.lan = None;
@@ -193,10 +183,7 @@ impl Bmc {
         Ok(())
     }
 
-    /// Ends it for good: it no longer switches anything on, whatever it was told before.
-    ///
-    /// # Errors
-    /// When its process can't be ended.
+    /// Stops the BMC permanently. A pending reset will not power the machine on afterwards.
     pub fn end(&mut self) -> Result<()> {
         *self.control.ended() = true;
         self.set(false)
@@ -216,14 +203,14 @@ impl Drop for Bmc {
     }
 }
 
-/// The socket where its chassis control reaches this process. A socket's path may have at most 107 bytes, and the
-/// folder's own path may be longer.
+/// The socket through which the chassis control script reaches this process. The path goes through /proc, because a
+/// socket's path is limited to 107 bytes and the folder's path may be longer.
 fn socket(folder: &fs::File) -> String {
     format!("/proc/self/fd/{}/control.sock", folder.as_raw_fd())
 }
 
-/// Its `lan.conf` (ipmi_lan(5); `chassis_control` and the GUID, without which it speaks no IPMI 2.0, as in ipmi_sim's own
-/// example).
+/// The content of `lan.conf` (ipmi_lan(5)). `chassis_control` and the GUID follow ipmi_sim's own example; without a
+/// GUID, ipmi_sim does not speak IPMI 2.0.
 fn settings(address: &str, port: u16, password: &str, guid: &str) -> String {
     format!(
         "name \"bmc\"\nset_working_mc 0x20\nstartlan 1\n  addr {address} {port}\n  priv_limit admin\n  \
@@ -232,7 +219,7 @@ fn settings(address: &str, port: u16, password: &str, guid: &str) -> String {
     )
 }
 
-/// Its chassis control.
+/// Executes the BMC's chassis control commands.
 #[derive(Clone)]
 struct Control {
     chassis: Arc<dyn Chassis>,
@@ -240,9 +227,9 @@ struct Control {
     dark: Duration,
     /// The power commands carried out, in order.
     done: Arc<Mutex<Vec<String>>>,
-    /// Once set, nothing is switched on any more.
+    /// Once set, the machine is never powered on again.
     ended: Arc<Mutex<bool>>,
-    /// The machine doesn't start, although its BMC accepts the command.
+    /// While set, the machine doesn't start, although its BMC accepts the command.
     broken: Arc<AtomicBool>,
 }
 
@@ -314,13 +301,13 @@ impl Control {
         if self.broken.load(Ordering::Relaxed) { Ok(()) } else { self.chassis.power_on() }
     }
 
-    /// Cuts the power, and restores it a while after the answer.
+    /// Cuts the power, and restores it in the background after `dark`.
     fn reset(&self) -> Result<()> {
         self.chassis.power_off()?;
         let control = self.clone();
         thread::spawn(move || {
             thread::sleep(control.dark);
-            // The lock is held while the machine starts: after the BMC has ended, nothing may be switched on.
+            // Hold the lock while the machine starts, so that nothing is powered on after the BMC has stopped.
             let ended = control.ended();
             if !*ended {
                 // A failure needs no report: whoever waits for the machine sees that it is off.

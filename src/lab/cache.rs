@@ -1,4 +1,4 @@
-//! Keeps what is expensive to build between runs. The name of each entry contains a hash of everything that it was built from.
+//! Caches artifacts that are expensive to build. Each entry's name contains a hash of all its inputs.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -8,14 +8,11 @@ use rustix::fs::{FlockOperation, flock};
 
 use super::command;
 
-/// Returns the cache entry for these parts, and builds it first if there is none.
+/// Returns the cache entry for these inputs, and builds it first if it does not exist.
 ///
-/// `kind` is the type of entry (`rootfs`), `suffix` ends its name (`.tar`, or empty for a folder), `parts` is
-/// everything that its content depends on. `build` gets the path that it must create (a file or a folder). Only when it
-/// returns `Ok` is that path renamed to become the entry, so a killed build never leaves half an entry.
-///
-/// # Errors
-/// When the cache can't be written, or `build` fails.
+/// `kind` is the type of entry (`rootfs`), `suffix` is the end of its name (`.tar`, or empty for a folder), and `parts`
+/// is everything that the content depends on. `build` receives the path of the file or folder to create. That path is
+/// renamed to the entry only after `build` returns `Ok`, so a killed build never leaves a partial entry.
 pub fn entry(
     cache: &Path,
     kind: &str,
@@ -44,7 +41,7 @@ pub fn entry(
     let partial = cache.join(format!("{kind}.partial{suffix}"));
     remove(&partial)?;
     if let Err(error) = build(&partial) {
-        // The reader needs the error of the build; whatever is left here is removed by the next run at the latest.
+        // Report the build's error, not this one. The next run removes whatever is left.
         let _ = remove(&partial);
         return Err(error);
     }
@@ -53,9 +50,6 @@ pub fn entry(
 }
 
 /// Removes a file or a folder, if it exists.
-///
-/// # Errors
-/// When it can't be removed.
 pub fn remove(path: &Path) -> Result<()> {
     let result = match fs::symlink_metadata(path) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
@@ -66,11 +60,8 @@ pub fn remove(path: &Path) -> Result<()> {
     result.with_context(|| format!("remove {}", path.display()))
 }
 
-/// Creates a folder in the cache for the files of one run, and a lock that shows that the run is alive. Folders of
-/// killed runs, whose lock nobody holds any more, are removed first: each contains two disks.
-///
-/// # Errors
-/// When the folder can't be made.
+/// Creates a folder in the cache for the files of one run, and a lock that shows that the run is alive. First removes
+/// the folders of killed runs, whose locks nobody holds, because each such folder contains two disks.
 pub fn run_folder(cache: &Path) -> Result<(PathBuf, File)> {
     for entry in fs::read_dir(cache).with_context(|| format!("read {}", cache.display()))?.flatten() {
         let path = entry.path();

@@ -11,18 +11,17 @@ use anyhow::{Context, Result, bail};
 /// How many of a failed command's last lines are shown.
 const LAST_LINES: usize = 8;
 
-/// Runs a program and returns what it wrote to standard output. `doing` is its purpose, for messages ("unpack the root tree").
+/// Runs a program and returns its standard output. `doing` describes the purpose, for messages ("unpack the root
+/// tree").
 ///
 /// # Errors
-/// When it can't be started, or exits with a code other than 0; names the command, its exit code and its last lines.
+/// When the program can't be started, or exits with a code other than 0. The error includes the command, the exit code
+/// and the last lines of output.
 pub fn run<S: AsRef<OsStr>>(doing: &str, program: &str, arguments: &[S]) -> Result<String> {
     run_with_input(doing, program, arguments, &[])
 }
 
 /// Like [`run`], with bytes for the program's standard input.
-///
-/// # Errors
-/// As [`run`].
 pub fn run_with_input<S: AsRef<OsStr>>(doing: &str, program: &str, arguments: &[S], input: &[u8]) -> Result<String> {
     let words: Vec<&OsStr> = arguments.iter().map(AsRef::as_ref).collect();
     let output = duct::cmd(program, &words)

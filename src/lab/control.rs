@@ -1,4 +1,5 @@
-//! The switches of machines that are kept running, on a Unix socket: a scenario sends one line and reads the answer.
+//! A Unix socket that controls the power, disks and links of machines that are kept running. A scenario sends one line
+//! and reads the reply.
 
 use std::fs::{File, Permissions};
 use std::io::{BufRead as _, BufReader, ErrorKind, Write as _};
@@ -32,7 +33,7 @@ pub(super) fn listen(folder: &Path) -> Result<UnixListener> {
     Ok(listener)
 }
 
-/// Carries out requests until Ctrl-C. The answer is `ok`, `on`, `off`, or begins with `error:`.
+/// Serves requests until Ctrl-C. The reply is `ok`, `on` or `off`, or starts with `error:`.
 pub(super) fn serve(listener: &UnixListener, lab: &mut dyn Lab, setup: &Setup, cancel: &Cancel) -> Result<()> {
     while !cancel.requested() {
         let mut stream = match listener.accept() {
@@ -67,7 +68,7 @@ fn execute(request: &str, lab: &mut dyn Lab, setup: &Setup) -> Result<&'static s
             lab.witness().context("this engine has no witness: use --engine uml")?.set_power(verb == "power-on")?;
         }
         ("power-off" | "unplug", _, Some(machine)) => {
-            // Otherwise the fencing would switch it on again.
+            // Otherwise fencing would power the machine on again.
             lab.set_broken(machine, true);
             lab.power_off(machine)?;
             if verb == "unplug" {

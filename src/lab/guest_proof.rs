@@ -1,4 +1,5 @@
-//! What the first guest itself says about a move or a failure: its boot id, and whether it still has every record that it synced.
+//! Checks a migration or a failure from inside the first guest: the guest's boot id, and whether the guest still has
+//! every record that it synced.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -14,7 +15,7 @@ use crate::answers::{Image, LabProfile};
 const BOOT: Duration = Duration::from_secs(600);
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The guest; `None` if there is none that the lab can reach.
+/// Contains `None` if there is no guest that the lab can reach.
 pub struct GuestProof(Option<Recorder>);
 
 impl GuestProof {
@@ -48,7 +49,7 @@ impl GuestProof {
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 while !done.load(Ordering::Relaxed) {
-                    // The guest is away for a part of the time; only what it acknowledges counts.
+                    // The guest is unreachable part of the time. Only acknowledged writes count.
                     let _ = recorder.write();
                     std::thread::sleep(PAUSE);
                 }

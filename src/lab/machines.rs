@@ -1,4 +1,4 @@
-//! Two throw-away machines: what an engine (`uml`, `qemu`) must be able to do with them.
+//! The interface that an engine (`uml`, `qemu`) implements to provide two throw-away machines.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -11,9 +11,7 @@ use crate::answers::{Bmc, HypervisorKind, LabProfile};
 /// Which of the two machines: `First` is node1, `Second` is node2.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Machine {
-    /// The first machine.
     First,
-    /// The second machine.
     Second,
 }
 
@@ -44,18 +42,18 @@ pub enum Link {
 pub struct Login {
     /// Address, as seen from where hapair itself runs (inside the lab's network namespace, if it has one).
     pub host: String,
-    /// TCP port of its SSH server.
+    /// TCP port of the machine's SSH server.
     pub port: u16,
     /// Private key, mode 0600.
     pub key: PathBuf,
-    /// known_hosts file that holds both machines' host keys.
+    /// The known_hosts file with both machines' host keys.
     pub known_hosts: PathBuf,
 }
 
 /// Specification of the two machines.
 #[derive(Debug, Clone)]
 pub struct MachineSpec {
-    /// Host names, as `uname -n` will say.
+    /// Host names, as `uname -n` prints them.
     pub names: [String; 2],
     /// Debian release: `bookworm` or `trixie`.
     pub release: String,
@@ -65,9 +63,9 @@ pub struct MachineSpec {
     pub second: [String; 2],
     /// Size of the partition for DRBD, in MiB.
     pub data_mib: u64,
-    /// Leave the room for the DRBD partition free instead of making it.
+    /// Leave free space for the DRBD partition instead of creating the partition.
     pub leave_free: bool,
-    /// Whether a User-Mode Linux machine can discard on its data disk.
+    /// Whether the data disk of a User-Mode Linux machine supports discard.
     pub discards: bool,
     /// Hypervisor that the answers ask for.
     pub hypervisor: HypervisorKind,
@@ -77,13 +75,13 @@ pub struct MachineSpec {
     pub saved: Option<PathBuf>,
     /// Give the machines a shared disk and watchdogs, for SBD.
     pub sbd: bool,
-    /// Give them watchdogs, also without that disk.
+    /// Give the machines watchdogs even without the shared disk.
     pub watchdog: bool,
     /// Packages that are in the image already (`--preinstalled`); empty for a fresh machine.
     pub preinstalled: Vec<String>,
     /// Packages that the machines must be able to install from their package source, with all dependencies.
     pub offered: Vec<String>,
-    /// Where images and packages are kept between runs.
+    /// Where images and packages are cached between runs.
     pub cache: PathBuf,
     /// Where this run's disks, logs and sockets live; removed by [`Lab::gone`].
     pub scratch: PathBuf,
@@ -98,12 +96,13 @@ pub struct Sbd {
     pub watchdog: String,
 }
 
-/// A third, small machine on the network of the logins. It has the same system as a fresh node, and gets its disk when it first starts.
+/// A third, small machine on the login network. The witness has the same system as a fresh node, and its disk is
+/// created when it first starts.
 pub trait LabWitness {
-    /// How to log in. The nodes reach it at the same address.
+    /// How to log in to the witness. The nodes reach the witness at the same address.
     fn login(&self) -> Login;
 
-    /// Switches it on, or cuts its power.
+    /// Powers the witness on, or cuts its power.
     fn set_power(&self, on: bool) -> Result<()>;
 }
 
@@ -137,15 +136,9 @@ pub trait Lab: Send {
     fn data_device(&self) -> String;
 
     /// Switches a machine on. Returns at once; the caller waits for SSH.
-    ///
-    /// # Errors
-    /// When the machine can't be started, with its console's last lines.
     fn power_on(&mut self, machine: Machine) -> Result<()>;
 
-    /// Cuts the power: the machine stops at once and can't write anything more.
-    ///
-    /// # Errors
-    /// When its process can't be ended.
+    /// Cuts the power: the machine stops immediately and can't write anything more.
     fn power_off(&mut self, machine: Machine) -> Result<()>;
 
     /// Whether the machine's process runs.
@@ -155,9 +148,6 @@ pub trait Lab: Send {
     fn console(&self, machine: Machine) -> &Path;
 
     /// Cuts a link between the machines, or restores it.
-    ///
-    /// # Errors
-    /// When the network can't be changed.
     fn set_link(&mut self, link: Link, up: bool) -> Result<()>;
 
     /// Cuts the network over which hapair logs in to a machine, or restores it. Neither end is notified, and the pair's links stay up.
@@ -168,10 +158,7 @@ pub trait Lab: Send {
         anyhow::bail!("the engine {} can't cut only the logins: use --engine uml", self.engine())
     }
 
-    /// Their disks.
-    ///
-    /// # Errors
-    /// When this engine can't change or save them.
+    /// The machines' disks. Fails if this engine can't change or save disks.
     fn disks(&self) -> Result<&dyn LabDisks> {
         anyhow::bail!("the engine {} can't change or save its disks: use --engine uml", self.engine())
     }
@@ -184,16 +171,13 @@ pub trait Lab: Send {
     /// Address and login of each machine's BMC, as the machines see them.
     fn bmcs(&self) -> [Bmc; 2];
 
-    /// The second way to switch the machines: a power strip with its own power supply. It speaks the same protocol as
-    /// the BMCs, at its own addresses. An engine without one returns the BMCs.
+    /// A second way to control the machines' power: a power strip with its own power supply. The strip speaks the same
+    /// protocol as the BMCs, at different addresses. An engine without a power strip returns the BMCs.
     fn strips(&self) -> [Bmc; 2] {
         self.bmcs()
     }
 
-    /// Cuts the power of the power strip's management, or restores it. The machines keep running.
-    ///
-    /// # Errors
-    /// When its process can't be started or ended.
+    /// Cuts or restores the power of the power strip's management interface. The machines keep running.
     fn set_strips(&mut self, _up: bool) -> Result<()> {
         Ok(())
     }
@@ -201,26 +185,25 @@ pub trait Lab: Send {
     /// The shared disk and the watchdogs; `None` if the [`MachineSpec`] didn't ask for them.
     fn sbd(&self) -> Option<Sbd>;
 
-    /// Cuts the power of a machine's BMC, so that it no longer answers, or restores it. The machine itself keeps running.
-    ///
-    /// # Errors
-    /// When its process can't be started or ended.
+    /// Cuts or restores the power of a machine's BMC. Without power the BMC does not respond, but the machine keeps
+    /// running.
     fn set_bmc(&mut self, machine: Machine, up: bool) -> Result<()>;
 
-    /// Breaks a machine, or repairs it. Once a broken machine is off, its BMC still accepts the command to start it, but it stays off.
+    /// Marks a machine as broken or repaired. Once a broken machine is off it stays off, although its BMC still accepts
+    /// the power-on command.
     fn set_broken(&mut self, machine: Machine, broken: bool);
 
-    /// The power commands that a machine's BMC has carried out since its start, in order and as ipmi_sim writes them:
-    /// `set power 0`, `set reset 1`.
+    /// The power commands that a machine's BMC has executed since it started, in order and in ipmi_sim's words, such as
+    /// `set power 0` or `set reset 1`.
     fn switched(&self, machine: Machine) -> Vec<String>;
 
-    /// How to log in.
+    /// How to log in to a machine.
     fn login(&self, machine: Machine) -> Login;
 
-    /// How long a machine may take from power-on or reboot to SSH here: a limit, not an estimate.
+    /// The time limit from power-on or reboot until SSH responds. Not an estimate of the usual time.
     fn patience(&self) -> Duration;
 
-    /// Switches both machines off and removes everything that this run created, except the cache.
+    /// Powers both machines off and removes everything that this run created, except the cache.
     ///
     /// # Errors
     /// When something is left behind; says what.

@@ -15,8 +15,9 @@ use crate::answers::{
 pub const CLUSTER: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 77, 0, 1), Ipv4Addr::new(10, 77, 0, 2)];
 /// Addresses of the second link.
 pub const SECOND: [Ipv4Addr; 2] = [Ipv4Addr::new(10, 78, 0, 1), Ipv4Addr::new(10, 78, 0, 2)];
-/// Size of the DRBD partition without any VM: OCFS2 with its two journals, and space for what the proofs write. It is
-/// small because all of it is copied after each loss of a node: it is less than what DRBD's activity log covers.
+/// Size of the DRBD partition without any VM: OCFS2 with its two journals, and space for what the proofs write. The
+/// partition is smaller than the area that DRBD's activity log covers, so all of it is copied after each loss of a
+/// node. That is why it is kept small.
 const DATA_MIB: u64 = 256;
 /// Size of a VM's disk.
 const DISK_BYTES: u64 = 32 << 20;
@@ -33,15 +34,14 @@ pub fn data_mib(disks: usize) -> u64 {
 pub struct Ground {
     /// Path of the backing device.
     pub device: String,
-    /// What runs the VMs on them.
+    /// What runs the VMs on the machines.
     pub hypervisor: LabProfile,
-    /// Their BMCs.
     pub bmcs: [Bmc; 2],
-    /// The second way to switch them: see [`Lab::strips`](super::machines::Lab::strips).
+    /// The machines' power strips: see [`Lab::strips`](super::machines::Lab::strips).
     pub strips: [Bmc; 2],
-    /// Their shared disk and watchdogs.
+    /// The machines' shared disk and watchdogs.
     pub sbd: Option<Sbd>,
-    /// The address of their witness, and their watchdog for fencing with it.
+    /// The witness's address, and the watchdog device that the machines use for fencing with the witness.
     pub witness: Option<(String, String)>,
 }
 
@@ -74,7 +74,7 @@ pub fn tutorial() -> Answers {
     answers
 }
 
-/// The answers with another layout, and with the `initial_sync` that is usual for it.
+/// The answers with another layout, and with that layout's default `initial_sync`.
 pub fn with_layout(mut answers: Answers, layout: Layout) -> Answers {
     if answers.storage.layout != layout {
         answers.storage.layout = layout;
@@ -176,9 +176,9 @@ pub fn placeholders() -> [Bmc; 2] {
     [bmc("the machine's BMC"), bmc("the machine's BMC")]
 }
 
-/// `ssh` stays as it is, and so does `sbd` if the machines have what it needs. Every other method uses the machines'
-/// own BMCs: `ipmi` directly, an agent as fence_ipmilan. The same goes for each of several levels, but those after the
-/// first use the machines' power strip.
+/// Adapts the fencing method. `ssh` is unchanged, and so is `sbd` if the machines have a shared disk and watchdogs.
+/// Every other method uses the machines' BMCs: `ipmi` directly, and an agent by becoming fence_ipmilan. Multiple levels
+/// are adapted in the same way, except that the levels after the first use the machines' power strip.
 fn fencing(fencing: &mut Fencing, ground: &Ground, change: &mut dyn FnMut(String, String, &str)) {
     let from = fencing.method.name().to_owned();
     watchdog(&mut fencing.method, ground, change);
@@ -208,7 +208,8 @@ fn fencing(fencing: &mut Fencing, ground: &Ground, change: &mut dyn FnMut(String
     change("fencing.method".to_owned(), from, fencing.method.name());
 }
 
-/// Gives the method `watchdog` the machines' own; without a witness, their BMCs take its place.
+/// Makes the method `watchdog` use the machines' watchdog device. Without a witness, the machines' BMCs replace the
+/// method.
 fn watchdog(method: &mut FencingMethod, ground: &Ground, change: &mut dyn FnMut(String, String, &str)) {
     match (method, &ground.witness) {
         (FencingMethod::Watchdog { watchdog }, Some((_, own))) => {
@@ -237,8 +238,8 @@ fn by_bmc(method: &mut FencingMethod, place: &str, bmcs: &[Bmc; 2], change: &mut
             change(format!("{place}.agent"), name.clone(), &format!("{agent}, with the machines' BMCs"));
             agent.clone_into(name);
             **nodes = bmcs.each_ref().map(|bmc| {
-                // The agent counts how often it queries a node that doesn't come on again, and each query takes seconds
-                // on an emulated machine.
+                // The agent's timeout counts the queries to a node that doesn't power on again, and each query takes
+                // seconds on an emulated machine.
                 [("ip", bmc.address.as_str()), ("username", &bmc.user), ("lanplus", "1"), ("power_timeout", "5")]
                     .map(|(name, value)| (name.to_owned(), Secret::new(value)))
                     .into_iter()
@@ -272,7 +273,7 @@ fn smaller(vm: &mut Vm, change: &mut dyn FnMut(String, String, &str)) {
             vm.source = demo();
         }
         VmSource::Made { memory_mib, vcpus, firmware, uefi_variables, definition, disks, .. } => {
-            // UEFI itself needs more than the guest.
+            // The UEFI firmware needs more memory than the guest does.
             let most = if *firmware == Firmware::Uefi { 2 * MEMORY_MIB } else { MEMORY_MIB };
             if let Some(definition) = definition.take() {
                 change(place("definition"), definition.path, "none");
@@ -300,7 +301,8 @@ fn smaller(vm: &mut Vm, change: &mut dyn FnMut(String, String, &str)) {
     }
 }
 
-/// Replaces a VM's network cards by one in the guests' network, or by none if it has no number there.
+/// Replaces a VM's network interfaces with one interface on the guests' network, or with none if the VM has no guest
+/// number.
 fn connect(vm: &mut Vm, number: Option<u8>, change: &mut dyn FnMut(String, String, &str)) {
     let VmSource::Made { interfaces, .. } = &mut vm.source else { return };
     let own = number.map(|number| Interface {

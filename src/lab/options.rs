@@ -51,10 +51,10 @@ pub struct Options {
     /// Install nothing: start the machines, leave them running and print how to log in, by hand or with the wizard
     #[arg(long, hide = true)]
     pub machines: bool,
-    /// Make the data disks larger by so many GiB; they take room only for what is written
+    /// Enlarge the data disks by this many GiB; only written data takes up space
     #[arg(long, value_name = "GIB", default_value_t = 0, hide = true)]
     pub spare_gib: u32,
-    /// Let the data disks of User-Mode Linux machines discard, which is too slow for mkfs.ocfs2
+    /// Enable discard on the data disks of User-Mode Linux machines (too slow for mkfs.ocfs2)
     #[arg(long, hide = true)]
     pub discards: bool,
     /// Emulator to use instead of qemu-system-x86_64
@@ -66,7 +66,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// The words of `hapair install` in the format that was asked for.
+    /// The arguments for `hapair install` with the requested output format.
     pub(super) fn install_command(&self) -> &'static [&'static str] {
         if self.format == Format::Json { &["install", "--format", "json"] } else { &["install"] }
     }

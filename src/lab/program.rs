@@ -1,4 +1,4 @@
-//! hapair as a user starts it: a separate process, with an answers file and options.
+//! Runs hapair as a user would: as a separate process, with an answers file and options.
 
 // The lab's own programs run on this host and never on a node, so there is no transport for them to go through.
 #![allow(clippy::disallowed_methods)]
@@ -22,13 +22,10 @@ use crate::run::failure::Failure;
 use crate::run::journal::{Journal, Line};
 use crate::run::setup::{GlobalOptions, Setup};
 
-/// This program's own file, for starting it again.
+/// The path of this program's executable, for starting it again.
 ///
-/// A rehearsal takes long enough for a build or an upgrade to replace the file meanwhile. What runs can still be started then, through a
-/// file that every process started from here inherits open.
-///
-/// # Errors
-/// When it can't be found.
+/// A rehearsal takes long enough for a build or an upgrade to replace the file. The running version can then still be
+/// started, through an open file descriptor that every child process inherits.
 pub(super) fn program_file() -> Result<PathBuf> {
     static OPEN: OnceLock<File> = OnceLock::new();
     let path = std::env::current_exe().context("find hapair's own program file")?;
@@ -43,9 +40,9 @@ pub(super) fn program_file() -> Result<PathBuf> {
 /// hapair, and the options it is started with.
 #[derive(Debug, Clone)]
 pub struct Program {
-    /// The program; `None` for the one that runs now.
+    /// The executable; `None` for the currently running program.
     file: Option<PathBuf>,
-    /// Its answers file.
+    /// The answers file to pass.
     pub answers: PathBuf,
     places: GlobalOptions,
     state: PathBuf,
@@ -57,7 +54,7 @@ pub struct Program {
 pub struct Ran {
     /// Exit code.
     pub code: u8,
-    /// Its lines in the journal.
+    /// The run's lines in the journal.
     lines: Vec<Line>,
 }
 
@@ -72,7 +69,7 @@ impl Ran {
         done.unwrap_or_default()
     }
 
-    /// The failure that it reported.
+    /// The failure that the run reported.
     #[must_use]
     pub fn failure(&self) -> Option<&Failure> {
         self.lines.iter().rev().find_map(|line| match &line.event {
@@ -84,9 +81,6 @@ impl Ran {
 
 impl Program {
     /// Writes the answers file for the pair of a rehearsal.
-    ///
-    /// # Errors
-    /// When the file can't be written.
     pub fn new(file: Option<PathBuf>, setup: &Setup, lab: LabProfile) -> Result<Self> {
         let answers = setup.state.join("answers.yaml");
         write_private(&answers, &written::text(&setup.answers)?)?;
@@ -94,10 +88,7 @@ impl Program {
         Ok(Self { file, answers, places, state: setup.state.clone(), cluster: setup.answers.cluster.clone() })
     }
 
-    /// The same program with other answers, which are written to a file of this name.
-    ///
-    /// # Errors
-    /// When the file can't be written.
+    /// A copy of this program that uses other answers, which are written to a file called `name`.
     pub fn with(&self, answers: &Answers, name: &str) -> Result<Self> {
         let file = self.state.join(name);
         write_private(&file, &written::text(answers)?)?;
@@ -118,17 +109,11 @@ impl Program {
     }
 
     /// Starts a command, and discards its output.
-    ///
-    /// # Errors
-    /// When it can't be started.
     pub fn begin(&self, words: &[&str]) -> Result<duct::Handle> {
         self.cmd(words)?.stdout_null().stderr_null().start().with_context(|| format!("starting hapair {}", words[0]))
     }
 
-    /// Runs a command until it ends; its output is shown.
-    ///
-    /// # Errors
-    /// When it can't be started, or Ctrl-C ends it.
+    /// Runs a command to completion, and shows its output. Fails if the command can't be started, or on Ctrl-C.
     pub fn run(&self, words: &[&str], cancel: &Cancel) -> Result<Ran> {
         let before = self.journal()?.len();
         let child = self.cmd(words)?.start().with_context(|| format!("starting hapair {}", words[0]))?;
@@ -151,9 +136,6 @@ impl Program {
     }
 
     /// Like [`Program::run`], but the command has to succeed.
-    ///
-    /// # Errors
-    /// When it fails.
     pub fn run_ok(&self, words: &[&str], cancel: &Cancel) -> Result<Ran> {
         let ran = self.run(words, cancel)?;
         if ran.code != exit::DONE {
@@ -171,7 +153,7 @@ impl Program {
 mod tests {
     use super::*;
 
-    /// Set in the test that starts itself from a copy.
+    /// Environment variable that is set when the test runs from a copy of its executable.
     const COPY: &str = "HAPAIR_TEST_COPY";
 
     #[test]

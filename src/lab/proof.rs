@@ -33,21 +33,17 @@ const SILENCE: Duration = Duration::from_secs(900);
 pub struct Stage<'a> {
     /// The machines.
     pub lab: &'a mut dyn Lab,
-    /// What was installed on them.
+    /// The setup that was installed on the machines.
     pub setup: &'a Setup,
-    /// The connections to them.
+    /// The connections to the machines.
     pub pair: &'a Pair,
     /// Runs the commands that a user would type.
     pub hapair: &'a Program,
-    /// Ctrl-C.
     pub cancel: &'a Cancel,
 }
 
 impl Stage<'_> {
-    /// Reconnects and waits until both machines answer: they may have been rebooted since the last command.
-    ///
-    /// # Errors
-    /// When one doesn't answer any more.
+    /// Reconnects and waits until both machines respond. They may have been rebooted since the last command.
     pub fn reconnect(&mut self) -> Result<()> {
         for at in At::BOTH {
             self.pair.at(at).transport.reset();
@@ -57,16 +53,13 @@ impl Stage<'_> {
 }
 
 /// Proves that the pair is healthy as it is, without causing any failure.
-///
-/// # Errors
-/// The first proof that fails.
 pub fn prove_health(stage: &Stage<'_>) -> Result<()> {
     prove_mirror(stage.setup, stage.pair)?;
     prove_mount(stage.setup, stage.pair)?;
     prove_cluster(stage)
 }
 
-/// Prints a proof with what was seen.
+/// Prints a proof with its observations.
 pub fn report(what: &str, seen: &[String]) -> Result<()> {
     let mut text = format!("proof: {what}\n");
     for line in seen {
@@ -80,7 +73,7 @@ fn disks(answers: &Answers) -> usize {
     answers.vms.iter().map(|vm| variables::volumes(answers, vm).len()).sum()
 }
 
-/// Each VM has its own healthy mirror, which is primary on one node.
+/// Proves that each VM has its own healthy mirror, which is primary on one node.
 fn prove_each_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
     let mut seen = Vec::new();
     for at in At::BOTH {
@@ -99,7 +92,8 @@ fn prove_each_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
     report("the mirror of each VM is UpToDate on both nodes, and Primary on one", &seen)
 }
 
-/// Both copies of each VM's disk are identical, block by block, although nothing was copied when they were created.
+/// Proves that both copies of each VM's disk are identical, block by block, although nothing was copied when they were
+/// created.
 pub fn prove_equal_copies(stage: &Stage<'_>) -> Result<()> {
     // A disk that was just enlarged is still being copied.
     until_in_sync(stage)?;
@@ -126,7 +120,7 @@ pub(super) fn until_in_sync(stage: &Stage<'_>) -> Result<()> {
     }
 }
 
-/// `/proc/drbd` of the first node, once no device is in a state that begins like this.
+/// Returns `/proc/drbd` of the first node, once no device's state starts with `state`.
 fn settled(stage: &Stage<'_>, what: &str, state: &str) -> Result<String> {
     let mut wait = Wait::new(stage.cancel, what, RESTART, Duration::from_secs(2));
     loop {
@@ -143,7 +137,7 @@ pub(super) fn device_lines(proc: &str) -> impl Iterator<Item = &str> {
     proc.lines().map(str::trim).filter(|line| line.contains(": cs:"))
 }
 
-/// Both nodes are Primary and UpToDate.
+/// Proves that the mirror is healthy: with OCFS2, both nodes are Primary and UpToDate.
 pub(super) fn prove_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
     if setup.answers.storage.layout == Layout::DrbdPerVm {
         return prove_each_mirror(setup, pair);
@@ -170,7 +164,7 @@ pub(super) fn prove_mirror(setup: &Setup, pair: &Pair) -> Result<()> {
     report("both nodes are Primary and UpToDate", &seen)
 }
 
-/// The shared file system is mounted on both nodes, and each reads what the other writes.
+/// Proves that the shared file system is mounted on both nodes, and that each node reads what the other writes.
 pub(super) fn prove_mount(setup: &Setup, pair: &Pair) -> Result<()> {
     if setup.answers.storage.layout == Layout::DrbdPerVm {
         return Ok(());
@@ -195,7 +189,8 @@ pub(super) fn prove_mount(setup: &Setup, pair: &Pair) -> Result<()> {
     report(&format!("{mount} is mounted on both, and what one writes the other reads"), &seen)
 }
 
-/// The cluster is online with quorum. It may first finish restarting resources: on a busy host, an agent's monitor is late now and then.
+/// Proves that the cluster is online with quorum. Lets the cluster finish restarting resources first, because on a busy
+/// host an agent's monitor operation is occasionally late.
 pub(super) fn prove_cluster(stage: &Stage<'_>) -> Result<()> {
     let Stage { setup, pair, cancel, .. } = stage;
     let mut wait = Wait::new(cancel, "a healthy cluster", RESTART, Duration::from_secs(5));
@@ -211,7 +206,8 @@ pub(super) fn prove_cluster(stage: &Stage<'_>) -> Result<()> {
     report("the cluster is online, with quorum and with fencing", &seen)
 }
 
-/// Both nodes have recorded that each was switched off by the other, and the BMCs, if there are any, confirm it.
+/// Proves that both nodes have recorded that each node was fenced by the other, and that the BMCs, if there are any,
+/// confirm this.
 pub(super) fn prove_fencing(stage: &Stage<'_>) -> Result<()> {
     let kept = At::BOTH.map(|at| {
         let node = stage.pair.at(at);
@@ -219,7 +215,7 @@ pub(super) fn prove_fencing(stage: &Stage<'_>) -> Result<()> {
     });
     let [first, second] = kept;
     let (first, second) = (first?, second?);
-    // `hapair status` compares them with the current fencing configuration.
+    // `hapair status` compares the records with the current fencing configuration.
     let status = ClusterStatus::look(&stage.setup.answers, stage.pair);
     if let Some(trouble) =
         status.troubles.iter().find(|trouble| [Kind::FencingNotProved, Kind::FencingUntold].contains(&trouble.kind))
@@ -256,7 +252,7 @@ pub(super) fn missing(setup: &Setup, view: &ClusterView) -> Vec<String> {
         missing.push("fencing is off".to_owned());
     }
     for vm in &setup.answers.vms {
-        // On two nodes at once means that it is being moved, or worse; the view has reported that already.
+        // A VM on two nodes at once is being migrated, or worse. The view has already reported that case.
         if !view.resources.iter().any(|resource| resource.id == vm.name && !resource.nodes.is_empty()) {
             missing.push(format!("{} is not running", vm.name));
         }
@@ -283,7 +279,8 @@ pub(super) fn prove_move(stage: &Stage<'_>, vm: &str) -> Result<()> {
         let name = pair.at(target).name.clone();
         let before = next_tick(stage, vm)?;
         let began = Instant::now();
-        // To the other node as a user would do it, and back as the manual describes it for a node without hapair.
+        // Move the VM to the other node with hapair, and back with the commands that the manual gives for a node
+        // without hapair.
         let from = pair.at(target.peer()).name.clone();
         if target == at {
             exec(pair, target, &Cmd::write(["crm_resource", "--ban", "--resource", vm, "--node", &from]))?;
@@ -367,10 +364,10 @@ pub(super) fn boot_ids(pair: &Pair) -> Result<[String; 2]> {
     Ok([read(At::First)?, read(At::Second)?])
 }
 
-/// What the guest writes every two seconds, and its stand-in every second.
+/// A heartbeat record, which the guest writes every two seconds and the stand-in every second.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Tick {
-    /// Its number.
+    /// The tick's sequence number.
     pub count: u64,
     /// Seconds since the guest's own boot.
     pub uptime: String,
@@ -378,7 +375,7 @@ pub struct Tick {
     pub boot_id: String,
 }
 
-/// The VM's last tick, read on this node if it can be.
+/// The VM's last tick, read on this node if possible, otherwise on the peer.
 pub fn ticks(setup: &Setup, pair: &Pair, at: At, vm: &str) -> Result<Tick> {
     let limit = Cmd::read(["true"]).timeout;
     let here = last_tick(setup, pair, at, vm, limit);
@@ -389,7 +386,8 @@ pub fn ticks(setup: &Setup, pair: &Pair, at: At, vm: &str) -> Result<Tick> {
     here
 }
 
-/// The same, but gives up after `limit`: a read from a suspended mirror never returns.
+/// The VM's last tick, read on this node only. Gives up after `limit`, because a read from a suspended mirror never
+/// returns.
 pub(super) fn last_tick(setup: &Setup, pair: &Pair, at: At, vm: &str, limit: Duration) -> Result<Tick> {
     const OWN_DISK: &str =
         "dd if=\"$(drbdadm sh-dev \"$1\")\" bs=4096 count=1 iflag=direct 2>/dev/null | tr -d '\\0' | head -n 1";
@@ -413,8 +411,8 @@ pub(super) fn last_tick(setup: &Setup, pair: &Pair, at: At, vm: &str, limit: Dur
     }
 }
 
-/// Waits for a tick that the guest writes from now on. The one on its disk proves nothing: it may be from before a move, and the cluster
-/// calls a guest started when it begins to boot.
+/// Waits until the guest writes a new tick. The tick already on the disk proves nothing: it may predate a migration,
+/// and the cluster reports a guest as started as soon as the guest begins to boot.
 pub fn next_tick(stage: &Stage<'_>, vm: &str) -> Result<Tick> {
     let mut wait = Wait::new(stage.cancel, format!("a tick of {vm}"), SILENCE, Duration::from_secs(1));
     let mut found = None;
@@ -431,7 +429,7 @@ pub(super) fn view(pair: &Pair, at: At) -> Result<ClusterView> {
     ClusterView::parse(&exec(pair, at, &Cmd::read(CRM_MON))?).map_err(anyhow::Error::msg)
 }
 
-/// Waits until nothing is missing.
+/// Waits until `missing` returns an empty list.
 pub fn until(
     stage: &Stage<'_>,
     limit: Duration,

@@ -54,11 +54,11 @@ pub struct Qemu {
     // Dropped in this order: a BMC must not switch a machine on while it is being stopped.
     bmcs: [Bmc; 2],
     machines: [Arc<Chassis>; 2],
-    /// The machines' connections to the BMCs; they end with the lab.
+    /// The machines' connections to the BMCs, which are closed when the lab is dropped.
     _management: [FarEnd; 2],
     folder: PathBuf,
     scratch: PathBuf,
-    /// The package source; it ends with the lab.
+    /// The package source, which stops when the lab is dropped.
     _server: Server,
     /// Holds the sockets if the path of the scratch folder is too long for them.
     _sockets: Option<TempDir>,
@@ -151,8 +151,8 @@ pub fn new(spec: &MachineSpec, options: &Options, say: &dyn Fn(&str)) -> Result<
 }
 
 impl Qemu {
-    /// Whether a guest can be moved between the machines while it runs. Under Xen that takes a PVH guest, and those need a
-    /// processor whose virtualization works; PV guests run anyway.
+    /// Whether a guest can be migrated live between the machines. Under Xen that requires a PVH guest, which needs
+    /// working hardware virtualization. PV guests run without it.
     pub fn live_migration(&self) -> bool {
         match self.emulator.bug {
             _ if self.hypervisor == HypervisorKind::Kvm => true,
@@ -162,14 +162,15 @@ impl Qemu {
         }
     }
 
-    /// Observed, but not explained: with the same emulator, a PVH guest of Debian 12 halted in both of two starts, and
-    /// one of Debian 13 (another Xen and another kernel) ran in both and migrated once.
+    /// Whether PVH guests run despite the emulator's bug. Observed but not explained: with the same emulator, a Debian
+    /// 12 PVH guest halted in two of two starts, while a Debian 13 guest (different Xen and kernel) ran in both starts
+    /// and migrated once.
     fn runs_in_spite_of_the_fault(&self) -> bool {
         self.release == "trixie"
     }
 
-    /// Whether the machines are emulated. Their guests then need `tsc_mode = "native"`: Xen can't emulate the
-    /// instruction that the emulator reports to it instead of RDTSCP.
+    /// Whether the machines are emulated. Their guests then need `tsc_mode = "native"`, because Xen can't emulate the
+    /// instruction that the emulator reports in place of RDTSCP.
     pub fn emulated(&self) -> bool {
         !self.emulator.kvm
     }
@@ -307,8 +308,8 @@ fn sockets(folder: &Path) -> Result<(PathBuf, Option<TempDir>)> {
     Ok((short.path().to_owned(), Some(short)))
 }
 
-/// Ports on 127.0.0.1 that are free for both TCP and UDP, below the range that the kernel uses for outgoing
-/// connections: one from that range could be taken while a machine is off.
+/// Ports on 127.0.0.1 that are free for both TCP and UDP. They are below the kernel's ephemeral range, because an
+/// outgoing connection could take an ephemeral port while a machine is off.
 pub(crate) fn free_ports<const COUNT: usize>() -> Result<[u16; COUNT]> {
     let mut free = Vec::with_capacity(COUNT);
     for _ in 0..100 * COUNT {
@@ -324,7 +325,8 @@ pub(crate) fn free_ports<const COUNT: usize>() -> Result<[u16; COUNT]> {
     bail!("found no {COUNT} free ports between 20000 and 29999 on 127.0.0.1 for the machines' SSH, links and BMCs")
 }
 
-/// Checks that there is enough memory for both machines and for QEMU itself: on a host that swaps, no time limit is right.
+/// Checks that there is enough memory for both machines and for QEMU itself. On a host that swaps, no time limit is
+/// reliable.
 fn enough_memory() -> Result<()> {
     let text = fs::read_to_string("/proc/meminfo").context("read how much memory is free")?;
     let available = text

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-/// How soon the thread notices that it has to end.
+/// How often the thread checks whether it has to stop.
 const TICK: Timespec = Timespec { tv_sec: 0, tv_nsec: 100_000_000 };
 
 /// How long a client may be silent before it is forgotten; IPMI 2.0 ends a session after a minute.
@@ -20,7 +20,7 @@ const GONE: Duration = Duration::from_secs(70);
 /// Larger than any IPMI packet.
 const PACKET: usize = 2048;
 
-/// The open port. It is closed when this is dropped.
+/// The BMC's open UDP port, which is closed on drop.
 #[derive(Debug)]
 pub(super) struct Lan {
     ended: Arc<AtomicBool>,
@@ -28,10 +28,8 @@ pub(super) struct Lan {
 }
 
 impl Lan {
-    /// Opens `address` and `port`, and forwards to the same port of the address [`behind`] it.
-    ///
-    /// # Errors
-    /// When that port is in use.
+    /// Listens on `address` and `port`, and forwards to the same port at the address that [`behind`] returns. Fails if
+    /// the port is in use.
     pub(super) fn open(address: &str, port: u16) -> Result<Lan> {
         let inner = (behind(address)?, port);
         let socket = UdpSocket::bind((address, port)).with_context(|| format!("open UDP port {port} of {address}"))?;
@@ -65,8 +63,8 @@ pub(super) fn behind(address: &str) -> Result<String> {
     Ok(Ipv4Addr::new(127, second ^ 0x80, third, fourth).to_string())
 }
 
-/// Each client has its own socket towards ipmi_sim, so that its answers can be told apart. A packet that can't be sent
-/// is lost, as on any network, and the client asks again.
+/// Forwards packets until `ended` is set. Each client gets its own socket to ipmi_sim, so that the replies can be told
+/// apart. A packet that can't be sent is lost, as on any network, and the client retries.
 fn serve(socket: &UdpSocket, inner: &(String, u16), ended: &AtomicBool) {
     let mut clients: HashMap<SocketAddr, (UdpSocket, Instant)> = HashMap::new();
     let mut packet = [0; PACKET];
@@ -106,8 +104,8 @@ fn connect((address, port): &(String, u16)) -> std::io::Result<UdpSocket> {
     Ok(upstream)
 }
 
-/// The answer to Get Channel Cipher Suites outside a session (IPMI 2.0, 22.15), `None` for any other packet: suite 3 (HMAC-SHA1,
-/// HMAC-SHA1-96, AES-CBC-128; table 22-20), the best that ipmi_sim has.
+/// The response to Get Channel Cipher Suites outside a session (IPMI 2.0, 22.15); `None` for any other packet. Offers
+/// suite 3 (HMAC-SHA1, HMAC-SHA1-96, AES-CBC-128; table 22-20), the strongest that ipmi_sim supports.
 fn cipher_suites(packet: &[u8]) -> Option<Vec<u8>> {
     /// RMCP of class IPMI; an RMCP+ packet with an IPMI message (13.6), outside any session.
     const HEAD: [u8; 14] = [6, 0, 0xff, 7, 6, 0, 0, 0, 0, 0, 0, 0, 0, 0];
@@ -117,7 +115,7 @@ fn cipher_suites(packet: &[u8]) -> Option<Vec<u8>> {
     const TELL: u8 = 0x07 << 2;
     const COMMAND: u8 = 0x54;
     const DONE: u8 = 0;
-    /// This is the first channel.
+    /// The response is for the first channel.
     const CHANNEL: u8 = 1;
     let message = packet.strip_prefix(&HEAD)?.get(2..)?;
     let &[controller, ASK, _, asker, sequence, COMMAND, _, _, index, _] = message else { return None };

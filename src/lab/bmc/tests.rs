@@ -72,7 +72,7 @@ fn it_really_switches() {
     tell(&["power", "on"]).unwrap();
     assert_eq!(tell(&["power", "status"]).unwrap(), "Chassis Power is on\n");
     tell(&["power", "reset"]).unwrap();
-    // It is off for a while, and then on again.
+    // The machine is off for a while, and then starts again.
     let began = Instant::now();
     while machine.starts.load(Ordering::Relaxed) < 2 {
         assert!(began.elapsed() < Duration::from_secs(300), "it stays off");
@@ -94,7 +94,7 @@ fn it_really_switches() {
     assert_eq!(until_it_answers(&bmc, port), "Chassis Power is off\n");
 }
 
-/// As when hapair is killed, which runs no destructor.
+/// Simulates hapair being killed, in which case no destructor runs.
 #[test]
 fn none_is_left_behind() {
     let folder = tempfile::tempdir().unwrap();
@@ -152,7 +152,7 @@ fn user_and_password_are_tried_and_each_failure_has_its_own_message() {
     // Only root can use that port.
     if let Err(error) = std::net::UdpSocket::bind((ADDRESS, PORT)) {
         assert!(!rustix::process::geteuid().is_root(), "{ADDRESS}:{PORT}: {error}");
-        // Past the harness, which would hide it.
+        // Print directly, because the test harness would capture the message.
         crate::command::say("skipped: user_and_password_are_tried needs root for the BMC's port");
         return;
     }

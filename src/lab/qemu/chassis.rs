@@ -16,22 +16,22 @@ use super::hardware::{Hardware, card};
 use super::monitor::Monitor;
 use super::process::Process;
 
-/// What starts a machine, its process while it has power, and which of its cables are plugged in.
+/// A machine's QEMU command line, its process while it has power, and the state of its cables.
 #[derive(Debug)]
 pub(super) struct Chassis {
     /// The emulator.
     pub(super) program: PathBuf,
-    /// Its arguments.
+    /// The emulator's arguments.
     pub(super) arguments: Vec<String>,
     pub(super) hardware: Hardware,
     /// File with the emulator's own output.
     pub(super) log: PathBuf,
-    /// Instead of the host's.
+    /// The clock that the machine uses instead of the host's clock.
     clock: Option<Clock>,
     state: Mutex<State>,
 }
 
-/// Under one lock: switching a machine on also sets its links, and nobody may change them meanwhile.
+/// One lock protects both fields, because powering a machine on also sets its links, which must not change meanwhile.
 #[derive(Debug)]
 struct State {
     process: Option<Process>,
@@ -52,7 +52,7 @@ impl Chassis {
         Self { program, arguments, hardware, log, clock: None, state }
     }
 
-    /// The same machine with a clock of its own.
+    /// Gives the machine its own clock.
     pub(super) fn with_clock(self, clock: Option<Clock>) -> Self {
         Self { clock, ..self }
     }

@@ -1,5 +1,5 @@
-//! The clock of emulated machines. It is slow, so that a machine gets as much done in each of its seconds as a real one: the cluster's
-//! daemons, which watch each other, otherwise miss their own deadlines, and a node is fenced for it.
+//! The clock of emulated machines. The clock runs slowly, so that a machine gets as much done per second as a real one.
+//! Otherwise the cluster's daemons, which monitor each other, miss their deadlines and a node is fenced.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,22 +9,19 @@ use jiff::Timestamp;
 
 use crate::answers::lab::EMULATED_CLOCK_RATE as RATE;
 
-/// Preloaded into the emulator, it answers every question about the time.
+/// The library that is preloaded into the emulator to intercept all clock queries.
 const LIBRARY: &str = "faketime/libfaketimeMT.so.1";
 
-/// A clock that both machines share, and keep when they are switched off and on.
+/// A clock that both machines share, and that keeps running across power cycles.
 #[derive(Debug, Clone)]
 pub(super) struct Clock {
     library: PathBuf,
-    /// When it showed the right time.
+    /// The moment at which the clock matched the host's time.
     began: Timestamp,
 }
 
 impl Clock {
-    /// Starts it at the host's time.
-    ///
-    /// # Errors
-    /// When the library is missing, with what to install.
+    /// Starts the clock at the host's time. If libfaketime is missing, the error says what to install.
     pub(super) fn start() -> Result<Clock> {
         let library = library(Path::new("/usr/lib")).with_context(|| {
             "Without KVM the machines are emulated, and need a slow clock.\nInstall it (as root), then try again:\n  apt-get install --no-install-recommends libfaketime"
@@ -32,13 +29,13 @@ impl Clock {
         Ok(Clock { library, began: Timestamp::now() })
     }
 
-    /// What an emulator that is started now has in its environment.
+    /// The environment variables for an emulator that starts at this moment.
     pub(super) fn environment(&self) -> Vec<(String, String)> {
         let shown = self.at(Timestamp::now());
         [
             ("LD_PRELOAD", self.library.to_string_lossy().into_owned()),
             ("FAKETIME", format!("@{shown:.3} x{RATE}")),
-            // Seconds since 1970: the host's time zone and its summer time have no part in it.
+            // Use seconds since 1970, so that the host's time zone and daylight saving time have no effect.
             ("FAKETIME_FMT", "%s".to_owned()),
             ("NO_FAKE_STAT", "1".to_owned()),
         ]
@@ -46,13 +43,13 @@ impl Clock {
         .to_vec()
     }
 
-    /// What it shows at this moment, in seconds since 1970.
+    /// The clock's reading at host time `now`, in seconds since 1970.
     fn at(&self, now: Timestamp) -> f64 {
         now.duration_since(self.began).as_secs_f64().mul_add(RATE, self.began.as_duration().as_secs_f64())
     }
 }
 
-/// The library is in the folder of the host's architecture.
+/// Finds the library in any architecture's subfolder of `folder`.
 fn library(folder: &Path) -> Option<PathBuf> {
     fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path().join(LIBRARY)).find(|path| path.is_file())
 }

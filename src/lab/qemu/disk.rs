@@ -16,7 +16,7 @@ use super::emulator::found;
 const MACHINE: &[&str] = &["grub-pc", "initramfs-tools", "linux-image-amd64", "zstd"];
 
 const HOOKS: &[Hook] = &[
-    // The disk that GRUB would be written to isn't there yet.
+    // The disk that GRUB would be installed on does not exist yet.
     Hook {
         when: "essential",
         command: r#"echo "grub-pc grub-pc/install_devices_empty boolean true" | chroot "$1" debconf-set-selections"#,
@@ -31,9 +31,10 @@ const GAP_MIB: u64 = 1;
 const ROOT_MIB: u64 = 6144;
 const SWAP_MIB: u64 = 512;
 const SHARED_MIB: u64 = 8;
-/// The same as in `tree.sh`.
+/// Must match the UUID in `tree.sh`.
 const SWAP_UUID: &str = "22222222-2222-4222-8222-222222222222";
-/// The ext4 features of Debian 12, whatever the default of the host's mke2fs is: its GRUB has to read them.
+/// The ext4 features of Debian 12, regardless of the defaults of the host's mke2fs. Debian 12's GRUB has to be able to
+/// read the file system.
 const FEATURES: &str = "has_journal,ext_attr,resize_inode,dir_index,filetype,extent,64bit,flex_bg,sparse_super,large_file,\
                         huge_file,dir_nlink,extra_isize,metadata_csum";
 
@@ -43,7 +44,7 @@ const SECTOR: u64 = 512;
 /// Offset of the root file system in a disk image, as the programs of e2fsprogs take it.
 pub(super) const OFFSET: u64 = GAP_MIB * MIB;
 
-/// What both machines start from, in the cache.
+/// The cached base image and packages that both machines start from.
 #[derive(Debug)]
 pub(super) struct Base {
     /// The disk as far as the end of the swap partition, with an empty partition table.
@@ -102,7 +103,7 @@ fn build(tar: &Path, path: &Path) -> Result<()> {
     if boot.len() < CODE || core.len() as u64 > (GAP_MIB * MIB) - SECTOR {
         bail!("GRUB's parts have unexpected sizes: boot.img {} bytes, core.img {} bytes", boot.len(), core.len());
     }
-    // The two parts already know where the other one is: boot.img loads sector 1, core.img continues at sector 2.
+    // The two parts need no patching: boot.img loads sector 1, and core.img continues at sector 2.
     disk.write_all_at(&boot[..CODE], 0).context("write GRUB's first sector")?;
     disk.write_all_at(&core, SECTOR).context("write GRUB's core image")?;
     disk.write_all_at(&swap_header(folder)?, (GAP_MIB + ROOT_MIB) * MIB).context("write the swap's header")?;
@@ -158,7 +159,7 @@ fn table(partitions: &[Partition]) -> Result<[u8; 72]> {
             u32::try_from(mib * MIB / SECTOR).context("a partition is too big for a DOS partition table (2 TiB)")
         };
         entry[0] = if partition.active { 0x80 } else { 0 };
-        // These values say that cylinder, head and sector can't express the address.
+        // These values mean that the address can't be expressed as cylinder, head and sector.
         entry[1..4].copy_from_slice(&[0xfe, 0xff, 0xff]);
         entry[4] = partition.kind;
         entry[5..8].copy_from_slice(&[0xfe, 0xff, 0xff]);

@@ -33,8 +33,8 @@ pub const TOOLS_WITHOUT_ROOT: &[(&str, &str)] = &[("fakeroot", "fakeroot"), ("ne
 
 const PROGRAM: &str = "qemu-system-x86_64";
 
-/// Says which programs are missing here and how to install them; `None` if none are missing. `qemu` is the emulator
-/// that was asked for, if any.
+/// A message that lists the missing programs and how to install them; `None` if none are missing. `qemu` is the
+/// emulator that the user chose, if any.
 pub fn missing(qemu: Option<&Path>) -> Option<String> {
     let others: &[(&str, &str)] = if rustix::process::geteuid().is_root() { &[] } else { TOOLS_WITHOUT_ROOT };
     let asked = |program: &str| qemu.is_some() && program == PROGRAM;
@@ -68,38 +68,34 @@ pub fn kvm_works(qemu: &Path) -> bool {
     Path::new("/dev/kvm").exists() && probe::look(qemu, "kvm", "host").is_ok()
 }
 
-/// Whether a hypervisor under this emulator sees what its guests do.
+/// Whether the emulator has the bug that hides a guest's control register reads from a nested hypervisor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
-    /// It does.
+    /// The hypervisor intercepts the reads correctly.
     Absent,
-    /// QEMU 10.0's emulation doesn't let a hypervisor see its guest's reads of CR2, CR3, CR4 and CR8: the decoder
-    /// checks an intercept's number where it should check whether there is one. Xen's PVH guests of Debian 12 halt at
-    /// once. KVM isn't affected: not on the host, and as the machines' own hypervisor it was seen to run and migrate
-    /// its guests.
+    /// QEMU 10.0's emulation doesn't let a hypervisor intercept its guest's reads of CR2, CR3, CR4 and CR8: the decoder
+    /// checks an intercept's number where it should check whether there is an intercept. Xen's PVH guests of Debian 12
+    /// halt immediately. KVM on the host isn't affected, and KVM as the machines' own hypervisor was seen to run and
+    /// migrate its guests.
     Present,
-    /// It couldn't be determined.
+    /// The probe was inconclusive.
     Unknown,
 }
 
 /// How machines are run here.
 #[derive(Debug, Clone)]
 pub struct Emulator {
-    /// The program.
     pub program: PathBuf,
-    /// As QEMU reports it: `10.0.2`.
+    /// The version as QEMU reports it, such as `10.0.2`.
     pub version: String,
-    /// With the processor's own virtualization, not emulated.
+    /// Whether the machines use hardware virtualization instead of emulation.
     pub kvm: bool,
-    /// See [`Bug`].
     pub bug: Bug,
 }
 
 impl Emulator {
-    /// Tests the emulator by starting it twice, for a fifth of a second each.
-    ///
-    /// # Errors
-    /// When it can't be started, with what to install.
+    /// Probes the emulator by starting it twice, for a fifth of a second each. If the emulator is missing, the error
+    /// says what to install.
     pub fn look(qemu: Option<&Path>) -> Result<Emulator> {
         let program = match qemu {
             Some(path) => path.to_owned(),
@@ -127,7 +123,7 @@ impl Emulator {
         words.map(str::to_owned).to_vec()
     }
 
-    /// Why the machines can't run guests that need the processor's virtualization, where that is not known to work.
+    /// The reason to give when the machines are not known to support guests that need hardware virtualization.
     pub(super) fn no_guests(&self) -> String {
         if self.kvm {
             "KVM doesn't let the machines run their own VMs (kvm_intel or kvm_amd without nested=1)".to_owned()
@@ -142,15 +138,16 @@ impl Emulator {
     }
 }
 
-/// How QEMU translates the machine's code. Its translation cache is small on purpose: it is emptied when it is full,
-/// and only then does QEMU forget what was once code in a page that has held data since. Until then, each write to such
-/// a page checks all the translations in it, one by one: with 512 MiB, that took 90 % of the processor after an hour.
+/// How QEMU translates the machine's code. The translation cache is deliberately small. QEMU flushes the cache when it
+/// is full, and only then forgets translations of pages that have since been reused for data. Until then, each write to
+/// such a page checks all of the page's translations one by one. With a 512 MiB cache, that took 90 % of the CPU after
+/// an hour.
 const TRANSLATOR: &str = "tcg,thread=multi,tb-size=64";
 
-/// The emulated processor. Five-level page tables cost a third of its speed. With XSAVE, a dom0 that shares the
-/// processor with a guest finds its vector registers changed. Every feature that a kernel only expects together with
-/// XSAVE has to be off as well, or the kernel's own AES self-test dies of an invalid opcode and keeps udev waiting for
-/// two minutes.
+/// The emulated processor. Five-level page tables cost a third of the speed. With XSAVE, a dom0 that shares the
+/// processor with a guest gets its vector registers corrupted. Every feature that a kernel expects only together with
+/// XSAVE has to be off as well. Otherwise the kernel's AES self-test dies of an invalid opcode and keeps udev waiting
+/// for two minutes.
 pub(super) const EMULATED: &str =
     "max,la57=off,xsave=off,avx=off,avx2=off,f16c=off,fma=off,vaes=off,vpclmulqdq=off,pku=off";
 

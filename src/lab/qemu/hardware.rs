@@ -35,12 +35,12 @@ impl Hardware {
         self.sockets.join(format!("monitor-{}", self.machine.index() + 1))
     }
 
-    /// Socket of the machine's card on the BMCs' network.
+    /// Socket of the machine's network interface on the BMCs' network.
     pub(super) fn management(&self) -> PathBuf {
         self.sockets.join(format!("management-{}", self.machine.index() + 1))
     }
 
-    /// Socket at the far end of that cable.
+    /// Socket of the host's end of the link to the BMCs' network.
     pub(super) fn far_end(&self) -> PathBuf {
         self.sockets.join(format!("far-end-{}", self.machine.index() + 1))
     }
@@ -57,12 +57,12 @@ impl Hardware {
         add("-uuid", format!("00000000-0000-4000-8000-{number:012}"));
         add("-rtc", "base=utc".to_owned());
         add("-qmp", format!("unix:{},server=on,wait=off", path(&self.monitor())));
-        // Appended to, because the last lines of a console before a power cut are worth keeping.
+        // Append, because the last console lines before a power failure are worth keeping.
         add("-chardev", format!("file,id=console,path={},append=on", path(&self.console)));
         add("-serial", "chardev:console".to_owned());
         add("-device", "virtio-rng-pci,addr=0x7".to_owned());
-        // After everything else on the bus, so that the network cards keep their slots and therefore their names. The
-        // watchdog does nothing until a program opens it.
+        // Place the watchdog after everything else on the bus, so that the network interfaces keep their slots and
+        // therefore their names. The watchdog does nothing until a program opens it.
         add("-device", "i6300esb,addr=0x8".to_owned());
         // The host's page cache serves as the disk's cache: it survives QEMU's end, and is only lost if the host itself fails.
         add(
@@ -120,8 +120,8 @@ impl Hardware {
         words
     }
 
-    /// Both ends of a link. UDP, because a frame for a machine that isn't receiving must get lost, as on a real cable.
-    /// A Unix socket holds ten frames and then says "try again", which QEMU does at once and forever, at the expense of
+    /// Both ends of a link. Uses UDP, because a frame for a machine that isn't receiving must get lost, as on a real
+    /// cable. A Unix socket buffers ten frames and then returns EAGAIN, which QEMU retries in a busy loop that slows
     /// the sending machine.
     fn wire(&self, link: usize) -> String {
         let [here, there] = [self.machine, other(self.machine)].map(|machine| self.wires[link][machine.index()]);
@@ -133,7 +133,7 @@ impl Hardware {
 /// Address at which the machines see the package repository. QEMU's network can't forward to its own addresses.
 pub(super) const REPOSITORY: &str = "10.0.2.100";
 
-/// Name of the network card at the end of a link, as [`super::monitor::Monitor::set_link`] wants it.
+/// Name of the network interface at the end of a link, as [`super::monitor::Monitor::set_link`] expects it.
 pub(super) fn card(link: Link) -> &'static str {
     match link {
         Link::Cluster => "card-cluster",
@@ -150,7 +150,7 @@ fn cable(link: Link) -> &'static str {
 
 /// Serial number of the shared disk, the same on both machines.
 const SHARED: &str = "S1";
-/// The name that udev gives it.
+/// The path that udev gives the shared disk.
 pub(super) const SHARED_DISK: &str = "/dev/disk/by-id/virtio-S1";
 /// The machine's only watchdog.
 pub(super) const WATCHDOG: &str = "/dev/watchdog";

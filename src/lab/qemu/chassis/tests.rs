@@ -9,7 +9,8 @@ use crate::lab::bmc::{Bmc, Chassis as _};
 use crate::lab::command;
 use crate::lab::qemu::free_ports;
 
-/// Reports on its serial port that it boots, and then waits forever: `mov $0x3f8,%dx; mov $'B',%al; out %al,(%dx); hlt; jmp .-1`.
+/// Boot code that prints `B` on the serial port and then waits forever: `mov $0x3f8,%dx; mov $'B',%al; out %al,(%dx);
+/// hlt; jmp .-1`.
 const BOOTS: [u8; 9] = [0xba, 0xf8, 0x03, 0xb0, b'B', 0xee, 0xf4, 0xeb, 0xfd];
 
 fn hardware(folder: &Path) -> Hardware {
@@ -31,7 +32,7 @@ fn hardware(folder: &Path) -> Hardware {
 /// Only a hang takes this long.
 const PATIENCE: Duration = Duration::from_secs(300);
 
-/// Waits until a machine has booted `times` times; returns how often it has.
+/// Waits until a machine has booted `times` times, and returns the number of boots seen.
 fn boots(console: &Path, times: usize) -> usize {
     let limit = Instant::now() + PATIENCE;
     loop {
@@ -43,11 +44,11 @@ fn boots(console: &Path, times: usize) -> usize {
     }
 }
 
-/// ipmitool over the network, a real ipmi_sim, and a real machine with the lab's own hardware.
+/// Uses ipmitool over the network, a real ipmi_sim, and a real QEMU machine with the lab's hardware.
 #[test]
 fn a_bmc_really_switches_a_qemu() {
     let Some(program) = found("qemu-system-x86_64") else {
-        // Past the harness, which would hide it.
+        // Print directly, because the test harness would capture the message.
         return crate::command::say("skipped: a_bmc_really_switches_a_qemu needs qemu-system-x86");
     };
     let folder = tempfile::tempdir().unwrap();
@@ -97,7 +98,7 @@ fn a_bmc_really_switches_a_qemu() {
     assert!(patiently("1", &["status"]).is_err());
 }
 
-/// Takes QEMU's place, and records the commands for its monitor.
+/// A script that stands in for QEMU, and records the commands sent to its monitor.
 const NOTES: &str = r#"
 use strict; use IO::Socket::UNIX;
 unlink $ARGV[0];
@@ -135,7 +136,7 @@ fn a_cut_link_is_cut_after_each_start() {
     chassis.set_link(Link::Cluster, false).unwrap();
     chassis.power_on().unwrap();
     assert_eq!(told(), "card-cluster false, card-second true");
-    // It is on already: nothing is done again.
+    // Powering on a running machine does nothing.
     chassis.power_on().unwrap();
     assert_eq!(told(), "");
     chassis.set_link(Link::Second, false).unwrap();
