@@ -6,11 +6,11 @@ use super::{Act, ProbeOutputs, State};
 use crate::node::{At, Cmd, Output};
 use crate::pair::fencing::login::{Login, judge, read};
 
-/// BMCs that accept their user and password. Orders nothing.
+/// Checks that the BMCs accept their user and password. Changes nothing.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FencingLogin {
-    /// The node that they control.
+    /// The node that the BMCs control.
     pub target: String,
     /// The BMCs, as JSON: `device` (the text between `fence-` and the node's name in the id of the cluster's device),
     /// `address`, `user`, `password`. An empty list if the fencing uses no BMC.

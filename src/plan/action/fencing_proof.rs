@@ -44,7 +44,7 @@ impl Act for FencingProof {
         }
     }
 
-    /// Only hapair needs the record: whoever switches the nodes off by hand sees the proof.
+    /// Only hapair needs the record. An administrator who fences the nodes by hand sees the result directly.
     fn by_hand(&self, _at: At) -> Result<ByHand> {
         Ok(ByHand::default())
     }

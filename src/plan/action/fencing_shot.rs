@@ -1,8 +1,8 @@
-//! One node actually switches the other off, through the cluster and its fencing device, and everything comes back as it was. For
-//! one of the two, the cluster may already have done so by itself (`fencing-cut`).
+//! Proves fencing for real: one node fences the other through the cluster and its fencing device, and the pair recovers
+//! completely. For one of the two nodes, the cluster may already have done this by itself (`fencing-cut`).
 //!
-//! The previous state is recorded on both nodes first, so that a killed run can be resumed: a node that was switched off once is
-//! not switched off again. `fencing-proof` records the result.
+//! The previous state is recorded on both nodes first, so that a killed run can resume without fencing a node twice.
+//! `fencing-proof` records the result.
 
 use std::time::Duration;
 
@@ -22,15 +22,16 @@ const SHOOT: &str =
 /// Fencing levels may try several devices, each for four minutes (`shoot.sh`) plus a fifth of that.
 const LONGEST: Duration = Duration::from_secs(900);
 
-/// How long the node may take to come back with everything it carried. Servers take minutes to start, emulated ones even longer.
+/// How long the fenced node may take to come back with all its resources. Servers take minutes to start, and emulated
+/// servers even longer.
 const LIMIT: Duration = Duration::from_secs(2700);
 
-/// A node that its peer switched off.
+/// Has a node fenced by its peer.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct FencingShot(pub Trial);
 
 impl FencingShot {
-    /// `file` records that the order was given.
+    /// The command that fences the victim. The script records in `file` that fencing was requested.
     fn shoot(&self, victim: At, file: String) -> Order {
         Order::new(victim.peer(), Cmd::write_sh(SHOOT, [self.0.victim.clone(), file]).timeout(LONGEST))
     }
@@ -68,7 +69,8 @@ impl Act for FencingShot {
                 if !vms.is_empty() && self.0.renews.is_some() {
                     return State::Unknown(format!("{victim} has not been drained: {} runs there", vms.join(", ")));
                 }
-                // A refusal now would prevent the first node's proof, for which the VMs had to move here.
+                // Don't refuse yet: that would block the first node's proof, for which the VMs had to migrate to this
+                // node.
                 if !vms.is_empty() && found.waits_for_other() {
                     let vms = vms.join(", ");
                     return State::Unknown(format!(
@@ -90,7 +92,7 @@ impl Act for FencingShot {
         }
     }
 
-    /// Only the order: the records around it are for the proof, which only hapair needs.
+    /// Only the fencing command. The records before and after it serve the proof, which only hapair needs.
     fn by_hand(&self, _at: At) -> Result<ByHand> {
         let victim = self.0.at().ok().filter(|_| !self.0.skip);
         let orders = victim.map(|victim| self.shoot(victim, self.0.file("by-hand")));
@@ -99,7 +101,7 @@ impl Act for FencingShot {
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let found = self.0.watch(seen).map_err(unanswered)?;
-        // It has been done; all that is left is to wait.
+        // The node was already fenced, so only waiting remains.
         if matches!(found.stage(), Stage::Returning(_)) {
             return Ok(Vec::new());
         }
@@ -127,13 +129,13 @@ impl Act for FencingShot {
             what: format!("{} to come back as before after it was switched off", self.0.victim),
             limit: LIMIT,
             reboots: true,
-            // The order returns once the node was switched off. The victim itself may not remember that.
+            // The fencing command returns only once the node was fenced. The victim itself may have no record of that.
             shell: format!("{MEMBERS} && crm_resource --wait --timeout=600s"),
         })
     }
 }
 
-/// Why nothing can be ordered, from the state that was found instead of the pair's.
+/// Converts the state returned by a failed observation into an error that explains why no commands can be generated.
 pub(super) fn unanswered(state: State) -> Error {
     match state {
         State::Refused(wrong) => anyhow!("{}; {}", wrong.what, wrong.next),
@@ -142,9 +144,10 @@ pub(super) fn unanswered(state: State) -> Error {
     }
 }
 
-/// No VM is killed for a proof.
+/// The refusal for a victim that runs VMs: no VM is killed for a proof.
 fn running(victim: &str, by: &str, vms: &[String], join_bans: &[&str]) -> State {
-    // Cleared first: a VM that was moved here for the other node's proof is still banned there, and would stop.
+    // Clear old bans first: a VM that was migrated here for the other node's proof is still banned from that node, and
+    // would stop.
     let send = |vm: &String| {
         format!("crm_resource --clear --resource {vm}; crm_resource --ban --resource {vm} --node {victim}")
     };

@@ -1,8 +1,8 @@
 //! A whole file: its bytes, its mode and its owner.
 //!
-//! The new file is written next to the old one, synced, and renamed over it: readers see either the old file or the new
-//! one, even if the power fails. What was there before hapair is kept once, under `/var/lib/hapair/backup`; a path where
-//! nothing existed is recorded under `/var/lib/hapair/absent`.
+//! The new file is written next to the old one, synced, and renamed over it, so readers see either the old file or the
+//! new one, even after a power failure. The file that existed before hapair is backed up once, under
+//! `/var/lib/hapair/backup`. A path where nothing existed is recorded under `/var/lib/hapair/absent`.
 
 pub mod before;
 pub mod whole;
@@ -22,10 +22,10 @@ use super::{Act, Order, ProbeOutputs, RenderedFile, State};
 use crate::change::Change;
 use crate::node::{At, Cmd};
 
-/// Its arguments are described at its top.
+/// The script that writes a whole file. Its header describes the arguments.
 pub const WRITE: &str = include_str!("file/write.sh");
 
-/// Its arguments are described at its top.
+/// The script that edits a file. Its header describes the arguments.
 pub const EDIT: &str = include_str!("file/edit.sh");
 
 /// A whole file from a template, or with fixed content.
@@ -43,13 +43,13 @@ pub struct File {
     /// `base64` when `content` is binary.
     #[serde(default)]
     pub encoding: String,
-    /// Octal.
+    /// The file mode, in octal.
     #[serde(default = "mode")]
     pub mode: String,
     /// `user:group`.
     #[serde(default = "owner")]
     pub owner: String,
-    /// `true`: contains a secret, so it is never shown, not even as a diff.
+    /// The file contains a secret, so it is never shown, not even as a diff.
     #[serde(default, deserialize_with = "flag")]
     pub secret: bool,
 }
@@ -116,8 +116,8 @@ impl Act for File {
     }
 }
 
-/// Writes a whole file, atomically and with a backup of what hapair did not write. `mode` may be `keep`: then mode and
-/// owner stay as they are.
+/// Writes a whole file atomically, and backs up an existing file that hapair did not write. With the `mode` `keep`,
+/// mode and owner stay as they are.
 pub fn write_whole(path: &str, mode: &str, owner: &str, bytes: Vec<u8>) -> Cmd {
     write(path, mode, owner, "", bytes)
 }
@@ -134,7 +134,7 @@ fn write(path: &str, mode: &str, owner: &str, guard: &str, bytes: Vec<u8>) -> Cm
     Cmd::write_sh(WRITE, [path, mode, owner, &size, &backup_name(path), "", guard]).stdin(bytes)
 }
 
-/// Paths that actions other than `file` write with the same script, and so with a record.
+/// Paths that actions other than `file` write with the same script, so that these paths have a backup record too.
 pub const RECORDED: [&str; 2] = ["/etc/hosts", "/etc/hostname"];
 
 /// A path encoded as a single file name.

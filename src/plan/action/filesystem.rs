@@ -15,9 +15,9 @@ use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
 
 /// OCFS2, with a slot for each node that may mount it.
 ///
-/// The consent in the answers (`erase`) covers what the DRBD device holds only as long as it still refers to that: both nodes
-/// are named (the data is on both), hapair has not already used it to erase what the devices held before DRBD,
-/// and has never created a file system here. After that, only the user can decide that the data may go.
+/// The consent in the answers (`erase`) covers the content of the DRBD device only under three conditions: consent is
+/// given for both nodes (the data is on both), hapair has not already used it to erase what the devices contained
+/// before DRBD, and hapair has never created a file system here. Otherwise the user has to erase the data by hand.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Filesystem {
@@ -32,12 +32,12 @@ pub struct Filesystem {
     pub erase: [String; 2],
     /// Label: the cluster's name.
     pub label: String,
-    /// o2cb's name of the cluster: letters and digits only.
+    /// The cluster's name for o2cb: letters and digits only.
     pub cluster: String,
     /// `o2cb`, or empty if the tools are too old to store it (before 1.6).
     #[serde(default)]
     pub stack: String,
-    /// How many nodes may mount it.
+    /// The number of nodes that may mount the file system.
     #[serde(deserialize_with = "number")]
     pub slots: u32,
     /// DRBD resource, for the record of what was made.
@@ -46,7 +46,7 @@ pub struct Filesystem {
 
 /// Reads what is known about the file system, and the names of the backing device.
 const SUPER: &str = include_str!("filesystem/read.sh");
-/// Its arguments are described at its top.
+/// The script that creates the file system. Its header describes the arguments.
 const MAKE: &str = include_str!("filesystem/make.sh");
 
 /// What `debugfs.ocfs2 -R "stats -h"` reports, and hapair's own records.
@@ -62,7 +62,7 @@ struct Super {
     tools: bool,
     /// Consents that hapair has used here.
     used: Vec<String>,
-    /// The backing devices have been erased, so whatever is left between their ends is old, too.
+    /// The backing devices have been erased, so any data left between their first and last MiB is old too.
     erased: bool,
 }
 
@@ -95,8 +95,8 @@ impl Super {
         s
     }
 
-    /// Whether this is left over from an interrupted mkfs. If the tools accept no UUID, the label decides: nothing is
-    /// mounted before it is recorded as made.
+    /// Whether this file system is left over from an interrupted mkfs. If the tools don't accept a UUID, the label
+    /// decides. That is safe because nothing is mounted before the file system is recorded as complete.
     fn half_made(&self, label: &str) -> bool {
         match self.making.as_deref() {
             Some("unknown") => self.made.as_ref() != Some(&self.uuid) && self.label == label,
@@ -123,7 +123,8 @@ impl Filesystem {
         (device::parse(&probe.text()), Super::parse(&superblock.text()))
     }
 
-    /// The refusal if the answers' consent does not cover what the DRBD device holds; `what` says what that is.
+    /// Returns a refusal if the consent in the answers does not cover the content of the DRBD device. `what` describes
+    /// that content.
     fn not_covered(&self, what: &str, seen: &ProbeOutputs<'_>) -> Option<State> {
         let [_probe, superblock] = seen.of_both();
         let refuse = |why: String, next| Some(State::refused(RefusalKind::Consent, format!("{what}; {why}"), next));
@@ -160,7 +161,7 @@ impl Filesystem {
         (!missing.is_empty()).then(|| State::refused(RefusalKind::Consent, what, missing.join("\n")))
     }
 
-    /// Judges a complete OCFS2: it is ours, or something is wrong with it.
+    /// Evaluates a complete OCFS2 file system: satisfied if it matches this cluster, otherwise refused.
     fn judge_ocfs2(&self, node: &str, s: &Super) -> State {
         let found = format!("{} on {node} holds OCFS2 labelled \"{}\" (UUID {})", self.device, s.label, s.uuid);
         let by_hand = format!(
@@ -210,7 +211,8 @@ impl Act for Filesystem {
     }
 
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
-        // The first node creates it; if only the second is Primary at the moment, an existing one can be seen there.
+        // The first node creates the file system. If only the second node is Primary, an existing file system can be
+        // read there.
         let usable = |at: &At| {
             let (d, _) = Self::seen(*at, seen);
             d.block && !d.unreadable
@@ -274,7 +276,8 @@ impl Act for Filesystem {
         if !d.block || !d.uses.is_empty() {
             bail!("{} can't be formatted on {}", self.device, self.nodes[At::First]);
         }
-        // vmstore belongs to the tools that know cluster stacks; 1.3 and 1.4 have only mail and datafiles.
+        // The type `vmstore` exists only in tools that know cluster stacks; versions 1.3 and 1.4 have only `mail` and
+        // `datafiles`.
         let usage = if self.stack.is_empty() { "" } else { "vmstore" };
         let consent = match self.judge(At::First, seen) {
             State::Drift(change) if change.risk == Risk::DestroysData => self.erase(At::First),

@@ -1,4 +1,5 @@
-//! Values of a step: typed in its YAML, or text that a template renders from a variable.
+//! Deserializers and defaults for the fields of actions. A value is either typed in the step's YAML, or text rendered
+//! by a template.
 
 use std::fmt::Display;
 use std::str::FromStr;
@@ -15,12 +16,12 @@ enum Given {
     List(Vec<String>),
 }
 
-/// Whether it is a template, which gets its value once the answers are known.
+/// Whether the text is an unrendered template, which gets its value once the answers are known.
 fn is_open(text: &str) -> bool {
     text.contains("{{") || text.contains("{%")
 }
 
-/// A number.
+/// Deserializes a number, given as a number or as text. An unrendered template gives the default.
 pub(super) fn number<'de, D, T>(from: D) -> Result<T, D::Error>
 where
     D: Deserializer<'de>,
@@ -57,7 +58,7 @@ pub(super) fn limit() -> u64 {
     300
 }
 
-/// What both nodes have, as words: once if it is the same.
+/// Describes a per-node value: once if both nodes have the same value, otherwise both values joined by "and".
 pub(super) fn in_words(both: &[String; 2]) -> String {
     if both[0] == both[1] { both[0].clone() } else { both.join(" and ") }
 }
@@ -67,7 +68,7 @@ pub(super) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error>
     Ok(wish(from)?.unwrap_or(false))
 }
 
-/// `true`, `false`, or an empty text: either will do.
+/// Deserializes `true` or `false`. An empty text gives `None`, which means that either value is acceptable.
 pub(super) fn wish<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bool>, D::Error> {
     match Given::deserialize(from)? {
         Given::Flag(flag) => Ok(Some(flag)),

@@ -1,9 +1,9 @@
 //! A node's own name, and the names of both nodes in /etc/hosts.
 //!
-//! DRBD, OCFS2, Heartbeat and Pacemaker all identify a node by `uname -n`. Debian's installer maps the node's own name to
-//! 127.0.1.1, where the peer can't reach it: such an entry makes OCFS2 and the cluster talk to themselves. A fully qualified name
-//! on that line moves with the node's name, so that the output of `hostname -f` stays the same. If cloud-init rewrites the file at
-//! each boot, it is told not to.
+//! DRBD, OCFS2, Heartbeat and Pacemaker all identify a node by `uname -n`. Debian's installer maps the node's own name
+//! to 127.0.1.1, where the peer can't reach it. Such an entry makes OCFS2 and the cluster talk to themselves. A fully
+//! qualified name on that line moves with the node's name, so that the output of `hostname -f` stays the same. If
+//! cloud-init rewrites the file at each boot, hapair disables that.
 
 use std::net::IpAddr;
 
@@ -38,21 +38,23 @@ echo "getent=$full"
 echo "getent=$(getent hosts "$2")"
 cat /etc/hostname 2>/dev/null"#;
 
-/// Tells cloud-init to leave the file alone. It reads its folder in the order of the file names.
+/// A configuration file that makes cloud-init leave /etc/hosts alone. cloud-init reads its folder in the order of the
+/// file names.
 const LEAVE: &str =
     "# Written by hapair: the names of both nodes have to stay in /etc/hosts.\nmanage_etc_hosts: false\n";
 
-/// The same for a node that was not queried about cloud-init.
+/// Writes the setting of `LEAVE` if cloud-init's folder exists; for a node that was not queried about cloud-init.
 const LEAVE_IF_THERE: &str = r#"[ ! -d "${1%/*}" ] || echo 'manage_etc_hosts: false' >"$1""#;
 
-/// Prints the wanted /etc/hosts; [`HostNames::hosts`] does the same beforehand, to judge and to show it.
+/// Prints the wanted /etc/hosts on the node. [`HostNames::hosts`] computes the same text beforehand, for the evaluation
+/// and the diff.
 const HOSTS: &str = include_str!("host_names/hosts.sh");
 
 /// Names of both nodes, on one of them.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HostNames {
-    /// What `uname -n` must say.
+    /// The name that `uname -n` must print.
     #[serde(default = "name")]
     pub name: String,
     /// Address of the cluster link.
@@ -78,7 +80,7 @@ fn peer_address() -> String {
     "{{ peer.address }}".to_owned()
 }
 
-/// What the reads gave.
+/// The parsed output of the reads.
 struct Found {
     uname: String,
     hostname: String,
@@ -88,7 +90,7 @@ struct Found {
     hosts: String,
     /// What `hostname -f` prints; empty if nothing.
     full: String,
-    /// Set if it rewrites /etc/hosts at each boot and can be told not to.
+    /// Set if cloud-init rewrites /etc/hosts at each boot and hapair can override that setting.
     cloud_init: Option<CloudInit>,
 }
 
@@ -109,7 +111,7 @@ impl Found {
             hosts: hosts.text(),
             // The word after the address, as `hostname -f` would print it.
             full: all("full=").concat().split_whitespace().nth(1).unwrap_or_default().to_owned(),
-            // If it can't be told, the preflight reports that.
+            // The preflight reports a setting that can't be overridden.
             cloud_init: hosts_owner::cloud_init(owner).filter(CloudInit::can_be_told),
         }
     }
@@ -181,7 +183,8 @@ impl HostNames {
     }
 }
 
-/// The fully qualified form of a name, from the lines that lose the name: those with an address other than the right one.
+/// Finds the fully qualified form of `name` on the lines from which the name will be removed: lines whose address is
+/// not `right`.
 fn full_name(hosts: &str, name: &str, right: &str) -> Option<String> {
     let begin = format!("{}.", name.to_lowercase());
     hosts.lines().find_map(|line| {

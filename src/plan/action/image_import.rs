@@ -1,5 +1,5 @@
-//! The disk in a file, in whatever format, becomes the disk of a VM. A file on the machine where hapair runs is first copied to a node, in
-//! pieces. The disk is then copied in the background. Whatever is interrupted continues where it was.
+//! Imports a disk image in any format as the disk of a VM. A file on the machine where hapair runs is first uploaded to
+//! a node in chunks. The disk is then copied in the background. An interrupted upload or copy resumes where it stopped.
 
 use std::path::Path;
 
@@ -24,41 +24,42 @@ use crate::plan::variables::UEFI_VOLUME;
 const START: &str = include_str!("image_import/start.sh");
 const STATE: &str = include_str!("image_import/state.sh");
 const IMPORT: &str = include_str!("image_import/copy.sh");
-/// `$1` a file. Prints its type; nothing if it does not exist.
+/// Prints the type of the file `$1`; nothing if the file does not exist.
 const TARGET: &str = "stat -c 'target %F' -- \"$1\" 2>/dev/null; exit 0";
 
 /// A VM's disk that starts as the disk in a file.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ImageImport {
-    /// The disk: name of the VM, with `+1` for its second disk.
+    /// The disk's id: the name of the VM, with `+1` appended for the second disk.
     pub disk: String,
-    /// The file.
+    /// The path of the image file on the node.
     pub source: String,
     /// The file is on the second node.
     #[serde(default, deserialize_with = "flag")]
     pub on_second: bool,
-    /// The file on this machine that it is a copy of; empty if the user put it there.
+    /// The file on this machine that is uploaded to `source`; empty if the user put the file on the node.
     #[serde(default)]
     pub local: String,
-    /// It must not be uploaded, since only the pair names it.
+    /// `local` must not be uploaded, because its path comes only from the configuration stored on the pair.
     #[serde(skip)]
     pub is_withheld: bool,
-    /// Where that is downloaded from before a run; empty if it is not.
+    /// The URL from which `local` is downloaded before a run; empty if there is no download.
     #[serde(default)]
     pub url: String,
     /// The disk's file in an OVA; empty if there is only one.
     #[serde(default)]
     pub member: String,
-    /// `raw` or `auto`; otherwise a block device is raw, and the content of a file decides.
+    /// `raw` or `auto`. With any other value, a block device is treated as raw, and the format of a file is detected
+    /// from its content.
     #[serde(default)]
     pub format: String,
-    /// The files that an image on a node names may be read too.
+    /// Allows reading the other files that an image on a node refers to.
     #[serde(default, deserialize_with = "flag")]
     pub other_files: bool,
     /// The VM's disk: a DRBD device, or a file on the shared mount.
     pub target: String,
-    /// Its size in MiB; 0: as large as what is in the file.
+    /// The disk's size in MiB; 0 means the size of the disk in the image.
     #[serde(deserialize_with = "number")]
     pub mib: u64,
     /// The VM's DRBD resource; empty if its disk is a file.
@@ -77,7 +78,7 @@ impl ImageImport {
         if self.on_second { At::Second } else { At::First }
     }
 
-    /// The disk in words.
+    /// A description of the target disk, for messages.
     fn target(&self) -> String {
         match self.disk.split_once('+').map(|(vm, number)| (vm, number.parse::<u32>().unwrap_or(0))) {
             Some((vm, UEFI_VOLUME)) => format!("the UEFI variables of {vm}"),
@@ -124,7 +125,7 @@ impl ImageImport {
         }
     }
 
-    /// How much of a file on this machine is on the node, while something is missing.
+    /// The upload of the local file to the node, if that upload is not complete.
     fn upload(&self, seen: &ProbeOutputs<'_>) -> Option<Upload<'_>> {
         let [_source, _job, _storage, _target, upload] = seen.of(self.at());
         Upload::unfinished(&self.local, self.is_withheld, upload)
@@ -134,7 +135,7 @@ impl ImageImport {
         !self.url.is_empty() && !Path::new(&self.local).exists()
     }
 
-    /// Whether the VM's disk has its data; `None` while it can't be told.
+    /// Whether the VM's disk contains its data. Fails with the action's state if that can't be determined yet.
     fn done(&self, seen: &ProbeOutputs<'_>) -> Result<bool, State> {
         let [_source, _job, storage, _target, _upload] = seen.of_both();
         if !self.resource.is_empty() {
@@ -159,7 +160,7 @@ impl ImageImport {
         Lvm::parse(storage).volume(&self.backing).is_some_and(super::disk_copy::is_filled)
     }
 
-    /// The progress of a copy that runs, or why it failed.
+    /// The progress of a running copy, or the reason why the copy failed.
     fn copying(&self, seen: &ProbeOutputs<'_>) -> Option<State> {
         let [_source, job, _storage, _target, _upload] = seen.of(self.at());
         let text = job.text();
@@ -205,7 +206,7 @@ impl Act for ImageImport {
 
     fn reads(&self, at: At) -> Vec<Cmd> {
         let (file, vm) = if at == self.at() { (self.source.as_str(), self.disk.as_str()) } else { ("", "-") };
-        // A file from this machine is described here, and its copy is left alone until the job checks it.
+        // A local file is inspected on this machine. Its copy on the node is not read until the job checks it.
         let file = if self.local.is_empty() { file } else { "" };
         let mut reads = vec![self.reading().read(file), Cmd::read_sh(STATE, [vm])];
         if self.resource.is_empty() {
@@ -403,7 +404,7 @@ mod tests {
         let Cmd { argv, .. } = import.order(&disk).cmd;
         let run = |argv: Vec<String>| -> Output { Local::new().exec(&Cmd::write(argv)).expect("an output") };
         let state = || run(Cmd::read_sh(&here(STATE), ["web"]).argv).line();
-        // The first one ends before it has copied anything.
+        // The first job ends before it has copied anything.
         let mut broken = argv.clone();
         broken[5] = "exit 1".to_owned();
         for (words, expected) in [(broken, "failed it was interrupted"), (argv, "")] {

@@ -11,14 +11,14 @@ use super::probe::first_ok;
 use super::{Act, Order, ProbeOutputs, State};
 use crate::node::{At, Cmd};
 
-/// The id of a ban is this, followed by the name of its VM.
+/// The id of a ban is this prefix followed by the name of its VM.
 pub const PREFIX: &str = "hapair-joining-";
 
 /// Location constraints for the VMs that are already in the CIB.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JoinBan {
-    /// The node to keep them off; empty to lift all these bans.
+    /// The node to keep the VMs off; empty to lift all these bans.
     pub node: String,
     /// Names of the VMs, separated by white space.
     #[serde(default, deserialize_with = "words")]

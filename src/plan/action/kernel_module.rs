@@ -24,10 +24,10 @@ pub struct KernelModule {
     /// For DRBD: `8.0`, `8.4` or `9`, the dialect in which the configuration will be written.
     #[serde(default)]
     pub dialect: String,
-    /// Where a kernel comes from that has the module.
+    /// Advice on how to get a kernel that has the module.
     #[serde(default = "advice")]
     pub advice: String,
-    /// `true`: an earlier action of the step builds it, so it may be missing until then.
+    /// An earlier action of the step builds the module, so it may be missing until then.
     #[serde(default, deserialize_with = "flag")]
     pub built: bool,
 }
@@ -79,7 +79,7 @@ mv "$file.hapair-new" "$file" && sync
 "#;
 
 impl KernelModule {
-    /// Name of the record that there was no file for the boot before hapair.
+    /// The name of the record which says that the module's file in /etc/modules-load.d did not exist before hapair.
     fn absent(&self) -> String {
         backup_name(&format!("/etc/modules-load.d/{}.conf", self.name))
     }
@@ -135,7 +135,7 @@ impl Act for KernelModule {
     fn undo(&self, _at: At, _undoing: &Undoing<'_>) -> Vec<Command> {
         const REMOVE: &str =
             r#"rm -f "/etc/modules-load.d/$1.conf" && sync /etc/modules-load.d && rm -f "/var/lib/hapair/absent/$2""#;
-        // Only a file that contains nothing else and did not exist before hapair.
+        // Remove the file only if it contains nothing else and did not exist before hapair.
         const NONE: &str =
             r#"[ ! -e "/var/lib/hapair/absent/$2" ] || [ "$(cat "/etc/modules-load.d/$1.conf" 2>/dev/null)" != "$1" ]"#;
         if self.init != "systemd" {

@@ -19,7 +19,7 @@ macro_rules! kinds {
                 match self { $(Action::$type(_) => $yaml,)* }
             }
 
-            /// Whether it concerns one node or both together.
+            /// Whether the action concerns one node or both together.
             pub fn scope(&self) -> Scope {
                 if let Action::Command(command) = self {
                     return command.scope;
@@ -56,7 +56,7 @@ kinds! {
     "bridge" => bridge::Bridge on Node;
     /// A service: enabled, active.
     "service" => service::Service on Node;
-    /// A command, with the read that tells whether it is needed.
+    /// A command, with a check of whether it is needed.
     "command" => command::Command on Node;
     /// The boot loader's default entry.
     "boot-entry" => boot_entry::BootEntry on Node;
@@ -72,9 +72,9 @@ kinds! {
     "partition" => partition::Partition on Pair;
     /// The thin pool under the disks of VMs that each have their own mirror.
     "thin-pool" => thin_pool::ThinPool on Node;
-    /// One more device in it.
+    /// An additional device in the thin pool.
     "pool-device" => pool_device::PoolDevice on Node;
-    /// Its volumes, with DRBD's metadata.
+    /// The thin pool's volumes, with DRBD's metadata.
     "thin-volumes" => thin_volumes::ThinVolumes on Pair;
     /// A kernel module, loaded now and at boot.
     "kernel-module" => kernel_module::KernelModule on Node;
@@ -96,17 +96,17 @@ kinds! {
     "cross-read" => cross_read::CrossRead on Pair;
     /// Objects of the CIB.
     "cib" => cib::Cib on Pair;
-    /// Something that takes time.
+    /// A wait for a state of the cluster.
     "wait" => wait::Wait on Pair;
     /// A disk image, created once.
     "disk-image" => disk_image::DiskImage on Pair;
     /// A fencing device that runs.
     "fencing-device" => fencing_device::FencingDevice on Pair;
-    /// The head start of one node when both fence.
+    /// The fencing delay that decides which node wins when both fence.
     "fencing-delay" => fencing_delay::FencingDelay on Pair;
     /// A time limit that fits the fencing devices.
     "fencing-limit" => fencing_limit::FencingLimit on Pair;
-    /// A timeout of OCFS2's heartbeat that fits them.
+    /// An OCFS2 heartbeat timeout that fits the fencing devices.
     "ocfs2-timeout" => ocfs2_timeout::Ocfs2Timeout on Pair;
     /// BMCs whose machines are known, so that a new login needs no new proof.
     "fencing-identity" => fencing_identity::FencingIdentity on Pair;
@@ -114,7 +114,7 @@ kinds! {
     "watchdog-reset" => watchdog_reset::WatchdogReset on Node;
     /// The service on the witness.
     "witness-server" => witness::WitnessServer on Pair;
-    /// The nodes' certificate for it.
+    /// The nodes' certificate for the witness.
     "witness-certificate" => witness::WitnessCertificate on Pair;
     /// A BMC that accepts its user and password.
     "fencing-login" => fencing_login::FencingLogin on Node;

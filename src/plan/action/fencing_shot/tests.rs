@@ -70,7 +70,7 @@ impl Nodes {
         self.with(|seen| proof(false).judge(At::First, seen))
     }
 
-    /// Carries out the orders that write records, as the nodes would.
+    /// Applies the write commands that store records, as the nodes would.
     pub(in crate::plan::action) fn keep(&mut self, orders: &[Order]) {
         for order in orders.iter().filter(|order| order.cmd.argv.len() == 7) {
             let [name, text, instead] = &order.cmd.argv[4..] else { panic!() };
@@ -123,7 +123,7 @@ fn a_proof_belongs_to_the_machine_that_was_switched_off() {
     assert!(matches!(shot(&older, "machine m2\n"), State::Drift(_)));
 }
 
-/// The pair after the order, before anything came of it.
+/// The pair after the fencing commands were generated, before they have had any effect.
 fn ordered() -> Nodes {
     let mut nodes = Nodes::new();
     let orders = nodes.with(|seen| shot().orders(At::First, seen)).unwrap();
@@ -148,14 +148,14 @@ fn fencing_devices_that_the_cluster_starts_by_itself_are_waited_for() {
         assert_eq!((orders.len(), orders[0].at), (4, At::First), "{word}");
         assert!(orders[0].cmd.argv[2].contains("crm_resource --wait"), "{:?}", orders[0]);
     }
-    // The cluster gives up on one that is blocked.
+    // The cluster gives up on a blocked device.
     let blocked = nodes.crm_mon.find(r#"role="Stopped""#).unwrap();
     let flag = blocked + nodes.crm_mon[blocked..].find(r#"blocked="false""#).unwrap();
     nodes.crm_mon.replace_range(flag..flag + 15, r#"blocked="true""#);
     assert!(matches!(nodes.with(|seen| shot().judge(At::First, seen)), State::Unknown(_)));
 }
 
-/// What the script records before it gives the order.
+/// Adds what the script records before it requests the fencing.
 pub(in crate::plan::action) fn at_the_order(nodes: &mut Nodes) {
     nodes.kept[0].push_str("fencing-node2.trying ordered=yes\n");
 }
@@ -198,7 +198,7 @@ fn from_the_first_check_to_the_record_on_both_nodes() {
     ] {
         assert!(change.summary.contains(part), "{part}: {}", change.summary);
     }
-    // A run that was killed here has nothing left to order: it has been done.
+    // A run that was killed here has no commands left to run, because the node was already fenced.
     assert_eq!(nodes.with(|seen| shot().orders(At::First, seen)).unwrap().len(), 0);
     (nodes.drbd, nodes.mounts) = (Nodes::new().drbd, Nodes::new().mounts);
     assert_eq!(nodes.shot(), State::Satisfied);
@@ -217,7 +217,7 @@ fn from_the_first_check_to_the_record_on_both_nodes() {
     nodes.keep(&orders);
     assert_eq!((nodes.shot(), nodes.proof()), (State::Satisfied, State::Satisfied));
     assert!(!nodes.kept[0].contains("trying") && !nodes.kept[1].contains("trying"));
-    // Later boots change nothing, another fencing configuration does.
+    // Later boots don't invalidate the proof, but a different fencing configuration does.
     nodes.boots = ["a9", "b9"];
     assert_eq!(nodes.shot(), State::Satisfied);
     nodes.cib = CIB.replace("value=\"node1\"", "value=\"node7\"");
@@ -228,7 +228,7 @@ fn from_the_first_check_to_the_record_on_both_nodes() {
 fn the_wrong_machine_is_named() {
     let mut nodes = ordered();
     nodes.boots[0] = "a2";
-    // The run was interrupted before the order: the reboot had another cause.
+    // The run was interrupted before fencing was requested, so the reboot had another cause.
     assert!(matches!(nodes.shot(), State::Drift(_)), "{:?}", nodes.shot());
     at_the_order(&mut nodes);
     let State::Refused(refusal) = nodes.shot() else { panic!("{:?}", nodes.shot()) };
@@ -254,7 +254,7 @@ fn a_victim_that_keeps_running_although_the_cluster_reported_success_is_reported
     fenced(&mut nodes);
     nodes.boots[1] = "b1";
     nodes.kept[0].push_str("fencing-node2.trying seconds=20\n");
-    // It may still be going down.
+    // The victim may still be going down.
     nodes.uptime = 500 + 20 + 119;
     assert!(!matches!(nodes.shot(), State::Refused(_)), "{:?}", nodes.shot());
     nodes.uptime += 1;
@@ -273,18 +273,18 @@ fn a_victim_that_keeps_running_although_the_cluster_reported_success_is_reported
     // Fencing that was shown not to work can't be skipped.
     let skipping = FencingShot(trial(true));
     assert!(matches!(nodes.with(|seen| skipping.judge(At::First, seen)), State::Refused(_)));
-    // A run that was killed before the order returned has no record of how long it took.
+    // A run that was killed before the fencing command returned has no record of its duration.
     let mut killed = nodes.clone();
     killed.kept[0] = killed.kept[0].replace("fencing-node2.trying seconds=20\n", "");
     assert!(!matches!(killed.shot(), State::Refused(_)));
-    // A different fencing configuration is a different matter, and so is an order that the device refused.
+    // The refusal does not apply to a different fencing configuration, or to a request that the device refused.
     let mut other = nodes.clone();
     other.cib = CIB.replace("value=\"node1\"", "value=\"node7\"");
     assert!(matches!(other.shot(), State::Drift(_)), "{:?}", other.shot());
     let mut refused = nodes.clone();
     refused.kept[0].push_str("fencing-node2.trying ordered=no\n");
     assert!(!matches!(refused.shot(), State::Refused(_)));
-    // Pacemaker stops on a node that is told of its own fencing.
+    // Pacemaker stops on a node that is notified of its own fencing.
     nodes.crm_mon = String::new();
     told(&nodes);
     let error = nodes.with(|seen| shot().orders(At::First, seen)).unwrap_err().to_string();
@@ -300,7 +300,7 @@ fn the_order_is_recorded_before_it_is_given_and_revoked_if_it_fails() {
     let file = folder.path().join("fencing-node2.trying");
     let shoot = |code: u8| {
         std::fs::write(&file, "own-boot=a1\n").unwrap();
-        // It prints the file as the node would find it if it went down now.
+        // The fake prints the record as the node would find it after going down at this moment.
         let admin = format!("stonith_admin() {{ cat '{here}/fencing-node2.trying'; return {code}; }}\n");
         let script = admin + &SHOOT.replace("/var/lib/hapair", here);
         let output = Local::new().exec(&Cmd::write_sh(&script, ["node2", "fencing-node2.trying"])).unwrap();
@@ -319,7 +319,7 @@ fn a_reboot_that_the_cluster_did_not_order_proves_nothing() {
     nodes.boots[1] = "b2";
     assert!(matches!(nodes.shot(), State::Drift(_)));
     assert!(matches!(nodes.proof(), State::Unknown(_)));
-    // Nor does one that was ordered earlier.
+    // A fencing event from before the attempt proves nothing either.
     let mut nodes = Nodes::new();
     fenced(&mut nodes);
     nodes.boots[1] = "b1";
@@ -344,7 +344,8 @@ fn no_node_is_shot_while_the_pair_is_not_healthy_or_a_vm_would_die() {
         refusal.what.contains("b runs on node1") && refusal.next.contains("--ban --resource b --node node1"),
         "{refusal:?}"
     );
-    // Moved to the other node for that proof, it does not block it: the second node's turn comes later.
+    // A VM that was migrated to the second node for the first node's proof does not block that proof: the second node's
+    // turn comes later.
     let mut moved = Nodes::new();
     moved.crm_mon = moved.crm_mon.replace("node1", "nodeX").replace("node2", "node1").replace("nodeX", "node2");
     let State::Unknown(why) = moved.shot() else { panic!("{:?}", moved.shot()) };
@@ -388,7 +389,7 @@ fn a_proof_by_sbd_depends_on_its_settings_and_its_disk_too() {
     let orders = nodes.with(|seen| proof(false).orders(At::First, seen)).unwrap();
     nodes.keep(&orders);
     assert_eq!((nodes.shot(), nodes.proof()), (State::Satisfied, State::Satisfied));
-    // A disk that can't be read: no node is switched off for that, and it proves nothing.
+    // An unreadable SBD disk is no reason to fence a node, and does not count as proved either.
     nodes.sbd[1] = SOUND.replace("slot 0", "lost\nslot 0");
     let State::Unknown(why) = nodes.shot() else { panic!("{:?}", nodes.shot()) };
     assert!(why.contains("are unknown: node2: /dev/sdz can't be read"), "{why}");
@@ -396,10 +397,10 @@ fn a_proof_by_sbd_depends_on_its_settings_and_its_disk_too() {
     assert!(nodes.with(|seen| shot().orders(At::First, seen)).is_err());
     nodes.sbd[1] = String::new();
     assert!(matches!(nodes.shot(), State::Unknown(_)));
-    // Another msgwait on the disk, as both see it.
+    // Both nodes see a different msgwait on the disk.
     nodes.sbd = [(); 2].map(|()| SOUND.replace("(msgwait)  : 10", "(msgwait)  : 30"));
     assert!(matches!(nodes.shot(), State::Drift(_)), "{:?}", nodes.shot());
-    // An older record, which contains nothing about SBD, does not cover it.
+    // An older record, which contains nothing about SBD, does not cover the SBD settings.
     nodes.sbd = [(); 2].map(|()| SOUND.to_owned());
     let before = |kept: &String| {
         kept.lines().map(|line| line.split('+').next().unwrap_or_default().to_owned() + "\n").collect::<String>()

@@ -1,4 +1,4 @@
-//! Restores what was at a path before hapair wrote there, and tells whether somebody has changed the file since.
+//! Restores what was at a path before hapair wrote there, and detects whether somebody has changed the file since.
 
 use super::backup_name;
 use crate::node::Cmd;
@@ -14,8 +14,8 @@ pub fn put_back(path: &str) -> Command {
     script(format!("restore what was at {path} before, or remove the file"), PUT_BACK, IS_BACK, [path, &key])
 }
 
-/// Restores what was at a path on the mount `guard`. Files that only hapair created there stay, like the VMs' disks. Runs on both
-/// nodes: the one that wrote the file has the backup, and the other has nothing to do.
+/// Restores what was at a path on the shared mount `guard`. Files that hapair newly created there stay, like the VMs'
+/// disks. Runs on both nodes: the node that wrote the file has the backup, and the other node has nothing to do.
 pub fn put_back_shared(path: &str, guard: &str) -> Command {
     let key = backup_name(path);
     script(format!("restore what was at {path} before"), PUT_BACK, IS_BACK, [path, &key, guard])

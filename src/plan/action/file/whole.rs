@@ -1,4 +1,5 @@
-//! The wanted state of a whole file, on a node's own disk or on the shared mount: how it is read, judged and written.
+//! The wanted state of a whole file, on a node's own disk or on the shared mount: how it is read, evaluated and
+//! written.
 
 use std::borrow::Cow;
 
@@ -14,23 +15,19 @@ use crate::plan::action::{RenderedFile, State};
 pub struct Whole<'a> {
     /// Absolute path on the node.
     pub path: &'a str,
-    /// Content.
     pub bytes: Cow<'a, [u8]>,
     /// Mode, such as 0o644; `None`: mode and owner stay as they are (0644 and root for a new file).
     pub mode: Option<u32>,
     /// `user:group`.
     pub owner: String,
-    /// Contains a secret: never shown.
+    /// The file contains a secret, so its content is never shown.
     pub secret: bool,
-    /// Mount point of the file system that both nodes share, if the file is on it; otherwise empty. Without that mount nothing
-    /// is written: the folder would be on the node's own disk.
+    /// The mount point of the shared file system if the file is on it; otherwise empty. Nothing is written unless that
+    /// file system is mounted, because the file would end up on the node's own disk.
     pub guard: &'a str,
 }
 
-/// Parses a mode that was given as text.
-///
-/// # Errors
-/// When it is not an octal number of up to four digits; names the file.
+/// Parses an octal mode of up to four digits. `path` is only for the error message.
 pub fn octal(path: &str, mode: &str) -> Result<u32> {
     u32::from_str_radix(mode, 8)
         .ok()
@@ -44,7 +41,7 @@ pub fn reads(path: &str) -> [Cmd; 2] {
 }
 
 impl Whole<'_> {
-    /// Judges the current file; with a diff, unless it is secret.
+    /// Compares the current file with the wanted one. The change includes a diff, unless the file is secret.
     pub fn judge(&self, stat: &Output, content: &Output) -> State {
         let path = self.path;
         if !stat.ok() {
@@ -81,7 +78,7 @@ impl Whole<'_> {
         State::Satisfied
     }
 
-    /// The order that writes it, atomically and with a copy of what hapair did not write.
+    /// The command that writes the file atomically, and backs up an existing file that hapair did not write.
     pub fn write(&self) -> Cmd {
         let mode = self.mode.map_or_else(|| "keep".to_owned(), |mode| format!("{mode:04o}"));
         write(self.path, &mode, &self.owner, self.guard, self.bytes.to_vec()).secret(self.secret)
@@ -97,8 +94,8 @@ impl Whole<'_> {
 /// Appears in the first lines of the files that hapair makes, followed by its version.
 const SIGNATURE: &[u8] = b"Made by hapair ";
 
-/// Whether a file has the wanted content. The version that made it does not count as a difference: upgrading hapair alone must
-/// not change anything on a pair.
+/// Whether a file has the wanted content, ignoring the hapair version in its header: upgrading hapair alone must not
+/// change anything on a pair.
 fn same(there: &[u8], wanted: &[u8]) -> bool {
     there == wanted || without_version(there) == without_version(wanted)
 }

@@ -142,7 +142,7 @@ fn an_interrupted_mkfs_is_repeated() {
     );
     let made = "ocfs2-made=D8C87B55258A49E3B6F0CC283B591EE6\n";
     assert_eq!(judge(SIG, &format!("{unknown}{made}{STATS}")), State::Satisfied);
-    // Another one, made by hand after the interruption, is not touched.
+    // A different file system, created by hand after the interruption, is not touched.
     let other = STATS.replace("D8C8", "0000").replace("Label: my-cluster", "Label: other");
     assert!(matches!(judge(SIG, &format!("{making}{other}")), State::Refused(_)));
 }

@@ -45,7 +45,7 @@ fn old_addresses_of_the_two_names_are_removed() {
     assert_eq!(hosts(DONE), DONE);
 }
 
-/// What the node turns its file into; `full` is what `hostname -f` prints there.
+/// The /etc/hosts that the node's script makes of `old`. `full` is what `hostname -f` prints on the node.
 fn written(old: &str, full: &str) -> String {
     use crate::node::Transport as _;
     let node = format!("hostname() {{ echo '{full}'; }}\nuname() {{ echo node1; }}\n");
@@ -92,7 +92,8 @@ fn name_file_and_both_addresses_are_all_checked() {
 #[test]
 fn a_node_keeps_its_full_name() {
     let with = |old: &str, domain: &str| names().hosts(old, Some(domain));
-    // From a name server; from a line of the cluster's own address; and with an address of its own.
+    // The full name comes from a name server, from a line next to one with the cluster address, or from a line with a
+    // separate address.
     assert_eq!(with("", "example.org"), "10.0.0.1\tnode1.example.org node1\n10.0.0.2\tnode2\n");
     assert_eq!(
         with("127.0.1.1 node1.example.org node1\n10.0.0.1 node1 storage1\n10.0.0.2 node2\n", "example.org"),
@@ -106,7 +107,7 @@ fn a_node_keeps_its_full_name() {
     let look = "uname=srv17\nfull=127.0.1.1 srv17.example.org srv17\ngetent=\ngetent=\nsrv17\n";
     let (State::Drift(change), _) = judge(look, "127.0.1.1 srv17.example.org srv17\n") else { panic!("no drift") };
     assert!(change.diff.expect("diff").contains("+10.0.0.1\tnode1.example.org node1\n"));
-    // A pair that has already lost it stays as it is: there, `hostname -f` prints node1.
+    // A pair that has already lost its full names stays as it is: there, `hostname -f` prints node1.
     let look = "uname=node1\nfull=10.0.0.1 node1\ngetent=10.0.0.1 node1\ngetent=10.0.0.2 node2\nnode1\n";
     assert_eq!(judge(look, &format!("127.0.1.1\tnode1.example.org\n{DONE}")).0, State::Satisfied);
     let look = look.replace("full=10.0.0.1 node1", "full=10.0.0.1 node1.example.org node1");

@@ -1,5 +1,5 @@
-//! Real images that name a file with a secret, with the real scripts and qemu-img. A stand-in for `qemu-nbd` converts the image to the
-//! file `opened`, since there is no nbd device here.
+//! Tests real images that refer to a file with a secret, using the real scripts and qemu-img. There is no nbd device
+//! here, so a stand-in for `qemu-nbd` converts the image to the file `opened`.
 
 use super::tests::{NEW, import};
 use super::*;
@@ -73,7 +73,7 @@ impl Folder {
         ImageImport { local: self.path(name), ..self.on_node(name) }
     }
 
-    /// Runs the job on the node. Returns why it has failed, and what QEMU has read or the guest has got.
+    /// Runs the node's job. Returns its error message, and the data that QEMU read or that reached the guest's disk.
     fn copy(&self, import: &ImageImport, disk: &DiskSource) -> (String, Vec<u8>) {
         let argv = import.order(disk).cmd.argv;
         let script = argv[5].replace("/var/lib/hapair", &self.path("notes")).replace("/run/udev", &self.path("udev"));
@@ -93,7 +93,7 @@ impl Folder {
     }
 }
 
-/// What `install` and `vm add` make of it before anything is changed.
+/// The result of the check that `install` and `vm add` make before anything is changed.
 fn planned(import: &ImageImport) -> Result<DiskSource, String> {
     let node = [run(&import.reads(At::First)[0]), says(""), says(NEW)];
     import
@@ -110,7 +110,7 @@ fn an_image_that_names_other_files_is_refused_before_the_copy_and_again_on_the_n
         let on_node = if is_plain { folder.on_node(&name) } else { allowed(folder.on_node(&name)) };
         let file = File::parse(&run(&Reading::default().read(&on_node.source))).expect("a file");
         let disk = file.disk(&name).expect(&name);
-        // Where a compressed file or an OVA lies makes no difference, so one image shows that.
+        // The location of a compressed file or an OVA makes no difference, so one image is enough to test it.
         let uploaded = (is_plain || name.starts_with("backing")).then(|| allowed(folder.uploaded(&name)));
         for import in [on_node].into_iter().chain(uploaded) {
             let why = planned(&import).expect_err(&name);
