@@ -11,21 +11,20 @@ use crate::node::{At, Cmd};
 use crate::pair::cluster::MANAGED;
 use crate::plan::action::{Act, Order, ProbeOutputs, Settle, State};
 
-/// Mounted now, from the right device; whether by hapair, the cluster or a boot script does not matter. Nothing is
-/// written to /etc/fstab: the cluster or the boot script mounts it at boot, after DRBD is Primary.
+/// Ensures that the file system is mounted from the right device, whether by hapair, the cluster or a boot script.
+/// Nothing is written to /etc/fstab: at boot the cluster or the boot script mounts the file system, after DRBD is
+/// Primary.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Mount {
-    /// Device.
     pub device: String,
-    /// Mount point.
+    /// The mount point.
     pub path: String,
-    /// Type.
     pub fstype: String,
     /// Options, separated by commas.
     #[serde(default)]
     pub options: String,
-    /// Id of the resource with which Pacemaker mounts it, once that is in the CIB.
+    /// The id of the Pacemaker resource that mounts the file system, once that resource is in the CIB.
     #[serde(default)]
     pub managed: String,
 }
@@ -147,7 +146,7 @@ impl Act for Mount {
         Ok(vec![Order::new(at, Cmd::write_sh(&format!("{MANAGED}{MOUNT}"), args).timeout(Duration::from_secs(300)))])
     }
 
-    /// hapair's own mount is there at once; Pacemaker mounts once the pair is up.
+    /// A mount by hapair takes effect at once, but Pacemaker mounts only once the pair is up.
     fn settle(&self) -> Option<Settle> {
         (!self.managed.is_empty()).then(|| {
             Settle::within(

@@ -1,5 +1,5 @@
-//! What bridges and addresses have in common: the node applies new files by itself, and restores the old ones unless a new connection
-//! confirms them. See `templates/network/bridge.tera`.
+//! Code shared by bridges and static addresses. The node applies the new network files by itself, and restores the old
+//! files unless a new connection confirms the change. See `templates/network/bridge.tera`.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -13,7 +13,7 @@ use crate::pair::network::{Configuration, Edit};
 /// Seconds that are enough for a rollback, and for a reboot after that.
 pub(super) const LIMIT: u64 = 900;
 
-/// A call of the script that the step has put there.
+/// The command line that calls `hapair-bridge`, which the step has installed on the node.
 pub(super) fn script<'a>(words: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     ["/usr/local/sbin/hapair-bridge"].into_iter().chain(words).map(str::to_owned).collect()
 }
@@ -25,7 +25,7 @@ pub(super) fn parse(at: At, seen: &ProbeOutputs<'_>) -> Configuration {
 pub(super) fn diff(node: &Configuration, edit: &Edit) -> String {
     let diff = |(path, new): (&String, &String)| {
         let (from, old) = node.files.get(path).map_or(("/dev/null", ""), |old| (path, old));
-        // Without context, which may have the password of another interface.
+        // No context lines, because they may contain the password of another interface.
         TextDiff::from_lines(old, new).unified_diff().context_radius(0).header(from, path).to_string()
     };
     edit.files.iter().map(diff).collect()
@@ -35,13 +35,14 @@ pub(super) fn unfinished(node: &Configuration) -> Option<State> {
     node.get("busy").or(node.get("pending")).map(|_| State::drift("the node has not finished a change of its network"))
 }
 
-/// If the last attempt was rolled back.
+/// Returns a failure if the last attempt was rolled back.
 pub(super) fn restored(node: &Configuration, hint: &str) -> Option<State> {
     let what = format!("the node has restored its old network configuration: {}", node.get("failed")?.trim());
     Some(State::failed(what, format!("`journalctl -u hapair-bridge` there has the details; {hint}")))
 }
 
-/// The orders for a change that has begun. `name` is that of the bridge or the card.
+/// The commands that continue a change that is already under way. `name` is the name of the bridge or the network
+/// interface.
 pub(super) fn continued(at: At, node: &Configuration, name: &str) -> Option<Vec<Order>> {
     let order = |words: &[&str]| vec![Order::new(at, Cmd::write(script(words.iter().copied())))];
     match [node.get("busy"), node.get("pending"), node.get("applied")] {

@@ -1,4 +1,4 @@
-//! Nodes in standby: the install never waits for something that can't run there.
+//! Checks for nodes in standby, so that the install never waits for a resource that can't run.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,7 +8,8 @@ use crate::pair::cluster::{CRM_MON, ClusterView};
 
 const JOINING: &str = "any node that is joining the cluster";
 
-/// Refuses a pair with a node in standby, and waits for one that is joining. Changes nothing: somebody may be working on that node.
+/// Refuses a pair with a node in standby, and waits for a node that is joining. Does not end the standby, because
+/// somebody may be working on that node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NoStandby {
@@ -16,7 +17,7 @@ pub struct NoStandby {
     pub reason: String,
 }
 
-/// Names the nodes in standby, if there are any.
+/// Returns a refusal that names the nodes in standby, if there are any.
 pub(super) fn refusal(view: &ClusterView, reason: &str) -> Option<State> {
     // Pacemaker shows a node as in standby until it has joined, whether or not somebody has put it there.
     let names: Vec<&str> =
@@ -31,7 +32,8 @@ pub(super) fn refusal(view: &ClusterView, reason: &str) -> Option<State> {
     })
 }
 
-/// An install that goes on by itself after a reboot may find its own node joining, and nobody is there to run it again.
+/// Waits for a joining node instead of refusing: an install that resumes by itself after a reboot may find its own node
+/// joining, and nobody is there to run it again.
 fn joining(view: &ClusterView) -> Option<State> {
     let node = view.nodes.iter().find(|node| node.standby && node.pending)?;
     Some(State::drift(format!("wait for {} to join the cluster", node.name)))

@@ -16,7 +16,7 @@ pub struct NodeRecord {
     pub resource: String,
     /// What was created.
     pub made: Made,
-    /// The device that it is on. Only for the file system, whose UUID is read from there if no record is left.
+    /// The device that contains the file system. Used only for `ocfs2`, to read the UUID if no record is left.
     #[serde(default)]
     pub device: String,
 }
@@ -94,7 +94,7 @@ impl NodeRecord {
     }
 }
 
-/// Records contain only UUIDs; anything else in them is not ours.
+/// Reduces a record to its hex digits. hapair writes only UUIDs there, so anything else is foreign.
 fn plain(value: &str) -> String {
     value.chars().filter(char::is_ascii_hexdigit).collect()
 }
@@ -120,7 +120,8 @@ impl Act for NodeRecord {
     }
 
     fn by_hand(&self, at: At) -> Result<ByHand> {
-        // Both nodes have created DRBD's metadata, and the first the file system; they supply the UUIDs when the step is reached.
+        // Both nodes create DRBD's metadata, and the first node creates the file system. The nodes supply the UUIDs
+        // when the step is reached.
         let made = ["0A0A0A0A0A0A0A01", "0A0A0A0A0A0A0A02"];
         let makers = if self.made == Made::Drbd { &At::BOTH[..] } else { &At::BOTH[..1] };
         let outputs = At::BOTH.map(|at| {

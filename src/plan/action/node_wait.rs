@@ -1,4 +1,4 @@
-//! Waits for a state of the cluster or of DRBD. It asks only one node, so the other may be down.
+//! Waits for a state of the cluster or of DRBD. Only one node is queried, so the other node may be down.
 
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +20,7 @@ pub enum Goal {
     Online,
     /// The resources run, on whichever node.
     Resources,
-    /// Everything runs that is not stopped on request.
+    /// All resources run, except those stopped on request.
     Started,
     /// The node is in standby and runs nothing.
     Drained,
@@ -28,7 +28,7 @@ pub enum Goal {
     Connected,
     /// Both copies of the DRBD devices are up to date.
     Synced,
-    /// The node could take over: storage and fencing devices run, and DRBD's fence handler has lifted its bans.
+    /// The node is ready for a failover: storage and fencing devices run, and DRBD's fence handler has lifted its bans.
     Ready,
 }
 
@@ -39,7 +39,7 @@ pub struct NodeWait {
     /// What to wait for.
     #[serde(rename = "for")]
     pub goal: Goal,
-    /// The node that it is about, which need not be the one that is asked.
+    /// The node that the goal refers to, which need not be the queried node.
     pub node: String,
     /// Ids of cluster resources, separated by white space.
     #[serde(default, deserialize_with = "words")]
@@ -47,7 +47,7 @@ pub struct NodeWait {
     /// Minor numbers of DRBD devices, separated by white space.
     #[serde(default, deserialize_with = "words")]
     pub minors: Vec<String>,
-    /// Seconds.
+    /// The timeout in seconds.
     #[serde(deserialize_with = "number")]
     pub limit: u64,
 }
@@ -82,7 +82,7 @@ impl NodeWait {
                 continue;
             }
             let state = format!("drbd{minor} is {} and {}/{}", device.connection, device.disk, device.peer_disk);
-            // Before it has connected, a device passes through these states on its way up.
+            // Fail only for `Synced`: a device that has not connected yet passes through these states on its way up.
             if self.goal == Goal::Synced && device.needs_repair() {
                 return State::failed(state, "`hapair status` says what to do");
             }
@@ -110,7 +110,7 @@ impl NodeWait {
         match self.goal {
             Goal::Resources => {
                 missing = view.missing_resources(&self.resources);
-                // Right after the order, the cluster may still show the old target role.
+                // Right after the start command, the cluster may still show the old target role.
                 let off = view.resources.iter().filter(|it| self.resources.contains(&it.id) && it.is_to_stop());
                 missing.extend(off.map(|resource| format!("{} is off", resource.id)));
                 failures = view.hopeless(&self.resources, &[]);
@@ -132,7 +132,7 @@ impl NodeWait {
             }
             Goal::Ready => {
                 missing.extend((node.standby || !node.is_ready()).then_some(state));
-                // A VM that is down has reasons of its own, but one that is moving back is waited for.
+                // A stopped VM does not affect the node's readiness, but a VM that is migrating back is waited for.
                 let counts = |it: &&ResourceView| it.clone.is_some() || it.pending.is_some() || it.nodes.len() > 1;
                 let needed = view.resources.iter().filter(counts).chain(view.fencing_devices());
                 let needed: Vec<&str> = needed.map(ResourceView::top).collect();

@@ -1,7 +1,8 @@
-//! For how long OCFS2 waits for a node's heartbeat, from the time that the fencing devices have taken in their proofs.
+//! Sets OCFS2's heartbeat timeout from the time that the fencing devices took in their proofs.
 //!
-//! DRBD holds up the survivor's own heartbeat until its peer is fenced, so the timeout has to outlast that; the whole timeout then passes
-//! again before the peer's VMs start. O2CB takes a new value only while neither node has the file system mounted.
+//! DRBD blocks the survivor's own heartbeat until the peer is fenced, so the timeout must be longer than the fencing.
+//! The whole timeout then passes again before the peer's VMs start. O2CB accepts a new value only while neither node
+//! has the file system mounted.
 
 use std::time::Duration;
 
@@ -19,9 +20,10 @@ use crate::pair::health::cluster_view;
 /// `/etc/default/o2cb` reads this file, if it exists.
 const FILE: &str = "/etc/default/o2cb-measured";
 const SCRIPT: &str = include_str!("ocfs2_timeout.sh");
-/// Seconds without a measurement, as in `templates/ocfs2/o2cb.tera`.
+/// The timeout in seconds if there is no measurement, as in `templates/ocfs2/o2cb.tera`.
 const USUAL: u64 = 150;
-/// Seconds in which DRBD gives up a silent peer and its fence handler answers, also when no node is fenced.
+/// The minimum timeout in seconds: the time that DRBD needs to give up on a silent peer and get its fence handler's
+/// answer, even if no node is fenced.
 const LEAST: u64 = 50;
 
 /// A timeout that fits the fencing.
@@ -34,13 +36,13 @@ pub struct Ocfs2Timeout {
     /// Seconds after which the cluster declares a silent node lost.
     #[serde(deserialize_with = "number")]
     pub lost_after: u64,
-    /// The factor for all limits.
+    /// The factor by which all timeouts are multiplied.
     #[serde(deserialize_with = "number")]
     pub pace: u64,
 }
 
 impl Ocfs2Timeout {
-    /// The seconds that the timeout needs at least, and those that it should have.
+    /// The minimum timeout and the ideal timeout, in seconds.
     fn wanted(&self, seen: &ProbeOutputs<'_>) -> (u64, u64) {
         let [_cluster, record, _live] = seen.of_both();
         let proofs = At::BOTH.into_iter().flat_map(|at| parse(record[at]).proofs.into_values());
@@ -49,7 +51,7 @@ impl Ocfs2Timeout {
         let Some(slowest) = times.filter(|_| self.is_measured).and_then(|times| times.into_iter().max()) else {
             return (usual, usual);
         };
-        // The head start of the other node, which is the device's time and 4 s, and then the device.
+        // Loss detection, then the other node's fencing delay (the device's time plus 4 s), then the device's time.
         let fenced = self.lost_after + 2 * slowest + 4;
         let bound = |seconds: u64| seconds.clamp(LEAST * self.pace, usual).next_multiple_of(2);
         (bound(fenced * 3 / 2), bound(fenced * 2 + 10))
@@ -98,7 +100,7 @@ impl Act for Ocfs2Timeout {
         }
     }
 
-    /// By hand nothing is measured.
+    /// A manual install has no measurements.
     fn by_hand(&self, _at: At) -> Result<ByHand> {
         Ok(ByHand::default())
     }

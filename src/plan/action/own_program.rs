@@ -1,4 +1,5 @@
-//! A copy of the running hapair on a node. It never replaces a newer one, and gives way to hapair's package.
+//! Copies the running hapair to a node. The copy never replaces a newer one, and hapair's package takes precedence over
+//! it.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -15,12 +16,13 @@ use crate::node::{At, Cmd, Output};
 /// What `hapair build` prints: the version, the time of the commit in seconds (0 if unknown), and a hash of the sources.
 pub const BUILD: &str = env!("HAPAIR_BUILD");
 
-/// Also after an upgrade has replaced the file.
+/// This path is valid even after an upgrade has replaced the executable.
 const RUNNING: &str = "/proc/self/exe";
 
 const SCRIPT: &str = include_str!("own_program.sh");
 
-/// Among the machines of a rehearsal, /proc is that of other processes.
+/// Opens the running executable. Falls back to `argv[0]` and `PATH`, because on the machines of a rehearsal /proc
+/// describes other processes.
 fn running() -> std::io::Result<File> {
     File::open(RUNNING).or_else(|error| {
         let name = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
@@ -30,7 +32,8 @@ fn running() -> std::io::Result<File> {
     })
 }
 
-/// Whether a build is the other one, or a later one. A release that knows no `build` prints nothing, and is the oldest.
+/// Whether `build` is the same as `other` or newer. A release without the `build` command prints nothing, and counts as
+/// the oldest.
 fn is_at_least(build: &str, other: &str) -> bool {
     let age = |build: &str| {
         let mut words = build.split(' ');
@@ -53,7 +56,7 @@ pub struct OwnProgram {
 enum Todo {
     Nothing,
     Copy,
-    /// It would hide the package, which is as new.
+    /// The copy would hide the package, which is at least as new.
     Remove,
 }
 
@@ -73,7 +76,8 @@ impl OwnProgram {
         }
     }
 
-    /// Why this build does not run on a node, and whether that has some other hapair; `output` is that of the action's read.
+    /// If this build does not run on a node, returns the reason, and whether the node has another hapair. `output` is
+    /// the output of the action's read.
     pub fn unfit(output: &Output) -> Option<(String, bool)> {
         let there: Vec<String> = ["package", "copy"].into_iter().filter_map(|key| value(output, key)).collect();
         let why = value(output, "why").filter(|_| !there.iter().any(|build| is_at_least(build, BUILD)))?;
@@ -108,7 +112,7 @@ impl Act for OwnProgram {
         Ok(vec![Order::new(at, Cmd::write_sh(SCRIPT, arguments).stdin(program))])
     }
 
-    /// Who builds a pair by hand wants no hapair on it.
+    /// A manual install does not copy hapair.
     fn by_hand(&self, _at: At) -> Result<ByHand> {
         Ok(ByHand::default())
     }

@@ -1,8 +1,9 @@
 //! Installed packages.
 //!
 //! The install runs detached on the node (`packages/run.sh`), so that neither a broken connection nor a killed hapair
-//! interrupts dpkg. Orders only start it; its progress, its result and its error messages are read while waiting. If an
-//! install is already running, hapair waits for it. If one was killed, the next one finishes it.
+//! interrupts dpkg. The write command only starts the install; its progress, result and error messages are read while
+//! waiting. If an install is already running, hapair waits for it. If an install was killed, the next install finishes
+//! it.
 
 mod failure;
 
@@ -22,12 +23,14 @@ const READ: &str = include_str!("packages/read.sh");
 const START: &str = include_str!("packages/start.sh");
 const RUN: &str = concat!(include_str!("packages/mirror.sh"), include_str!("packages/run.sh"));
 
-/// Beginning of the files about the current or the last install: `pid`, `rc`, `err`... (`packages/run.sh`).
+/// The path prefix of the files about the current or last install: `pid`, `rc`, `err`... (`packages/run.sh`).
 const RUNNING: &str = "/run/hapair/packages";
 
-/// For this many seconds a failure counts as that of the install that is being waited for. After that it is an earlier one.
+/// A failure at most this many seconds old is attributed to the install being waited for. An older failure belongs to
+/// an earlier install.
 const FRESH: u64 = 30;
-/// The same for an install that was killed, whose log is silent while it unpacks something large.
+/// Like `FRESH`, for an install that was killed. The limit is longer because the log is silent while a large package is
+/// unpacked.
 const FRESH_IF_KILLED: u64 = 120;
 
 /// The download's share of the total progress, in percent.
@@ -37,7 +40,8 @@ const DOWNLOAD: f64 = 30.0;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Packages {
-    /// Names, separated by white space. `a|b`: one of them must be there; `a` is installed if none is.
+    /// Package names, separated by white space. With `a|b` either package is accepted, and `a` is installed if both are
+    /// missing.
     pub names: String,
     /// Replaces the node's own package sources: a URL, `file:/folder ./`, or whole lines that begin with `deb `.
     #[serde(default = "mirror")]
@@ -70,8 +74,8 @@ impl Packages {
         self.list().iter().map(|alternatives| alternatives[0]).collect()
     }
 
-    /// The install's arguments: mirror, services to hold, and names; of several alternatives, the one that is installed according to
-    /// `text`. Without it, `run.sh` finds that out by itself.
+    /// The install's arguments: the mirror, the services to hold, and the package names. Of several alternatives, the
+    /// one that `text` (the read's output) shows as installed is chosen. Without `text`, `run.sh` makes that choice.
     fn args(&self, text: Option<&str>) -> Vec<String> {
         let there = text.map(installed);
         let name = |alternatives: Vec<&str>| match &there {
@@ -164,7 +168,7 @@ impl Act for Packages {
         } else {
             format!("install {}", missing.join(", "))
         };
-        // A failure of another install, or one long ago, is no reason not to try: it is only mentioned.
+        // A failure of a different install, or an old failure, is only mentioned and does not prevent another attempt.
         let ours = value("wanted=") == Some(self.args(Some(&text)).join(" ").as_str());
         let age = seconds_since(&run, "ended=").unwrap_or(u64::MAX);
         let (refusal, fresh) = match value("run=ended").map(str::trim) {
@@ -197,10 +201,10 @@ impl Act for Packages {
         let names = self.list();
         (!names.is_empty()).then(|| {
             Settle::within(
-                // A slow mirror, or an emulated machine: the progress is shown meanwhile.
+                // Allows for a slow mirror or an emulated machine. Progress is shown in the meantime.
                 2 * 3600,
                 "the packages to be installed",
-                // 100: it has failed, and waiting does not fix that.
+                // Exit code 100 means that the install has failed, so further waiting is pointless.
                 format!(
                     "rc=; [ ! -r {RUNNING}.rc ] || read -r rc _ <{RUNNING}.rc
 [ \"${{rc:-0}}\" = 0 ] || {{ tail -n 9 {RUNNING}.err; exit 100; }}
@@ -216,14 +220,14 @@ fn bare(name: &str) -> &str {
     name.split_once(':').map_or(name, |(name, _)| name)
 }
 
-/// Seconds from this moment to that of the read.
+/// The seconds between the timestamp with the key `moment` and the time of the read.
 fn seconds_since(lines: &[&str], moment: &str) -> Option<u64> {
     let number = |key: &str| lines.iter().find_map(|line| line.strip_prefix(key)?.trim().parse::<u64>().ok());
     Some(number("now=")?.saturating_sub(number(moment)?))
 }
 
-/// From the last line of apt's status: `dlstatus:3:41.2:Retrieving...`, `pmstatus:drbd-utils:58.3:Unpacking...`, or one
-/// of our own stages.
+/// Derives the progress from the last line of apt's status (`dlstatus:3:41.2:Retrieving...`,
+/// `pmstatus:drbd-utils:58.3:Unpacking...`), or from one of hapair's own `stage:` lines.
 fn progress(lines: &[&str]) -> Progress {
     let elapsed = seconds_since(lines, "began=").unwrap_or(0);
     if let Some(holder) = lines.iter().find_map(|line| line.split("Waiting for cache lock: ").nth(1)) {
@@ -396,7 +400,7 @@ mod tests {
         assert_eq!(args("\n"), ["cpio", "a-static"]);
     }
 
-    /// The real function, with the test's own mirror on loopback that has these paths.
+    /// Runs the real shell function against a test mirror on loopback that serves only certain paths.
     #[test]
     fn a_mirror_brings_the_security_updates_too() {
         use crate::node::{Transport as _, local::Local};
@@ -406,7 +410,7 @@ mod tests {
         }
         let lines = |mirror: &str| {
             let script = concat!(include_str!("packages/mirror.sh"), "mirror_sources \"$1\"");
-            // The node's own sources would be this machine's: there are none here.
+            // The script would read this machine's package sources, so hide them.
             let script = script.replace("apt-get indextargets", "true").replace("/etc/os-release", "/nonexistent");
             let script = script.replace("VERSION_CODENAME= parts", "VERSION_CODENAME=bookworm parts");
             let output = Local::new().exec(&Cmd::read_sh(&script, [mirror])).expect("an output");

@@ -69,7 +69,7 @@ fn space(err: &[&str], log: &[&str], df: &[&str]) -> Words {
         .collect();
     rows.sort_unstable();
     rows.dedup();
-    // If none is full any more, all of them are listed, to show where space could be freed.
+    // If no file system is full any more, list them all, to show where space could be freed.
     let full = rows.iter().any(|(free, _)| *free < FULL);
     for (free, path) in rows.iter().filter(|(free, _)| !full || *free < FULL) {
         what.push_str(&format!("\n  {path}: {} MiB free", free / 1024));
@@ -96,8 +96,8 @@ fn sources(err: &[&str]) -> Words {
     Some((what, next.to_owned()))
 }
 
-/// What to do about a package source, from what apt says about it. If a signature can't be verified there is a cause, and marking
-/// the source as trusted is no way around it: anyone in between would be trusted too.
+/// Advice for a failing package source, based on apt's message. The advice never suggests marking a source as trusted
+/// to get around a signature error, because that would also trust anyone in between.
 pub fn source_advice(said: &str) -> &'static str {
     let says = |words: &[&str]| words.iter().any(|word| said.contains(word));
     if says(&["cdrom:"]) {
