@@ -1,5 +1,5 @@
-//! Asks a guest of the lab over its own network card: has it write numbered, synced records, and reads them back.
-//! `uml/recorder.sh` is the guest's side.
+//! Talks to a lab guest over the guest's network interface: makes the guest write numbered, synced records, and reads
+//! them back. `uml/recorder.sh` is the guest's side.
 
 use std::collections::BTreeSet;
 use std::io::{Read as _, Write as _};
@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail};
 
 /// The bridge on each machine to which its guests are connected.
 pub const BRIDGE: &str = "br0";
-/// First three numbers of the guests' network, from the range for test labs (RFC 2544).
+/// The first three octets of the guests' network, from the range for test labs (RFC 2544).
 pub(super) const NETWORK: [u8; 3] = [198, 18, 80];
 /// How many guests get an address.
 pub(super) const MOST_GUESTS: u8 = 200;
@@ -26,9 +26,9 @@ pub fn mac(guest: u8) -> String {
 /// An answer of the guest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reply {
-    /// Changes with each boot of the guest, and not in a live migration.
+    /// Changes with each boot of the guest, but not during a live migration.
     pub boot_id: String,
-    /// What was asked for.
+    /// The body of the reply.
     pub lines: Vec<String>,
 }
 
@@ -45,21 +45,22 @@ impl Reply {
 #[derive(Debug, Clone)]
 pub struct Recorder {
     address: SocketAddr,
-    /// What follows the number in a request: nothing for the first disk.
+    /// The suffix that selects the disk in a request; empty for the first disk.
     disk: String,
     next: u32,
     acknowledged: BTreeSet<u32>,
 }
 
 impl Recorder {
-    /// For the guest with this number. Its disk must have no records yet: an old one would hide the loss of a new one.
+    /// A recorder for the guest with this number. The guest's disk must have no records yet, because an old record
+    /// would hide the loss of a new one.
     pub fn new(guest: u8) -> Self {
         let [a, b, c] = NETWORK;
         let address = (Ipv4Addr::new(a, b, c, guest), PORT).into();
         Self { address, disk: String::new(), next: 0, acknowledged: BTreeSet::new() }
     }
 
-    /// For another of its disks, such as `vdb`.
+    /// Uses another disk of the guest, such as `vdb`.
     #[must_use]
     pub fn on_disk(self, disk: &str) -> Self {
         Self { disk: format!(" {disk}"), ..self }
@@ -76,7 +77,8 @@ impl Recorder {
         Reply::parse(&String::from_utf8_lossy(&bytes))
     }
 
-    /// Has the guest write and sync the next record; returns its boot id. After an error the record may be on the disk or not.
+    /// Makes the guest write and sync the next record, and returns the guest's boot id. After an error, the record may
+    /// or may not be on the disk.
     pub fn write(&mut self) -> Result<String> {
         let number = self.next;
         self.next += 1;

@@ -11,9 +11,9 @@ use super::{cache, command, rootfs};
 /// Change this when the way a repository is built changes, so that older ones are no longer used.
 const EDITION: &str = "1";
 
-/// Path of a folder that apt can use as `deb [trusted=yes] file:<folder> ./` (or by HTTP): these packages with those
-/// dependencies that the root tree of `rootfs_tar` doesn't have, without recommended packages. Downloaded first if the
-/// cache has none; that needs the network, so call it before entering a namespace.
+/// Returns a folder that apt can use as `deb [trusted=yes] file:<folder> ./` (or over HTTP). The folder contains the
+/// `offered` packages and those of their dependencies that the root tree in `rootfs_tar` lacks, without recommended
+/// packages. If the folder is not cached yet, the packages are downloaded, so call this before entering a namespace.
 ///
 /// # Errors
 /// When apt can't find or download a package, or the cache can't be written.
@@ -43,11 +43,8 @@ pub fn folder(cache: &Path, rootfs_tar: &Path, offered: &[&str], say: &dyn Fn(&s
     })
 }
 
-/// Downloads one package without its dependencies, for a machine with the root tree of `rootfs_tar`. Returns its path
-/// in `apt`, a folder that is created for it.
-///
-/// # Errors
-/// When apt can't find or download it.
+/// Downloads one package without its dependencies, for a machine with the root tree in `rootfs_tar`. Creates the folder
+/// `apt`, and returns the package's path in that folder.
 pub(super) fn download_one(apt: &Path, rootfs_tar: &Path, package: &str) -> Result<PathBuf> {
     let setting = &*format!("APT_CONFIG={}", private_apt(apt, rootfs_tar)?.display());
     command::run("read the package lists for the machines", "env", &[setting, "apt-get", "-q", "update"])?;
@@ -67,8 +64,8 @@ pub(super) fn download_one(apt: &Path, rootfs_tar: &Path, package: &str) -> Resu
         .with_context(|| format!("apt-get has left no package in {target}"))
 }
 
-/// Gives apt a separate environment: the sources, keys and installed packages of the root tree, and of the host only
-/// the settings for reaching the network. Returns the settings file for it.
+/// Gives apt a separate environment: the sources, keys and installed packages of the root tree, plus only the network
+/// settings of the host. Returns the path of the apt configuration file.
 fn private_apt(apt: &Path, rootfs_tar: &Path) -> Result<PathBuf> {
     for name in ["var/lib/apt/lists/partial", "var/cache/apt/archives/partial", "var/log/apt"] {
         fs::create_dir_all(apt.join(name)).with_context(|| format!("create {}/{name}", apt.display()))?;
@@ -109,7 +106,8 @@ fn download(settings: &Path, packages: &[&str]) -> Result<()> {
     if packages.is_empty() {
         return Ok(());
     }
-    // Also those that the root tree has: a pair that an earlier release has saved may lack them.
+    // Also download the packages that the root tree already has, because a pair saved by an earlier release may lack
+    // them.
     let together: Vec<&str> = ["install", "--download-only", "--reinstall"].iter().chain(packages).copied().collect();
     if apt("download packages for the machines", &together).is_ok() {
         return Ok(());

@@ -1,4 +1,4 @@
-//! Debian root trees as tar files, built by mmdebstrap and kept between runs. Both engines start from one.
+//! Debian root trees as tar files, built by mmdebstrap and cached between runs. Both engines start from such a tree.
 
 use std::path::{Path, PathBuf};
 
@@ -43,8 +43,8 @@ pub const HELD: Hook = Hook {
     command: r#"mkdir -p "$1/etc/systemd/system" && for name in corosync pacemaker; do ln -s /dev/null "$1/etc/systemd/system/$name.service"; done"#,
 };
 
-/// Path of a tar file with a Debian root tree: this release with these packages (without recommended ones). Built first
-/// if the cache has none; that needs the network, so call it before entering a namespace.
+/// Returns a tar file with a Debian root tree of this release with these packages (without recommended packages). If
+/// the file is not cached yet, building it needs the network, so call this before entering a namespace.
 ///
 /// # Errors
 /// When mmdebstrap fails or the cache can't be written.
@@ -67,11 +67,13 @@ pub fn tar(cache: &Path, release: &str, packages: &[&str], hooks: &[Hook], say: 
             format!("--include={include}"),
             // A tree that is half built is thrown away, so dpkg need not sync each file.
             "--dpkgopt=force-unsafe-io".to_owned(),
-            // The host's proxy and our options are of no use inside the machine, whose power is cut while dpkg works.
+            // Remove the host's proxy and the build options from the tree. They don't suit a machine whose power is cut
+            // while dpkg works.
             r#"--customize-hook=rm -f "$1/etc/apt/apt.conf.d/99mmdebstrap" "$1/etc/dpkg/dpkg.cfg.d/99mmdebstrap""#
                 .to_owned(),
         ];
-        // One by one instead of as a file: without root, mmdebstrap reads files as another user, who may not be allowed to read ours.
+        // Pass the settings one by one instead of in a file: without root, mmdebstrap reads files as another user, who
+        // may not be allowed to read this user's files.
         arguments.extend(host_settings()?.lines().map(|line| format!("--aptopt={}", line.trim_end_matches(';'))));
         arguments.extend(hooks.iter().map(|hook| format!("--{}-hook={}", hook.when, hook.command)));
         arguments.extend([release.to_owned(), path.display().to_string()]);
@@ -112,9 +114,6 @@ fn debian_lines(targets: &str, release: &str) -> Vec<String> {
 }
 
 /// The host's settings for reaching its sources (proxies, retries), in apt's format.
-///
-/// # Errors
-/// When apt-config can't be run.
 pub(super) fn host_settings() -> Result<String> {
     let all = command::run("read the host's apt settings", "apt-config", &["dump"])?;
     let wanted = ["Acquire::http", "Acquire::ftp", "Acquire::Retries", "Acquire::ForceIPv"];

@@ -30,14 +30,14 @@ pub(super) fn check_target(folder: &Path) -> Result<()> {
     staging(folder).map(drop)
 }
 
-/// A folder beside the target, so that the target appears only when it is complete.
+/// Creates a staging folder next to the target, so that the target appears only when it is complete.
 fn staging(folder: &Path) -> Result<tempfile::TempDir> {
     let folder = std::path::absolute(folder)?;
     let parent = folder.parent().unwrap_or(&folder);
     tempfile::tempdir_in(parent).with_context(|| format!("create a folder in {}", parent.display()))
 }
 
-/// Switches both machines off and saves them. The copy starts as a pair does after a power cut.
+/// Powers both machines off and saves them. A copy then boots like a pair after a power failure.
 pub(super) fn save(lab: &mut dyn Lab, setup: &Setup, folder: &Path) -> Result<()> {
     check_target(folder)?;
     lab.disks()?;

@@ -1,4 +1,4 @@
-//! What a rehearsal does on its machines. The project's own tests put faults and further proofs in these places.
+//! What a rehearsal does on its machines. The project's own tests use these hooks to inject faults and to add proofs.
 
 use std::path::PathBuf;
 use std::time::Instant;
@@ -16,7 +16,7 @@ use crate::run::setup::Setup;
 
 /// The parts of a rehearsal that follow the check of the fresh machines.
 pub trait Scenario {
-    /// The hapair that is rehearsed, if it is not the program that runs now.
+    /// The hapair executable to rehearse, if it is not the currently running program.
     fn program(&self) -> Option<PathBuf> {
         None
     }
@@ -27,13 +27,13 @@ pub trait Scenario {
     /// Runs the proofs on the installed pair; the first that fails is the error.
     fn prove(&self, stage: &mut Stage<'_>, times: &mut Times) -> Result<()>;
 
-    /// Runs after the second install. `fresh` is what `hapair check` found before the first one.
+    /// Runs after the second install. `fresh` is what `hapair check` found before the first install.
     fn finish(&self, _setup: &Setup, _fresh: Option<&Checked>) -> Result<()> {
         Ok(())
     }
 }
 
-/// `hapair rehearse` itself.
+/// The default scenario of `hapair rehearse`.
 impl Scenario for Options {
     fn install(&self, stage: &mut Stage<'_>, _: &mut Times) -> Result<u8> {
         Ok(stage.hapair.run(self.install_command(), stage.cancel)?.code)
@@ -45,7 +45,8 @@ impl Scenario for Options {
     }
 }
 
-/// Proves mirror, cluster and fencing, and moves the first VM there and back. Returns that guest, for the proofs that follow.
+/// Proves the mirror, the cluster and fencing, and migrates the first VM to the other node and back. Returns that VM's
+/// guest, for the proofs that follow.
 pub fn health_and_move(stage: &mut Stage<'_>, times: &mut Times) -> Result<GuestProof> {
     let began = Instant::now();
     proof::prove_mirror(stage.setup, stage.pair)?;
@@ -65,7 +66,7 @@ pub fn health_and_move(stage: &mut Stage<'_>, times: &mut Times) -> Result<Guest
     Ok(guest)
 }
 
-/// Loses a node in each of these ways, and then the power of both.
+/// Loses a node in each of these ways, and then cuts the power of both nodes.
 pub fn outages(stage: &mut Stage<'_>, guest: &mut GuestProof, absences: &[Absence], times: &mut Times) -> Result<()> {
     for absence in absences {
         let began = Instant::now();

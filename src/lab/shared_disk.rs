@@ -1,4 +1,5 @@
-//! SBD's shared disk in a rehearsal: hapair never writes to it, so the install stops where the disk is needed, and says what to type.
+//! Prepares SBD's shared disk in a rehearsal. hapair never writes to that disk, so the install stops where the disk is
+//! needed, and prints the command to run.
 
 use anyhow::{Result, bail};
 
@@ -7,8 +8,8 @@ use crate::command::print;
 use crate::exit;
 use crate::node::{At, Cmd};
 
-/// Runs the install, which has to stop where it needs `disks` and say so, and prepares them as a user would: with
-/// `sbd create` (sbd(8)) on one node. The next install continues from there.
+/// Runs the install, which must stop and report that `disks` are not prepared. Then prepares the disks as a user would,
+/// with `sbd create` (sbd(8)) on one node. The next install continues from there.
 ///
 /// # Errors
 /// When the install doesn't stop there, or a disk can't be prepared.

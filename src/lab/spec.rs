@@ -13,13 +13,13 @@ use crate::plan::Plan;
 use crate::plan::action::Action;
 use crate::run::setup::{GlobalOptions, Setup};
 
-/// What an emulating QEMU takes beside the memory of its guest.
+/// The memory that an emulating QEMU needs in addition to its guest's memory.
 const EMULATOR_MIB: u64 = 192;
 
-/// The packages of a witness, on the nodes and on itself.
+/// The packages that a witness setup needs, on the nodes and on the witness.
 const WITNESS: [&str; 2] = ["corosync-qdevice", "corosync-qnetd"];
 
-/// Where images are kept between runs.
+/// Where images are cached between runs.
 pub(super) fn cache_folder() -> Result<PathBuf> {
     let base = match std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from).filter(|dir| dir.is_absolute()) {
         Some(dir) => dir,
@@ -72,7 +72,7 @@ pub(super) fn spec(
     if engine == Engine::Uml && (is_kept(args) || answers.witness.is_some()) {
         offered.extend(platform.packages(&["fencing_sbd"]).into_iter().chain(WITNESS).map(str::to_owned));
     }
-    // For what a user tries on machines that are kept.
+    // Extra packages for experiments on machines that are kept running.
     if is_kept(args) {
         offered.extend(platform.packages(&["bridge", "cloud_init", "tpm", "uefi_kvm"]).into_iter().map(str::to_owned));
         offered
@@ -103,7 +103,8 @@ pub(super) fn spec(
     })
 }
 
-/// What runs the VMs. The stand-in (`--lab stand-in`) is for releases that know no emulation, and for images without a system.
+/// What runs the VMs. The stand-in (`--lab stand-in`) is for releases that don't support emulation, and for images
+/// without an operating system.
 fn hypervisor(engine: Engine, places: &GlobalOptions) -> LabProfile {
     match engine {
         Engine::Qemu => LabProfile::Whole,
@@ -116,13 +117,14 @@ fn is_kept(args: &Options) -> bool {
     args.keep || args.machines || args.save.is_some() || args.load.is_some()
 }
 
-/// Room for the guests that a user adds to a pair that is kept. One mirror for all VMs would be copied whole, so it stays small.
+/// Space for the guests that a user adds to a pair that is kept. A single mirror for all VMs would be copied in full,
+/// so that layout gets no extra space by default.
 fn spare_mib(args: &Options, answers: &Answers) -> u64 {
     (u64::from(args.spare_gib) + u64::from(is_kept(args) && answers.storage.layout == Layout::DrbdPerVm)) << 10
 }
 
-/// The packages that are already in the machines' image. User-Mode Linux takes minutes for what apt does, so apt
-/// installs only a few small packages there: one that is in every plan, and those for which a second image is not worth building.
+/// The packages that are already in the machines' image. apt takes minutes under User-Mode Linux, so there it installs
+/// only a few small packages: one that is in every plan, and those that don't justify building a second image.
 fn preinstalled(args: &Options, engine: Engine, offered: &[String]) -> Vec<String> {
     const BY_APT: [&str; 4] = ["cpio", "smartmontools", "sbd", WITNESS[0]];
     match engine {

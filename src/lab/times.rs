@@ -23,11 +23,8 @@ impl Times {
         self.line(what, &format!("{:7.1} s", began.elapsed().as_secs_f64()));
     }
 
-    /// Adds the steps of the first install, from its journal: for each step the time of all runs that completed it, up
-    /// to the first run that finished. The time that a killed run spent in the step where it was killed isn't included.
-    ///
-    /// # Errors
-    /// When the journal can't be read.
+    /// Adds the steps of the first install, from the journal. A step's time is the sum over all runs that completed the
+    /// step, up to the first run that finished. The time that a killed run spent in its last step isn't included.
     pub fn steps(&mut self, setup: &Setup) -> Result<()> {
         let lines = Journal::read(&setup.state, &setup.answers.cluster)?;
         for (step, time) in step_times(lines.into_iter().map(|line| line.event)) {

@@ -43,19 +43,20 @@ use crate::answers::{self, HypervisorKind, LabProfile};
 /// added later. Only what a machine uses is taken from the host.
 const MEMORY_MIB: u64 = 1280;
 
-/// The kernel of User-Mode Linux already has its own watchdog, of an older kind, so softdog is the second one.
+/// The softdog device. The User-Mode Linux kernel already has a watchdog of an older kind, so softdog is the second
+/// device.
 pub const WATCHDOG: &str = "/dev/watchdog1";
 
 /// Memory of the witness.
 const WITNESS_MIB: u64 = 384;
 
-/// In a saved pair: the disk for SBD, and the version of the kernel whose modules are on the root disks.
+/// File names in a saved pair: the disk for SBD, and the version of the kernel whose modules are on the root disks.
 const SHARED_DISK: &str = "shared.img";
 const KERNEL_VERSION: &str = "kernel";
 
-/// How long a machine stays off in a reset. A real server tests itself for a minute before it starts anything. These
-/// machines are back at once, while they are still being fenced, which is harder on the other node
-/// (`templates/boot/o2net.service.tera`).
+/// How long a machine stays off during a reset. A real server runs its self-test for a minute before it starts
+/// anything. These machines come back almost immediately, while they are still being fenced, which is a harder test for
+/// the other node (`templates/boot/o2net.service.tera`).
 const DARK: Duration = Duration::from_secs(2);
 
 /// Two machines, and the network between them.
@@ -76,10 +77,11 @@ pub struct Uml {
     witness: Witness,
     /// A disk that both machines share, for SBD.
     shared: Option<File>,
-    /// Disks, and opened folders that the machines mount; kept open because the machines refer to them by our file descriptors.
+    /// The disks, and the folders that the machines mount. They are kept open because the machines access them through
+    /// this process's file descriptors.
     files: [(Disks, File); 2],
     _packages: File,
-    /// Only has to exist as long as the machines run.
+    /// Never read; sends its datagrams for as long as the machines run.
     _pulse: Pulse,
 }
 
@@ -186,8 +188,8 @@ pub fn new(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Uml> {
     })
 }
 
-/// Mounts a folder whose content is in memory and disappears with the namespace: nothing of it is left on a disk, even
-/// after a kill. It also holds the machines' memory, because /dev/shm is too small for that in many containers.
+/// Mounts a tmpfs that disappears with the namespace, so that nothing is left on a disk, even after a kill. The tmpfs
+/// also backs the machines' memory, because /dev/shm is too small for that in many containers.
 fn in_memory(folder: &Path, mib: u64) -> Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("create {}", folder.display()))?;
     let options = format!("mode=0700,size={mib}M");
@@ -217,9 +219,9 @@ fn common_arguments(id: &str, memory_mib: u64, root: &str, seed: &File, packages
     vec![
         format!("mem={memory_mib}M"),
         format!("umid={id}"),
-        // `t`: no discards. They are split into pieces of 32 KiB and done one after the other: mkfs.ocfs2 would need
-        // minutes for them, and DRBD would lose its peer meanwhile. `c`: no locks. A machine that resets itself may
-        // find its own lock from before, and would hang forever.
+        // `t`: no discards. They are split into pieces of 32 KiB and executed one after the other, so mkfs.ocfs2 would
+        // take minutes, and DRBD would lose its peer meanwhile. `c`: no locks. A machine that resets itself may find
+        // its own old lock, and would hang forever.
         format!("ubdact={root}"),
         "root=/dev/ubda".to_owned(),
         "rw".to_owned(),
@@ -233,7 +235,8 @@ fn common_arguments(id: &str, memory_mib: u64, root: &str, seed: &File, packages
     ]
 }
 
-/// A network card. It has the same MAC address after each start, because the other side remembers it.
+/// The kernel argument for a network interface. The MAC address is the same after each start, because the other
+/// machines cache it.
 fn card(index: usize, plug: &str, machine: usize) -> String {
     format!("vec{index}:transport=raw,ifname={plug},depth=64,gro=1,mac=02:68:61:70:{index:02x}:{machine:02x}")
 }

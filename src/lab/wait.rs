@@ -1,4 +1,4 @@
-//! Waiting that may take many minutes on emulated machines: it reports what is still missing, and Ctrl-C ends it.
+//! Waits that may take many minutes on emulated machines. A wait reports what is still missing, and Ctrl-C ends it.
 
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ const REPORT_EVERY: Duration = Duration::from_secs(30);
 /// Longest pause after a slow query.
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
-/// Ctrl-C as an error: after it, the machines are only shut down.
+/// The error for Ctrl-C. After this error, the rehearsal only shuts the machines down.
 #[derive(Debug)]
 pub struct Interrupted;
 
@@ -52,10 +52,11 @@ impl<'a> Wait<'a> {
         Self { rest: 4, ..self }
     }
 
-    /// The condition isn't met yet: `missing` says what was seen instead. Pauses until the next query.
+    /// Call this when the condition isn't met yet; `missing` describes what was seen instead. Pauses until the next
+    /// query is due.
     ///
     /// # Errors
-    /// When the time is up, with what is missing; [`Interrupted`] after a Ctrl-C.
+    /// When the time limit is exceeded (the message includes `missing`), or [`Interrupted`] after Ctrl-C.
     pub fn again(&mut self, missing: &str) -> Result<()> {
         if self.cancel.requested() {
             bail!(Interrupted);

@@ -38,8 +38,8 @@ pub(super) fn write(
         ("host_key.pub", "/etc/ssh/ssh_host_ed25519_key.pub", public.clone()),
     ];
     if spec.sbd {
-        // An administrator of such a machine would load its driver in the same way. That a clean stop of SBD disarms
-        // the watchdog is the kernel's default, and set here to be sure.
+        // Load the driver as an administrator of such a machine would. `nowayout=0` lets a clean stop of SBD disarm the
+        // watchdog. That is the kernel's default, but is set explicitly to be sure.
         let options = "options i6300esb nowayout=0\n".to_owned();
         files.push(("watchdog-module", "/etc/modules-load.d/watchdog.conf", "i6300esb\n".to_owned()));
         files.push(("watchdog-options", "/etc/modprobe.d/watchdog.conf", options));
@@ -76,7 +76,7 @@ pub(super) fn key_pair(path: &Path, comment: &str) -> Result<String> {
 fn debugfs(script: &Path, image: &str) -> Result<()> {
     let words = ["sh", "-c", "debugfs -w -f \"$0\" \"$1\" 2>&1 >/dev/null", &script.to_string_lossy(), image];
     let told = run_with_system_path("write a machine's own files to its disk", &words)?;
-    // The first line is its version; anything after that is an error.
+    // The first line is the version of debugfs. Any further line is an error.
     let complaints: Vec<&str> = told.lines().filter(|line| !line.starts_with("debugfs ")).collect();
     if !complaints.is_empty() {
         bail!("debugfs couldn't write a machine's own files to {image}:\n  {}", complaints.join("\n  "));
@@ -92,7 +92,7 @@ fn order(source: &Path, target: &str, mode: u32) -> String {
     )
 }
 
-/// As Debian's installer leaves it.
+/// `/etc/hosts` as Debian's installer writes it.
 fn hosts(name: &str) -> String {
     format!(
         "127.0.0.1\tlocalhost\n127.0.1.1\t{name}\n\n\
@@ -101,7 +101,7 @@ fn hosts(name: &str) -> String {
     )
 }
 
-/// The cards are in slots 3, 4, 6 and 9 of the machine's bus, and are named after them.
+/// `/etc/network/interfaces`. The network interfaces are in PCI slots 3, 4, 6 and 9, and are named after their slots.
 fn interfaces(spec: &MachineSpec, machine: Machine) -> String {
     let mut text = "source /etc/network/interfaces.d/*\n\nauto lo\niface lo inet loopback\n".to_owned();
     let index = machine.index();

@@ -1,7 +1,7 @@
-//! The network of the BMCs: each machine has a separate cable to it, with both BMCs at the far end, at the standard
-//! port of IPMI. QEMU's own network can't do that: it doesn't translate ports, and port 623 of the host is reserved for
-//! root and exists only once. So the far end is here: this module answers ARP, and forwards IPMI datagrams to where the
-//! BMCs listen.
+//! The BMCs' network. Each machine has a separate link to this network, on which both BMCs appear at the standard IPMI
+//! port. QEMU's user networking can't provide that: it doesn't translate ports, and the host's port 623 is reserved for
+//! root and exists only once. This module therefore implements the other end of the link: it answers ARP requests, and
+//! forwards IPMI datagrams to the ports on which the BMCs really listen.
 
 use std::collections::HashMap;
 use std::io;
@@ -33,27 +33,24 @@ pub(super) fn bmc(machine: Machine) -> Ipv4Addr {
 
 const BMCS: [Ipv4Addr; 2] = [Ipv4Addr::new(198, 18, 77, 101), Ipv4Addr::new(198, 18, 77, 102)];
 
-/// How long to wait for answers after the last one: longer than any pause within an IPMI session (60 s).
+/// How long to wait for further replies from a BMC. Longer than any pause within an IPMI session (60 s).
 const IDLE: Duration = Duration::from_secs(90);
-/// How soon a thread notices that the lab is gone.
+/// How often a thread checks whether the lab has been dropped.
 const LOOK: Duration = Duration::from_secs(1);
 /// The longest Ethernet frame.
 const FRAME: usize = 1514;
 
 type Mac = [u8; 6];
 
-/// The far end of one machine's cable; it ends when this is dropped.
+/// The host's end of one machine's link. Stops serving on drop.
 #[derive(Debug)]
 pub(super) struct FarEnd {
     ends: Arc<AtomicBool>,
 }
 
 impl FarEnd {
-    /// Listens at the socket `here` for the machine whose card is at the socket `there`, and forwards its packets for
-    /// the BMCs to these UDP ports of 127.0.0.1.
-    ///
-    /// # Errors
-    /// When the socket can't be created.
+    /// Listens on the socket `here` for the machine whose network interface is at the socket `there`, and forwards the
+    /// machine's packets for the BMCs to these UDP ports on 127.0.0.1.
     pub(super) fn start(here: &Path, there: &Path, ports: [u16; 2]) -> Result<FarEnd> {
         let socket = UnixDatagram::bind(here).with_context(|| format!("listen at {}", here.display()))?;
         socket.set_read_timeout(Some(LOOK)).context("set a time limit for frames")?;
@@ -162,7 +159,7 @@ const IPV4: [u8; 2] = [8, 0];
 const ARP: [u8; 2] = [8, 6];
 const UDP: u8 = 17;
 
-/// The MAC address of a BMC, in the range of the machines' cards.
+/// The MAC address of a BMC, in the same range as the machines' network interfaces.
 fn mac(bmc: usize) -> Mac {
     [0x52, 0x54, 0, 0x77, 4, u8::from(bmc == 1) + 1]
 }
@@ -184,7 +181,7 @@ fn who_has(frame: &[u8]) -> Option<Vec<u8>> {
     Some(parts.concat())
 }
 
-/// A datagram for a BMC's IPMI port, with its content.
+/// Parses a frame as a datagram for a BMC's IPMI port, and returns the endpoints and the payload.
 fn datagram(frame: &[u8]) -> Option<(Ends, &[u8])> {
     let packet = frame.get(14..).filter(|_| frame[12..14] == IPV4)?;
     let header = usize::from(packet.first().filter(|first| *first >> 4 == 4)? & 15) * 4;
@@ -206,7 +203,7 @@ fn datagram(frame: &[u8]) -> Option<(Ends, &[u8])> {
 
 /// A BMC's answer, as a frame.
 fn answer(ends: Ends, words: &[u8]) -> Vec<u8> {
-    // Always fits, since it is no longer than a frame.
+    // The length always fits, since the payload is no longer than a frame.
     let length = |more: usize| u16::try_from(words.len() + more).unwrap_or(u16::MAX).to_be_bytes();
     // Not fragmented, and at most 64 hops.
     let mut ip =
@@ -248,7 +245,7 @@ mod tests {
         parts.concat()
     }
 
-    /// A datagram from the first machine, padded to the shortest frame, as a card may do.
+    /// A datagram from the first machine, padded to the minimum frame size, as a network interface may do.
     fn question(target: Ipv4Addr, from: u16, to: u16, words: &[u8]) -> Vec<u8> {
         let length = |more: usize| u16::try_from(words.len() + more).unwrap().to_be_bytes();
         let mut frame =

@@ -34,7 +34,7 @@ impl Monitor {
         Ok(monitor)
     }
 
-    /// Plugs the cable into a network card of the machine, or pulls it out; the machine sees its carrier change.
+    /// Connects or disconnects the cable of a network interface. The machine sees the carrier change.
     ///
     /// # Errors
     /// When QEMU refuses or is gone.

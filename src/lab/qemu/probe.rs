@@ -10,14 +10,14 @@ use anyhow::{Context, Result, bail};
 
 use super::super::command::last_lines;
 
-/// What the boot sector saw.
+/// The result that the boot sector reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sight {
-    /// A virtual machine inside the machine behaves as it should.
+    /// A nested virtual machine behaves correctly.
     Guests,
-    /// A virtual machine inside reads control registers without its hypervisor noticing.
+    /// A nested virtual machine reads control registers without its hypervisor noticing.
     BrokenGuests,
-    /// The processor doesn't offer AMD's virtualization (on an Intel processor that says nothing).
+    /// The processor doesn't offer AMD's virtualization. On an Intel processor, this result is inconclusive.
     NoSvm,
 }
 
@@ -57,7 +57,7 @@ pub(super) fn look(qemu: &Path, acceleration: &str, processor: &str) -> Result<S
         handle.kill().context("end the probe")?;
         bail!("the probe machine ({acceleration}) did not finish within {} s", PATIENCE.as_secs());
     };
-    // The device doubles the value that it gets, and adds one.
+    // QEMU's isa-debug-exit device turns the value that it receives into the exit code `2 * value + 1`.
     match output.status.code() {
         Some(0x25) => Ok(Sight::Guests),
         Some(0x21..=0x3f | 0x61) => Ok(Sight::BrokenGuests),
@@ -70,8 +70,8 @@ pub(super) fn look(qemu: &Path, acceleration: &str, processor: &str) -> Result<S
     }
 }
 
-/// The probe takes a fifth of a second, and ten times that on a busy host. KVM that only single-steps through a
-/// machine's code, as in some clouds, takes minutes: no machine would be usable with it.
+/// The probe takes a fifth of a second, and ten times that on a busy host. A KVM that only single-steps through a
+/// machine's code, as in some clouds, takes minutes and is unusable for the lab.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// `probe.s`, assembled: a disk of one sector. `tests/tools` starts it too.

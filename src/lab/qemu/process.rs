@@ -1,4 +1,4 @@
-//! A machine as a process: QEMU, which must not outlive hapair however that ends.
+//! A machine's QEMU process, which must not outlive hapair, however hapair exits.
 
 // An emulator is started and ended here, on this host and not on a node.
 #![allow(clippy::disallowed_methods)]
@@ -29,9 +29,9 @@ impl Process {
         log: &Path,
     ) -> Result<Process> {
         let file = File::create(log).with_context(|| format!("create {}", log.display()))?;
-        // The kernel ends the process together with the thread that started it, so that no machine is left even when
-        // hapair is killed. So this thread does nothing else, and it isn't the caller's thread, because callers come
-        // and go.
+        // With `--pdeathsig`, the kernel kills QEMU when the thread that started it ends, so that no machine is left
+        // even when hapair is killed. QEMU is therefore started from a dedicated thread, because the caller's thread
+        // may end earlier.
         let words: Vec<_> = ["--pdeathsig".into(), "KILL".into(), "--".into(), qemu.as_os_str().to_owned()]
             .into_iter()
             .chain(arguments.iter().map(Into::into))
@@ -64,12 +64,11 @@ impl Process {
         Ok(Process { handle })
     }
 
-    /// Whether it runs.
     pub(super) fn is_running(&self) -> bool {
         matches!(self.handle.try_wait(), Ok(None))
     }
 
-    /// Ends it at once and returns when it's gone, so that its disk and its ports are free.
+    /// Kills QEMU and waits until it has exited, so that its disk and its ports are free.
     pub(super) fn end(&self) -> Result<()> {
         if self.is_running() {
             self.handle.kill().context("end a machine's QEMU")?;
@@ -78,7 +77,7 @@ impl Process {
         Ok(())
     }
 
-    /// An error that says why it ended, with its last lines of output.
+    /// The error for a QEMU that exited right after starting, with the last lines of its output.
     pub(super) fn complaint(log: &Path) -> anyhow::Error {
         let said = fs::read_to_string(log).unwrap_or_default();
         anyhow!("QEMU ended right after its start; its last lines:\n{}", last_lines(&said, 8))

@@ -9,20 +9,19 @@ use super::kernel::Kernel;
 use super::process::Process;
 use crate::lab::bmc;
 
-/// What starts a machine, and its process while it has power.
+/// A machine's kernel command line, and its process while it has power.
 #[derive(Debug)]
 pub(super) struct Chassis {
-    /// The processor it runs on.
+    /// The host processor that the machine is pinned to.
     processor: usize,
-    /// Its kernel.
     kernel: Kernel,
-    /// The arguments of its kernel.
+    /// The kernel's arguments.
     pub(super) arguments: Vec<String>,
-    /// Folder for its files, in memory.
+    /// The in-memory folder for the machine's files.
     pub(super) folder: PathBuf,
-    /// File with its console output.
+    /// The file that receives the console output.
     pub(super) console: PathBuf,
-    /// Library that is preloaded into its kernel; see `tracer.rs`.
+    /// The library that is preloaded into the kernel; see `tracer.rs`.
     tracer: PathBuf,
     process: Mutex<Option<Process>>,
 }

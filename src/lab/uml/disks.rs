@@ -1,4 +1,4 @@
-//! A machine's two disks: files without a name, which the kernel removes when this process ends, however it ends.
+//! A machine's two disks. They are unnamed files, which the kernel removes when this process exits, however it exits.
 
 use std::fs::{File, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -21,13 +21,14 @@ pub(super) struct Disks {
 }
 
 impl Disks {
-    /// Size of a data disk in MiB: one more than the partitions need, since the first one starts after the first MiB.
+    /// Size of a data disk in MiB: the partitions, plus one MiB before the first partition and one spare MiB.
     pub(super) fn data_mib(spec: &MachineSpec) -> u64 {
         1 + 2 * SMALL_MIB + spec.data_mib + 1
     }
 
-    /// Creates the disks, new or from the saved pair. The data disk is in `memory`: each write that the peer has to
-    /// confirm is a flush, and a busy disk on the host would hold up both machines for longer than DRBD waits.
+    /// Creates the disks, empty or from the saved pair. The data disk is in the folder `memory`, because each write
+    /// that the peer has to confirm is a flush, and a busy disk on the host would stall both machines for longer than
+    /// DRBD's timeout.
     pub(super) fn new(image: &Path, spec: &MachineSpec, machine: Machine, memory: &Path) -> Result<Disks> {
         let nameless = |folder: &Path| {
             tempfile::tempfile_in(folder).with_context(|| format!("create a disk in {}", folder.display()))
@@ -47,7 +48,7 @@ impl Disks {
         copy(image, self.root())
     }
 
-    /// Makes the data disk a working one that has nothing but its partition table.
+    /// Resets the data disk to a working disk that contains only a partition table.
     pub(super) fn reset_data(&self, spec: &MachineSpec) -> Result<()> {
         self.set_failed(false)?;
         for size in [0, Self::data_mib(spec) << 20] {
@@ -58,13 +59,13 @@ impl Disks {
         Ok(())
     }
 
-    /// Makes every read and write of the data disk fail, or work again. `tracer.c` looks at the sticky bit.
+    /// Makes every read and write of the data disk fail, or work again. `tracer.c` checks the sticky bit.
     pub(super) fn set_failed(&self, failed: bool) -> Result<()> {
         let mode = if failed { 0o1600 } else { 0o600 };
         self.data.set_permissions(Permissions::from_mode(mode)).context("change the state of a data disk")
     }
 
-    /// Copies both into the folder of a saved pair.
+    /// Copies both disks into the folder of a saved pair.
     pub(super) fn save(&self, machine: Machine, folder: &Path) -> Result<()> {
         self.named(machine).iter().try_for_each(|(name, disk)| copy(disk, folder.join(name)))
     }

@@ -27,7 +27,7 @@ const INIT: &str = include_str!("init.sh");
 const RECORDER: &str = include_str!("recorder.sh");
 const CLOCK: &str = include_str!("clock.c");
 
-/// The kernel of the demo guests: QEMU can't boot the machines' own.
+/// The kernel package for the demo guests. QEMU can't boot the machines' own kernel.
 const GUEST_KERNEL: &str = "linux-image-cloud-amd64";
 
 /// What is built once and used by every run.
@@ -81,7 +81,8 @@ pub(super) fn base(spec: &MachineSpec, say: &dyn Fn(&str)) -> Result<Base> {
     Ok(Base { image, packages, kernel })
 }
 
-/// Creates a disk for both machines, a file without a name like the others. SBD uses a header and one sector per node (sbd(8)).
+/// Creates the disk that both machines share, as an unnamed file like the other disks. SBD uses a header and one sector
+/// per node (sbd(8)).
 pub(super) fn shared(memory: &Path) -> Result<File> {
     let disk =
         tempfile::tempfile_in(memory).with_context(|| format!("create a shared disk in {}", memory.display()))?;
@@ -89,8 +90,8 @@ pub(super) fn shared(memory: &Path) -> Result<File> {
     Ok(disk)
 }
 
-/// A path by which our other processes can open an open file or folder. Whatever the real name contains, this path has
-/// nothing in it that the kernel's command line would misinterpret.
+/// A path through which the lab's other processes can open an already open file or folder. Unlike the real name, this
+/// path never contains characters that the kernel's command line would misinterpret.
 pub(super) fn path_of(file: &File) -> String {
     format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd())
 }
@@ -114,7 +115,7 @@ pub(super) fn seed(folder: &Path, spec: &MachineSpec, machine: Machine, network:
     pack(folder, &spec.names[machine.index()], &interfaces, &keys.host(machine), keys, spec.sbd || spec.watchdog)
 }
 
-/// The same for the witness.
+/// Like [`seed`], for the witness.
 pub(super) fn witness_seed(folder: &Path, network: &Network, keys: &Keys) -> Result<()> {
     let interfaces = format!("\nauto vec0\niface vec0 inet static\n    address {}/24\n", network.witness());
     pack(folder, "witness", &interfaces, &keys.witness(), keys, false)
@@ -141,8 +142,9 @@ fn pack(folder: &Path, name: &str, interfaces: &str, host_key: &Path, keys: &Key
     ];
     if softdog {
         files.push(("etc/modules-load.d/watchdog.conf", "softdog\n".to_owned(), 0o644));
-        // This kernel doesn't let a program disarm a watchdog unless it is told to: a clean stop of SBD would reset the machine.
-        // Nor does it come back from a reset in an interrupt; with a command, softdog resets from a kernel thread.
+        // Without `nowayout=0`, this kernel doesn't let a program disarm a watchdog, so a clean stop of SBD would reset
+        // the machine. The kernel also doesn't come back from a reset in interrupt context; with `soft_reboot_cmd`,
+        // softdog resets from a kernel thread.
         let options = "options softdog nowayout=0 soft_reboot_cmd=reset\n";
         files.push(("etc/modprobe.d/watchdog.conf", options.to_owned(), 0o644));
     }
@@ -151,7 +153,7 @@ fn pack(folder: &Path, name: &str, interfaces: &str, host_key: &Path, keys: &Key
         if let Some(parent) = path.parent() {
             fs::create_dir_all(parent).with_context(|| format!("create {}", parent.display()))?;
         }
-        // A machine that is replaced has had these files, and one of them is read-only.
+        // When a machine is replaced, these files already exist, and one of them is read-only.
         cache::remove(&path)?;
         fs::write(&path, text).with_context(|| format!("write {}", path.display()))?;
         fs::set_permissions(&path, Permissions::from_mode(*mode))

@@ -9,10 +9,11 @@ use anyhow::{Context, Result, bail};
 
 use crate::lab::{cache, command, repository};
 
-/// Change this when the way it is unpacked changes, so that older ones are no longer used.
+/// Change this when the way the kernel is unpacked changes, so that older cache entries are no longer used.
 const EDITION: &str = "1";
 
-/// The kernel's loader. It and the C library come from the kernel's own release, since the host's may be older.
+/// The kernel's dynamic loader. The loader and the C library come from the kernel's own release, since the host's may
+/// be older.
 const LOADER: &str = "ld-linux-x86-64.so.2";
 const LIBRARIES: &str = "usr/lib/x86_64-linux-gnu";
 /// The path of the loader in programs of this architecture.
@@ -21,16 +22,17 @@ const LOADER_PATH: &[u8] = b"/lib64/ld-linux-x86-64.so.2\0";
 /// A kernel that runs as a process.
 #[derive(Debug, Clone)]
 pub(super) struct Kernel {
-    /// Folder to start it in: it looks for its loader there.
+    /// The folder in which to start the kernel, which looks for its loader there.
     pub(super) folder: PathBuf,
-    /// Its program.
+    /// The kernel's executable.
     pub(super) program: PathBuf,
-    /// Folder with its modules, named after its version.
+    /// The folder with the kernel's modules, named after the kernel version.
     pub(super) modules: PathBuf,
 }
 
 impl Kernel {
-    /// The kernel of this release, whose root tree is `rootfs_tar`. Downloaded first if the cache has none; that needs the network.
+    /// The kernel of this release, whose root tree is `rootfs_tar`. Downloads the kernel if it is not cached yet, which
+    /// needs the network.
     pub(super) fn get(cache: &Path, release: &str, rootfs_tar: &Path, say: &dyn Fn(&str)) -> Result<Self> {
         let folder = cache::entry(cache, "kernel", "", &[EDITION, release], say, |folder| {
             say(&format!("downloading User-Mode Linux of Debian {release} (once)"));

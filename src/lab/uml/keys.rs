@@ -17,7 +17,7 @@ const FILES: [&str; 6] = ["login", "login.pub", "host-1", "host-1.pub", "host-2"
 pub(super) struct Keys(PathBuf);
 
 impl Keys {
-    /// Makes new keys, or takes those of a saved pair.
+    /// Generates new keys, or copies the keys of a saved pair.
     pub(super) fn new(folder: &Path, saved: Option<&Path>) -> Result<Self> {
         let keys = Self(folder.to_owned());
         if let Some(saved) = saved {
@@ -75,7 +75,8 @@ impl Keys {
         fs::write(self.known_hosts(), text).context("write the machines' host keys")
     }
 
-    /// Derived from the login's private key, so that a saved pair finds the passwords that its cluster has.
+    /// A BMC's password. Derived from the login's private key, so that the BMCs of a saved pair have the passwords that
+    /// its cluster expects.
     pub(super) fn bmc_password(&self, address: &str) -> Result<String> {
         let key = fs::read(self.login()).context("read the key for the machines")?;
         let hash = Sha256::new().chain_update(key).chain_update(address).finalize();

@@ -17,17 +17,20 @@ use tokio::signal::unix::{SignalKind, signal};
 use crate::lab::command;
 use crate::lab::program::program_file;
 
-/// Set inside the namespace, so that the inner hapair knows where it is; the value is what [`entrance`] returns.
+/// Environment variable that is set inside the namespace, so that the inner hapair knows where it is. The value is what
+/// [`entrance`] returns.
 const MARK: &str = "HAPAIR_NAMESPACE";
 
 /// Exit code of a program that was ended by Ctrl-C.
 const INTERRUPTED: i32 = 130;
 
-/// Starts the rest of its arguments inside the namespace. `$$` will be the process id of the keeper, since exec doesn't change it.
+/// A script that runs its remaining arguments inside the namespace. `$$` becomes the process id of the keeper (the
+/// `unshare` process), since exec doesn't change the id.
 const START: &str = r#"export HAPAIR_NAMESPACE="nsenter --target $$ $0"; exec setpriv --pdeathsig KILL unshare "$@""#;
 
-/// Process 1 inside the namespace. It only gets signals that it handles, so hapair itself must not be process 1; and it
-/// reaps what hapair leaves behind. When hapair ends, it ends too, and with it everything inside.
+/// The shell script that is process 1 inside the namespace. Process 1 only receives signals that it handles, so hapair
+/// itself must not be process 1. The shell also reaps hapair's orphans. When hapair exits, the shell exits too, which
+/// ends everything in the namespace.
 const FIRST: &str = r#""$0" "$@"; exit $?"#;
 
 /// Whether this process already runs inside the namespace.
@@ -67,10 +70,10 @@ pub fn enter_namespace(arguments: &[OsString], variables: &[(&str, &OsStr)]) -> 
     }
     let keeper = forward_signals()?;
     let handle = inner.start().context("start hapair in a namespace of its own with setpriv and unshare")?;
-    // The listener lives as long as this process; without it, nobody needs the process id.
+    // If the send fails, the signal thread is gone and nobody needs the process id.
     let _ = keeper.send(handle.pids().first().copied().unwrap_or_default());
     let output = handle.wait().context("wait for hapair in its namespace")?;
-    // Without an exit code it was ended by a signal: return what a shell returns after a kill.
+    // No exit code means that a signal ended the process. Return what a shell returns after SIGKILL.
     Ok(output.status.code().unwrap_or(128 + 9))
 }
 
@@ -86,8 +89,8 @@ fn allowed(flags: &[&str]) -> Result<()> {
     );
 }
 
-/// From now on, the first Ctrl-C or SIGTERM doesn't end this process, and SIGTERM is forwarded to the inner hapair.
-/// Expects the keeper's process id on the returned channel.
+/// After this call, the first Ctrl-C or SIGTERM doesn't end this process, and SIGTERM is forwarded to the inner hapair.
+/// The caller must send the keeper's process id on the returned channel.
 fn forward_signals() -> Result<mpsc::Sender<u32>> {
     let (told, keeper) = mpsc::channel::<u32>();
     let (ready, listening) = mpsc::channel();
@@ -108,7 +111,7 @@ fn forward_signals() -> Result<mpsc::Sender<u32>> {
                 let mut earlier = false;
                 loop {
                     let forward = tokio::select! {
-                        // The terminal has sent it to the inner hapair too.
+                        // The terminal has already sent SIGINT to the inner hapair.
                         _ = interrupt.recv() => false,
                         _ = terminate.recv() => true,
                     };

@@ -9,10 +9,11 @@ use anyhow::{Result, bail};
 use crate::lab::machines::{Link, Machine, MachineSpec};
 use crate::lab::{command, recorder};
 
-/// Networks that the third bridge may use: reserved for test labs (RFC 2544), so they are hardly ever in use.
+/// Candidate networks for the management bridge. They are reserved for test labs (RFC 2544), so they are hardly ever in
+/// use.
 const MANAGEMENT: [&str; 3] = ["198.18.77", "198.18.78", "198.18.79"];
 
-/// The witness's end of its only cable, which leads to the third bridge.
+/// The witness's end of its only cable, which leads to the management bridge.
 pub(super) const WITNESS_PLUG: &str = "manage3m";
 const WITNESS_PORT: &str = "manage3";
 
@@ -60,13 +61,13 @@ impl From<Link> for Bridge {
 /// The bridges and the cables to them.
 #[derive(Debug)]
 pub(super) struct Network {
-    /// First three numbers of the third network's addresses.
+    /// The first three octets of the management network's addresses.
     management: &'static str,
     addresses: [[String; 2]; 2],
 }
 
 impl Network {
-    /// Creates the bridges and the cables. Needs a network namespace in which we may do that.
+    /// Creates the bridges and the cables. Must run in a network namespace that this process may configure.
     pub(super) fn new(spec: &MachineSpec) -> Result<Network> {
         let addresses =
             command::run("read the namespace's network configuration", "ip", &["-oneline", "addr", "show"])?;
@@ -87,9 +88,9 @@ impl Network {
                 Machine::BOTH.map(|machine| (bridge.port(machine), bridge.plug(machine))).into_iter().chain(witness)
             {
                 writeln!(batch, "link add {port} type veth peer name {plug}")?;
-                // Only frames of normal size. A machine's kernel reads from a socket whose buffer holds three of the
-                // large ones that TCP would otherwise pass on; the rest is dropped, and a mirrored disk stands still
-                // until TCP notices.
+                // Allow only frames of normal size. A machine's kernel reads from a socket whose buffer fits three of
+                // the large frames that TCP would otherwise pass on. Further frames are dropped, and a mirrored disk
+                // stalls until TCP notices.
                 writeln!(batch, "link set {port} gso_max_segs 1 master {name} up\nlink set {plug} gso_max_segs 1 up")?;
             }
         }
@@ -105,7 +106,8 @@ impl Network {
         Ok(network)
     }
 
-    /// Address of a machine's BMC: on the third bridge, so that it answers while the pair's own links are cut.
+    /// Address of a machine's BMC. The BMC is on the management bridge, so that it responds while the pair's own links
+    /// are cut.
     pub(super) fn bmc(&self, machine: Machine) -> String {
         format!("{}.{}", self.management, machine.index() + 101)
     }
@@ -120,7 +122,7 @@ impl Network {
         format!("{}.{}", self.management, machine.index() + 111)
     }
 
-    /// A machine's address on a bridge; it has none among the guests.
+    /// A machine's address on a bridge; empty for the guests' bridge.
     pub(super) fn address(&self, bridge: Bridge, machine: Machine) -> String {
         match bridge {
             Bridge::Management => format!("{}.{}", self.management, machine.index() + 1),
@@ -158,7 +160,7 @@ pub(super) fn remove() -> Result<()> {
     ip("remove the network between the machines", &batch)
 }
 
-/// Makes many changes with one process.
+/// Applies many changes with one `ip -batch` process.
 fn ip(doing: &str, batch: &str) -> Result<()> {
     command::run_with_input(doing, "ip", &["-batch", "-"], batch.as_bytes()).map(drop)
 }

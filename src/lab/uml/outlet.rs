@@ -1,4 +1,4 @@
-//! An outlet of a power strip: it is on or off, whatever the machine that it supplies does.
+//! An outlet of a power strip. The outlet's on/off state is independent of the state of the machine that it supplies.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

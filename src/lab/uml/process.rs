@@ -1,6 +1,6 @@
-//! A machine as a process: it is started, watched, and ended together with everything that belongs to it.
+//! Starts, monitors and kills a machine's process, together with all processes that belong to the machine.
 
-// What is started here outlives the call and is ended by its process id, which duct's handle can't do.
+// The process outlives the call that starts it and is killed by its process id, which duct's handle can't do.
 #![allow(clippy::disallowed_methods)]
 
 use std::fs::File;
@@ -13,7 +13,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use super::kernel::Kernel;
 
-/// A running machine. It's process 1 of its own process namespace: each process inside the machine is also a process of
+/// A running machine, which is process 1 of its own PID namespace. Each process inside the machine is also a process of
 /// the host, and all of them end with process 1.
 #[derive(Debug)]
 pub(super) struct Process {
@@ -40,19 +40,20 @@ impl Process {
         let errors = log.try_clone().context("open the console's file twice")?;
         let keeper = Command::new("unshare")
             .args(["--pid", "--fork", "--kill-child", "taskset", "--cpu-list", &processor.to_string()])
-            // The kernel and its programs wake each other at every system call. This keeps the one that is woken from
-            // preempting the other, for which it would then have to wait.
+            // The kernel and its programs wake each other at every system call. Batch scheduling keeps the woken
+            // process from preempting the other one, for which it would then have to wait.
             .args(["chrt", "--batch", "0", "env"])
-            // Only for the kernel: `unshare` and `env` are the host's, with the host's libraries.
+            // Set these variables only for the kernel: `unshare` and `env` are host programs that need the host's
+            // libraries.
             .arg(format!("LD_LIBRARY_PATH={}", kernel.folder.display()))
             .arg(format!("LD_PRELOAD={}", tracer.display()))
             .arg(&kernel.program)
             .args(arguments)
             .env("PATH", super::tools::path())
-            // It writes its control socket to $HOME and the machine's memory to $TMPDIR.
+            // The kernel writes its control socket to $HOME and the machine's memory to $TMPDIR.
             .env("HOME", folder)
             .env("TMPDIR", folder)
-            // Its loader is there.
+            // The kernel looks for its loader in the current folder.
             .current_dir(&kernel.folder)
             .stdin(Stdio::null())
             .stdout(log)
@@ -64,17 +65,17 @@ impl Process {
         Ok(Process { keeper })
     }
 
-    /// Whether it runs.
     pub(super) fn is_running(&mut self) -> bool {
         matches!(self.keeper.try_wait(), Ok(None))
     }
 
-    /// Ends it at once, and returns when nothing of it is left, so that its disks are free.
+    /// Kills the machine and waits until all its processes are gone, so that its disks are free.
     pub(super) fn end(&mut self) -> Result<()> {
         if !self.is_running() {
             return Ok(());
         }
-        // Kill the machine, not its keeper: once the keeper ends, the kernel has ended everything else.
+        // Kill the machine rather than its keeper (`unshare`). The keeper then exits only after the host's kernel has
+        // ended all of the machine's processes.
         match machine(self.keeper.id()) {
             Some(pid) => kill_process(pid, Signal::KILL).context("end a machine")?,
             // Not started yet: there is only the keeper, and --kill-child does the rest.

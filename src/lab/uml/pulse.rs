@@ -1,8 +1,9 @@
-//! A datagram to each machine, two hundred times a second.
+//! Sends a datagram to each machine two hundred times a second, to work around lost interrupts.
 //!
-//! A signal tells User-Mode Linux that a disk request is finished, and an idle kernel sometimes misses it: the request
-//! then hangs until another device sends an interrupt. Seen with DRBD: `lo:7` in /proc/drbd for seconds with both
-//! machines idle, and mkfs.ocfs2 took 66 s instead of 3 s. An arriving packet is such an interrupt.
+//! A signal tells User-Mode Linux that a disk request has finished, and an idle kernel sometimes misses that signal.
+//! The request then hangs until another device raises an interrupt. With DRBD, the symptoms are `lo:7` in /proc/drbd
+//! for seconds while both machines are idle, and mkfs.ocfs2 taking 66 s instead of 3 s. An arriving packet raises the
+//! needed interrupt.
 
 use std::net::{Ipv4Addr, UdpSocket};
 use std::sync::Arc;
@@ -12,13 +13,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-/// How long a request may hang at most.
+/// The interval between datagrams, which is the longest that a disk request can hang.
 const INTERVAL: Duration = Duration::from_millis(5);
 
 /// The port of the discard service (RFC 863): nothing answers there, and nothing has to.
 const PORT: u16 = 9;
 
-/// Sends until it's dropped.
+/// Sends datagrams until it is dropped.
 #[derive(Debug)]
 pub(super) struct Pulse {
     ended: Arc<AtomicBool>,
@@ -33,7 +34,8 @@ impl Pulse {
             socket.set_nonblocking(true)?;
             Ok((socket, address))
         };
-        // What waits for a machine that is off fills the socket's buffer, and must not hold up the other one's pulse.
+        // Use one socket per machine: datagrams queued for a machine that is off fill the socket's buffer, and must not
+        // delay the other machine's datagrams.
         let sockets = addresses.into_iter().map(open).collect::<Result<Vec<_>>>()?;
         let ended = Arc::new(AtomicBool::new(false));
         let flag = Arc::clone(&ended);
@@ -42,7 +44,8 @@ impl Pulse {
             .spawn(move || {
                 while !flag.load(Ordering::Relaxed) {
                     for (socket, address) in &sockets {
-                        // "Connection refused" is the machine's answer to the one before: it's awake.
+                        // Ignore errors. "Connection refused" is the machine's reply to the previous datagram, and
+                        // shows that the machine is awake.
                         let _ = socket.send_to(&[0], (address.as_str(), PORT));
                     }
                     thread::sleep(INTERVAL);
@@ -57,7 +60,7 @@ impl Drop for Pulse {
     fn drop(&mut self) {
         self.ended.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
-            // It can't panic, and there is nobody to tell.
+            // The thread can't panic, and there is nobody to report to.
             let _ = thread.join();
         }
     }
@@ -69,7 +72,7 @@ mod tests {
 
     #[test]
     fn beats_until_it_is_dropped() {
-        // The port is fixed, so this can only test that it ends at once, whether anything listens or not.
+        // The port is fixed, so this can only test that the thread stops immediately, whether or not anything listens.
         let pulse = Pulse::start(vec!["127.0.0.1".to_owned()]).unwrap();
         thread::sleep(INTERVAL * 2);
         let flag = Arc::clone(&pulse.ended);

@@ -49,7 +49,7 @@ pub fn missing() -> Option<String> {
 }
 
 fn is_there(program: &str) -> bool {
-    // The system's own folders too: not every user has them in PATH, and `super::path` adds them.
+    // Also search the system folders that `path` adds, because not every user has them in PATH.
     env::split_paths(&path()).any(|folder| folder.join(program).is_file())
 }
 

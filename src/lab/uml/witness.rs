@@ -1,4 +1,4 @@
-//! The third machine.
+//! The witness: the lab's third machine.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use super::network;
 use crate::lab::bmc::Chassis as _;
 use crate::lab::machines::{LabWitness, Login};
 
-/// Its disk in a saved pair.
+/// File name of the witness's disk in a saved pair.
 const SAVED: &str = "root-3.img";
 
 /// The witness, with its only disk.
@@ -20,11 +20,11 @@ const SAVED: &str = "root-3.img";
 pub(super) struct Witness {
     pub(super) chassis: Chassis,
     pub(super) login: Login,
-    /// Empty until it is first switched on: most rehearsals never do.
+    /// Empty until the witness is first powered on, which most rehearsals never do.
     pub(super) disk: File,
-    /// What it is a copy of then.
+    /// The image that is copied to `disk` at the first power-on.
     pub(super) source: PathBuf,
-    /// Kept open for the machine.
+    /// Kept open because the machine accesses the seed folder through this file descriptor.
     pub(super) _seed: File,
 }
 
