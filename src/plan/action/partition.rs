@@ -1,4 +1,4 @@
-//! The partition under DRBD: used as it is, or created in the free space after the last one.
+//! The partition under DRBD: used as it is, or created in the free space after the last partition.
 
 use anyhow::{Result, anyhow};
 use serde::{Deserialize, Serialize};
@@ -13,11 +13,11 @@ use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State};
 
 use super::drbd_metadata::{both, evidence};
 
-/// The preflight check under which its refusals are reported.
+/// The preflight check under which this action's refusals are reported.
 const CHECK: &str = "backing-device";
 
-/// Sees both nodes, since both sides of DRBD must have the same size. Never writes into a partition, and never changes an
-/// existing entry of a partition table.
+/// A pair-wide action, because both sides of DRBD must have the same size. It never writes into a partition, and never
+/// changes an existing entry of a partition table.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Partition {
@@ -28,16 +28,16 @@ pub struct Partition {
     /// Consent of each node: serial or by-id name, or empty.
     #[serde(default)]
     pub erase: [String; 2],
-    /// Name of the cluster: its own file system is never erased.
+    /// The cluster's name. A file system that belongs to this cluster is never erased.
     pub cluster: String,
-    /// `no`, `rest` or bytes.
+    /// Whether to create a missing partition, and its size: `no`, `rest` or a number of bytes.
     pub create: String,
-    /// DRBD resource that will run on it.
+    /// The DRBD resource that will use the partition.
     pub resource: String,
-    /// Its minor.
+    /// The resource's minor number.
     #[serde(deserialize_with = "number")]
     pub minor: u32,
-    /// `true`: it holds LVM's thin pool, and DRBD runs on the pool's volumes.
+    /// The partition contains LVM's thin pool, and DRBD runs on the pool's volumes.
     #[serde(default, deserialize_with = "flag")]
     pub pool: bool,
 }
@@ -46,9 +46,9 @@ pub struct Partition {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Todo {
     Nothing,
-    /// It is in the partition table, with this number, but the kernel doesn't know it yet.
+    /// The partition is in the table, with this number, but the kernel doesn't know it yet.
     Announce(u32),
-    /// It has to be created.
+    /// The partition has to be created in this space.
     Make(Space),
 }
 
@@ -60,7 +60,7 @@ struct Space {
     start: u64,
     /// Bytes up to the end of the disk.
     free: u64,
-    /// Bytes of a sector.
+    /// The sector size in bytes.
     sector: u64,
 }
 
@@ -246,15 +246,16 @@ impl Partition {
         };
         let sizes = || At::BOTH.map(what).join("; ");
         let there = match At::BOTH.map(|at| (todo[at] == Todo::Nothing).then_some(devices[at].size)) {
-            // Two that exist may differ, like disks from two manufacturers: DRBD uses the smaller size, and the preflight
-            // (`device-size`) says how much of the larger one is lost.
+            // Two existing partitions may differ in size, like disks from two manufacturers. DRBD uses the smaller
+            // size, and the preflight (`device-size`) reports how much of the larger partition is unused.
             [Some(first), Some(second)] => return Ok(first.min(second)),
             [first, second] => first.or(second),
         };
         let free = |todo: &Todo| if let Todo::Make(space) = todo { Some(space.free) } else { None };
         let room = todo.iter().filter_map(free).min().unwrap_or(0);
         let asked = self.create.parse::<u64>().ok().map(|bytes| bytes >> 20 << 20);
-        // As large as the existing one, or as large as possible: two disks hardly ever have exactly the same size.
+        // As large as the peer's partition, or as large as possible if that does not fit: two disks hardly ever have
+        // exactly the same size.
         let wish = asked.unwrap_or_else(|| there.unwrap_or(u64::MAX).min(room >> 20 << 20));
         if asked.zip(there).is_some_and(|(asked, there)| there / 4096 != asked / 4096) {
             return Err(State::preflight(
@@ -331,7 +332,8 @@ impl Act for Partition {
         if changes.is_empty() { State::Satisfied } else { State::drift(changes.join("; ")) }
     }
 
-    /// Depends on what is there, and on both sizes: hapair refuses to use what has not been explicitly given up.
+    /// Left to the administrator, because the commands depend on the disks' contents and sizes, and hapair does not use
+    /// space that was not explicitly given up.
     fn by_hand(&self, _at: At) -> Result<ByHand> {
         const THERE: &str = r#"[ -b "$1" ] || { echo "there is no $1" >&2; exit 1; }"#;
         let size = self.create.parse::<u64>().map_or("+".to_owned(), |bytes| format!("{}MiB", bytes >> 20));

@@ -1,4 +1,4 @@
-//! One more device in a node's thin pool, under the same guards as the first.
+//! Adds a device to a node's thin pool, with the same safety checks as for the first device.
 
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
@@ -15,16 +15,17 @@ use crate::pair::refusal::RefusalKind;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PoolDevice {
-    /// Its path.
+    /// The device's path.
     pub device: String,
     /// Consent: serial or by-id name, or empty.
     #[serde(default)]
     pub erase: String,
 }
 
-/// If the device has to be erased first, that comes between the two.
+/// The two halves of the script that adds the device. If the device has to be erased, the erase script goes between
+/// them.
 const ADD: [&str; 2] = [include_str!("drbd_metadata/make.sh"), include_str!("pool_device.sh")];
-/// What stays free is the reserve for the pool's metadata.
+/// Extends the pool over 99 % of the device. The rest is the reserve for the pool's metadata.
 const EXTEND: &str = r#"LVM_SUPPRESS_FD_WARNINGS=1 lvextend -q -l +99%PVS "$1" "$2""#;
 const EXTENTS_IN_USE: &str = r#"LVM_SUPPRESS_FD_WARNINGS=1 pvs --noheadings -o pv_pe_alloc_count "$1""#;
 const SECTOR_SIZES: &str = r#"blockdev --getss "$1" && blockdev --getss "/dev/mapper/$2_tdata""#;
@@ -34,12 +35,13 @@ enum Todo {
     Nothing,
     Extend,
     Add,
-    /// Says what will be lost.
+    /// The text describes the data that will be lost.
     Erase(String),
 }
 
 impl PoolDevice {
-    /// The records on the node are named after the resource: those of the first device stay untouched.
+    /// The node's records are named after the resource, so using the name `pool` leaves the first device's records
+    /// untouched.
     fn target(&self) -> Target<'_> {
         Target { device: &self.device, resource: "pool", minor: None }
     }

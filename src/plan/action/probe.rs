@@ -1,4 +1,4 @@
-//! What an action is judged by: the outputs of its reads, and what the journal knows.
+//! The inputs for evaluating an action: the outputs of its reads, and what the journal has recorded.
 
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Output};
@@ -6,8 +6,8 @@ use crate::node::{At, Output};
 /// The output of an action's reads, for each node in the order of [`Act::reads`].
 #[derive(Debug, Clone, Copy)]
 pub struct ProbeOutputs<'a> {
-    /// Outputs of the first and the second node; empty for a node that was not queried. An action of [`Scope::Node`] finds only
-    /// its own here.
+    /// Outputs of the first and the second node; empty for a node that was not queried. An action of [`Scope::Node`]
+    /// gets only the outputs of its own node.
     pub outputs: [&'a [Output]; 2],
     /// What only the journal knows.
     pub memory: &'a Memory,
@@ -41,7 +41,7 @@ impl<'a> ProbeOutputs<'a> {
         output
     }
 
-    /// The outputs of a node by the names of these reads, which are those of the action.
+    /// The outputs of a node, keyed by the names in `reads`, which must be the action's own reads.
     pub fn named(&self, at: At, reads: &Reads) -> Outputs {
         reads.iter().map(|(name, _)| *name).zip(self.outputs[at].iter().cloned()).collect()
     }
@@ -52,12 +52,12 @@ pub(super) fn first_ok(outputs: [&Output; 2]) -> Option<(At, &Output)> {
     At::BOTH.into_iter().zip(outputs).find(|(_, output)| output.ok())
 }
 
-/// What can't be read from the nodes: kept in the journal.
+/// Facts that can't be read from the nodes and are stored in the journal.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Memory {
     /// Boot id that a node had when this run asked it to reboot.
     pub boot_before: [Option<String>; 2],
-    /// The same, from an earlier run whose end is not in the journal.
+    /// Like `boot_before`, from an earlier run whose end is not in the journal.
     pub rebooted: [Option<String>; 2],
     /// Device UUID of the DRBD metadata, as reported by the nodes in this run or an earlier one.
     pub drbd: [Option<String>; 2],

@@ -11,8 +11,8 @@ use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::change::{Change, Risk};
 use crate::node::{At, Cmd};
 
-/// Delayed by a moment, so that the reply to this command still gets out. systemd does the waiting: a waiting process would end
-/// together with hapair if that runs as a unit on this very node.
+/// Reboots after a short delay, so that the reply to this command still gets out. systemd does the waiting, because a
+/// waiting process would be killed with hapair if hapair runs as a unit on the same node.
 pub(crate) const SYSTEMD: [&str; 6] =
     ["systemd-run", "--quiet", "--on-active=1", "--timer-property=AccuracySec=100ms", "systemctl", "reboot"];
 const SYSV: &str = "setsid sh -c 'sleep 1; exec shutdown -r now' </dev/null >/dev/null 2>&1 &";
@@ -46,7 +46,7 @@ impl Act for Reboot {
 
     fn reads(&self, _at: At) -> Vec<Cmd> {
         vec![
-            // First, so that what is read after a new id is of the new boot too.
+            // Read the boot id first, so that if the id is new, the other outputs are from the new boot too.
             Cmd::read(["cat", "/proc/sys/kernel/random/boot_id"]),
             Cmd::read(["cat", "/sys/hypervisor/type", "/proc/xen/capabilities"]),
             menu_read(&self.loader),

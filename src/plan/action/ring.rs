@@ -1,7 +1,9 @@
-//! The messaging layer that already exists: none, the package's own ring of one, ours, or somebody else's cluster.
+//! Checks for an existing messaging layer: none, the package's default one-node ring, this pair's ring, or a foreign
+//! cluster.
 //!
-//! Debian's package comes with a ring of one node on 127.0.0.1 called `debian`, and starts it. Its state would end up in
-//! ours, so it is removed, but only if no resource was ever defined in it. Any other cluster is refused.
+//! Debian's package configures and starts a one-node ring called `debian` on 127.0.0.1. Its state would end up in the
+//! pair's cluster, so that ring is removed, but only if no resource was ever defined in it. Any other cluster is
+//! refused.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -16,13 +18,13 @@ use crate::pair::unfit::Messaging;
 const READ: &str = include_str!("ring/read.sh");
 const RESET: &str = include_str!("ring/reset.sh");
 
-/// No messaging on this node except that of this cluster.
+/// Ensures that this node runs no messaging layer except this cluster's.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Ring {
     /// Name of the cluster.
     pub cluster: String,
-    /// Names of its nodes.
+    /// Names of the cluster's nodes.
     pub nodes: [String; 2],
 }
 
@@ -32,7 +34,7 @@ struct Found {
     cluster: String,
     names: Vec<String>,
     addresses: Vec<String>,
-    /// How many the CIB has; `None` without a CIB.
+    /// The number of resources in the CIB; `None` if there is no CIB.
     resources: Option<u64>,
 }
 
@@ -137,7 +139,7 @@ mod tests {
         let State::Drift(change) = judge(text) else { panic!("not drift") };
         assert_eq!(change.risk, Risk::RestartsCluster);
         assert!(matches!(judge("0\n"), State::Drift(_)));
-        // Somebody has begun to use it.
+        // Somebody has defined resources in the package's ring.
         assert!(matches!(judge(&text.replace("\n0", "\n9")), State::Refused(_)));
     }
 

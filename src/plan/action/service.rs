@@ -11,7 +11,8 @@ use super::undoing::Undoing;
 use super::{Act, Order, ProbeOutputs, Settle, State};
 use crate::node::{At, Cmd};
 
-/// Starts (or stops) a service; if that fails, its last messages say more than systemd does. `$1` verb, `$2` unit.
+/// Starts or stops a service. On failure, prints the service's last log messages, which are more informative than
+/// systemd's error. `$1` verb, `$2` unit.
 const SYSTEMCTL: &str = r#"systemctl "$1" "$2" || {
     rc=$?
     echo "the last messages of $2:" >&2
@@ -35,19 +36,19 @@ const SYSV_LINKS: &str = r#"service=$1
 shift
 update-rc.d -f "$service" remove >/dev/null && update-rc.d "$service" "$@""#;
 
-/// A service, with the name of its init script or unit. What an empty field stands for is left as it is.
+/// A service, named after its init script or unit. An empty field leaves that setting as it is.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Service {
     /// Name without `.service`.
     pub name: String,
-    /// Whether it starts at boot: `true`, `false` or empty.
+    /// Whether the service starts at boot: `true`, `false` or empty.
     #[serde(default, deserialize_with = "wish")]
     pub enabled: Option<bool>,
-    /// Whether it runs now: `true`, `false` or empty.
+    /// Whether the service is running: `true`, `false` or empty.
     #[serde(default, deserialize_with = "wish")]
     pub active: Option<bool>,
-    /// Whether nothing may start it: `true`, `false` or empty.
+    /// Whether the service is masked, so that nothing can start it: `true`, `false` or empty.
     #[serde(default, deserialize_with = "wish")]
     pub masked: Option<bool>,
     /// `systemd` or `sysv`.
@@ -65,9 +66,9 @@ struct Is {
     enabled: bool,
     active: bool,
     masked: bool,
-    /// It can be neither enabled nor disabled: another unit pulls it in.
+    /// The unit can be neither enabled nor disabled, because another unit pulls it in.
     pulled_in: bool,
-    /// As reported by the system: `activating`, `failed`.
+    /// The state as reported by the system, such as `activating` or `failed`.
     word: String,
 }
 
@@ -80,12 +81,12 @@ impl Service {
         self.init == "sysv"
     }
 
-    /// Whether it is to run, now or from the next boot on.
+    /// Whether the service is to run, now or from the next boot on.
     fn is_wanted(&self) -> bool {
         self.enabled == Some(true) || self.active == Some(true)
     }
 
-    /// Whether something must be able to start it. The package install masks what must not start by itself.
+    /// Whether the service has to be unmasked. The package install masks services that must not start by themselves.
     fn is_free(&self) -> bool {
         self.masked.map_or(self.is_wanted(), |masked| !masked)
     }
@@ -115,7 +116,8 @@ impl Service {
             links.sort_unstable();
             return Is {
                 known: value("script") == "yes",
-                // If we have our own numbers, the package's links are as good as none: they start it too early or too late.
+                // If the step sets its own sequence numbers, the package's links don't count: they start the service
+                // too early or too late.
                 enabled: value("enabled") == "yes" && (wanted.is_empty() || links == wanted),
                 active,
                 word: if active { "running" } else { "not running" }.to_owned(),
@@ -221,8 +223,9 @@ impl Act for Service {
         State::drift(words.join(", "))
     }
 
-    /// Stops only what this install started: a service that ran before keeps running. The cluster's own services always belong to the
-    /// install, even if another workstation started them: a cluster that existed before is refused and never taken over.
+    /// Stops only services that this install started; a service that ran before keeps running. The cluster's own
+    /// services always belong to the install, even if it ran from another workstation, because a pre-existing cluster
+    /// is refused and never adopted.
     fn undo(&self, _at: At, undoing: &Undoing<'_>) -> Vec<Command> {
         const OFF: &str = r#"! systemctl -q is-active "$1" && ! systemctl -q is-enabled "$1" 2>/dev/null"#;
         const CLUSTER: [&str; 3] = ["corosync", "pacemaker", "heartbeat"];
@@ -242,7 +245,7 @@ impl Act for Service {
     fn orders(&self, at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let is = if seen.asked(at) { self.is(&seen.only(at).text()) } else { self.opposite() };
         let verbs: Vec<&str> = self.missing(&is).into_iter().map(|(verb, _)| verb).collect();
-        // systemd reloads all its units after each of these, unless it is told not to because another one follows.
+        // systemd reloads all units after each of these verbs. `--no-reload` suppresses that for all but the last.
         let reloads = |verb: &&str| ["unmask", "disable", "mask", "enable"].contains(verb);
         let last = verbs.iter().rposition(reloads);
         let long = Duration::from_secs(300);

@@ -1,8 +1,9 @@
-//! A file on the shared mount: written once for both nodes, by the first.
+//! A file on the shared mount, written once by the first node for both nodes.
 //!
-//! The `file` action would write it from both nodes at once. And without its mount the folder is on the node's own disk, so
-//! the guard is checked again right before the write. What hapair did not write is backed up as `file` does it, in the record of
-//! the first node, and is restored before the file system is unmounted. Files that only hapair created stay on the mount.
+//! The `file` action would write from both nodes at once. Without the mount the folder would be on the node's own disk,
+//! so the mount (`guard`) is checked again right before the write. A file that hapair did not write is backed up on the
+//! first node, as with `file`, and is restored before the file system is unmounted. Files that hapair newly created
+//! stay on the mount.
 
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
@@ -18,7 +19,7 @@ use crate::node::{At, Cmd, Output};
 /// What stays on the mount after an undo, whoever created it.
 pub(super) const STAYS: &str = "The cluster file system stays with the VMs' disks and configurations.";
 
-/// `$1` guard. Exit code 0 when it is mounted (or there is none).
+/// Exits with 0 if the mount point `$1` is mounted, or if `$1` is empty.
 const MOUNTED: &str = r#"[ -z "$1" ] || exec grep -qF " $1 ocfs2 " /proc/mounts"#;
 
 /// A file that both nodes see.
@@ -30,23 +31,22 @@ pub struct SharedFile {
     /// Template from which the content is rendered.
     #[serde(default)]
     pub template: Option<String>,
-    /// Content.
     #[serde(default)]
     pub content: Option<String>,
-    /// Octal.
+    /// The file mode, in octal.
     #[serde(default = "mode")]
     pub mode: String,
-    /// `true`: contains a secret, so it is never shown, not even as a diff.
+    /// The file contains a secret, so it is never shown, not even as a diff.
     #[serde(default, deserialize_with = "flag")]
     pub secret: bool,
-    /// When a change of it takes effect, for messages; empty: at once.
+    /// When a change of the file takes effect, for messages; empty means at once.
     #[serde(default)]
     pub holds: String,
     /// Mount point that must be mounted.
     pub guard: String,
 }
 
-/// Adds when the change of an existing file takes effect.
+/// Appends to the summary of a change to an existing file when that change takes effect.
 pub(super) fn from_when(state: State, holds: &str) -> State {
     match state {
         State::Drift(mut change) if !holds.is_empty() && change.summary.starts_with("change ") => {
@@ -57,12 +57,13 @@ pub(super) fn from_when(state: State, holds: &str) -> State {
     }
 }
 
-/// The read that tells whether the shared file system is mounted.
+/// The read that checks whether the shared file system is mounted.
 pub(super) fn mounted(guard: &str) -> Cmd {
     Cmd::read_sh(MOUNTED, [guard])
 }
 
-/// The state to report if the shared file system is not mounted on both nodes, by their outputs of [`mounted`].
+/// The state to report unless the shared file system is mounted on both nodes. `mounts` are the nodes' outputs of
+/// [`mounted`].
 pub(super) fn not_mounted(mounts: [&Output; 2], guard: &str) -> Option<State> {
     let missing: Vec<&str> = At::BOTH
         .into_iter()
@@ -72,14 +73,14 @@ pub(super) fn not_mounted(mounts: [&Output; 2], guard: &str) -> Option<State> {
     (!missing.is_empty()).then(|| State::Unknown(format!("{guard} is not mounted on {} yet", missing.join(" and "))))
 }
 
-/// Judges a file on the shared mount, about which both nodes must report the same.
+/// Evaluates a file on the shared mount. Both nodes must see the wanted file.
 fn judge(seen: &ProbeOutputs<'_>, whole: &Whole<'_>) -> State {
     let [_mount, stat, content] = seen.of_both();
     let states = At::BOTH.map(|at| whole.judge(stat[at], content[at]));
     states.into_iter().find(|state| *state != State::Satisfied).unwrap_or(State::Satisfied)
 }
 
-/// The order that writes it: on the first node, whose record then holds the backup of what was there.
+/// The command that writes the file. It runs on the first node, which therefore stores the backup of the previous file.
 pub(super) fn write(whole: &Whole<'_>) -> Order {
     Order::new(At::First, whole.write())
 }

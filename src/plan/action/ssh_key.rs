@@ -9,14 +9,15 @@ use crate::node::{At, Cmd};
 /// Root's SSH folder; if root's home is elsewhere, sshd would not look there either.
 pub const SSH: &str = "/root/.ssh";
 
-/// Derives the public key from the private key: the file next to it may be missing or belong to another key. After
-/// `config rotate-keys` the peer has a key of its own.
+/// Derives the public key from the private key, because the `.pub` file may be missing or belong to another key. After
+/// `config rotate-keys`, a dedicated key (`hapair_KIND`) is used for the peer.
 const PUBLIC: &str = r#"key=$1/hapair_$2
 [ -e "$key" ] || key=$1/id_$2
 [ -e "$key" ] || exit 3
 exec ssh-keygen -y -P '' -f "$key" </dev/null"#;
 
-/// The key appears completely or not at all, and a link does not overwrite. `$1` folder, `$2` comment, `$3` kind.
+/// Creates the key atomically. The final step is a hard link, which never overwrites an existing key. `$1` folder, `$2`
+/// comment, `$3` kind.
 const MAKE: &str = r#"set -eu
 umask 077
 mkdir -p "$1"

@@ -8,7 +8,7 @@ use super::given::peer;
 use super::{Act, ProbeOutputs, State};
 use crate::node::{At, Cmd, Output};
 
-/// The peer's name and a command follow.
+/// The ssh command line, to be followed by the peer's name and a command.
 const LOGIN: &str =
     "ssh -n -o BatchMode=yes -o StrictHostKeyChecking=yes -o ConnectTimeout=10 -o ControlPath=none -l root --";
 

@@ -16,7 +16,8 @@ use super::undoing::Undoing;
 use super::{Act, ByHand, Order, ProbeOutputs, State, Told, says};
 use crate::node::{At, Cmd, Output};
 
-/// Prints the numbers of the hashed lines for these names: only ssh-keygen can tell. `$1` known_hosts, the rest: names.
+/// Prints the line numbers of the hashed entries for these names, which only ssh-keygen can identify. `$1` known_hosts,
+/// the rest: names.
 const HASHED: &str = r#"file=$1
 shift
 grep -qs '^|' "$file" || exit 0
@@ -27,7 +28,8 @@ done | sed -n 's/^# Host .* found: line \([0-9]*\).*/\1/p'"#;
 /// The node's own host keys.
 const HOST_KEYS: &str = "cat /etc/ssh/ssh_host_*_key.pub";
 
-/// They print the wanted content of the two files; the functions below tell whether the files already have it.
+/// These two scripts print the wanted content of authorized_keys and known_hosts. `authorizes` and `knows` check
+/// whether the files already have that content.
 const AUTHORIZE: &str = include_str!("ssh_trust/authorize.sh");
 const KNOW: &str = include_str!("ssh_trust/know.sh");
 
@@ -37,14 +39,14 @@ const KNOW: &str = include_str!("ssh_trust/know.sh");
 pub struct SshTrust {
     /// Names of both nodes.
     pub nodes: [String; 2],
-    /// Their addresses.
+    /// The addresses of both nodes.
     pub addresses: [String; 2],
     /// Kind of root's key.
     #[serde(default = "kind")]
     pub kind: String,
 }
 
-/// What one node has.
+/// The SSH keys and files of one node.
 struct Has {
     /// Root's public key.
     key: String,
@@ -54,7 +56,7 @@ struct Has {
     known: String,
     /// Numbers of the hashed lines that are for the peer, counted from 1.
     hashed: BTreeSet<usize>,
-    /// One per line, as the node prints them.
+    /// The node's host keys, one per line.
     host_keys: String,
 }
 
@@ -80,7 +82,7 @@ impl SshTrust {
         })
     }
 
-    /// What is still missing on a node, as orders with their reason.
+    /// The write commands that a node still needs, each with its reason.
     fn missing(&self, at: At, own: &Has, peer: &Has) -> Vec<(String, Order)> {
         let (name, peer_name) = (&self.nodes[at], &self.nodes[at.peer()]);
         let mut missing = Vec::new();
@@ -124,8 +126,8 @@ fn authorizes(text: &str, key: &str) -> bool {
     body(key).is_none_or(|body| words.any(|word| word == body))
 }
 
-/// Whether known_hosts has these keys for these names, and no others: those would be stale. Lines for other hosts, and lines with a
-/// marker, don't matter. `hashed`: numbers of the hashed lines that ssh-keygen found for the names.
+/// Whether known_hosts has these keys for these names, and no other (stale) keys for them. Lines for other hosts and
+/// lines with a marker are ignored. `hashed`: the numbers of the hashed lines that ssh-keygen found for the names.
 fn knows(text: &str, names: &[&str], hashed: &BTreeSet<usize>, keys: &str) -> bool {
     let keys: Vec<&str> = keys.lines().filter_map(body).collect();
     let mut there: BTreeSet<(&str, &str)> = BTreeSet::new();
@@ -134,7 +136,7 @@ fn knows(text: &str, names: &[&str], hashed: &BTreeSet<usize>, keys: &str) -> bo
         let mut words = line.split_whitespace();
         let (hosts, body) = (words.next().unwrap_or_default(), words.nth(1).unwrap_or_default());
         let ours: Vec<&str> = hosts.split(',').filter(|host| names.contains(host)).collect();
-        // It can't be seen which of the names a hashed line is for.
+        // A hashed line does not reveal which of the names it is for.
         let is_hashed = hosts.starts_with('|') && hashed.contains(&(index + 1));
         if (is_hashed || !ours.is_empty()) && !keys.contains(&body) {
             return false;
@@ -143,7 +145,7 @@ fn knows(text: &str, names: &[&str], hashed: &BTreeSet<usize>, keys: &str) -> bo
         there.extend(ours.into_iter().map(|host| (host, body)));
     }
     keys.iter().all(|key| {
-        // Two hashed lines with the same key are one for each name.
+        // Assume that two hashed lines with the same key cover both names.
         good_hashed.iter().filter(|body| *body == key).count() >= names.len()
             || names.iter().all(|name| there.contains(&(*name, *key)))
     })
@@ -253,14 +255,14 @@ mod tests {
     use super::*;
     use crate::node::{Output, Transport as _};
 
-    // Real keys: ssh-keygen reads no others.
+    // Real keys, because ssh-keygen rejects invalid ones.
     const GOOD: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHZTHBLLtKI2D520Ah0Gqe/k8o/BHQqJawWUuarBXxbm";
     const OTHER: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIIv0/DxZnRpvX4/YPAuuF5lFaUbmXLd4Px1bKM5l3dAV";
     const STALE: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKjlOe6sDy9lLwHNCwbdZJvdzr/6ksyzc7CSVJ5sxWxK";
 
     const NAMES: [&str; 2] = ["node2", "10.0.0.2"];
 
-    /// What a program turns a file into.
+    /// The output of the edit script `program` for a file that contains `old`.
     fn edited(program: &str, old: &str, args: &[&str]) -> String {
         let scratch = tempfile::NamedTempFile::new().expect("a file");
         std::fs::write(scratch.path(), old).expect("written");
@@ -272,7 +274,8 @@ mod tests {
         output.text()
     }
 
-    /// known_hosts on a node that gets the keys of [`GOOD`] and [`OTHER`]. What is written is also what is judged.
+    /// The known_hosts of a node after it gets the keys [`GOOD`] and [`OTHER`]. Also asserts that the script and
+    /// `knows` agree.
     fn hosts(old: &str) -> String {
         let keys = format!("{GOOD}\n{OTHER}");
         let judged = |text: &str| {
@@ -339,7 +342,7 @@ mod tests {
         assert_eq!(hosts(&hashed), hashed);
         let marked = format!("# node2\n@revoked node2 {STALE}\n");
         assert_eq!(hosts(&marked), format!("{marked}node2,10.0.0.2 {GOOD}\nnode2,10.0.0.2 {OTHER}\n"));
-        // Both are compared in `hosts`.
+        // `hosts` itself asserts that the script and `knows` agree.
         hosts(&(hash("node2", STALE) + &hash("10.0.0.2", GOOD) + &hash("other", STALE)));
     }
 

@@ -1,6 +1,7 @@
 //! Makes Pacemaker probe a resource again where it once found the agent missing.
 //!
-//! That result keeps the resource off the node, and `crm_mon` does not list it among the failures: only the CIB's status has it.
+//! That probe result keeps the resource off the node. `crm_mon` does not list it among the failures; it appears only in
+//! the CIB's status section.
 
 use anyhow::Result;
 use roxmltree::{Document, Node};
@@ -29,7 +30,7 @@ pub struct StaleProbes {
 }
 
 impl StaleProbes {
-    /// Node and resource of each failed probe whose agent is there by now.
+    /// The node and resource of each failed probe whose agent has been installed since.
     fn stale(&self, seen: &ProbeOutputs<'_>) -> Vec<(At, &String)> {
         let [probes, agents] = seen.of_both();
         let status = first_ok(probes).map(|(_, status)| status.text()).unwrap_or_default();

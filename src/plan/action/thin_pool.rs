@@ -1,4 +1,5 @@
-//! A node's thin pool, which provides each VM's disk: created once, and only where nothing is lost without consent.
+//! A node's thin pool, which provides the VMs' disks. It is created once, and destroys no data unless the user has
+//! consented.
 
 use anyhow::{Result, bail};
 use serde::{Deserialize, Serialize};
@@ -21,16 +22,17 @@ pub struct ThinPool {
     /// Consent: serial or by-id name, or empty.
     #[serde(default)]
     pub erase: String,
-    /// Name of the cluster, by which the pool is known.
+    /// The cluster's name, by which the pool is recognised.
     pub cluster: String,
     /// DRBD resource of a pair that was created with the other layout.
     pub resource: String,
-    /// Its minor.
+    /// The minor number of `resource`.
     #[serde(deserialize_with = "number")]
     pub minor: u32,
 }
 
-/// If the device has to be erased first, that comes between the two.
+/// The two halves of the script that creates the pool. If the device has to be erased, the erase script goes between
+/// them.
 const MAKE: [&str; 2] = [include_str!("drbd_metadata/make.sh"), include_str!("thin_pool/make.sh")];
 const ZERO: &str = r#"LVM_SUPPRESS_FD_WARNINGS=1 lvchange -q --zero y "$1""#;
 
@@ -38,10 +40,10 @@ const ZERO: &str = r#"LVM_SUPPRESS_FD_WARNINGS=1 lvchange -q --zero y "$1""#;
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Todo {
     Nothing,
-    /// Somebody has disabled zeroing: new volumes would contain what old ones held.
+    /// Somebody has disabled zeroing, so new volumes would expose the data of old volumes.
     Zero,
     Make,
-    /// Says what will be lost.
+    /// The text describes the data that will be lost.
     Erase(String),
 }
 

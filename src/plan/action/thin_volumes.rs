@@ -9,16 +9,16 @@ use crate::pair::device::bytes;
 use crate::pair::lvm::{self, GROUP, Lvm, POOL};
 use crate::plan::action::{Act, ByHand, Order, ProbeOutputs, State, says};
 
-/// Sees both nodes: the two sides of a mirror must have the same size.
+/// A pair-wide action, because the two sides of a mirror must have the same size.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ThinVolumes {
     /// Names of the nodes, in order.
     pub nodes: [String; 2],
-    /// Name and size in MiB of each, separated by white space: `vm-web 1025 vm-db 2049`.
+    /// The name and the size in MiB of each volume, separated by white space: `vm-web 1025 vm-db 2049`.
     #[serde(deserialize_with = "words")]
     pub volumes: Vec<String>,
-    /// Names of those to which an image is copied afterwards.
+    /// Names of the volumes to which an image is copied afterwards.
     #[serde(default, deserialize_with = "words")]
     pub filled: Vec<String>,
 }
@@ -29,11 +29,12 @@ struct Missing {
     at: At,
     name: String,
     bytes: u64,
-    /// An image is to be copied to it: neither node has its data yet.
+    /// An image is to be copied to the volume, because neither node has its data yet.
     filled: bool,
 }
 
-/// Nobody has written to a volume with that tag yet, so an interrupted run is simply repeated. DRBD refuses to create metadata on a
+/// Creates the volumes and their DRBD metadata. A volume keeps the tag `$3` until its metadata is complete. Nothing has
+/// written to a volume with that tag, so an interrupted run is simply repeated. DRBD refuses to create metadata on a
 /// device that it is using.
 const MAKE: &str = r#"
 # $1 volume group, $2 pool, $3 tag; then NAME BYTES TAG of each, where TAG may be empty

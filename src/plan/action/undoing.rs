@@ -1,4 +1,4 @@
-//! What an action is told when it has to say how it is undone.
+//! The context that an action gets when it generates its undo commands.
 
 use std::collections::BTreeSet;
 
@@ -16,21 +16,21 @@ pub struct Known {
 /// An action that a run has started.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Begun {
-    /// Id of its step.
+    /// The id of the action's step.
     pub step: String,
-    /// Its title.
+    /// The action's title.
     pub title: String,
     /// Name of the node; `None` for an action on both.
     pub node: Option<String>,
 }
 
-/// What a single action on one node is told.
+/// The undo context of a single action on one node.
 #[derive(Debug, Clone, Copy)]
 pub struct Undoing<'a> {
-    /// A run with this state folder started it: what it sets up was not there before.
+    /// A run with this state folder started the action, so what the action sets up did not exist before.
     pub begun: bool,
-    /// The cluster itself is not undone, so what was created in it has to be removed from it.
+    /// The cluster itself is not undone, so the objects created in it have to be removed one by one.
     pub cluster_stays: bool,
-    /// The rest.
+    /// What is known about the pair as a whole.
     pub known: &'a Known,
 }

@@ -1,4 +1,5 @@
-//! A file on the machine where hapair runs, on its way to a node in pieces. What is interrupted continues where it was.
+//! Uploads a file in chunks from the machine where hapair runs to a node. An interrupted upload resumes where it
+//! stopped.
 
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::time::Duration;
@@ -10,12 +11,12 @@ use crate::change::{Change, Progress};
 use crate::node::{Cmd, Output};
 use crate::pair::device::bytes;
 
-/// `$1` the copy of a file on the node. Prints how much of it is there, when it was begun and last written, and the free space.
+/// Prints the size, creation time and modification time of the node's copy `$1`, and the free space.
 const UPLOADED: &str = r#"
 stat -c 'there %s %W %Y' -- "$1" 2>/dev/null
 df -Pk /var/lib | awk 'NR == 2 { print "free", $4 }'
 "#;
-/// `$1` the same, `$2` its size so far. Appends standard input.
+/// Appends standard input to the node's copy `$1`, after checking that its size is still `$2`.
 const APPEND: &str = r#"
 umask 077
 mkdir -p "${1%/*}"
@@ -23,7 +24,7 @@ size=$(stat -c %s -- "$1" 2>/dev/null)
 [ "${size:-0}" = "$2" ] || { echo "$1 has changed meanwhile" >&2; exit 1; }
 cat >>"$1"
 "#;
-/// What is copied to the node at once.
+/// The size of one chunk in bytes.
 const PIECE: u64 = 32 << 20;
 
 /// An upload that is not complete.
@@ -52,7 +53,7 @@ fn numbers(output: &Output, key: &str) -> Vec<u64> {
     line.split_whitespace().map(|word| word.parse().unwrap_or(0)).collect()
 }
 
-/// Of any copy.
+/// The progress of a copy that has transferred `copied` of `all` bytes in `seconds`.
 #[allow(clippy::cast_precision_loss)]
 pub(super) fn progress(copied: u64, all: u64, seconds: u64) -> Progress {
     let rate = copied.checked_div(seconds).filter(|rate| *rate > 0);
@@ -64,7 +65,7 @@ pub(super) fn progress(copied: u64, all: u64, seconds: u64) -> Progress {
 }
 
 impl<'a> Upload<'a> {
-    /// `None` if all of it is on the node, or there is no such file.
+    /// Returns `None` if the whole file is on the node, or if the local file does not exist.
     pub(super) fn unfinished(local: &'a str, is_withheld: bool, output: &Output) -> Option<Self> {
         let all = std::fs::metadata(local).ok()?.len();
         let (there, seconds) = match numbers(output, "there ")[..] {
@@ -75,7 +76,7 @@ impl<'a> Upload<'a> {
         (there < all).then_some(Self { local, is_withheld, there, all, seconds, free: free(output) })
     }
 
-    /// The change with its progress, unless the node has no room.
+    /// The change with the upload's progress, or a refusal if the upload is not allowed or the node lacks space.
     pub(super) fn state(&self, change: Change) -> State {
         let (local, left) = (self.local, self.all - self.there);
         match self.free {
@@ -96,7 +97,7 @@ impl<'a> Upload<'a> {
         }
     }
 
-    /// The order that sends the next piece.
+    /// The command that sends the next chunk.
     pub(super) fn next(&self, remote: &str) -> Result<Cmd> {
         ensure!(!self.is_withheld, "{} was not named on this machine", self.local);
         let reading = || format!("reading {}", self.local);

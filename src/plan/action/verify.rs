@@ -19,7 +19,7 @@ const STAND_INS: &str = r#"for file in /run/hapair/StandIn-*.pid; do
     echo "${name%.pid}"
 done; exit 0"#;
 
-/// Checks everything. Orders nothing.
+/// Checks the whole stack, and changes nothing.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Verify {
@@ -47,7 +47,7 @@ pub struct Verify {
 /// Something that is not as it should be.
 struct Missing {
     what: String,
-    /// Waiting does not help: a disk that is gone, a connection that DRBD itself has given up, a VM that runs twice.
+    /// Waiting does not help: for example, a disk is gone, DRBD has given up the connection, or a VM runs twice.
     for_good: bool,
 }
 
@@ -133,7 +133,7 @@ impl Verify {
                     if resource.nodes.is_empty() { "no node".to_owned() } else { resource.nodes.join(" and ") }
                 ))),
                 [] => missing.push(Missing::yet(format!("{vm} is not running"))),
-                // During a live migration both hypervisors list it.
+                // During a live migration both hypervisors list the VM.
                 _ if resource.pending.is_some() => missing.push(Missing::yet(format!("{vm} is moving"))),
                 several => {
                     let what = format!("{vm} RUNS TWICE, on {}", several.join(" and "));
@@ -149,7 +149,7 @@ fn is_primary_on_both(device: &Device) -> bool {
     device.role == Role::Primary && device.peer_role == Role::Primary
 }
 
-/// Whether a list of guests (`xl list`, or just names) contains this one.
+/// Whether a list of guests (`xl list`, or just names) contains `vm`.
 fn runs(list: &str, vm: &str) -> bool {
     list.lines().any(|line| line.split_whitespace().next() == Some(vm))
 }

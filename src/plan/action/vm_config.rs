@@ -1,10 +1,10 @@
-//! Your own configuration of a VM (an `xl` file, or a libvirt domain): checked, and copied to the shared mount.
+//! The user's own configuration of a VM (an `xl` file or a libvirt domain): checked, and copied to the shared mount.
 //!
-//! Its disks must be where both nodes see them, and its name must be the VM's, since the cluster finds the domain by it. Whatever
-//! else of the host it refers to is compared on both nodes by the preflight. It keeps its mode and its owner, and a password in
-//! it is never shown. In the copy, a screen without a password listens on a local socket.
-//! A file that already exists at its destination is backed up, and restored by `undo`, as for a
-//! [`super::shared_file`].
+//! The VM's disks must be where both nodes see them. The name in the configuration must be the VM's name, since the
+//! cluster finds the domain by that name. The preflight compares any other host resources that the configuration refers
+//! to on both nodes. The copy keeps the source's mode and owner, and a password in it is never shown. In the copy, a
+//! screen without a password listens on a local socket. A file that already exists at the destination is backed up, and
+//! restored by `undo`, as for a [`super::shared_file`].
 
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
@@ -22,7 +22,7 @@ use crate::node::{At, Cmd, Output};
 use crate::pair::guest::listeners::{self, Scope};
 use crate::pair::guest::{Guest, Language, masked};
 
-/// Your own configuration.
+/// The user's own configuration file for a VM.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct VmConfig {
@@ -31,11 +31,11 @@ pub struct VmConfig {
     /// `xl` or `libvirt`.
     #[serde(default)]
     pub language: Language,
-    /// Its path on the first node.
+    /// The path of the file on the first node.
     pub source: String,
-    /// Where it is copied to.
+    /// The path of the copy.
     pub path: String,
-    /// The shared mount: all its disks must be under it.
+    /// The shared mount. All disks of the VM must be under it.
     pub mount: String,
     /// The nodes have Xen 3 and its `xm`, where a screen can't listen on a socket.
     #[serde(default, deserialize_with = "flag")]
@@ -47,14 +47,14 @@ fn rights(stat: &Output) -> Option<(u32, String)> {
     let line = stat.line();
     let mut words = line.split(' ');
     let mode = u32::from_str_radix(words.next()?, 8).ok().filter(|_| stat.ok())?;
-    // A user who has no name on this node can't be passed on to the other one either.
+    // An owner without a user name on this node can't be set on the other node either, so use root.
     let owner = words.next().filter(|owner| !owner.contains("UNKNOWN")).unwrap_or("root:root");
     Some((mode & 0o777, owner.to_owned()))
 }
 
 impl VmConfig {
-    /// The wanted copy. Whoever can't read the source must not be able to read the copy; an existing copy that is more restricted
-    /// stays so.
+    /// The wanted copy. A user who can't read the source must not be able to read the copy, and an existing copy with
+    /// stricter permissions keeps them.
     fn wanted<'a>(&'a self, seen: &ProbeOutputs<'a>) -> Whole<'a> {
         let [_mount, stat, copy, source, source_stat] = seen.of(At::First);
         let (mode, owner) = rights(source_stat).unwrap_or((0o600, "root:root".to_owned()));
@@ -70,7 +70,7 @@ impl VmConfig {
         Whole { path: &self.path, bytes, mode: Some(mode), owner, secret, guard: &self.mount }
     }
 
-    /// Judges the copy. The nodes may have different names for its owner: the first node's counts.
+    /// Evaluates the copy. The nodes may have different names for the owner, so only the first node's name is checked.
     fn judge_copy(&self, seen: &ProbeOutputs<'_>) -> State {
         let [_mount, stat, copies, _source, _source_stat] = seen.of_both();
         let (wanted, there) = (self.wanted(seen), copies[At::First]);
@@ -122,7 +122,7 @@ impl Act for VmConfig {
         let source = source[At::First];
         let mounted = not_mounted(mount, &self.mount);
         if !source.ok() {
-            // Removed after it was copied: the cluster uses the copy.
+            // The source may be removed after it was copied, because the cluster uses the copy.
             if mounted.is_none() && copies.iter().all(|copy| copy.ok() && !copy.stdout.is_empty()) {
                 return State::Satisfied;
             }
@@ -135,7 +135,7 @@ impl Act for VmConfig {
                 "put it there, or name another one in the answers",
             );
         }
-        // What keeps the VM from moving between the nodes.
+        // Check for anything that keeps the VM from migrating between the nodes.
         let complaint = Guest::read(self.language, &source.text())
             .map_or_else(Some, |guest| guest.complaint(&self.name, &self.mount));
         if let Some(complaint) = complaint {
@@ -155,7 +155,8 @@ impl Act for VmConfig {
         Some(STAYS.to_owned())
     }
 
-    /// It is copied on the node itself, readable by root only: the script does not contain it, since it may hold a password.
+    /// The script copies the file on the node itself, readable by root only. The script does not embed the file, which
+    /// may contain a password.
     fn by_hand(&self, at: At) -> Result<ByHand> {
         let (text, read) = (format!("what lies in {}", self.source), Cmd::read(["cat", "--", &self.source]));
         let outputs = ["", "", "", &text, "600 root:root"].map(says).to_vec();
@@ -164,7 +165,7 @@ impl Act for VmConfig {
 
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let [_mount, _stat, _copies, source, _source_stat] = seen.of(At::First);
-        // Writes what was judged, even if the source has changed since.
+        // Writes the content that was evaluated, even if the source has changed since.
         source.ok().then_some(()).with_context(|| format!("{} can't be read", self.source))?;
         Ok(vec![shared_file::write(&self.wanted(seen))])
     }
@@ -189,7 +190,7 @@ mod tests {
         Output { code: i32::from(text.is_empty()), stdout: text.into(), stderr: Vec::new() }
     }
 
-    /// `there` and `source`: what `stat` says, and the text.
+    /// `there` (the copy) and `source` are each the output of `stat` and the file's text.
     fn judge(there: [&str; 2], source: [&str; 2]) -> (State, Vec<Order>) {
         let mounted = Output::default();
         let first = [mounted.clone(), out(there[0]), out(there[1]), out(source[1]), out(source[0])];

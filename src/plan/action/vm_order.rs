@@ -1,7 +1,7 @@
-//! The order in which the cluster starts the VMs, and in reverse stops them.
+//! The order in which the cluster starts the VMs. The cluster stops them in reverse order.
 //!
-//! The constraints are optional: they order only what the cluster does at the same time. A mandatory one would restart a healthy guest
-//! whenever one that it needs is taken over.
+//! The constraints are optional, so they apply only to actions that the cluster schedules together. A mandatory
+//! constraint would restart a healthy guest whenever a guest that it depends on fails over.
 
 use anyhow::{Context as _, Result};
 use roxmltree::{Document, Node};
@@ -15,14 +15,14 @@ use super::undoing::Undoing;
 use super::{Act, ByHand, Order, ProbeOutputs, Scope, State, says};
 use crate::node::{At, Cmd};
 
-/// The id of a constraint is this, followed by a number.
+/// The id of a constraint is this prefix followed by a number.
 const PREFIX: &str = "hapair-order-";
 
 /// Order constraints for the VMs that are in the CIB.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct VmOrder {
-    /// Words such as `db,dns>web`: all before the `>` start before any after it.
+    /// Entries such as `db,dns>web`: all VMs before the `>` start before any VM after it.
     #[serde(deserialize_with = "words")]
     pub orders: Vec<String>,
 }
@@ -31,7 +31,7 @@ fn all_of_ours() -> String {
     format!("//rsc_order[starts-with(@id,'{PREFIX}')]")
 }
 
-/// The orders that the CIB has.
+/// hapair's order constraints in the CIB, in the notation of `VmOrder::orders`.
 fn live(cib: &str) -> Vec<String> {
     let Ok(document) = Document::parse(cib) else { return Vec::new() };
     let is_ours = |node: &Node<'_, '_>| {
@@ -52,7 +52,7 @@ fn constraint((number, order): (usize, &String)) -> String {
 }
 
 impl VmOrder {
-    /// Without the VMs that the CIB lacks, which it would not accept.
+    /// The wanted orders, without VMs that are not in the CIB, because the CIB would reject references to them.
     fn wanted(&self, cib: &str) -> Vec<String> {
         let defined = ids(cib, "primitive");
         let known =

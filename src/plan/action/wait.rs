@@ -22,13 +22,13 @@ pub enum Goal {
     Membership,
     /// A controller elected.
     Dc,
-    /// The partition may act.
+    /// The cluster partition has quorum.
     Quorum,
     /// Everything that should run runs where it should.
     Resources,
 }
 
-/// Waits for the cluster. Orders nothing.
+/// Waits for the cluster, and changes nothing.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Wait {
@@ -44,7 +44,7 @@ pub struct Wait {
     /// by white space.
     #[serde(default, deserialize_with = "words")]
     pub heals: Vec<String>,
-    /// Seconds.
+    /// The timeout in seconds.
     #[serde(default = "limit", deserialize_with = "number")]
     pub limit: u64,
     /// The node that is down, or has not joined yet.
@@ -70,7 +70,7 @@ pub(crate) fn views(crm_mon: [&Output; 2]) -> Result<[ClusterView; 2], State> {
     Ok([view(At::First)?, view(At::Second)?])
 }
 
-/// Drift that says what is missing, and that nothing but time will bring it.
+/// A drift that lists what is missing, for conditions that only waiting can resolve.
 pub(super) fn waiting(what: &str, missing: &[String]) -> State {
     let detail = missing.join("; ");
     pending(format!("{what}: {detail}"), detail)
@@ -102,7 +102,7 @@ impl Wait {
         view.missing_membership(&self.members())
     }
 
-    /// What one node's view lacks.
+    /// Lists what is still missing for the goal in one node's view.
     fn missing(&self, view: &ClusterView) -> Vec<String> {
         match self.goal {
             Goal::Membership => self.missing_members(view),
@@ -147,7 +147,7 @@ impl Act for Wait {
         waiting(&self.title(), &missing)
     }
 
-    /// Full checks would take a third of the time of nodes that are busy starting guests.
+    /// Avoids repeated full checks, which would take a third of the time of nodes that are busy starting guests.
     fn sign(&self) -> Option<(At, Cmd)> {
         (self.goal == Goal::Resources).then(|| (At::First, Cmd::read(["crm_resource", "--wait", "--timeout=10s"])))
     }

@@ -1,6 +1,7 @@
-//! A watchdog that has really reset its node, and SBD enabled since then.
+//! Proves that the watchdog really resets its node, and then enables SBD.
 //!
-//! A proof of the fencing does not show that: SBD restarts a node by itself if it can, and leaves it to the watchdog only if the node hangs.
+//! The fencing proof does not show this: SBD restarts a node by itself if it can, and relies on the watchdog only if
+//! the node hangs.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -14,13 +15,13 @@ use crate::node::{At, Cmd};
 
 const SCRIPT: &str = include_str!("watchdog_reset.sh");
 
-/// Lets the watchdog run out, once.
+/// Lets the watchdog expire once.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WatchdogReset {
-    /// The watchdog.
+    /// The watchdog device.
     pub device: String,
-    /// Its timeout.
+    /// The watchdog's timeout.
     #[serde(deserialize_with = "number")]
     pub seconds: u64,
     /// The node has been drained, so VMs may run on its peer.
@@ -38,7 +39,7 @@ impl WatchdogReset {
         Cmd::read_sh(&call("look"), [device])
     }
 
-    /// Whether its output says that there is nothing left to do.
+    /// Whether the output of [`Self::read`] shows that there is nothing left to do.
     pub fn is_done(device: &str, output: &str) -> bool {
         let lines: Vec<&str> = output.lines().collect();
         let [boot, record, rest @ ..] = &lines[..] else { return false };

@@ -1,6 +1,7 @@
-//! corosync-qnetd on the witness, and the certificate with which the nodes prove to it who they are.
+//! corosync-qnetd on the witness, and the certificate with which the nodes authenticate to it.
 //!
-//! The witness keeps the cluster's credentials, and so does each node: a pair whose witness is down can still replace a node.
+//! The cluster's credentials are stored on the witness and on each node, so a pair whose witness is down can still
+//! replace a node.
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ const CLIENT: &str = include_str!("witness/client.sh");
 pub struct Witness {
     /// Name of the cluster.
     pub cluster: String,
-    /// Where the nodes reach it.
+    /// The address at which the nodes reach the witness.
     pub address: String,
     /// Names of the nodes.
     pub nodes: [String; 2],
@@ -29,7 +30,7 @@ pub struct Witness {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WitnessServer(pub Witness);
 
-/// These credentials on both nodes.
+/// The cluster's witness credentials on both nodes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WitnessCertificate(pub Witness);
 
@@ -70,7 +71,7 @@ impl Witness {
         Order::new(at, Cmd::write_sh(&call(CLIENT, "import"), [&self.address]).stdin(credentials).secret(true))
     }
 
-    /// Why this machine can't be the witness.
+    /// Returns a refusal if the chosen machine can't be the witness.
     fn objection(&self, seen: &ProbeOutputs<'_>) -> Option<State> {
         const THIRD: &str = "use a third machine, which neither runs on the pair nor depends on it";
         let [client, _server] = seen.of_both();
@@ -98,7 +99,7 @@ impl Witness {
                 "use a machine with Debian, or the container of `hapair witness image`",
             ));
         }
-        // Under a new address, it is known by what it has issued.
+        // A witness with a new address is recognised by the credentials that it has issued.
         let holds = |issued: String| client.iter().any(|node| values(node, "holds").contains(&issued));
         let is_own = of_a_node(seen).is_some() || credentials(witness).is_some_and(holds);
         (!is_own && !values(witness, "clients").is_empty()).then(|| {
@@ -126,7 +127,7 @@ impl Act for WitnessServer {
     fn judge(&self, _at: At, seen: &ProbeOutputs<'_>) -> State {
         let witness = of_witness(seen);
         match (witness.ok(), of_a_node(seen)) {
-            // It has been set up; that it is down now is for `status` to report.
+            // The witness was set up earlier. That it is down now is for `status` to report.
             (false, Some(_)) => State::Satisfied,
             (false, None) => {
                 State::preflight(witness.errors().trim(), "check `witness` in the answers, and your login there")
@@ -173,7 +174,7 @@ impl Act for WitnessCertificate {
     fn orders(&self, _at: At, seen: &ProbeOutputs<'_>) -> Result<Vec<Order>> {
         let [client, _server] = seen.of_both();
         let issued = credentials(of_witness(seen));
-        // A witness that counts but can't be reached is worse than none.
+        // Test the connection first: a witness that has a vote but can't be reached is worse than none.
         let tests = At::BOTH.into_iter().filter(|_| issued.is_some()).map(|at| self.0.reach(at));
         let wanted = issued.clone().or_else(|| of_a_node(seen)).context("the witness has issued no certificate")?;
         let without = At::BOTH.into_iter().filter(|at| credentials(client[*at]).as_ref() != Some(&wanted));
@@ -196,7 +197,7 @@ mod tests {
     const READY: &str = "boot w\nmac 52:54:00:00:00:09\nsystem debian\nservice up\ncredentials ca key\n";
     const HAS: &str = "boot n\ncredentials ca key\n";
 
-    /// The states of both actions, and the number of orders of the second.
+    /// The state of `WitnessServer`, and the number of write commands of `WitnessCertificate`.
     fn judge(witness: Option<&str>, first: &str, second: &str) -> (String, usize) {
         let own =
             Witness { cluster: "office".to_owned(), address: "w".to_owned(), nodes: ["a", "b"].map(str::to_owned) };
@@ -226,7 +227,7 @@ mod tests {
         assert_eq!(judge(None, "", ""), ("the witness cannot be reached".to_owned(), 0));
         // A new node gets the credentials of its peer, untested.
         assert_eq!(judge(None, HAS, ""), ("Satisfied".to_owned(), 1));
-        // A witness that was installed anew has others.
+        // A reinstalled witness has different credentials.
         assert_eq!(judge(Some(&READY.replace("ca key", "new key")), HAS, HAS), ("Satisfied".to_owned(), 4));
     }
 }

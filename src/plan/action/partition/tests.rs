@@ -58,7 +58,8 @@ fn names_of_partitions() {
 #[test]
 fn empty_devices_are_accepted_whatever_their_sizes() {
     assert_eq!(judge(&action("no"), &there(2 << 30), &there(2 << 30)), State::Satisfied);
-    // From two manufacturers, or never meant to be equal: the preflight says what is lost, and nothing refuses it.
+    // Sizes that differ slightly (two manufacturers) or widely: the preflight reports the unused space, and nothing is
+    // refused.
     assert_eq!(judge(&action("no"), &there(480_103_981_056), &there(480_036_519_936)), State::Satisfied);
     assert_eq!(judge(&action("rest"), &there(2 << 30), &there(3 << 30)), State::Satisfied);
     assert!(
@@ -78,10 +79,10 @@ fn made_as_large_as_the_smaller_disk_allows() {
     // 3583 MiB after sector 13633536.
     assert_eq!(orders[0].cmd.argv[5..], ["/dev/sda3", "/dev/sda", "r0", "0", "3", "13633536", "7337984", "512", ""]);
     assert_eq!(orders[0].cmd.argv[5..], orders[1].cmd.argv[5..]);
-    // One exists: the other gets the same size.
+    // If one partition exists, the other gets the same size.
     let orders = with(&there(2 << 30), &large, |seen| a.orders(At::First, seen)).expect("orders");
     assert_eq!((orders.len(), orders[0].at, orders[0].cmd.argv[11].as_str()), (1, At::Second, "4194304"));
-    // Or as large as possible, which is reported.
+    // If that size does not fit, the new partition is as large as possible, which is reported.
     assert!(
         matches!(judge(&a, &there(9 << 30), &small), State::Drift(c) if c.summary == "create /dev/sda3 with 3.4 GiB on node2 (5.5 GiB of the partition on node1 will be unused: there is no more space here)")
     );
@@ -124,7 +125,7 @@ fn a_whole_disk_that_holds_something_is_refused_by_what_it_holds() {
         ("sig=0x438,6a1b-77,home,ext4\nbare=yes\nhead=data\ntail=zero\nmiddle=data\n", "ext4 labelled \"home\""),
         ("sig=0x218,Qx1,,LVM2_member\nbare=yes\nhead=data\ntail=zero\n", "an LVM physical volume"),
         ("sig=0x0,7ba5,,crypto_LUKS\nbare=yes\nhead=data\ntail=zero\n", "a LUKS volume"),
-        // Its head can't be read; what its signature says is known all the same.
+        // The start of the disk can't be read, but its signature is still known.
         ("sig=0x0,7ba5,,crypto_LUKS\nbare=yes\nhead=unreadable\n", "a LUKS volume"),
         ("bare=yes\nhead=data\ntail=zero\nmiddle=zero\n", "its first MiB is not empty"),
         ("bare=yes\nhead=zero\ntail=data\nmiddle=zero\n", "its last MiB is not empty"),
