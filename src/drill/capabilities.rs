@@ -23,8 +23,8 @@ pub struct Capabilities {
 }
 
 impl Capabilities {
-    /// For a pair in its current state. In a rehearsal, SSH counts as fencing: the machines can be reached by SSH as long as they live,
-    /// and hold no data.
+    /// The capabilities of a pair in its current state. In a rehearsal, SSH counts as fencing, because the machines can
+    /// be reached by SSH as long as they run, and contain no data.
     #[must_use]
     pub fn new(answers: &Answers, status: &ClusterStatus) -> Self {
         let method = &answers.fencing.method;
@@ -53,8 +53,8 @@ impl Capabilities {
         }
     }
 
-    /// For a pair that an interrupted drill left broken, and that is repaired before anything else: the most that it can do after the
-    /// repair. It does not matter whether its fencing is down now.
+    /// The best capabilities that a pair can have after it is repaired. Used for a pair that an interrupted drill left
+    /// broken, so fencing that is currently down is ignored.
     #[must_use]
     pub fn once_mended(answers: &Answers, status: &ClusterStatus) -> Self {
         let mut status = status.clone();
@@ -64,7 +64,7 @@ impl Capabilities {
         Self::new(answers, &status)
     }
 
-    /// Why this pair can't run a part; `None` if it can.
+    /// Why this pair can't run `part`; `None` if it can.
     #[must_use]
     pub fn refuse(&self, part: Part) -> Option<String> {
         if part.needs_mirrors() && !self.mirrored {
@@ -93,7 +93,8 @@ impl Capabilities {
     }
 }
 
-/// Addresses of the BMCs if nothing else fences. Empty if there is another fencing device, because that can't be cut off from here.
+/// The addresses of the BMCs if they are the only fencing devices. Empty if there is another device, because a drill
+/// can't cut that device off.
 fn bmcs(method: &FencingMethod) -> Vec<String> {
     match method {
         FencingMethod::Ipmi { nodes } => nodes.iter().map(|bmc| bmc.address.clone()).collect(),

@@ -1,7 +1,7 @@
 //! The counter: a guest that the cluster runs like a VM for the duration of the drill.
 //!
-//! It is the same program that stands in for a VM in a rehearsal. Its writes take the same path as those of a VM, to the disks of both
-//! nodes, so a drill need not open any of the user's VMs.
+//! The counter is the same program that stands in for a VM in a rehearsal. Its writes take the same path as a VM's, to
+//! the disks of both nodes, so a drill need not access any of the user's VMs.
 
 pub mod mirrored;
 mod shared;
@@ -54,7 +54,8 @@ pub fn remove(setup: &Setup, platform: &Platform) -> Vec<Order> {
     std::iter::once(take_out).chain(rest).collect()
 }
 
-/// Whether a killed drill left something of the counter: its resource in the CIB, its mirror, or its acknowledgements on this node.
+/// A read that succeeds if a killed drill left part of the counter behind: its resource in the CIB, its mirror, or its
+/// acknowledgements on this node.
 #[must_use]
 pub fn there() -> Cmd {
     let script = "[ -e \"$2\" ] || [ -e \"$3\" ] || cibadmin -Q --xpath \"//primitive[@id='$1']\" >/dev/null 2>&1";
@@ -67,9 +68,9 @@ pub fn follow() -> Cmd {
     Cmd::read(["perl", "-e", FOLLOW, ACKS]).timeout(Duration::from_secs(6 * 3600))
 }
 
-/// Reads the counter's writes from disk, on the node that runs it; see [`super::ledger::OnDisk::parse`]. The timeout is long because the
-/// counter keeps writing, nodes that share a mount pass its lock back and forth, and after a long part a slow node has much to read.
-/// Without the result the whole measurement would be worthless.
+/// Reads the counter's writes from disk, on the node that runs the counter; see [`super::ledger::OnDisk::parse`]. The
+/// timeout is long because the counter keeps writing, nodes that share a mount pass its lock back and forth, and after
+/// a long part a slow node has much to read. Without the result the whole measurement would be worthless.
 #[must_use]
 pub fn on_disk(setup: &Setup) -> Cmd {
     let script = format!("{} | {RANGES}", written(setup));
@@ -82,7 +83,8 @@ pub fn text(setup: &Setup) -> Cmd {
     Cmd::read_sh(&written(setup), [] as [&str; 0]).timeout(Duration::from_secs(900))
 }
 
-/// Shell code that does the same, and ends with the word `unreadable` if some of it can't be read.
+/// Shell code that prints everything the counter wrote, followed by the word `unreadable` if some of the data can't be
+/// read.
 fn written(setup: &Setup) -> String {
     match setup.answers.storage.layout {
         Layout::Ocfs2 => shared::written(setup),

@@ -1,11 +1,11 @@
-//! A hand at the machines themselves. A drill on a real pair has none and causes its faults by commands on the nodes; a rehearsal has
-//! one that can pull the cables.
+//! Fault injection at the machines themselves. A drill on a real pair has no injector, and causes its faults by
+//! commands on the nodes. A rehearsal has an injector that can disconnect the cables.
 
 use std::fmt;
 
 use anyhow::Result;
 
-/// What can be pulled.
+/// The connections that an injector can unplug.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Plug {
     /// The cables between the nodes, of both links.
@@ -15,11 +15,10 @@ pub enum Plug {
 }
 
 impl Plug {
-    /// All plugs.
     pub const ALL: [Plug; 2] = [Plug::Links, Plug::Bmcs];
 }
 
-/// What is done to the plug, as the user reads it.
+/// Describes the unplugging for the user.
 impl fmt::Display for Plug {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -29,31 +28,25 @@ impl fmt::Display for Plug {
     }
 }
 
-/// What a hand at the machines can do.
+/// Causes faults at the machines themselves, instead of by commands on the nodes.
 pub trait FaultInjector {
-    /// Whether it pulls plugs. If not, commands on the nodes do the same job.
+    /// Whether this injector can unplug connections. If not, commands on the nodes do the same job.
     fn pulls(&self) -> bool {
         false
     }
 
-    /// Pulls a plug, or plugs it back in (`up`).
-    ///
-    /// # Errors
-    /// When it can't be done.
+    /// Unplugs a connection, or plugs it back in if `up` is true.
     fn set(&mut self, _plug: Plug, _up: bool) -> Result<()> {
         Ok(())
     }
 
-    /// Called again and again while the drill waits for something.
-    ///
-    /// # Errors
-    /// When it can't be done.
+    /// Called repeatedly while the drill waits for something.
     fn meanwhile(&mut self) -> Result<()> {
         Ok(())
     }
 }
 
-/// No hand at all.
+/// The injector for a real pair, which does nothing.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Nobody;
 

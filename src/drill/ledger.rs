@@ -1,7 +1,7 @@
 //! What was acknowledged, what is on disk, and how long nothing was acknowledged: the figures of a drill.
 //!
-//! A write is acknowledged once fsync() has returned in the counter and hapair has received the news. A write is lost if it was
-//! acknowledged and is not on disk afterwards.
+//! A write is acknowledged once fsync() has returned in the counter and hapair has received the acknowledgement. A
+//! write is lost if it was acknowledged and is not on disk afterwards.
 
 use crate::node::At;
 use crate::run::outcome::Pause;
@@ -12,20 +12,20 @@ pub const AWAY: f64 = 1.0;
 /// A write that was acknowledged.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Ack {
-    /// Its number.
+    /// The write's sequence number.
     pub number: u64,
-    /// Which start of the counter wrote it.
+    /// The index of the counter run that made the write.
     run: usize,
-    /// When, in seconds since the boot of its node.
+    /// The time of the write, in seconds since its node booted.
     uptime: f64,
 }
 
-/// A start of the counter.
+/// One run of the counter, from a start until it stops.
 #[derive(Debug, Clone, PartialEq)]
 struct Run {
     id: String,
     node: At,
-    /// Our clock minus the node's. The fastest message gives the best estimate.
+    /// hapair's clock minus the node's clock, in seconds. The fastest message gives the best estimate.
     offset: f64,
 }
 
@@ -46,8 +46,8 @@ impl Ledger {
         self.acks.clear();
     }
 
-    /// Takes a line in which a node acknowledges a write; `now` is when it arrived, in seconds since the drill began. Any other line is
-    /// ignored. A line that arrives twice counts once.
+    /// Records a line in which a node acknowledges a write. `now` is the arrival time, in seconds since the drill
+    /// started. Any other line is ignored, and a line that arrives twice counts once.
     pub fn hear(&mut self, node: At, line: &str, now: f64) {
         let words: Vec<&str> = line.split(' ').collect();
         let ["ack", number, "boot_id", id, "at", uptime] = words.as_slice() else { return };
@@ -86,8 +86,8 @@ impl Ledger {
     /// The nodes that acknowledged writes between two times, in order.
     #[must_use]
     pub fn nodes(&self, from: f64, to: f64) -> Vec<At> {
-        // One start of the counter ends before the next begins. Single writes don't show the order: the clocks of two nodes can be
-        // compared only to within the time that a message takes.
+        // Order by counter run, since one run ends before the next starts. Single writes don't show the order, because
+        // the clocks of two nodes can be compared only to within the latency of a message.
         let first = |run: usize| {
             let times = self.acks.iter().filter(|ack| ack.run == run).map(|ack| self.at(ack));
             times.filter(|at| (from..to).contains(at)).min_by(f64::total_cmp)
@@ -137,7 +137,7 @@ impl Ledger {
         losses.into_iter().map(|(_, loss)| loss).collect()
     }
 
-    /// What is on disk, in the order of the file, in words; `name` names the nodes.
+    /// Describes the ranges of writes on disk, in file order. `name` returns the name of a node.
     #[must_use]
     pub fn describe(&self, disk: &OnDisk, name: impl Fn(At) -> String) -> String {
         let whose = |id: &str| {
@@ -152,23 +152,23 @@ impl Ledger {
     }
 }
 
-/// Consecutive writes by one start of the counter that were acknowledged and are not on disk.
+/// Consecutive writes of one counter run that were acknowledged and are not on disk.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Loss {
-    /// Number of the first.
+    /// The sequence number of the first lost write.
     pub first: u64,
-    /// Number of the last.
+    /// The sequence number of the last lost write.
     pub last: u64,
-    /// The node that wrote them.
+    /// The node that made the writes.
     pub node: At,
-    /// When the first was acknowledged, in seconds since the drill began.
+    /// When the first lost write was acknowledged, in seconds since the drill started.
     pub from: f64,
-    /// When the last was acknowledged.
+    /// When the last lost write was acknowledged.
     pub to: f64,
 }
 
 impl Loss {
-    /// How many writes these are.
+    /// The number of lost writes.
     #[must_use]
     pub fn count(&self) -> u64 {
         self.last - self.first + 1
@@ -178,17 +178,15 @@ impl Loss {
 /// The counter's writes that are on disk.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OnDisk {
-    /// First and last number, and the start of the counter that wrote them.
+    /// The first and last sequence number of each range, and the id of the counter run that wrote it.
     ranges: Vec<(u64, u64, String)>,
-    /// Lines that are not whole lines of the counter: torn by a power cut, or foreign. An acknowledged write among them counts as lost.
+    /// The number of lines that are not complete lines of the counter: torn by a power failure, or foreign. An
+    /// acknowledged write among them counts as lost.
     pub torn: u64,
 }
 
 impl OnDisk {
-    /// Parses the output of [`super::guest::on_disk`].
-    ///
-    /// # Errors
-    /// A message when the text is something else or incomplete.
+    /// Parses the output of [`super::guest::on_disk`]. Fails if the text is malformed or incomplete.
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut disk = Self::default();
         let mut whole = false;
@@ -242,7 +240,7 @@ mod tests {
         let ledger = heard();
         let pauses = ledger.pauses(0.0, 25.9);
         assert_eq!(pauses.len(), 2, "{pauses:?}");
-        // Nothing was heard before the counter began.
+        // No acknowledgement arrived before the counter started.
         assert!((pauses[0].to - 10.02).abs() < 0.01, "{pauses:?}");
         assert!((pauses[1].seconds() - 12.0).abs() < 0.05, "{pauses:?}");
         assert_eq!(ledger.nodes(0.0, 100.0), [At::First, At::Second]);
@@ -267,7 +265,8 @@ mod tests {
             ledger.lost(disk).iter().map(|loss| (loss.first, loss.last, loss.node)).collect()
         };
         let torn = OnDisk::parse(&format!("0 17 {A}\n18 39 {B}\ntorn 1\n")).unwrap();
-        // 18 and 19 are on disk, but the second node wrote them: those of the first were lost, and their numbers were used again.
+        // 18 and 19 are on disk, but the second node wrote them. The first node's writes were lost, and their numbers
+        // were reused.
         assert_eq!(numbers(&torn), [(18, 19, At::First)]);
         let described = ledger.describe(&torn, |at| format!("{at:?}"));
         assert_eq!(described, "0 to 17 of First, 18 to 39 of Second");

@@ -1,4 +1,4 @@
-//! A move in a drill. It is the operation behind `hapair vm move`, so the drill measures what users run.
+//! A live migration in a drill. It uses the operation behind `hapair vm move`, so the drill measures what users run.
 
 use std::sync::Mutex;
 
@@ -14,16 +14,16 @@ use crate::run::event::{Event, Sink};
 use crate::run::failure::Failure;
 use crate::run::setup::Setup;
 
-/// A move of the counter or of a VM.
+/// A live migration of the counter or of a VM.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Migration {
-    /// Id of its resource.
+    /// The id of the cluster resource.
     pub id: String,
-    /// Where it goes.
+    /// The target node.
     pub to: At,
 }
 
-/// The drill reports a move as one command of its own step.
+/// Discards the engine's events, because the drill reports a migration as one command of its own step.
 struct Discard;
 
 impl Sink for Discard {
@@ -33,12 +33,12 @@ impl Sink for Discard {
 }
 
 impl Migration {
-    /// The command that does the same.
+    /// The equivalent `hapair` command line.
     pub fn typed(&self, answers: &Answers) -> String {
         format!("hapair vm move {} {}", self.id, answers.names()[self.to])
     }
 
-    /// Moves it, and waits until it has arrived. The inner error is that of the engine.
+    /// Migrates the resource, and waits until it has arrived. The inner error is the engine's failure.
     ///
     /// # Errors
     /// When the operation's file can't be rendered.

@@ -5,16 +5,14 @@ use crate::node::{At, Cmd};
 /// A command on a node.
 #[derive(Debug, Clone)]
 pub struct Order {
-    /// The node on which it runs.
     pub at: At,
     /// The command as you would type it, or a description where that is shorter.
     pub typed: String,
-    /// The command that runs.
     pub cmd: Cmd,
 }
 
 impl Order {
-    /// A command with its own text.
+    /// A command that is shown to the user as `typed`.
     pub fn new(at: At, typed: impl Into<String>, cmd: Cmd) -> Self {
         Self { at, typed: typed.into(), cmd }
     }

@@ -27,19 +27,12 @@ pub struct Head {
     pub ground: Option<String>,
 }
 
-/// Writes the page atomically.
-///
-/// # Errors
-/// When it can't be rendered or written.
+/// Renders the page and writes it atomically.
 pub fn write(setup: &Setup, head: &Head, outcomes: &[Outcome], path: &Path) -> Result<()> {
     let text = render(setup, head, outcomes)?;
     atomic::write(path, text.as_bytes(), 0o644).with_context(|| format!("writing the report {}", path.display()))
 }
 
-/// The page as text.
-///
-/// # Errors
-/// When the template can't be rendered.
 pub fn render(setup: &Setup, head: &Head, outcomes: &[Outcome]) -> Result<String> {
     let answers = &setup.answers;
     let done = outcomes.iter().filter(|outcome| !matches!(outcome.verdict, Verdict::Skipped(_)));

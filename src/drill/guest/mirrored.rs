@@ -1,5 +1,5 @@
-//! The counter on a pair where each VM has its own mirror. The counter gets one too, made by the same actions, and an agent that
-//! handles it as the VMs' agent handles theirs.
+//! The counter on a pair where each VM has its own mirror. The counter gets a mirror too, created by the same actions,
+//! and a resource agent that handles the mirror as the VMs' agent does.
 
 use anyhow::{Context, Result};
 use serde_json::Value;
@@ -18,13 +18,13 @@ use crate::run::setup::{Setup, Survey};
 
 const STEP: &str = include_str!("counter.yaml");
 
-/// Size of its disk: a line takes 512 bytes, so ten a second fill it in seven hours.
+/// The size of the counter's disk. A line takes 512 bytes, so ten lines a second fill the disk in seven hours.
 const BYTES: u64 = 128 << 20;
 
-/// Exists only during a drill.
+/// The counter's DRBD resource file, which exists only during a drill.
 pub(super) const RESOURCE_FILE: &str = "/etc/drbd.d/vm-hapair-drill.res";
 
-/// Bypasses the node's cache, because only what is on disk counts.
+/// Prints the counter's disk. Bypasses the node's cache, because only what is on disk counts.
 pub(super) const WRITTEN: &str = r#"{
     dev=$(drbdadm sh-dev vm-hapair-drill) && dd if="$dev" iflag=direct bs=1M 2>/dev/null || echo unreadable
 } | tr -d '\0'"#;
@@ -45,7 +45,6 @@ rm -f "/var/lib/hapair/fenced-$vm" "/run/hapair/moving-$vm" "/run/hapair/moved-$
 
 /// The plan that creates the counter, and the mirrors that the pair has then.
 pub struct Counter {
-    /// The plan, for the engine.
     pub plan: Plan,
     /// The mirrors of the VMs, then the counter's own.
     pub mirrors: Vec<Mirror>,
@@ -68,7 +67,7 @@ impl Counter {
         all.vms.push(vm());
         let source = Source { answers: &all, platform, secrets: &secrets, found };
         let mirrors = source.vms().iter().map(mirror).collect::<Option<_>>();
-        // The plan has the counter only, as a process, whatever hypervisor runs the VMs.
+        // The plan contains only the counter, which runs as a plain process whatever hypervisor runs the VMs.
         let mut answers = Answers { vms: vec![vm()], ..setup.answers.clone() };
         answers.hypervisor.kind = HypervisorKind::StandIn;
         let step = serde_yaml::from_str(STEP).context("the counter's step")?;
