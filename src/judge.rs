@@ -1,4 +1,4 @@
-//! What is wrong, why it matters and what to do: before an install, and on a running pair.
+//! Diagnosis before an install and on a running pair: what is wrong, why it matters and how to fix it.
 
 pub mod preflight;
 pub mod status;

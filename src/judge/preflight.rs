@@ -1,8 +1,9 @@
-//! The checks before the first change: the nodes are compared with each other and with the answers file.
+//! Preflight checks, run before the first change: the nodes are compared with each other and with the answers file.
 //!
-//! [`gather`] queries the nodes for what the survey does not cover (names, ports, packages, clocks) and lets them talk to
-//! each other. [`findings`] evaluates all of it and is pure. Every finding carries the name of a check in [`checks::CHECKS`],
-//! and `--ignore` drops it by that name. The wizard calls [`gather`] and [`findings`] just as `hapair check` does.
+//! [`gather`] queries the nodes for what the survey does not cover (names, ports, packages, clocks) and tests the
+//! network between them. [`findings`] is a pure function that evaluates the results. Every finding carries the name of
+//! a check in [`checks::CHECKS`], and `--ignore` drops findings by that name. The wizard calls [`gather`] and
+//! [`findings`] just as `hapair check` does.
 
 pub mod asked;
 mod belongings;
@@ -34,22 +35,22 @@ use crate::run::failure::{Failure, refused};
 /// A problem that a check has found.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 pub struct Finding {
-    /// Name of the check.
+    /// Name of the check in [`checks::CHECKS`].
     pub name: &'static str,
-    /// The node; `None` if it is about both.
+    /// The affected node; `None` if the finding concerns both nodes.
     pub node: Option<String>,
-    /// It stops the install; otherwise it is a warning.
+    /// True for an error, which stops the install; false for a warning.
     pub error: bool,
     /// What was found.
     pub what: String,
-    /// Why it matters.
+    /// Why the problem matters.
     pub why: &'static str,
-    /// What to do.
+    /// How to fix the problem.
     pub next: String,
 }
 
 impl Finding {
-    /// A finding that stops the install.
+    /// Creates a finding that stops the install.
     pub fn error(name: &'static str, node: Option<&str>, what: String, next: &str) -> Self {
         let check = checks::find(name);
         debug_assert!(check.is_some(), "{name} is not in the table");
@@ -57,17 +58,16 @@ impl Finding {
         Self { name, node: node.map(str::to_owned), error: true, what, why, next: next.to_owned() }
     }
 
-    /// What makes a node unusable.
+    /// Converts the reason why a node is unusable into an error finding.
     pub fn refusal(node: &str, refusal: Refusal) -> Self {
         Self::error(refusal.check, Some(node), refusal.what, &refusal.next)
     }
 
-    /// A finding that only warns.
     pub fn warning(name: &'static str, node: Option<&str>, what: String, next: &str) -> Self {
         Self { error: false, ..Self::error(name, node, what, next) }
     }
 
-    /// `node1: what was found`.
+    /// Formats the finding as `node1: what was found`.
     pub fn sentence(&self) -> String {
         match &self.node {
             Some(node) => format!("{node}: {}", self.what),
@@ -76,19 +76,16 @@ impl Finding {
     }
 }
 
-/// Everything that is known about the pair.
+/// All the data that the checks evaluate.
 pub struct Evidence<'a> {
-    /// The answers file.
     pub answers: &'a Answers,
-    /// The facts about the nodes.
     pub facts: &'a [Facts; 2],
-    /// Their platforms, or why there is none.
+    /// The platform of each node, or the reason why the node is unsupported.
     pub platforms: &'a [Result<Platform, String>; 2],
     /// What the nodes reported beyond their facts.
     pub asked: [asked::Asked; 2],
-    /// What was measured between the nodes.
+    /// Network measurements between the nodes.
     pub wire: wire::Wire,
-    /// What is known about the VMs.
     pub guests: guests::Guests,
 }
 
@@ -109,12 +106,12 @@ impl Evidence<'_> {
         self.answers.storage.layout == Layout::Ocfs2
     }
 
-    /// Whether the install is going to repair that there.
+    /// Whether the install is going to apply `fix` on the node.
     fn will_fix(&self, at: At, fix: Fix) -> bool {
         self.answers.fix.contains(&fix) && self.facts[at].setup.needs(fix)
     }
 
-    /// Whether our DRBD resource runs there.
+    /// Whether this pair's DRBD resource is running on the node.
     fn has_resource(&self, at: At) -> bool {
         has_resource(self.answers, &self.facts[at])
     }
@@ -150,11 +147,11 @@ pub fn is_a_pair(answers: &Answers, facts: &[Facts; 2]) -> bool {
     facts.iter().all(|facts| is_ours(answers, facts) && has_resource(answers, facts))
 }
 
-/// Queries both nodes in parallel for what depends on the answers file, then lets them talk to each other. `packages` are the
-/// names of the packages that the install needs.
+/// Queries both nodes in parallel for the data that depends on the answers file, then tests the network between them.
+/// `packages` are the names of the packages that the install needs.
 ///
 /// # Errors
-/// The node that could not be reached.
+/// Returns the node that could not be reached.
 pub fn gather<'a>(
     pair: &Pair,
     answers: &'a Answers,
@@ -182,10 +179,10 @@ pub fn gather<'a>(
     Ok(evidence)
 }
 
-/// Lets the nodes talk to each other before anything else has been queried; this takes one more round trip.
+/// Tests the network between the nodes without calling [`gather`] first, which costs one extra round trip.
 ///
 /// # Errors
-/// The node that could not be reached.
+/// Returns the node that could not be reached.
 pub fn measure_now(
     pair: &Pair,
     answers: &Answers,
@@ -197,7 +194,7 @@ pub fn measure_now(
     wire::measure(pair, answers, messaging, facts, &used)
 }
 
-/// What is known from the survey and the VMs' own configurations alone, without another query.
+/// Builds the evidence from the survey and the VMs' own configuration files alone, without querying the nodes.
 pub fn without_asking<'a>(
     answers: &'a Answers,
     facts: &'a [Facts; 2],
@@ -207,7 +204,7 @@ pub fn without_asking<'a>(
     Evidence { answers, facts, platforms, asked: Default::default(), wire: wire::Wire::default(), guests }
 }
 
-/// All findings, in the order of the groups of checks.
+/// Runs all checks and returns their findings, ordered by group of checks.
 pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
     const GROUPS: [fn(&Evidence<'_>, &mut Vec<Finding>); 26] = [
         layout::layout,
@@ -247,20 +244,21 @@ pub fn findings(evidence: &Evidence<'_>) -> Vec<Finding> {
     found
 }
 
-/// Removes the findings about a node that is absent. Its peer has answered for both, and the cable between them may lead nowhere.
+/// Removes the findings about an absent node and those that need two nodes. The present node has answered the queries
+/// for both, and the link to the absent node may be unplugged.
 pub fn leave_out(findings: &mut Vec<Finding>, node: &str) {
     let needs_peer = |name: &str| name.starts_with("same-") || name.starts_with("fencing") || name == "link-down";
     findings.retain(|it| it.node.as_deref() != Some(node) && !needs_peer(it.name));
 }
 
-/// Removes the findings to ignore and returns them.
+/// Removes the findings of the checks in `names` and returns the removed findings.
 pub fn ignored(findings: &mut Vec<Finding>, names: &[String]) -> Vec<Finding> {
     let (out, left) = findings.drain(..).partition(|finding| names.iter().any(|name| name == finding.name));
     *findings = left;
     out
 }
 
-/// The findings for display: a warning that is the same for both nodes appears once.
+/// Prepares findings for display by merging warnings that are identical on both nodes.
 pub fn once(findings: &[Finding]) -> Vec<Finding> {
     let mut all: Vec<Finding> = Vec::with_capacity(findings.len());
     for finding in findings {

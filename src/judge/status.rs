@@ -1,4 +1,4 @@
-//! The current state of a pair: what was found, what is wrong, and how to fix it. Nothing here changes anything.
+//! The current state of a pair: what was found, what is wrong, and how to fix it. This module is read-only.
 
 pub mod backup;
 mod bmc;
@@ -63,9 +63,9 @@ pub struct ClusterStatus {
     pub vms: Vec<VmStatus>,
     /// The DRBD resources.
     pub mirrors: Vec<Mirror>,
-    /// What can switch a node off.
+    /// The fencing configuration and state.
     pub fencing: Fencing,
-    /// Whether a live move has been tried; `None` if the pair makes no such proof.
+    /// Whether live migration has been tested; `None` if the test does not apply to this pair.
     pub move_proof: Option<MoveProof>,
     /// `None` if the answers have no witness.
     pub witness: Option<witness::WitnessStatus>,
@@ -73,17 +73,17 @@ pub struct ClusterStatus {
     pub losses: [Loss; 2],
     /// The backups of each VM; empty if the answers ask for none.
     pub backups: Vec<backup::BackupStatus>,
-    /// Their second repository, if the answers have one.
+    /// The secondary backup repository, if the answers have one.
     pub backup_copy: Option<backup::CopyStatus>,
-    /// What people and timers are doing to it.
+    /// Operations that users and timers are currently running on the pair.
     pub under_way: Vec<under_way::Activity>,
-    /// Everything that is wrong.
+    /// All problems found.
     pub troubles: Vec<Trouble>,
-    /// What the pair lacks although it works.
+    /// Shortcomings that do not keep the pair from working.
     pub notices: Vec<notice::Notice>,
 }
 
-/// What can switch a node off.
+/// The fencing configuration and state.
 #[derive(Debug, Clone, Serialize)]
 pub struct Fencing {
     /// The method in the answers file.
@@ -94,7 +94,7 @@ pub struct Fencing {
     pub devices: Vec<Device>,
     /// The most recent fencing actions, latest first, as text.
     pub history: Vec<String>,
-    /// Whether it is proved that each node can be switched off.
+    /// For each node, whether a fencing test has succeeded.
     pub proved: Vec<Proved>,
     /// What you have to do if every device has failed, when the last fencing level is manual.
     pub last_level: Option<String>,
@@ -105,22 +105,21 @@ pub struct Fencing {
 /// A fencing device.
 #[derive(Debug, Clone, Serialize)]
 pub struct Device {
-    /// Its id.
+    /// The Pacemaker resource id.
     pub id: String,
-    /// `stonith:fence_ipmilan`.
+    /// The resource agent, such as `stonith:fence_ipmilan`.
     pub agent: String,
-    /// The nodes it runs on.
+    /// The nodes that the device runs on.
     pub nodes: Vec<String>,
     /// Result of the last monitor action, its interval, and since when the result has been the same, by Pacemaker's clock.
     /// Pacemaker records no time for a monitor that returns the same result as the one before.
     pub monitor: Option<String>,
 }
 
-/// What the checks look at.
+/// The data that the status checks evaluate.
 #[derive(Clone, Copy)]
 struct CheckContext<'a> {
     answers: &'a Answers,
-    /// The names of the nodes.
     names: [&'a str; 2],
     nodes: &'a [Result<NodeStatus, Lost>; 2],
     view: Option<&'a ClusterView>,
@@ -129,7 +128,7 @@ struct CheckContext<'a> {
 }
 
 impl<'a> CheckContext<'a> {
-    /// What a node reports; `None` if it can't be reached.
+    /// A node's status; `None` if the node can't be reached.
     fn node(&self, at: At) -> Option<&'a NodeStatus> {
         self.nodes[at].as_ref().ok()
     }
@@ -172,7 +171,7 @@ impl<'a> CheckContext<'a> {
             && matches!(node.guests, Some(Ok(_)))
     }
 
-    /// The mirror that holds a VM's disks.
+    /// The mirror that contains a VM's disks.
     fn mirror_of(&self, vm: &str) -> Option<&'a Mirror> {
         self.mirrors.iter().find(|mirror| mirror.vms.iter().any(|name| name == vm))
     }
@@ -202,8 +201,9 @@ impl ClusterStatus {
         Self::judge(answers, At::both(|at| NodeStatus::look(answers, pair, at)))
     }
 
-    /// Like [`ClusterStatus::look`], without asking the scheduler or the hypervisor, which may hang on the very VM that is to be stopped.
-    /// `extra` is read in the same round trip; its output is empty for a node that can't be reached.
+    /// Like [`ClusterStatus::look`], but does not query the scheduler or the hypervisor, which may hang on the very VM
+    /// that is to be stopped. `extra` runs in the same round trip; its output is empty for a node that can't be
+    /// reached.
     #[must_use]
     pub fn quick_look(answers: &Answers, pair: &Pair, extra: Option<&Cmd>) -> (Self, [Output; 2]) {
         let mut reads = node::reads(answers);
@@ -213,15 +213,15 @@ impl ClusterStatus {
         (Self::judge(answers, replies.map(|reply| Ok(NodeStatus::parse(answers, &reply?)))), extras)
     }
 
-    /// [`ClusterStatus::view`] with the node that it is from.
+    /// [`ClusterStatus::view`], together with the node that reported the view.
     pub fn cluster(&self) -> Option<(At, &ClusterView)> {
         best_view(&self.nodes)
     }
 
-    /// [`ClusterStatus::cluster`], if it still has to be told to stop everything and keep it stopped.
+    /// [`ClusterStatus::cluster`], if the cluster still needs the command to stop all resources and keep them stopped.
     ///
-    /// Without quorum it runs nothing, and would carry out no stop. If an interrupted run has told it already, the nodes may
-    /// be leaving it, and soon none can be asked.
+    /// A cluster without quorum runs nothing, and would not carry out a stop. If an interrupted run has already sent
+    /// the command, the nodes may be leaving the cluster, and soon neither can be queried.
     pub fn cluster_to_stop(&self) -> Option<(At, &ClusterView)> {
         self.cluster().filter(|(_, view)| {
             let is_idle =
@@ -233,7 +233,7 @@ impl ClusterStatus {
         })
     }
 
-    /// Works out the state from what the nodes reported.
+    /// Derives the pair's state from what the nodes reported.
     #[must_use]
     pub fn judge(answers: &Answers, nodes: [Result<NodeStatus, Lost>; 2]) -> Self {
         let view = best_view(&nodes).map(|(_, view)| view.clone());
@@ -273,7 +273,7 @@ impl ClusterStatus {
         let witness = witness::status(seen);
         for (name, node) in seen.reached() {
             for trouble in node.handler.troubles(answers, name) {
-                // When both nodes have the same trouble with DRBD's handler, report it once: one command fixes both.
+                // When both nodes have the same problem with DRBD's handler, report it once: one command fixes both.
                 if !troubles.iter().any(|known| known.kind == trouble.kind && known.node == trouble.node) {
                     troubles.push(trouble);
                 }
@@ -307,24 +307,25 @@ impl ClusterStatus {
         }
     }
 
-    /// The troubles that are not caused by another one.
+    /// The root causes: problems that are not the consequence of another problem.
     pub fn causes(&self) -> impl Iterator<Item = &Trouble> {
         self.troubles.iter().filter(|trouble| trouble.because.is_none())
     }
 
-    /// What is recorded about the copies of a mirror.
+    /// The recorded result of comparing the two copies of a mirror.
     pub fn comparison(&self, resource: &str) -> Option<Comparison> {
         copies::comparison(&self.nodes, resource)
     }
 
-    /// Neither node can be reached.
+    /// Whether both nodes are unreachable.
     #[must_use]
     pub fn unreachable(&self) -> bool {
         self.nodes.iter().all(Result::is_err)
     }
 }
 
-/// Pacemaker's tools only work where the cluster runs.
+/// Replaces "either node" in remedies with a node name if the cluster runs on only one node, because Pacemaker's tools
+/// only work where the cluster runs.
 fn name_the_working_node(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
     let running: Vec<_> = seen.reached().filter(|(_, node)| node.cluster.is_ok()).collect();
     let [(name, _)] = running[..] else { return };

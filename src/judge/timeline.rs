@@ -15,13 +15,15 @@ use crate::node::At;
 use crate::node::named::Outputs;
 use crate::run::audit::{Entry, Run, Topic};
 
-/// Microseconds.
+/// One second in microseconds, the unit of all times in this module.
 const SECOND: i64 = 1_000_000;
-/// Both nodes are asked at once, so a smaller difference of their clocks is only that of their answers.
+/// Clock differences up to this value are ignored. Both nodes are queried in parallel, so a smaller difference only
+/// reflects their response times.
 const SKEW: i64 = 5 * SECOND;
-/// What both nodes note within this time has happened once. The firmware of a guest also repeats its reset.
+/// Identical events within this interval count as one: both nodes log the same event, and a guest's firmware repeats
+/// its reset.
 const ECHO: i64 = 15 * SECOND;
-/// A start that nobody has asked for this soon after the peer was fenced is part of the takeover.
+/// A VM start that no command requested counts as part of the failover if it comes this soon after the peer was fenced.
 const TAKEOVER: i64 = 600 * SECOND;
 const REBOOTED: &str = "vm-rebooted";
 
@@ -29,55 +31,54 @@ const REBOOTED: &str = "vm-rebooted";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Cause {
-    /// The cluster has stopped it: on request, or because it could not move.
+    /// The cluster stopped the guest, on request or because live migration was not possible.
     Stopped,
-    /// It has ended unasked.
+    /// The guest terminated unexpectedly.
     Crashed,
-    /// It did not answer its check.
+    /// The guest did not answer its health check.
     Hung,
-    /// A move or a monitor has failed.
+    /// A live migration or a monitor operation failed.
     Failure,
-    /// Its node has left the cluster.
+    /// The guest's node left the cluster.
     NodeLost,
-    /// Its node has gone down, and nobody saw when.
+    /// The guest's node went down at an unknown time.
     NodeDown,
 }
 
-/// The time for which a guest was off, without its own boot.
+/// A period during which a guest was off, not counting the guest's own boot time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Outage {
-    /// Why.
     pub cause: Cause,
-    /// From when the cluster noticed; with [`Cause::NodeDown`], from the node's last line.
+    /// Counted from when the cluster noticed the failure; with [`Cause::NodeDown`], from the node's last journal entry.
     pub seconds: u64,
 }
 
-/// Something that has happened.
+/// An entry of the timeline.
 #[derive(Debug, Clone, Serialize)]
 pub struct Event {
     /// By the clock of the first node that answers.
     pub time: Timestamp,
-    /// For programs, such as `vm-started`.
+    /// Machine-readable event type, such as `vm-started`.
     pub kind: &'static str,
-    /// The node that it is about, if it is about one.
+    /// The affected node, if any.
     pub node: Option<String>,
-    /// The same for a VM.
+    /// The affected VM, if any.
     pub vm: Option<String>,
-    /// As a sentence.
+    /// Human-readable description.
     pub text: String,
-    /// The one that a start has ended.
+    /// For a VM start: the outage that the start ended.
     pub outage: Option<Outage>,
-    /// How a run has ended, if that is known.
+    /// For a hapair run: the exit code, if known.
     pub exit_code: Option<u8>,
-    /// Who has caused it, and by what; `None` unless it is about a person.
+    /// The user who caused the event, and the kind of activity; `None` if no user caused the event.
     #[serde(skip)]
     pub actor: Option<(String, Activity)>,
 }
 
-/// What a person has done.
+/// The kind of a user's activity.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Activity {
-    /// A run that has begun to change something.
+    /// A run that started to change something.
     Change,
     /// A run from the web page that was refused, or had nothing to do.
     Attempt,
@@ -88,31 +89,34 @@ pub enum Activity {
 #[derive(Debug, Default)]
 struct Guest {
     host: Option<At>,
-    /// What the next stop is for.
+    /// The cause to record at the guest's next stop.
     failing: Option<Cause>,
     off: Option<(i64, Cause)>,
-    /// It was defined after a node was fenced, and has not run yet.
+    /// The guest was defined after a node was fenced, and has not run yet.
     is_new: bool,
 }
 
 struct Timeline<'a> {
     names: [&'a str; 2],
     guests: BTreeMap<String, Guest>,
-    /// When each node has left the cluster, until it gets a guest again. It may boot before its fencing is noted.
+    /// When each node left the cluster; cleared when the node runs a guest again. A node may boot before its fencing is
+    /// logged.
     left: [Option<i64>; 2],
-    /// When each node was lost and when it was fenced, until the next command.
+    /// When each node was lost and when it was fenced; cleared by the next hapair command.
     fenced: [Option<(i64, i64)>; 2],
-    /// Since when each node has not been in the cluster. A peer that boots fences it once more.
+    /// Since when each node has been out of the cluster. A peer that boots fences an absent node again.
     absent: [Option<i64>; 2],
-    /// Its journal has ended, and it has not booted since. It may still have run: a power cut loses the last lines.
+    /// Whether each node's journal has ended without a later boot. The node may have run for longer, because a power
+    /// failure loses the last journal entries.
     is_down: [bool; 2],
     has_journal: [bool; 2],
-    /// By the id of each run: the index of its event, and its first entry.
+    /// For each run id: the index of the run's event, and the run's first audit entry.
     runs: BTreeMap<String, (usize, Run)>,
     events: Vec<Event>,
 }
 
-/// The oldest first. `outputs`: of [`journal::reads`], from each node that answers. `is_vm` tells the VMs from other resources.
+/// Builds the timeline, oldest event first. `outputs` are the results of [`journal::reads`] from each reachable node.
+/// `is_vm` distinguishes VMs from other resources.
 pub fn events(names: [&str; 2], outputs: [Option<&Outputs>; 2], is_vm: impl Fn(&str) -> bool) -> Vec<Event> {
     let clocks = outputs.map(|outputs| outputs?["now"].line().parse::<i64>().ok());
     let ahead = clocks[1].zip(clocks[0]).map(|(second, first)| second - first).filter(|it| it.abs() > SKEW);
@@ -210,7 +214,8 @@ impl Timeline<'_> {
         }
     }
 
-    /// All entries of a run, from both nodes, make one event. The first entry gives its time and its command, and the last its result.
+    /// Merges all audit entries of a run, from both nodes, into one event. The first entry gives the time and the
+    /// command, and the last entry gives the result.
     fn run(&mut self, time: i64, entry: &Run) {
         let exit_code = entry.exit_code;
         if !self.runs.contains_key(&entry.id) {
@@ -234,30 +239,33 @@ impl Timeline<'_> {
         event.text = format!("run on {host}: {command}, by {author}: {result}");
     }
 
-    /// A start that follows a command is no longer part of a takeover. But `recover` continues one, and may be run again after it has
-    /// confirmed the fencing.
+    /// Ends the current failover, because a VM start that follows a hapair command is not part of the failover. The
+    /// exception is `recover`, which continues a failover and may be run again after it has confirmed the fencing.
     fn end_takeover(&mut self, command: &str) {
         if !command.starts_with("hapair recover") {
             self.fenced = [None; 2];
         }
     }
 
-    /// A node that has rejoined may still be fenced for having left, but only soon, and by the peer that saw it leave.
+    /// Forgets when a node left if the node has rejoined. A rejoined node may still be fenced for having left, but only
+    /// soon afterwards, and only by the peer that saw it leave.
     fn forget_departure_if_back(&mut self, at: At) {
         if self.absent[at].is_none() {
             self.left[at] = None;
         }
     }
 
-    /// An install proves the fencing, and then defines the VMs: their first start is no takeover. A node probes each new resource, but
-    /// also all old ones when it boots, so only a VM that neither journal knows is new.
+    /// Marks a VM as new, so that its first start does not count as a failover: an install tests fencing and then
+    /// defines the VMs. A node probes each new resource, but also all existing resources when it boots, so a VM is new
+    /// only if neither journal has mentioned it before.
     fn probed(&mut self, at: At, vm: String) {
         if self.fenced[at.peer()].is_some() && self.has_journal[at.peer()] {
             self.guests.entry(vm).or_insert(Guest { is_new: true, ..Guest::default() });
         }
     }
 
-    /// The guests of a node are off. The peer knows better when than the node's own last line.
+    /// Marks the guests of a node as off. The time at which the peer lost the node is preferred to the time of the
+    /// node's last journal entry.
     fn lose(&mut self, at: At, time: i64, cause: Cause) {
         for guest in self.guests.values_mut().filter(|guest| guest.host == Some(at)) {
             if guest.off.is_none_or(|(_, known)| known == Cause::NodeDown && cause == Cause::NodeLost) {
@@ -269,7 +277,8 @@ impl Timeline<'_> {
     fn result(&mut self, time: i64, at: At, operation: &str, vm: String, failure: Option<String>) {
         let (name, peer) = (self.names[at], self.names[at.peer()]);
         let guest = self.guests.entry(vm.clone()).or_default();
-        // Only the victim's journal may have the start that was there. A start that fails does not change why the guest is off.
+        // The guest's earlier start on the fenced node may be logged only in that node's journal. A failed start does
+        // not change why the guest is off.
         if operation == "start"
             && !guest.is_new
             && let Some((lost, _)) = self.fenced[at.peer()].filter(|(_, fenced)| time - fenced < TAKEOVER)
@@ -290,7 +299,7 @@ impl Timeline<'_> {
                 }
                 return;
             }
-            // The source's result comes first, and either node may have lost its line.
+            // The source node's result comes first, and either node may have lost its journal entry.
             ("migrate_to" | "migrate_from", None) => {
                 let target = if operation == "migrate_to" { at.peer() } else { at };
                 self.left[target] = None;
@@ -301,7 +310,7 @@ impl Timeline<'_> {
                 }
                 return;
             }
-            // After a move or a failure, the cluster also stops what no longer runs.
+            // After a live migration or a failure, the cluster also stops guests that are not running any more.
             ("stop", None) if guest.off.is_some() || guest.host == Some(at.peer()) => return,
             ("stop", None) => {
                 guest.off = Some((time, guest.failing.take().unwrap_or(Cause::Stopped)));
@@ -336,7 +345,7 @@ impl Timeline<'_> {
         self.push(micros, kind, at, vm, text);
     }
 
-    /// Like [`Timeline::add`], for what is known to be no echo.
+    /// Like [`Timeline::add`], but without the check for duplicates.
     fn push(
         &mut self,
         micros: i64,

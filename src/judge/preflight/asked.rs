@@ -1,5 +1,5 @@
-//! What a node is queried for besides its facts, because it depends on the answers file: names, ports, packages, fencing. Also
-//! its clock.
+//! Preflight queries that depend on the answers file and so are not part of a node's facts: name resolution, ports,
+//! packages and fencing devices. The node's clock offset is measured here too.
 
 use std::net::Ipv4Addr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -45,9 +45,9 @@ exit 0
 pub struct Sources {
     /// Packages that are not installed yet.
     pub missing: Vec<String>,
-    /// Those of them that are available.
+    /// The packages in `missing` that the sources offer.
     pub available: Vec<String>,
-    /// What could not be downloaded, in apt's words.
+    /// apt's error messages for failed downloads.
     pub failed: Vec<String>,
     /// The mirror in the answers file has no security updates for the release, and no other source has them either.
     pub outdated: bool,
@@ -55,40 +55,38 @@ pub struct Sources {
     pub asked: bool,
 }
 
-/// The difference between a clock and that of the machine on which hapair runs.
+/// The offset of a node's clock from the clock of the machine that runs hapair.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Offset {
     /// Milliseconds by which the clock is ahead.
     pub millis: i64,
-    /// Uncertainty of that value, in milliseconds.
+    /// Uncertainty of `millis`, in milliseconds.
     pub unsure: i64,
 }
 
-/// What a node reported.
+/// One node's results of the preflight queries.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Asked {
-    /// The addresses that its own name resolves to.
+    /// The addresses that the node's own name resolves to.
     pub own: Vec<Ipv4Addr>,
-    /// The addresses that its peer's name resolves to.
+    /// The addresses that the peer's name resolves to on this node.
     pub peer: Vec<Ipv4Addr>,
-    /// Ports with sockets.
+    /// Ports that are already in use.
     pub used: Used,
-    /// Package sources.
     pub sources: Sources,
-    /// What fencing needs, and whether it is there: `bmc:192.0.2.9`, `ping:HOST`, `block:PATH`, `char:PATH`, `hard:PATH` (a
-    /// watchdog that is not softdog).
+    /// Each target that fencing needs, and whether the target is available: `bmc:192.0.2.9`, `ping:HOST`, `block:PATH`,
+    /// `char:PATH`, `hard:PATH` (a watchdog that is not softdog).
     pub fencing: Vec<(String, bool)>,
-    /// The results of its attempts to log in to its peer's BMC.
+    /// The results of the node's attempts to log in to the peer's BMC.
     pub logins: Vec<Login>,
-    /// Its clock.
     pub clock: Option<Offset>,
-    /// The settings of its sshd for logins of its peer's root.
+    /// The effective sshd settings for a root login from the peer.
     pub sshd: String,
     /// cloud-init, if it writes /etc/hosts.
     pub cloud_init: Option<hosts_owner::CloudInit>,
 }
 
-/// What a node has to reach for its fencing.
+/// The hosts and devices that a node must reach for fencing, as arguments for [`REACH`].
 fn targets(method: &FencingMethod, at: At) -> Vec<String> {
     match method {
         // A node uses the BMC of its peer.
@@ -99,7 +97,7 @@ fn targets(method: &FencingMethod, at: At) -> Vec<String> {
             targets
         }
         FencingMethod::Watchdog { watchdog } => vec![format!("char:{watchdog}"), format!("hard:{watchdog}")],
-        // Its login tells more than a ping.
+        // A Redfish BMC is tested by logging in, which proves more than a ping.
         FencingMethod::Agent { .. } if redfish_bmcs(method, at).next().is_some() => Vec::new(),
         FencingMethod::Agent { nodes, .. } => nodes[at.peer()]
             .iter()
@@ -111,7 +109,7 @@ fn targets(method: &FencingMethod, at: At) -> Vec<String> {
     }
 }
 
-/// The BMCs that a node would use, which are those of its peer.
+/// The IPMI BMCs that a node would use for fencing, which are the peer's BMCs.
 fn bmcs(method: &FencingMethod, at: At) -> impl Iterator<Item = &Bmc> {
     method.single().iter().filter_map(move |method| match method {
         FencingMethod::Ipmi { nodes } => Some(&nodes[at.peer()]),
@@ -119,12 +117,12 @@ fn bmcs(method: &FencingMethod, at: At) -> impl Iterator<Item = &Bmc> {
     })
 }
 
-/// The same for those with Redfish, each with the read that tests it.
+/// The Redfish BMCs that a node would use for fencing, each with the command that tests the login.
 fn redfish_bmcs(method: &FencingMethod, at: At) -> impl Iterator<Item = (redfish::Bmc<'_>, Cmd)> {
     redfish::Bmc::of(method, at.peer()).filter_map(|bmc| Some((bmc, bmc.read()?)))
 }
 
-/// A read whose output ends with `yes` if that address answers IPMI's ping.
+/// A read-only command whose output ends with `yes` if `address` answers the IPMI presence ping.
 pub fn ping_bmc(address: &str) -> Cmd {
     Cmd::read_sh(&reach(), [format!("bmc:{address}")]).timeout(Duration::from_secs(30))
 }
@@ -133,7 +131,7 @@ fn reach() -> String {
     format!("{SOFTDOG}{REACH}")
 }
 
-/// The reads for a node; `packages` may contain alternatives (`a|b`).
+/// The read-only commands to run on a node; `packages` may contain alternatives (`a|b`).
 fn reads(answers: &Answers, packages: &[String], at: At) -> Vec<Cmd> {
     let name = |at: At| answers.nodes[at].name.as_str();
     let mirror = answers.packages.mirror.clone().unwrap_or_default();
@@ -160,13 +158,10 @@ fn reads(answers: &Answers, packages: &[String], at: At) -> Vec<Cmd> {
     reads
 }
 
-/// The number of reads before those of the BMCs.
+/// The number of commands that precede the BMC logins in the result of [`reads`].
 const BEFORE_LOGINS: usize = 7;
 
-/// Queries a node in three round trips, two of them for its clock.
-///
-/// # Errors
-/// If it can't be reached.
+/// Queries a node in three round trips, two of which measure the clock offset.
 pub fn ask(node: &Node, answers: &Answers, packages: &[String], at: At) -> Result<Asked, Lost> {
     let outputs = node.read_all(&reads(answers, packages, at))?;
     let mut asked = parse(&outputs);
@@ -330,7 +325,7 @@ mod tests {
         };
         let answer = std::thread::spawn(move || {
             let mut packet = [0; 64];
-            // An empty packet ends it.
+            // An empty packet ends the thread.
             loop {
                 let (size, from) = match bmc.recv_from(&mut packet) {
                     // Other tests in this process cause signals.

@@ -1,4 +1,5 @@
-//! What is already in use on the nodes: other clusters, DRBD resources, the backing devices. Also what fencing needs.
+//! Checks for conflicts with what is already in use on the nodes (other clusters, DRBD resources, the backing devices),
+//! and for the prerequisites of fencing.
 
 use super::{Evidence, Finding};
 use crate::answers::{ANOTHER_WAY, Fix, GOES_WITH_THE_POWER};
@@ -7,7 +8,7 @@ use crate::pair::device::bytes;
 use crate::pair::drbd::MINOR;
 use crate::pair::fencing::login::Login;
 
-/// Nodes of another cluster.
+/// Reports nodes that belong to another cluster.
 pub(super) fn clustered(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let names = e.answers.names();
     for at in At::BOTH {
@@ -29,7 +30,7 @@ pub(super) fn clustered(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// DRBD resources that are not ours.
+/// Reports foreign DRBD resources that use this pair's resource name or backing device.
 pub(super) fn drbd(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for at in At::BOTH {
         let (name, presence) = (e.name(at), &e.facts[at].presence);
@@ -53,7 +54,8 @@ pub(super) fn drbd(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// `drbdadm adjust` compares names, not devices: it detaches a disk whose name has changed. The other copy must serve the VMs meanwhile.
+/// Reports unsafe renames of backing devices. `drbdadm adjust` compares names, not devices, so it detaches a disk whose
+/// name has changed. The peer's copy must serve the VMs meanwhile.
 pub(super) fn renamed_devices(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let is_renamed = |at: At| {
         let device = &e.answers.nodes[at].device;
@@ -82,7 +84,7 @@ fn same_device(e: &Evidence<'_>, at: At, one: &str, other: &str) -> bool {
             .any(|disk| both(&|it| disk.is(it)) || disk.parts.iter().any(|part| both(&|it| part.is(it))))
 }
 
-/// Sizes and types of the backing devices. The step itself checks whether they may be used.
+/// Checks the sizes and types of the backing devices. The install step checks whether the devices may be used.
 pub(super) fn devices(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let sizes = At::BOTH.map(|at| e.facts[at].device_size(&e.answers.nodes[at].device));
     if let [Some((first_path, first)), Some((second_path, second))] = sizes {
@@ -109,7 +111,7 @@ pub(super) fn devices(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Whether fencing has what it needs.
+/// Checks the prerequisites of fencing.
 pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for why in e.answers.refusals() {
         found.push(Finding::error("fencing-unsafe", None, why, "change `fencing` in the answers file"));
@@ -133,7 +135,7 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 Login::Fails(what, next) if !silent => {
                     found.push(Finding::error("fencing-login", Some(e.name(at)), what.clone(), next));
                 }
-                // The BMCs of a rehearsal have only one user, and are removed after it.
+                // A rehearsal's BMCs have only one user, and are removed when the rehearsal ends.
                 Login::HasMore if !e.answers.throw_away() => found.push(has_more(e, at)),
                 Login::Fails(..) | Login::Works | Login::HasMore | Login::NotTried(_) => {}
             }
@@ -192,7 +194,8 @@ pub(super) fn fencing(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// The password is stored in the cluster's configuration, so it should grant as few rights as possible.
+/// Warns about a BMC user with administrator rights. The password is stored in the cluster's configuration, so it
+/// should grant as few rights as possible.
 fn has_more(e: &Evidence<'_>, at: At) -> Finding {
     let what = format!("the user for the BMC of {} has full rights there (ADMINISTRATOR)", e.name(at.peer()));
     let mut next = "give that user the level OPERATOR in the BMC, and write `privilege: OPERATOR` next to its password in the answers file".to_owned();
@@ -202,9 +205,9 @@ fn has_more(e: &Evidence<'_>, at: At) -> Finding {
     Finding::warning("fencing-privilege", Some(e.name(at)), what, &next)
 }
 
-/// Says so explicitly, because no message could be mistaken for a correct password.
+/// Warns that the BMC login was not tested, because silence could be mistaken for a correct password.
 fn not_tried(e: &Evidence<'_>, at: At, package: &str) -> Finding {
-    // The step tries them where the cluster is Corosync's (steps/07-drbd-resource.yaml).
+    // With Corosync, a later step tests the credentials (steps/07-drbd-resource.yaml).
     let later = if package == "ipmitool" && e.platform().is_some_and(|platform| platform.messaging == "corosync") {
         "; the step drbd-resource tries them before it erases anything"
     } else {
@@ -313,7 +316,7 @@ mod tests {
         sample.facts[1].disks[0].transport = "usb".to_owned();
         assert_eq!(sample.names(), ["device-size", "device-removable"]);
         assert!(sample.find()[0].what.ends_with("1 GiB will be unused"), "{}", sample.find()[0].what);
-        // The same for whole disks and volumes, under any of their names.
+        // Sizes are also compared for whole disks and volumes, under any of their names.
         sample = Sample::default();
         let [first, second] = &mut sample.facts;
         (first.disks[0].bytes, second.disks[0].bytes) = (480_103_981_056, 480_036_519_936);
@@ -393,7 +396,7 @@ mod tests {
         sample.answers.lab = Some(crate::answers::LabProfile::Whole);
         assert!(sample.names().is_empty());
         sample.answers.lab = None;
-        // On a fresh node they can't be tried, and the finding says so.
+        // A fresh node lacks ipmitool, so the finding reports that the credentials were not tested.
         sample.asked[0].logins = vec![Login::NotTried("ipmitool"); 2];
         assert_eq!(sample.names(), ["fencing-login"]);
         let finding = sample.find().remove(0);

@@ -4,10 +4,10 @@ use super::{Evidence, Finding};
 use crate::answers::{HypervisorKind, Vm, VmSource};
 use crate::node::At;
 
-/// What a small KVM host without guests needs for itself, in MiB. The size of Xen's dom0 is in the answers file instead.
+/// Memory that a small KVM host without guests needs, in MiB. The size of Xen's dom0 is in the answers file instead.
 const HOST_MIB: u64 = 1024;
 
-/// Checks both nodes, unless they are a rehearsal's that run no VMs.
+/// Checks both nodes, except in a rehearsal that runs no real VMs.
 pub(super) fn capacity(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     if e.answers.hypervisor.kind != HypervisorKind::StandIn {
         // An emulated processor is the same on every machine.
@@ -64,8 +64,8 @@ fn shortened(flags: &[&str]) -> String {
     }
 }
 
-/// What a KVM host needs beyond [`HOST_MIB`], in MiB. For each guest: QEMU with its screen, 8 for each processor, and two sets of page
-/// tables. For the kernel's own reserves and caches: 1/128 of the machine.
+/// Memory that a KVM host needs beyond [`HOST_MIB`], in MiB. Each guest needs QEMU with its display, 8 MiB per vCPU and
+/// two sets of page tables. The kernel's own reserves and caches take 1/128 of the machine's memory.
 fn overhead(vms: &[Vm], guests_mib: u64, machine_mib: u64) -> u64 {
     let of_vm = |vm: &Vm| 64 + if let VmSource::Made { vcpus, .. } = vm.source { 8 * u64::from(vcpus) } else { 8 };
     vms.iter().map(of_vm).sum::<u64>() + guests_mib / 256 + machine_mib / 128
@@ -88,14 +88,15 @@ fn memory(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         if has > 0 && vms + own + more > has {
             let what =
                 format!("it has {has} MiB; all VMs together need {vms} MiB, and the node itself {} MiB", own + more);
-            // A pair that an earlier release has filled must still be able to install its repairs.
+            // The overhead causes an error only when a VM is added: a pair that was filled under an earlier release
+            // must still be able to run `install` for repairs.
             let is_new = |vm: &Vm| e.facts.iter().all(|facts| !facts.vm_identities.defined.contains(&vm.name));
             let own = if e.answers.vms.iter().any(is_new) { own + more } else { own };
             let next = "add memory to the machine, give the VMs less, or run fewer VMs";
             let finding = Finding::error("memory", Some(e.name(at)), what, next);
             found.push(Finding { error: refuses + own > has, ..finding });
         } else if let Some(backup) = &e.answers.backup {
-            // dom0 can't grow; a KVM host has what its guests leave.
+            // dom0 can't grow; a KVM host can use all memory that the guests leave free.
             let left = if e.uses_xen() { own } else { has.saturating_sub(vms) }.saturating_sub(HOST_MIB / 2);
             if has > 0 && left < backup.memory_mib {
                 let what = format!(
@@ -109,7 +110,7 @@ fn memory(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Virtual CPUs for each processor beyond which VMs that are busy at the same time get noticeably slow.
+/// The ratio of vCPUs to processors above which VMs that are busy at the same time get noticeably slow.
 const SHARED: u32 = 4;
 
 /// Whether each node has enough processors for all VMs.
@@ -121,7 +122,7 @@ fn vcpus(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let all: u32 = e.answers.vms.iter().map(vcpus).sum();
     for at in At::BOTH {
         let facts = &e.facts[at];
-        // dom0 does not see all of them.
+        // dom0 does not see all processors, so Xen's count is preferred.
         let has = facts.presence.xen("nr_cpus").and_then(|count| count.parse().ok()).unwrap_or(facts.cpu.count);
         let mut warn = |what: String, next: &str| found.push(Finding::warning("vcpus", Some(e.name(at)), what, next));
         if has == 0 {
@@ -151,7 +152,7 @@ mod tests {
         let findings = sample.find();
         assert_eq!((findings.len(), findings[0].name, findings[0].error), (1, "cpu-flags", false));
         assert!(findings[0].what.ends_with("lacks: avx512f"), "{}", findings[0].what);
-        // One already runs Xen and the other does not: they can't be compared.
+        // Only one node runs Xen, so the CPU flags can't be compared.
         sample.facts[1].dom0 = true;
         assert!(sample.names().is_empty());
         sample.facts[1].cpu.vendor = "GenuineIntel".to_owned();

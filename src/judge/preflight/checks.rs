@@ -1,4 +1,4 @@
-//! The table of all checks. Users and scripts rely on the names. `docs/checks.md` is generated from it.
+//! The table of all checks. Users and scripts rely on the names. `docs/checks.md` is generated from this table.
 
 mod page;
 
@@ -7,26 +7,24 @@ pub use self::page::page;
 /// How severe the findings of a check can be.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weight {
-    /// They stop the install.
+    /// Findings stop the install.
     Error,
-    /// They are only reported.
+    /// Findings are only reported.
     Warning,
-    /// Either, depending on the finding.
+    /// Error or warning, depending on the finding.
     Either,
 }
 
-/// One check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Check {
     /// Name, for `--ignore`.
     pub name: &'static str,
-    /// How severe its findings can be.
     pub weight: Weight,
-    /// `--ignore` may drop it. It can't drop a check if the install itself would refuse anyway.
+    /// Whether `--ignore` accepts this check. False if the install itself would refuse anyway.
     pub ignorable: bool,
     /// What is checked.
     pub what: &'static str,
-    /// Why it matters.
+    /// Why the check matters.
     pub why: &'static str,
 }
 
@@ -440,15 +438,14 @@ pub static CHECKS: &[Check] = &[
     firm("step", "Everything else that a step refuses.", "The install would stop there."),
 ];
 
-/// The check with this name.
 pub fn find(name: &str) -> Option<&'static Check> {
     CHECKS.iter().find(|check| check.name == name)
 }
 
-/// Whether all these names may be ignored.
+/// Validates the names given to `--ignore`.
 ///
 /// # Errors
-/// A message: there is no check with that name, or it can't be ignored.
+/// Returns a message if a name is unknown or belongs to a check that can't be ignored.
 pub fn may_ignore(names: &[String]) -> Result<(), String> {
     for name in names {
         match find(name) {

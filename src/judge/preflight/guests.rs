@@ -1,6 +1,7 @@
-//! VMs: what their own configurations need from the machine, compared on both nodes, and what two VMs must not share.
+//! Checks of the VMs: whether both nodes provide what each VM's own configuration needs, and whether two VMs share
+//! something that must be unique.
 //!
-//! A VM that is already in the cluster stays as it is: findings about it are only warnings.
+//! The install does not change a VM that is already in the cluster, so findings about such a VM are only warnings.
 
 mod imported;
 
@@ -21,37 +22,36 @@ use crate::plan::variables;
 
 const HOST: &str = include_str!("guests.sh");
 
-/// `$1` is the configuration, `$2` its copy on the shared mount, which is used if the first one no longer exists.
+/// `$1` is the path of the configuration. `$2` is the copy on the shared mount, which is read if `$1` does not exist.
 const TEXT: &str = r#"
 if [ -e "$2" ]; then echo defined; else echo new; fi
 cat -- "$1" 2>/dev/null || cat -- "$2" 2>/dev/null
 exit 0
 "#;
 
-/// What a disk on the shared file system ends with until it is whole.
+/// Suffix of a disk image on the shared file system while the copy is incomplete.
 const UNFINISHED: &str = ".hapair-new";
 
-/// Files that the packages of the install bring, and that may therefore be missing before it.
+/// Path prefixes of files that come from packages, and that may therefore be missing before the install.
 const PACKAGED: [&str; 5] =
     ["/usr/lib/xen", "/usr/bin/qemu", "/usr/bin/kvm", "/usr/share/qemu/", "/usr/share/seabios/"];
 
 /// A VM with a configuration that the user wrote.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Own {
-    /// Its name in the answers file.
+    /// The VM's name in the answers file.
     pub name: String,
-    /// Its copy is already on the shared mount.
+    /// Whether the VM is already defined on the pair.
     pub defined: bool,
-    /// The parsed configuration.
     pub guest: Guest,
 }
 
-/// What is known about the VMs.
+/// The results of the queries about the VMs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Guests {
-    /// VMs with their own configuration, if it can be parsed; the step reports what is wrong with the others.
+    /// VMs whose own configuration could be parsed; the install step reports the errors in the other configurations.
     pub own: Vec<Own>,
-    /// For each node: what these VMs need, as `kind:name`, and its state there.
+    /// For each node: a map from what these VMs need (`kind:name`) to its state on that node.
     pub host: [BTreeMap<String, String>; 2],
     /// The disk images that still have to be copied to the shared file system.
     pub images: Images,
@@ -62,14 +62,14 @@ pub struct Guests {
 /// Disk images that still have to be copied to the shared file system.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Images {
-    /// Bytes of data in them.
+    /// Bytes of data in the images.
     pub data: u64,
     /// Free bytes on the shared file system; `None` if it is not mounted.
     pub free: Option<u64>,
 }
 
-/// What has to be copied, and where there is room for it. A volume gets the size that the answers name, so only files are counted.
-/// `mounted`: the shared file system is mounted.
+/// Measures the image data that remains to be copied, and the free space at the destination. A volume gets the size
+/// given in the answers, so only files are counted. `mounted` is true if the shared file system is mounted.
 fn images(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Images, (At, Lost)> {
     if answers.storage.layout == Layout::DrbdPerVm {
         return Ok(Images::default());
@@ -113,10 +113,10 @@ fn images(pair: &Pair, answers: &Answers, mounted: bool) -> Result<Images, (At, 
     Ok(Images { data: data.sum(), free })
 }
 
-/// Reads the VMs' own configurations, if there are any, and queries both nodes for what they need.
+/// Reads the VMs' own configurations, if there are any, and queries both nodes for what the VMs need.
 ///
 /// # Errors
-/// The node that could not be reached.
+/// Returns the node that could not be reached.
 pub fn ask(pair: &Pair, answers: &Answers, facts: &[Facts; 2]) -> Result<Guests, (At, Lost)> {
     let kvm = answers.hypervisor.kind == HypervisorKind::Kvm;
     let (language, suffix) = if kvm { (Language::Libvirt, "xml") } else { (Language::Xl, "cfg") };
@@ -156,10 +156,10 @@ pub fn ask(pair: &Pair, answers: &Answers, facts: &[Facts; 2]) -> Result<Guests,
     Ok(guests)
 }
 
-/// VMs of a running pair that were defined without the migration address that new ones get.
+/// Lists the VMs of a running pair that were defined without the migration address that new VMs get.
 ///
 /// # Errors
-/// If the first node could not be reached.
+/// Fails if the first node can't be reached.
 pub fn without_a_way(pair: &Pair, answers: &Answers) -> Result<Vec<String>, (At, Lost)> {
     if answers.hypervisor.kind != HypervisorKind::Kvm || answers.vms.is_empty() {
         return Ok(Vec::new());
@@ -185,7 +185,7 @@ fn lacking(cib: &str, answers: &Answers) -> Vec<String> {
         .collect()
 }
 
-/// What a node is queried for, in the syntax of guests.sh.
+/// The argument for guests.sh that queries a node for `need`.
 fn asked(need: &Need) -> Option<String> {
     match need {
         Need::File(_, path) | Need::Data("disk", path) => Some(format!("file:{path}")),
@@ -212,7 +212,6 @@ fn host(text: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Checks the VMs.
 pub(super) fn guests(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for own in &e.guests.own {
         let first = found.len();
@@ -288,7 +287,7 @@ fn needed(e: &Evidence<'_>, own: &Own, need: &Need, found: &mut Vec<Finding>) {
         Need::Bridge(name) | Need::Interface(name) => {
             for at in At::BOTH {
                 let bridge = matches!(need, Need::Bridge(_));
-                // To the kernel, bridges of Open vSwitch are virtual interfaces.
+                // The kernel reports Open vSwitch bridges as virtual interfaces.
                 let kind = |kind: &str| !bridge || kind == "bridge" || (kind == "virtual" && !name.is_empty());
                 let there =
                     e.facts[at].links.iter().any(|link| (name.is_empty() || link.name == *name) && kind(&link.kind));
@@ -361,7 +360,7 @@ fn needed(e: &Evidence<'_>, own: &Own, need: &Need, found: &mut Vec<Finding>) {
                 }
             }
         }
-        // As with any other difference between the processors.
+        // Only a warning, like any other difference between the processors.
         Need::NodesProcessor => {
             if !e.facts[At::First].cpu.like(&e.facts[At::Second].cpu) {
                 found.push(Finding::warning(
@@ -393,7 +392,7 @@ fn is_everywhere(address: &str) -> bool {
     address.starts_with("127.") || ["0.0.0.0", "::", "::1", "localhost", "", "*"].contains(&address)
 }
 
-/// What to do about a file that is missing or different on the other node.
+/// Advice for a file that is missing on one node or differs between the nodes.
 fn remedy(what: &str, e: &Evidence<'_>, vm: &str) -> String {
     let folder = variables::vm_folder(e.answers, vm);
     match what {
@@ -409,7 +408,7 @@ fn remedy(what: &str, e: &Evidence<'_>, vm: &str) -> String {
     }
 }
 
-/// Reports what two VMs share although only one may have it.
+/// Reports MAC addresses, UUIDs and disks that are used twice.
 fn twice(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let mut seen: BTreeMap<(&str, String), &str> = BTreeMap::new();
     for vm in &e.answers.vms {
@@ -418,7 +417,7 @@ fn twice(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         match (&vm.source, own) {
             (VmSource::Made { disks, .. }, own) => {
                 has.extend(own.and_then(|own| own.guest.uuid.clone()).map(|uuid| ("UUID", uuid)));
-                // The addresses that a new VM is given are random.
+                // A new VM's generated MAC addresses are random, so only its explicit addresses can be checked.
                 let macs = match id_of(e.facts.each_ref().map(|facts| &facts.vm_identities), &vm.name) {
                     Some(id) => variables::vm_macs(e.answers, vm, &id),
                     None => vm.interfaces().iter().filter_map(|card| card.mac.clone()).collect(),
@@ -453,7 +452,7 @@ fn twice(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Reports an address for cloud-init that a node has.
+/// Reports a VM whose cloud-init address already belongs to a node.
 fn addresses(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for vm in &e.answers.vms {
         let Some((address, _)) = vm.provisioning.cloud_init.as_ref().and_then(|cloud| cloud.address) else { continue };

@@ -1,4 +1,4 @@
-//! What a layout does not support. Also, a pair must keep the layout that it was created with.
+//! Checks for settings that the storage layout does not support, and that a pair keeps the layout it was created with.
 
 use super::{Evidence, Finding};
 use crate::answers::{Layout, Start};
@@ -12,7 +12,6 @@ const RESERVED: [&str; 16] = [
     "_rmeta", "_tdata", "_tmeta", "_vdata", "_vorigin",
 ];
 
-/// Checks the layout.
 pub(super) fn layout(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let mut refuse =
         |node: Option<&str>, what: String, next: &str| found.push(Finding::error("layout", node, what, next));

@@ -1,4 +1,4 @@
-//! The machines themselves: two different ones, with the same release and architecture and the right names.
+//! Checks of the machines: they must be distinct, and have the same release and architecture and the right host names.
 
 use super::{Evidence, Finding};
 use crate::answers::Fix;
@@ -6,7 +6,7 @@ use crate::node::At;
 use crate::pair::facts::hosts_owner;
 use crate::pair::unfit;
 
-/// Whether these are two different machines, and neither is a clone of the other.
+/// Checks that the nodes are two different machines, and that neither is a clone of the other.
 pub(super) fn identity(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let [one, other] = e.answers.names();
     let [first, second] = e.facts.each_ref().map(|facts| &facts.identity);
@@ -40,7 +40,7 @@ pub(super) fn identity(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Releases and architectures.
+/// Checks that both nodes have the same supported release and architecture.
 pub(super) fn release(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let [one, other] = e.answers.names();
     for (at, why) in At::BOTH.into_iter().zip(e.platforms) {
@@ -80,7 +80,7 @@ pub(super) fn release(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Host names, and the addresses that they resolve to.
+/// Checks the host names, and the addresses that the names resolve to.
 pub(super) fn names(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for at in At::BOTH {
         let (own, is) = (e.name(at), &e.facts[at].hostname);
@@ -92,7 +92,7 @@ pub(super) fn names(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         }
         for (of, leads) in [(at, &e.asked[at].own), (at.peer(), &e.asked[at].peer)] {
             let wanted = e.answers.nodes[of].address;
-            // A name that does not resolve yet is normal; one that resolves to another address is not.
+            // A name that does not resolve yet is normal; a name that resolves to another address is not.
             if let Some(elsewhere) = leads.iter().find(|address| **address != wanted) {
                 let what = format!("here the name {} resolves to {elsewhere}, not to {wanted}", e.name(of));
                 let next = "nothing: the step `hosts` writes the cluster's addresses into /etc/hosts";
@@ -102,12 +102,14 @@ pub(super) fn names(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Whether something else writes /etc/hosts: then hapair's lines disappear at the next boot, or when that program runs next.
+/// Reports another program that manages /etc/hosts: hapair's lines would disappear at the next boot, or the next time
+/// that the program runs.
 pub(super) fn hosts_owner(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for at in At::BOTH {
         let (name, asked) = (e.name(at), &e.asked[at]);
         let lines = e.answers.nodes.each_ref().map(|node| format!("{} {}", node.address, node.name)).join("; ");
-        // What cloud-init's own files say, the step `hosts` can override.
+        // The step `hosts` can override a setting in cloud-init's own configuration files, so that case is not
+        // reported.
         if let Some(cloud_init) = asked.cloud_init.as_ref().filter(|cloud_init| !cloud_init.can_be_told()) {
             let what = format!(
                 "cloud-init rewrites /etc/hosts at each boot, without the nodes' names (manage_etc_hosts: {} in {})",
@@ -160,14 +162,14 @@ pub(super) fn kernel(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Differences between the clocks above which there is a warning and an error, in milliseconds.
+/// Thresholds of clock skew for a warning and for an error, in milliseconds.
 const SKEW: [i64; 2] = [1000, 5000];
 
-/// The clocks.
+/// Checks clock skew and time synchronization.
 pub(super) fn clock(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     if let [Some(first), Some(second)] = e.asked.each_ref().map(|asked| asked.clock) {
         let skew = (first.millis - second.millis).abs();
-        // Without the uncertainty of the measurement: a slow connection is not a wrong clock.
+        // Subtract the measurement uncertainty, so that a slow connection is not mistaken for a wrong clock.
         let sure = skew - first.unsure - second.unsure;
         if sure > SKEW[0] && !At::BOTH.into_iter().any(|at| e.will_fix(at, Fix::Clock)) {
             let (ahead, behind) =

@@ -10,7 +10,7 @@ const SLOW: u64 = 5000;
 /// Links slower than this are reported, in bytes per second.
 const NARROW: u64 = 10_000_000;
 
-/// Addresses, cables and the second link.
+/// Checks the addresses, the cables and the second link.
 pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for at in At::BOTH {
         let (name, node, facts) = (e.name(at), &e.answers.nodes[at], &e.facts[at]);
@@ -56,7 +56,8 @@ pub(super) fn links(e: &Evidence<'_>, found: &mut Vec<Finding>) {
                 found.push(Finding::error("link-down", Some(name), what, next));
             }
         }
-        // A bridge or a bond has the route and the address itself. A VLAN on the same cable is a separate network.
+        // With a bridge or a bond, the route and the address are both on that interface. A VLAN on the same cable
+        // counts as a separate network.
         if let Some(link) = facts.link(node.address).filter(|link| link.default_route && !e.answers.throw_away()) {
             let what = format!(
                 "{} would send unencrypted data through {} ({}), the interface of the default route",
@@ -97,7 +98,7 @@ pub(super) fn ports(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         }
         for port in wire::ports(e.answers, &platform.messaging) {
             let theirs = match port.whose {
-                // The package itself starts a single-node ring.
+                // Installing the Corosync package starts a single-node ring, which uses the port.
                 "Corosync" => !e.facts[at].presence.running("corosync"),
                 "Heartbeat" => !e.facts[at].presence.running("heartbeat"),
                 "DRBD" => !e.has_resource(at),
@@ -145,14 +146,15 @@ pub(super) fn ports(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Packet sizes, latency and throughput.
+/// Checks packet sizes, latency and throughput.
 pub(super) fn quality(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for from in At::BOTH {
         let talk = &e.wire.0[from];
         let lost: Vec<_> = talk.packets.iter().filter(|(_, _, result)| result != "open").collect();
         for (address, size, result) in &lost {
             let reached = talk.ports.iter().any(|(port, to, result)| !port.tcp && to == address && result == "open");
-            // If nothing passes at all, the check of the port reports it. Of several sizes the largest is enough.
+            // If no packet passes at all, the `port` check reports the failure. If several sizes are lost, only the
+            // largest is reported.
             let larger = lost.iter().any(|(to, other, _)| to == address && other > size);
             if reached && !larger {
                 let to = e.name(from.peer());
@@ -205,12 +207,12 @@ pub(super) fn quality(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Packet filters, and the VMs' bridges.
+/// Checks packet filters and the VMs' bridges.
 pub(super) fn surroundings(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for at in At::BOTH {
         let firewall = &e.facts[at].firewall;
         let managed = firewall.by == "ufw" || firewall.by == "firewalld";
-        // On a working pair, everything that has to pass does.
+        // A working pair has already shown that the filter lets its traffic through.
         if (firewall.refuses_input || managed) && !e.is_ours(at) {
             let what = format!("a packet filter is active ({}, {} rules)", firewall.by, firewall.rules);
             let next = "allow the cluster addresses of both nodes permanently, in the filter's own configuration";

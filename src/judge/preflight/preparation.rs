@@ -1,4 +1,4 @@
-//! What the answers let hapair prepare on machines that are fresh from the installer.
+//! Checks of the preparations that the answers allow hapair to make on freshly installed machines.
 
 use super::{Evidence, Finding};
 use crate::answers::{Answers, Create, Fix, NodeAnswers, StaticAddress};
@@ -6,7 +6,7 @@ use crate::node::At;
 use crate::pair::device::{SMALLEST, bytes};
 use crate::pair::facts::Facts;
 
-/// The addresses of `interfaces` that a node does not have for good yet.
+/// The addresses in `interfaces` that a node does not have as static addresses yet.
 pub(super) fn lacking<'a>(node: &'a NodeAnswers, facts: &'a Facts) -> impl Iterator<Item = &'a StaticAddress> {
     node.interfaces.iter().filter(|wanted| facts.link(wanted.address).is_none_or(|link| link.dhcp))
 }
@@ -49,7 +49,7 @@ pub(super) fn preparation(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Why the pool can't be created in that volume group.
+/// The reason why the pool can't be created in `group`, and the remedy.
 fn unfit(group: &str, create: Create, facts: &Facts) -> Option<(String, &'static str)> {
     let is_begun =
         ["hapair", "hapair_new"].iter().any(|name| facts.device_size(&format!("/dev/{group}/{name}")).is_some());

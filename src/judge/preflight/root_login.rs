@@ -7,7 +7,8 @@ use super::{Evidence, Finding};
 use crate::answers::NodeAnswers;
 use crate::node::{At, Cmd};
 
-/// `$1`: who logs in, in the syntax of `sshd -T -C` (sshd(8)). OpenSSH before 5.1 does not have this test and prints nothing.
+/// Prints sshd's effective settings. `$1` describes the connection, in the syntax of `sshd -T -C` (sshd(8)). OpenSSH
+/// before 5.1 does not have this test mode and prints nothing.
 const LOOK: &str = r#"sshd=$(command -v sshd) || sshd=/usr/sbin/sshd
 [ -x "$sshd" ] || exit 0
 "$sshd" -T -C "$1" 2>/dev/null || exit 0
@@ -19,14 +20,14 @@ exit 0"#;
 /// The file to which the step `ssh-keys` adds the peer's key.
 const KEYS: &str = "/root/.ssh/authorized_keys";
 
-/// The read on a node, about logins from its peer.
+/// The command that reads a node's sshd settings for logins from the peer.
 pub(super) fn read(own: &NodeAnswers, peer: &NodeAnswers) -> Cmd {
     let (name, from, to) = (&peer.name, peer.address, own.address);
     Cmd::read_sh(LOOK, [format!("user=root,host={name},addr={from},laddr={to},lport=22")])
 }
 
-/// What keeps the peer's root out, and what to do about it; `None` if nothing does, or if nothing could be read. `key` is the
-/// type of key that root gets.
+/// The reason why sshd refuses the peer's root, and the remedy; `None` if the login is allowed or the settings could
+/// not be read. `key` is the type of root's key.
 pub(super) fn refusal(text: &str, peer: (&str, Ipv4Addr), key: &str) -> Option<(String, String)> {
     let all = |name: &str| -> Vec<&str> {
         let values = text.lines().filter_map(|line| line.split_once(' ').filter(|(key, _)| *key == name));
@@ -115,7 +116,8 @@ fn glob(pattern: &str, text: &str) -> bool {
     }
 }
 
-/// The path of root's AuthorizedKeysFile: tokens are expanded, and it is relative to root's home (sshd_config(5), TOKENS).
+/// Resolves an AuthorizedKeysFile value for root: expands tokens, and makes a relative path start at root's home
+/// (sshd_config(5), TOKENS).
 fn expanded(file: &str) -> String {
     let file = file.replace("%h", "/root").replace("%u", "root").replace("%U", "0").replace("%%", "%");
     if file.starts_with('/') { file } else { format!("/root/{file}") }
@@ -201,7 +203,7 @@ mod tests {
         let findings = sample.find();
         assert_eq!((findings.len(), findings[0].name, findings[0].error), (1, "root-login", true));
         assert!(findings[0].sentence().starts_with("node2: sshd does not let root log in from node1"));
-        // On a running pair it does not stop the next install.
+        // On a running pair, the finding does not stop the next install.
         sample.facts[1].presence.heartbeat_nodes = vec!["node1".to_owned(), "node2".to_owned()];
         assert!(!sample.find().iter().any(|finding| finding.error));
     }

@@ -140,7 +140,7 @@ impl Default for Sample {
 }
 
 impl Sample {
-    /// All findings except `fencing-power`, which every pair gets that is fenced only by BMCs, as this one is.
+    /// All findings except `fencing-power`, which the sample always gets because it is fenced only by BMCs.
     pub(crate) fn find(&self) -> Vec<Finding> {
         self.all().into_iter().filter(|finding| finding.name != "fencing-power").collect()
     }

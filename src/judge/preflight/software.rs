@@ -75,7 +75,7 @@ pub(super) fn packages(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     }
 }
 
-/// Installed versions that don't work together, if the install for this platform does not make up for that.
+/// Installed package versions that are incompatible, unless the install works around the problem on this platform.
 fn misfits(e: &Evidence<'_>, at: At) -> Vec<(String, &'static str)> {
     const RELEASE: &str = "install the versions of the node's own release (`apt-cache policy pacemaker drbd-utils`), or drbd-utils 9.28 or later";
     let (Some(platform), versions) = (e.platform(), &e.facts[at].software.versions) else { return Vec::new() };

@@ -6,7 +6,7 @@ use crate::pair::device::split;
 use crate::pair::facts::Facts;
 use crate::pair::facts::disk::stable_path;
 
-/// DRBD takes each side's sector size from its own disk, and never compares the two.
+/// Compares the sector sizes. DRBD takes each node's sector size from the local disk, and never compares the two.
 pub(super) fn sector_sizes(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     let [Some(first), Some(second)] = At::BOTH.map(|at| e.facts[at].sector_size(&e.answers.nodes[at].device)) else {
         return;
@@ -15,7 +15,7 @@ pub(super) fn sector_sizes(e: &Evidence<'_>, found: &mut Vec<Finding>) {
         let [one, other] = e.answers.names();
         let what = format!("the disk has sectors of {first} bytes on {one} and of {second} bytes on {other}");
         let next = "use disks with the same logical sector size (`blockdev --getss`); many can be reformatted (`nvme format`, `sg_format`), which erases them";
-        // A pair that already runs like this must still be able to install its repairs.
+        // Only a warning on a running pair, which must still be able to run `install` for repairs.
         found
             .push(Finding { error: !is_a_pair(e.answers, e.facts), ..Finding::error("sector-size", None, what, next) });
     } else if first > 512 && e.uses_xen() && !e.uses_ocfs2() {
@@ -46,7 +46,8 @@ fn better_name(facts: &Facts, device: &str) -> Option<String> {
     Some(if disk.is(device) { stable_path(device, &disk.by_id) } else { disk.stable_partition_path(split(device)?.1) })
 }
 
-/// The install sets a filter only where there is none.
+/// Warns about a custom LVM filter that does not reject DRBD devices. The install sets a filter only where there is
+/// none.
 pub(super) fn lvm_filter(e: &Evidence<'_>, found: &mut Vec<Finding>) {
     for at in At::BOTH.into_iter().filter(|at| !e.uses_ocfs2() && e.facts[*at].software.scans_drbd) {
         let what = "LVM has a global_filter of your own, which does not reject the disks of the VMs".to_owned();

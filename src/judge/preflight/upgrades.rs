@@ -1,4 +1,4 @@
-//! Package upgrades that would restart the cluster, or the node, while nobody watches.
+//! Checks for unattended package upgrades that would restart the cluster or reboot the node.
 
 use super::{Evidence, Finding};
 use crate::node::At;

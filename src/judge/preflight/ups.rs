@@ -1,11 +1,12 @@
-//! Whether each UPS lasts long enough, and its node starts by itself afterwards. Before NUT is installed, that is unknown.
+//! Checks whether each UPS lasts long enough, and whether its node starts by itself when the power returns. Both are
+//! unknown until NUT is installed.
 
 use super::Finding;
 use crate::answers::Answers;
 use crate::node::{At, Cmd, Pair};
 use crate::pair::ups::{LOGIN_ADVICE, LOGIN_FAILURE, Reading, SHUTDOWN_FLAG_ADVICE, Settings};
 
-/// Asks both nodes.
+/// Queries both nodes and returns the warnings about their UPSes.
 pub fn warnings(answers: &Answers, pair: &Pair) -> Vec<Finding> {
     At::both(|at| of_node(answers, pair, at).unwrap_or_default()).concat()
 }

@@ -1,7 +1,7 @@
-//! Measures what really passes between the two nodes: ports, full-size packets, latency and throughput.
+//! Tests the network between the two nodes: ports, full-size packets, latency and throughput.
 //!
-//! One node listens for a few seconds and the other talks to it, then they swap. Both run the same small perl program
-//! (`wire.pl`, which needs only perl-base and ends by itself).
+//! One node listens for a few seconds while the other (the talker) connects to it, then they swap. Both run the same
+//! small perl program (`wire.pl`, which needs only perl-base and exits by itself).
 
 mod migration;
 
@@ -16,26 +16,25 @@ use crate::pair::facts::presence::USUAL_SSH_PORT;
 
 const WIRE: &str = include_str!("wire.pl");
 
-/// Seconds after which a listener ends, whatever happens.
+/// Seconds after which a listener exits, whatever happens.
 const LISTEN: u64 = 45;
 /// Seconds that the talker waits for the listener to start: on an emulated node, a login and perl take that long.
 const PATIENCE: u64 = 15;
-/// Seconds of sending.
+/// Duration of the throughput test, in seconds.
 const LOAD: &str = "0.5";
 
 /// A port that the pair needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Port {
-    /// It is a TCP port, not UDP.
+    /// True for TCP, false for UDP.
     pub tcp: bool,
-    /// Its number.
     pub number: u16,
-    /// What uses it.
+    /// The service that uses the port.
     pub whose: &'static str,
 }
 
 impl Port {
-    /// `TCP 7788 (DRBD)`.
+    /// Formats the port as `TCP 7788 (DRBD)`.
     pub fn words(self) -> String {
         format!("{} {} ({})", self.key().to_uppercase(), self.number, self.whose)
     }
@@ -51,7 +50,7 @@ pub fn ports(answers: &Answers, messaging: &str) -> Vec<Port> {
     if answers.storage.layout == Layout::Ocfs2 {
         ports.push(Port { tcp: true, number: OCFS2, whose: "OCFS2" });
     } else {
-        // One for each VM.
+        // Each VM's DRBD resource has its own port.
         let last = answers.storage.port.saturating_add(u16::try_from(answers.vms.len()).unwrap_or(u16::MAX));
         ports.extend((answers.storage.port + 1..=last).map(|number| Port { tcp: true, number, whose: "DRBD" }));
     }
@@ -76,10 +75,10 @@ fn cluster_port(messaging: &str, link: u16) -> Port {
 
 /// OCFS2's port, which can't be changed.
 const OCFS2: u16 = 7777;
-/// Exists while `hapair-o2net` keeps a node that has just booted silent on OCFS2's port.
+/// This file exists while `hapair-o2net` keeps a freshly booted node from answering on OCFS2's port.
 const SILENT: &str = "/run/hapair-silent";
 
-/// Ports with a socket on them, or kept silent by hapair itself.
+/// Ports that have a socket, or that hapair itself blocks (see [`SILENT`]).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Used {
     tcp: BTreeSet<u16>,
@@ -87,14 +86,15 @@ pub struct Used {
 }
 
 impl Used {
-    /// The read.
+    /// The command whose output [`Used::parse`] reads.
     pub fn read() -> Cmd {
         let files = ["/proc/net/tcp", "/proc/net/tcp6", "/proc/net/udp", "/proc/net/udp6", SILENT];
         Cmd::read(["head", "-v", "-n", "2000"].into_iter().chain(files))
     }
 
-    /// `   0: 0100007F:1E6C 00000000:0000 0A ...`: local address, remote address and state, proc_net(5). A TCP connection that is
-    /// only being closed does not occupy a port (TIME_WAIT lasts a minute, also after our own measurement).
+    /// Parses lines such as `   0: 0100007F:1E6C 00000000:0000 0A ...`: local address, remote address and state,
+    /// proc_net(5). A TCP connection that is being closed does not occupy a port (TIME_WAIT lasts a minute, also after
+    /// our own measurement).
     pub fn parse(text: &str) -> Self {
         const ESTABLISHED: &str = "01";
         const LISTEN: &str = "0A";
@@ -120,13 +120,13 @@ impl Used {
         used
     }
 
-    /// Whether a port is used, so that nothing else can be tried on it.
+    /// Whether a port is in use, in which case it can't be tested.
     pub fn has(&self, port: Port) -> bool {
         if port.tcp { self.tcp.contains(&port.number) } else { self.udp.contains(&port.number) }
     }
 }
 
-/// What one node measured when it talked to the other.
+/// The measurements in one direction, from one node to its peer.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Talk {
     /// Port, address and result: `open`, `refused`, `silent`, `unreachable`, `other`.
@@ -142,20 +142,21 @@ pub struct Talk {
 }
 
 impl Talk {
-    /// Whether everything that was tried passed.
+    /// Whether every test passed.
     fn is_whole(&self) -> bool {
         self.failed.is_none()
             && self.ports.iter().all(|(_, _, result)| result == "open")
             && self.packets.iter().all(|(_, _, result)| result == "open")
     }
 
-    /// Whether no address could be reached at all: no cable, or no such network. Even a busy node can be reached.
+    /// Whether every address was unreachable: no cable, or no such network. A node that is merely busy does not cause
+    /// this.
     fn is_cut_off(&self) -> bool {
         !self.ports.is_empty() && self.ports.iter().all(|(_, _, result)| result == "unreachable")
     }
 }
 
-/// What passes between the nodes, as measured from each; empty if nothing was tried.
+/// The network measurements from each node to its peer; empty if nothing was tested.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Wire(pub [Talk; 2]);
 
@@ -166,10 +167,10 @@ impl Wire {
     }
 }
 
-/// What uses the SSH port.
+/// The value of [`Port::whose`] for the SSH port.
 pub(super) const SSH: &str = "SSH, for live migration";
 
-/// What to try from one node to the other.
+/// The arguments of the listener and the talker for the tests in one direction.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Trial {
     listen: Vec<String>,
@@ -177,7 +178,7 @@ struct Trial {
 }
 
 impl Trial {
-    /// Makes the listener's own node stop it, in case the other node could not.
+    /// Talker arguments that stop the listener from its own node, in case the peer's stop message did not arrive.
     fn dismissal(&self) -> Vec<String> {
         self.listen
             .iter()
@@ -190,12 +191,14 @@ impl Trial {
     }
 }
 
-/// `bye 10.77.0.2 7788 open` means that the listener received it. A datagram (`hush`) may have been lost.
+/// Whether a line such as `bye 10.77.0.2 7788 open` confirms that the listener received the stop message. The UDP stop
+/// message (`hush`) may have been lost.
 fn is_farewell(line: &str) -> bool {
     line.starts_with("bye ") && line.ends_with(" open")
 }
 
-/// Tries only ports that are free on both nodes: a port in use is either ours, and works, or it is already a finding.
+/// Plans the tests in one direction. Only ports that are free on both nodes are tested: a port in use either belongs to
+/// this pair and works, or is already reported as a finding.
 fn trial(answers: &Answers, messaging: &str, facts: &[Facts; 2], used: &[Used; 2], from: At) -> Trial {
     let (own, peer) = (&answers.nodes[from], &answers.nodes[from.peer()]);
     let free = |port: &Port| !used.iter().any(|used| used.has(*port));
@@ -238,7 +241,7 @@ fn trial(answers: &Answers, messaging: &str, facts: &[Facts; 2], used: &[Used; 2
         trial.talk.push(format!("echo:{place}"));
         trial.talk.push(format!("load:{place}:{LOAD}"));
     }
-    // Each of these stops the listener; one of them has to get through.
+    // Both `bye` and `hush` stop the listener; only one of the two has to arrive.
     trial.talk.extend(tcp.map(|place| format!("bye:{place}")));
     trial.talk.extend(udp.map(|place| format!("hush:{place}")));
     trial
@@ -250,11 +253,11 @@ fn full_size(facts: &[Facts; 2], from: At, here: Ipv4Addr, there: Ipv4Addr) -> u
     mtu(from, here).min(mtu(from.peer(), there)).clamp(576, 65_535)
 }
 
-/// Lets both nodes talk to each other, one direction after the other, if they are two machines with the cluster's addresses.
-/// This takes two round trips if everything passes.
+/// Tests the network in both directions, one after the other, provided that the nodes are two machines that have the
+/// cluster's addresses. This takes two round trips if every test passes.
 ///
 /// # Errors
-/// The node that could not be reached.
+/// Returns the node that could not be reached.
 pub fn measure(
     pair: &Pair,
     answers: &Answers,
@@ -278,7 +281,7 @@ pub fn measure(
         let talk = perl([vec!["talk".to_owned(), PATIENCE.to_string()], trial.talk.clone()].concat());
         let dismiss = perl([vec!["talk".to_owned(), "0".to_owned()], trial.dismissal()].concat());
         let ports = ports(answers, messaging);
-        // Try a second time if something did not pass: the node may just have been busy, without any packet filter.
+        // Retry once after a failure, which may come from a busy node rather than a packet filter.
         for _ in 0..2 {
             let (heard, said) = std::thread::scope(|scope| {
                 // No listener is needed if only SSH is tried.

@@ -1,4 +1,5 @@
-//! The latest backup of each VM, as the nodes have noted it. The repository is not asked: it may be far away.
+//! The latest backup of each VM, according to the notes on the nodes. The repository is not queried, because it may be
+//! remote.
 
 use jiff::Timestamp;
 use serde::Serialize;
@@ -10,43 +11,42 @@ use crate::answers::Schedule;
 /// The backups of one VM.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct BackupStatus {
-    /// The VM.
     pub vm: String,
-    /// When the latest one was taken.
+    /// When the latest backup was made.
     pub last: Option<Timestamp>,
-    /// Why the attempt after it has failed.
+    /// The error of a failed attempt after the latest backup.
     pub failed: Option<String>,
-    /// Whether it is older than the schedule allows.
+    /// Whether the latest backup is older than the schedule allows.
     pub overdue: bool,
-    /// Whether it can be backed up: hapair knows its disks.
+    /// Whether the VM can be backed up, which requires that hapair knows its disks.
     pub possible: bool,
-    /// Whether it has `backup: never`.
+    /// Whether the VM has `backup: never`.
     pub excluded: bool,
-    /// How many are in the repository, as far as the nodes have counted.
+    /// The number of backups in the repository, as last counted by the nodes.
     pub count: Option<u64>,
-    /// When the oldest of them was taken.
+    /// When the oldest backup was made.
     pub oldest: Option<Timestamp>,
-    /// When one was last booted, as a test.
+    /// When a backup was last test-booted.
     pub booted: Option<Timestamp>,
-    /// When a later test has ended without an answer from the guest, although the guest kept writing to its disk.
+    /// When a later test boot ended without an answer from the guest, although the guest kept writing to its disk.
     pub boot_unconfirmed: Option<Timestamp>,
-    /// Why the scheduled test after that has failed.
+    /// The error of a scheduled test boot that failed after `booted` and `boot_unconfirmed`.
     pub boot_failed: Option<String>,
 }
 
-/// The second repository.
+/// The state of the secondary backup repository.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct CopyStatus {
-    /// It has every backup from before this time.
+    /// The secondary repository contains every backup made before this time.
     pub complete: Option<Timestamp>,
-    /// Why the attempt after that has failed.
+    /// The error of a failed copy attempt after `complete`.
     pub failed: Option<String>,
-    /// Whether it lags by more than the schedule allows.
+    /// Whether the secondary repository lags by more than the schedule allows.
     pub overdue: bool,
 }
 
 impl CopyStatus {
-    /// In words.
+    /// Describes the state for display.
     pub fn words(&self) -> String {
         let complete = self
             .complete
@@ -56,7 +56,7 @@ impl CopyStatus {
 }
 
 impl BackupStatus {
-    /// In words.
+    /// Describes the latest backup for display.
     pub fn words(&self) -> String {
         let last = match self.last {
             _ if !self.possible => return "not possible, since it has a configuration of your own".to_owned(),
@@ -67,7 +67,7 @@ impl BackupStatus {
         self.failed.as_ref().map_or(last.clone(), |why| format!("{last}; the last attempt has failed: {why}"))
     }
 
-    /// How many there are, and how they were tested; `None` if there is none.
+    /// Describes the number of backups and the last test boot; `None` if there is no backup.
     pub fn history(&self) -> Option<String> {
         self.last?;
         let kept = self
@@ -85,7 +85,7 @@ impl BackupStatus {
     }
 }
 
-/// The newest of both nodes' notes with this name: its time, and the rest.
+/// The newer of the two nodes' notes called `name`, split into its timestamp and the remaining text.
 fn latest<'a>(seen: CheckContext<'a>, name: &str) -> Option<(i64, &'a str)> {
     let timed = |note: &'a String| {
         let (time, rest) = note.split_once(' ').unwrap_or((note, ""));
@@ -94,7 +94,7 @@ fn latest<'a>(seen: CheckContext<'a>, name: &str) -> Option<(i64, &'a str)> {
     seen.reached().filter_map(|(_, node)| timed(node.notes.get(name)?)).max()
 }
 
-/// Empty without `backup` in the answers.
+/// The backup status of each VM; empty without `backup` in the answers.
 pub(super) fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
     let Some(backup) = &seen.answers.backup else { return Vec::new() };
     let time = |name: &str| latest(seen, name).map(|(time, _)| time);
@@ -131,23 +131,23 @@ fn timestamp(seconds: Option<i64>) -> Option<Timestamp> {
     Timestamp::from_second(seconds?).ok()
 }
 
-/// The hours since the time in this note; without one, since the repositories were set up.
+/// Hours since the timestamp in the note `name` or, if that note is missing, since the repositories were set up.
 fn hours_since(seen: CheckContext<'_>, name: &str) -> i64 {
     let then = latest(seen, name).or_else(|| latest(seen, "backup-connected"));
     latest(seen, "now").zip(then).map_or(0, |((now, _), (then, _))| (now - then) / 3600)
 }
 
-/// `None` without `backup.copy` in the answers.
+/// The state of the secondary repository; `None` without `backup.copy` in the answers.
 pub(super) fn copy(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Option<CopyStatus> {
     seen.answers.backup.as_ref()?.copy.as_ref()?;
     let complete = latest(seen, "backup-copied").map(|(time, _)| time);
     let failed = latest(seen, "backup-copy-failed").filter(|(time, _)| Some(*time) >= complete);
-    // The nodes bring it up to date at least once a day.
+    // The nodes update the secondary repository at least once a day.
     let overdue = backups.iter().any(|it| it.last.is_some()) && hours_since(seen, "backup-copied") >= 36;
     Some(CopyStatus { complete: timestamp(complete), failed: failed.map(|(_, why)| why.to_owned()), overdue })
 }
 
-/// What is wrong with the repositories, and with what they hold.
+/// Problems with the repositories and the backups in them.
 fn of_repositories(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trouble> {
     let Some((node, _)) = seen.reached().next().filter(|_| !backups.is_empty()) else { return Vec::new() };
     let mut found = Vec::new();
@@ -180,7 +180,7 @@ fn of_repositories(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trou
 pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trouble> {
     let note = |name: &str| seen.reached().find_map(|(node, status)| Some((node, status.notes.get(name)?)));
     let mut found = Vec::new();
-    // One trouble for all: they mostly have one cause.
+    // Report all overdue backups as one problem, because they usually have the same cause.
     let overdue: Vec<&BackupStatus> = backups.iter().filter(|backup| backup.overdue).collect();
     if let Some(first) = overdue.iter().find(|backup| backup.failed.is_some()).or(overdue.first()) {
         let vms: Vec<&str> = overdue.iter().map(|backup| backup.vm.as_str()).collect();
@@ -193,7 +193,7 @@ pub(super) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<
     let prunes = seen.answers.backup.as_ref().is_some_and(|backup| !backup.destination.append_only);
     let days = hours_since(seen, "backup-pruned") / 24;
     let failed = note("backup-prune-failed").map(|(node, why)| (node, format!("old backups can't be removed: {why}")));
-    // The nodes put it off for a week at most.
+    // The nodes postpone pruning for a week at most.
     let late = seen
         .reached()
         .next()

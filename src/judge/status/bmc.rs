@@ -1,11 +1,12 @@
-//! A Redfish BMC that no longer has the certificate that the answers pin.
+//! Detects a Redfish BMC whose certificate differs from the one pinned in the answers.
 
 use super::CheckContext;
 use super::trouble::{Kind, Trouble};
 use crate::node::At;
 use crate::pair::fencing::redfish::{Bmc, FINGERPRINT};
 
-/// The fence agent has left a note on the node that uses the BMC, which is the peer of the BMC's own node.
+/// Reports the mismatches that the fence agent has noted. The note is on the node that uses the BMC, which is the peer
+/// of the BMC's own node.
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let of_node = |at: At| {
         Bmc::of(&seen.answers.fencing.method, at).filter_map(move |bmc| {

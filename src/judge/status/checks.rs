@@ -1,4 +1,4 @@
-//! All checks of a running pair, and the troubles that they find.
+//! The checks of a running pair, and the problems that they find.
 
 use std::collections::HashSet;
 
@@ -14,7 +14,7 @@ use crate::pair::drbd::mirror::{HANDLER_BAN, Mirror};
 const NEW_KEY: &str = "none for the VMs, which keep running: both nodes get new keys, and for that minute the cluster is in \
                        maintenance mode and takes nothing over";
 
-/// Everything that is wrong; empty if the pair is healthy.
+/// All problems that these checks find; empty if the pair is healthy.
 pub(super) fn all(seen: CheckContext<'_>) -> Vec<Trouble> {
     let mut found = Vec::new();
     for (name, node) in seen.names.into_iter().zip(seen.nodes) {
@@ -46,7 +46,7 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<Trouble> {
 
 fn unreachable(name: &str, why: &Lost) -> Trouble {
     let what = format!("{name}: {why}");
-    // Whatever answers there may not be the node.
+    // With an unexpected host key, the machine that answers may not be the node.
     if matches!(why, Lost::HostKey(_)) {
         return Trouble::new(Kind::HostKey, Some(name), what).mend(
             name,
@@ -132,7 +132,7 @@ fn not_mounted(seen: CheckContext<'_>, name: &str) -> Trouble {
             "none: the cluster retries what failed",
         );
     }
-    // templates/boot/mountdrbd.sh.tera
+    // See templates/boot/mountdrbd.sh.tera.
     let what = format!("{what}: after a boot, mountdrbd waits for the other node, and Pacemaker waits for mountdrbd");
     let trouble = Trouble::new(Kind::NotMounted, Some(name), what).look(name, "systemctl status mountdrbd");
     member::go_alone(seen, trouble, name).safe(name, "systemctl start mountdrbd pacemaker")
@@ -220,7 +220,7 @@ fn check_resources(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<T
         let trouble = Trouble::new(Kind::ResourceDown, None, what)
             .about(id)
             .look("either node", format!("crm_resource --why -r {id}"));
-        // What is starting, stopping or moving needs time, and a cleanup would only disturb it.
+        // A resource that is starting, stopping or migrating needs time, and a cleanup would only disturb it.
         let busy = |resource: &ResourceView| resource.pending.is_some() || resource.role.ends_with("ing");
         found.push(if view.resources.iter().any(|resource| resource.top() == id && busy(resource)) {
             trouble

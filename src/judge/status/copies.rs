@@ -1,4 +1,4 @@
-//! Mirrors whose two copies differ. DRBD goes on calling both UpToDate.
+//! Detects mirrors whose two copies differ. DRBD still reports both copies as UpToDate.
 
 use super::CheckContext;
 use super::node::NodeStatus;
@@ -8,7 +8,7 @@ use crate::pair::copies::{Comparison, RECORD};
 use crate::pair::drbd::Connection;
 use crate::pair::drbd::mirror::Mirror;
 
-/// The newer of the nodes' records.
+/// The newer of the two nodes' comparison records for `resource`.
 pub(super) fn comparison(nodes: &[Result<NodeStatus, Lost>; 2], resource: &str) -> Option<Comparison> {
     let lines = nodes.iter().flatten().filter_map(|node| node.notes.get(&format!("{RECORD}{resource}")));
     lines.filter_map(|line| serde_json::from_str::<Comparison>(line).ok()).max_by_key(|state| state.revision)
@@ -44,9 +44,9 @@ fn recorded(seen: CheckContext<'_>, mirror: &Mirror, state: &Comparison) -> Trou
     trouble
 }
 
-/// What a `drbdadm verify` has found, until DRBD's handler has recorded it.
+/// Reports differences that `drbdadm verify` has found but DRBD's handler has not recorded yet.
 fn only_marked(seen: CheckContext<'_>, mirror: &Mirror, state: &Comparison) -> Option<Trouble> {
-    // A quick look has no records.
+    // `ClusterStatus::quick_look` does not read the records, so their absence proves nothing.
     seen.node(At::First).filter(|node| mirror.healthy() && !node.notes.is_empty())?;
     let devices = mirror.on(At::First)?.devices().filter(|device| device.connection == Connection::Connected);
     let kib = Some(devices.filter_map(|device| device.out_of_sync_kib).sum()).filter(|kib| state.marked_kib < *kib)?;

@@ -7,9 +7,9 @@ use crate::node::Cmd;
 /// A link between the nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Link {
-    /// Its number, from 0.
+    /// The link number, counted from 0.
     pub number: String,
-    /// The node's own address on it.
+    /// The node's own address on this link.
     pub address: String,
     /// State towards the peer: `connected`, `disconnected`...
     pub state: String,
@@ -19,19 +19,19 @@ pub struct Link {
 pub(super) const REPLICATION_LINK: &str = "link 0";
 
 impl Link {
-    /// What a trouble calls it.
+    /// The link's name in problem reports.
     pub(super) fn name(&self) -> String {
         format!("link {}", self.number)
     }
 
-    /// Whether the peer can be reached over it.
+    /// Whether the peer can be reached over this link.
     #[must_use]
     pub fn is_up(&self) -> bool {
         self.state == "connected"
     }
 }
 
-/// The read for [`links`]: `corosync-cfgtool -s` (see its man page).
+/// The command whose output [`links`] parses: `corosync-cfgtool -s` (see its man page).
 #[must_use]
 pub fn read() -> Cmd {
     Cmd::read(["corosync-cfgtool", "-s"])

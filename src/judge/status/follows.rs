@@ -1,4 +1,5 @@
-//! Troubles that are caused by another one and disappear with it: an inactive node takes its side of everything down with it.
+//! Links problems to their root cause. A secondary problem disappears with its cause: for example, an inactive node
+//! also takes down its side of every mirror and link.
 
 use super::corosync::REPLICATION_LINK;
 use super::trouble::{Cause, Kind, Property, Trouble};
@@ -8,13 +9,13 @@ use crate::answers::{Answers, Layout, Start};
 use crate::node::At;
 use crate::pair::cluster::{ClusterView, ResourceView};
 
-/// Marks each trouble that is caused by another one with the root cause.
+/// Sets `because` to the root cause on every problem that is caused by another problem.
 pub(super) fn mark(seen: CheckContext<'_>, troubles: &mut [Trouble]) {
     mark_inactive_nodes(seen, troubles);
     mark_effects(troubles, |cause, effect| unfinished::explains(seen, cause, effect));
     mark_effects(troubles, |cause, effect| leads_to(seen, cause, effect));
     mark_effects(troubles, |cause, effect| is_part_of_takeover(seen, cause, effect));
-    // Last, so that it also takes over what follows from a disconnected mirror.
+    // This runs last, so that the consequences of a disconnected mirror are also attributed to the failed link.
     mark_effects(troubles, |cause, effect| {
         (cause.kind, effect.kind) == (Kind::LinkDown, Kind::Disconnected)
             && cause.resource.as_deref() == Some(REPLICATION_LINK)
@@ -51,7 +52,7 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
         | (Kind::VmUnstable, Kind::ActionFailed | Kind::ResourceDown | Kind::VmNoFailover | Kind::VmCrashed) => {
             same_resource
         }
-        // All mirrors of a node are on one disk, and one command brings them back.
+        // All mirrors of a node are on one disk, and one command reattaches them all.
         (Kind::Diskless, Kind::Diskless) => same_node && cause.resource < effect.resource,
         // Both ends of one broken link.
         (Kind::Disconnected, Kind::Disconnected) | (Kind::LinkDown, Kind::LinkDown) => {
@@ -64,7 +65,7 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
         (Kind::Resync | Kind::Standalone | Kind::Disconnected, Kind::ResourceDown | Kind::NotMounted) => {
             same_resource || shared
         }
-        // The constraint drbd-needs-disk empties that node.
+        // The constraint drbd-needs-disk moves all resources off a diskless node.
         (Kind::Diskless, Kind::NotMounted) => same_node && cluster_runs_storage(seen.answers),
         (Kind::Diskless, Kind::ResourceDown) => {
             effect.resource.as_ref().is_some_and(|id| id.ends_with("-clone")) && shared
@@ -81,8 +82,9 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
     }
 }
 
-/// Whether `effect` ends by itself once the VMs of a lost node have started, which takes minutes with many of them or with OCFS2. Its
-/// own advice would only disturb that. A start that fails or runs out of time ends this.
+/// Whether `effect` will resolve itself once the VMs of a lost node have started on the survivor, which takes minutes
+/// with many VMs or with OCFS2. The remedy for `effect` would only disturb the failover. A start that fails or times
+/// out does not count as part of the failover.
 fn is_part_of_takeover(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
     let Some(view) = seen.view.filter(|view| view.quorum && view.fencing_enabled) else { return false };
     let is_lost = |at: &At| {
@@ -102,7 +104,7 @@ fn is_part_of_takeover(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble
     let mut coming = view.down().into_iter().map(|(id, _)| id).filter(is_coming);
     match effect.kind {
         Kind::ResourceDown => coming.any(|id| effect.resource.as_deref() == Some(id)),
-        // libvirt can't tell the state of a guest whose start waits for the lost node's locks.
+        // libvirt can't report the state of a guest whose start is waiting for the lost node's locks.
         Kind::HypervisorDown => {
             seen.answers.storage.layout == Layout::Ocfs2
                 && effect.node.as_deref() == Some(name)
@@ -113,7 +115,8 @@ fn is_part_of_takeover(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble
     }
 }
 
-/// A boot script's DRBD and mount, and the mirrors of single VMs, stay up without the cluster.
+/// Whether Pacemaker manages the storage. DRBD and the mount started by a boot script, and per-VM mirrors, stay up
+/// without the cluster.
 fn cluster_runs_storage(answers: &Answers) -> bool {
     answers.storage.layout == Layout::Ocfs2 && answers.storage.start == Start::Cluster
 }
@@ -143,12 +146,13 @@ struct Away<'a> {
     view: &'a ClusterView,
     name: &'a str,
     peer: &'a str,
-    /// The SBD settings of the peer are known.
+    /// Whether the peer has reported its SBD settings.
     peer_tells_sbd: bool,
 }
 
 impl Away<'_> {
-    /// The trouble that makes the node inactive, if it is. A node that only hapair can't reach is still active.
+    /// The problem that makes the node inactive; `None` if the node is active. A node that the cluster can reach but
+    /// hapair can't is still active.
     fn cause(&self, troubles: &[Trouble]) -> Option<Kind> {
         let offline = self.view.node(self.name).is_none_or(|node| !node.online);
         let causes = [(Kind::NodeUnreachable, offline), (Kind::NodeOffline, true), (Kind::NodeStandby, true)];
@@ -163,7 +167,8 @@ impl Away<'_> {
         match trouble.kind {
             Kind::NodeOffline => on(self.name),
             Kind::NodeBehind => cause != Kind::NodeStandby && on(self.name),
-            // A server that has lost its power has also lost its BMC. That matters only until the node is known to be off.
+            // A power failure also takes down the server's BMC. The failed fencing matters only until the node is known
+            // to be off.
             Kind::FencingFailed => is_off && on(self.name),
             Kind::ActionFailed => is_off && self.is_about_its_device(trouble),
             // A node that boots brings its mirrors up first, and connects them later.
@@ -181,7 +186,7 @@ impl Away<'_> {
         }
     }
 
-    /// Whether the trouble is about a fencing device that switches this node off.
+    /// Whether the problem concerns a fencing device that switches this node off.
     fn is_about_its_device(&self, trouble: &Trouble) -> bool {
         let is_its = |id: &String| {
             id.ends_with(&format!("-{}", self.name)) && self.view.fencing_devices().any(|it| it.id == *id)
@@ -189,7 +194,8 @@ impl Away<'_> {
         trouble.resource.as_ref().is_some_and(is_its)
     }
 
-    /// Whether the trouble is about a fencing device that may only run on this node, like the one that switches the peer off.
+    /// Whether the problem concerns a fencing device that may only run on this node, such as the device that fences the
+    /// peer.
     fn needs(&self, device: &ResourceView, trouble: &Trouble) -> bool {
         trouble.resource.as_ref() == Some(&device.id)
             && device.nodes.is_empty()

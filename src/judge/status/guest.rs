@@ -17,13 +17,13 @@ const SILENT: &str = "no answer within";
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(tag = "state", content = "reason", rename_all = "kebab-case")]
 pub enum GuestState {
-    /// It runs, or is only paused for a moment while it starts, moves or stops.
+    /// The guest is running, or is only paused briefly while it starts, migrates or stops.
     Running,
-    /// It is paused, for this reason.
+    /// The guest is paused, for the given reason.
     Paused(&'static str),
-    /// It has suspended itself to memory.
+    /// The guest has suspended itself to memory.
     Suspended,
-    /// Its kernel has crashed.
+    /// The guest's kernel has crashed.
     Crashed,
 }
 
@@ -45,7 +45,7 @@ impl GuestState {
         }
     }
 
-    /// What is wrong with it, if anything: `paused (I/O error)`.
+    /// Describes an abnormal state, such as `paused (I/O error)`; `None` for a running guest.
     pub fn fault(self) -> Option<String> {
         match self {
             Self::Running => None,
@@ -56,10 +56,10 @@ impl GuestState {
     }
 }
 
-/// The guests of a node by name, or why the hypervisor does not tell.
+/// The state of a node's guests by name, or the error from querying the hypervisor.
 pub type Guests = Result<BTreeMap<String, GuestState>, String>;
 
-/// The read for [`parse`], one for all guests; `None` without a hypervisor.
+/// The command that lists all guests for [`parse`]; `None` without a hypervisor.
 pub(super) fn read(kind: HypervisorKind) -> Option<Cmd> {
     let query: &[&str] = match kind {
         HypervisorKind::Kvm => &["virsh", "-r", "-c", "qemu:///system", "domstats", "--state", "--list-active"],
@@ -84,12 +84,12 @@ pub(super) fn parse(kind: HypervisorKind, output: &Output) -> Guests {
     })
 }
 
-/// Whether this error of [`parse`] is that of a hypervisor that took too long.
+/// Whether an error from [`parse`] means that the hypervisor timed out.
 pub(super) fn is_timeout(error: &str) -> bool {
     error.starts_with(SILENT)
 }
 
-/// `web  3  512  1  --p---  12.5`, with the flags of xl(1).
+/// Parses a row of `xl list` such as `web  3  512  1  --p---  12.5`, with the flags of xl(1).
 fn xen_row(row: &str) -> Option<(String, GuestState)> {
     let mut words = row.split_whitespace();
     let name = words.next()?;

@@ -1,4 +1,4 @@
-//! DRBD's fence handler and Pacemaker's runner for fencing plugins, on a node whose package versions don't work together.
+//! Detects package versions that break DRBD's fence handler or Pacemaker's runner for fencing plugins.
 
 use super::trouble::{Kind, Trouble};
 use crate::answers::Answers;
@@ -7,7 +7,7 @@ use crate::pair::facts::versions::{self, Versions};
 
 /// Prints which handler DRBD calls, then runs "$@".
 const LOOK: &str = "sed -n 's/^ *fence-peer .* exec \\([^ ]*\\).*/\\1/p' /etc/drbd.d/fencing.res 2>/dev/null; \"$@\" 2>/dev/null; exit 0";
-/// Start of the path of DRBD's own handlers.
+/// Path prefix of the handlers that ship with DRBD.
 const SHIPPED: &str = "/usr/lib/drbd/crm-fence-peer";
 
 /// The handler and the package versions of a node.
@@ -17,7 +17,7 @@ pub struct Handler {
     versions: Versions,
 }
 
-/// The read for [`Handler::parse`].
+/// The command whose output [`Handler::parse`] reads.
 pub(super) fn read() -> Cmd {
     Cmd::read_sh(LOOK, versions::QUERY)
 }
@@ -29,7 +29,7 @@ impl Handler {
         Self { called: called.to_owned(), versions: Versions::parse(text) }
     }
 
-    /// What is wrong on the node `name`. Each of these troubles keeps the pair from surviving the loss of a node.
+    /// The problems on the node `name`, each of which keeps the pair from surviving the loss of a node.
     pub(super) fn troubles(&self, answers: &Answers, name: &str) -> Vec<Trouble> {
         let misread = self.versions.misread_cib().filter(|_| self.called.starts_with(SHIPPED));
         let no_runner = self.versions.no_runner().filter(|_| answers.fencing.method.uses_plugins());

@@ -1,4 +1,5 @@
-//! What lies below the pair: RAID arrays, the disks' own health, the system's file systems, bonds and the guests' bridges.
+//! Health of the nodes' hardware and operating system: RAID arrays, SMART state, system file systems, bonds and the
+//! guests' bridges.
 
 mod smart;
 
@@ -11,27 +12,27 @@ use crate::answers::{HypervisorKind, Vm};
 use crate::node::{At, Cmd};
 use crate::pair::device::bytes;
 
-/// Percent of an SSD's rated writes, or of a file system, from which it is reported.
+/// Usage in percent, of an SSD's rated writes or of a file system, at which a problem is reported.
 const NEARLY_ALL: u64 = 90;
-/// So much free space is enough, however large the file system is.
+/// A file system with this much free space is never reported, however large it is.
 const PLENTY_KIB: u64 = 10 << 20;
-/// ext4 counts up to 16 MiB as free that not even root may use.
+/// ext4 reports up to 16 MiB as free that not even root can use.
 const UNUSABLE_BYTES: u64 = 17 << 20;
 
-/// What one node has.
+/// The hardware state of one node.
 #[derive(Debug, Clone, Default)]
 pub struct Hardware {
     degraded_arrays: Vec<String>,
     disks: Vec<Disk>,
-    /// Those that used to answer, each with the file that remembers it.
+    /// Disks that have stopped answering SMART queries, each with the path of the file that records the disk.
     silent_disks: Vec<(String, Disk)>,
-    /// KiB that are used and free, by mount point.
+    /// Used and free KiB, by mount point.
     space: BTreeMap<String, [u64; 2]>,
-    /// The hypervisor can't write the files that a guest needs to start.
+    /// The disk is too full for the hypervisor to write the files that a guest needs to start.
     pub(super) is_full: bool,
-    /// Its network interfaces; none if it was not asked.
+    /// The node's network interfaces; empty if the node was not queried.
     links: Vec<String>,
-    /// Whether each card of each bond works.
+    /// Whether each bond member is up, keyed by `[bond, interface]`.
     members: BTreeMap<[String; 2], bool>,
 }
 
@@ -126,7 +127,8 @@ pub(super) fn missing_bridges<'a>(seen: CheckContext<'a>, vm: &str, at: At) -> i
     bridges.filter(move |bridge| links.is_some_and(|links| !links.contains(bridge))).map(String::as_str)
 }
 
-/// Also of bonds that hapair has not made. Of its own, it knows a card that is gone altogether.
+/// Reports failed bond members, including those of bonds that hapair did not create. For bonds in the answers, a member
+/// interface that has disappeared entirely is also reported.
 fn lost_members(seen: CheckContext<'_>, at: At) -> Vec<Trouble> {
     let Some(hardware) = seen.node(at).map(|node| &node.hardware) else { return Vec::new() };
     let (node, mut members) = (seen.names[at], hardware.members.clone());

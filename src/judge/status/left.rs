@@ -8,7 +8,7 @@ const READ_ONLY: &str = "none: read-only. The devices of the answers file must b
 const RISK: &str = "the cluster can no longer use it; the remaining fencing has to be proved again (hapair step boot), which \
                     switches each node off once";
 
-/// One trouble for each of them, with the commands that remove it.
+/// Reports one problem for each leftover device or level, with the commands that remove it.
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let wanted = ids(&seen.answers.fencing.method, seen.names);
     let known = seen.reached().find(|(_, node)| !node.fencing_objects.is_empty());

@@ -1,4 +1,4 @@
-//! What would happen if a node were lost now: which VMs would be taken over, and what would prevent that.
+//! Predicts what would happen if a node were lost now: which VMs would fail over, and what would prevent the failover.
 
 use serde::Serialize;
 
@@ -13,13 +13,13 @@ use crate::pair::drbd::DiskState;
 pub struct Loss {
     /// The node that would be lost.
     pub node: String,
-    /// The VMs that run there, which the other node would have to take over.
+    /// The VMs on the lost node, which would have to fail over.
     pub taken_over: Vec<String>,
-    /// Those of them that would start on the other node without anybody's help.
+    /// The VMs in `taken_over` that would start on the other node without manual intervention.
     pub would_start: Vec<String>,
-    /// Why they would not start, or not automatically; empty if nothing prevents it.
+    /// Why VMs would not start, or not automatically; empty if nothing prevents the failover.
     pub obstacles: Vec<String>,
-    /// What would happen instead if the node lost its power altogether; `None` if the fencing works without the node's BMC.
+    /// What would happen instead if the node had a total power failure; `None` if fencing works without the node's BMC.
     pub without_power: Option<String>,
     /// The node is already lost.
     pub lost_already: bool,
@@ -77,7 +77,7 @@ fn without_power(seen: CheckContext<'_>, lost: At) -> Option<String> {
         .then(|| format!("if {gone} loses its power, its BMC can't be reached: {}", effects.join(", and ")))
 }
 
-/// What stands in the way of all VMs alike.
+/// The obstacles to failover that affect all VMs.
 fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
     let (answers, gone, left) = (seen.answers, seen.names[lost], seen.names[lost.peer()]);
     let Some(survivor) = seen.node(lost.peer()) else { return vec![format!("{left} can't be reached")] };
@@ -126,14 +126,15 @@ fn common_obstacles(seen: CheckContext<'_>, lost: At) -> Vec<String> {
     found
 }
 
-/// If the peer of a node has too little free memory for its VMs: what they need, as far as known, and what is free, in MiB.
+/// Returns the needed and the free memory in MiB if the peer has too little free memory for the VMs of `lost`. VMs of
+/// unknown size are not counted.
 fn memory_short(seen: CheckContext<'_>, lost: At) -> Option<(u64, u64)> {
     let needed = seen.vms_on(seen.names[lost]).iter().filter_map(|vm| vm.memory_mib).sum();
     let free = seen.node(lost.peer())?.memory?.free_mib;
     (needed > free).then_some((needed, free))
 }
 
-/// Reports each node that would take nothing over, because its lease is not renewed.
+/// Reports each node that would not perform a failover because its lease is not being renewed.
 pub(super) fn quorum_services(seen: CheckContext<'_>) -> Vec<Trouble> {
     let stopped = |name: &str| {
         let what = format!("hapair-quorum.service does not run on {name}, which would not take over by itself");
@@ -144,8 +145,8 @@ pub(super) fn quorum_services(seen: CheckContext<'_>) -> Vec<Trouble> {
     seen.reached().filter(|(_, node)| node.is_quorum_service_stopped()).map(|(name, _)| stopped(name)).collect()
 }
 
-/// Reports each node without enough free memory for the VMs of its peer: if the peer is lost, they can't all start. The
-/// stand-ins of a rehearsal need no memory.
+/// Reports each node that lacks the free memory to start all of its peer's VMs after a failover. The stand-in VMs of a
+/// rehearsal need no memory.
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     if seen.answers.hypervisor.kind == HypervisorKind::StandIn {
         return Vec::new();

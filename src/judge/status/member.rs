@@ -1,4 +1,4 @@
-//! Nodes that don't take part in the cluster as they should, and how to fix that.
+//! Problems with a node's cluster membership, and their remedies.
 
 use super::CheckContext;
 use super::trouble::{Kind, Trouble};
@@ -14,12 +14,12 @@ const SEEN: &str = "run it only if you have SEEN that the other node is off (its
 const SEEN_AND_LAST: &str = "run it only if you have SEEN that the other node is off (its power, not its network). If it kept \
                              running after this one went down, its data is newer: the VMs then start without those writes";
 
-/// Adds the advice for a node that can't be reached.
+/// Adds the remedy for a node that can't be reached.
 pub(super) fn switch_on(trouble: Trouble, name: &str) -> Trouble {
     trouble.safe(&format!("the console or BMC of {name}"), "see what it is doing; if it is off, switch it on")
 }
 
-/// Adds whatever brings a node back into the cluster.
+/// Adds the remedy that brings a node back into the cluster.
 pub(super) fn rejoin(seen: CheckContext<'_>, trouble: Trouble, name: &str) -> Trouble {
     match seen.at(name).and_then(|at| seen.node(at)).map(|node| &node.cluster) {
         None => switch_on(trouble, name),
@@ -28,7 +28,7 @@ pub(super) fn rejoin(seen: CheckContext<'_>, trouble: Trouble, name: &str) -> Tr
     }
 }
 
-/// Adds the command that lets a node go on without its peer, unless that command would refuse.
+/// Adds `hapair recover alone`, which lets a node continue without its peer, unless that command would refuse.
 pub(super) fn go_alone(seen: CheckContext<'_>, trouble: Trouble, name: &str) -> Trouble {
     let Some(at) = seen.at(name).filter(|at| seen.is_gone(at.peer())) else { return trouble };
     if !seen.mirrors.is_empty() && seen.mirrors.iter().all(|mirror| seen.known_old(mirror, at)) {
@@ -37,7 +37,7 @@ pub(super) fn go_alone(seen: CheckContext<'_>, trouble: Trouble, name: &str) -> 
     trouble.hapair(&format!("recover alone {name}"), SEEN_AND_LAST).confirmed_by(seen.peer(name))
 }
 
-/// What is wrong with the nodes, as the cluster sees them.
+/// Reports problems with the nodes, as the cluster sees them.
 pub(super) fn all(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Trouble>) {
     for name in seen.names {
         let Some(node) = view.node(name) else {
@@ -49,7 +49,7 @@ pub(super) fn all(seen: CheckContext<'_>, view: &ClusterView, found: &mut Vec<Tr
             found.push(unclean(seen, name));
         } else if node.standby {
             let trouble = Trouble::new(Kind::NodeStandby, Some(name), format!("{name} is in standby: it runs nothing"));
-            // `node resume` waits for the node.
+            // `node resume` would wait for an offline node.
             found.push(if node.online {
                 trouble.hapair(&format!("node resume {name}"), "none")
             } else {
@@ -101,11 +101,12 @@ fn unclean(seen: CheckContext<'_>, name: &str) -> Trouble {
     trouble.mend(peer, format!("stonith_admin --reboot {name}"), "the node is power-cycled")
 }
 
-/// With `two_node` a single node has quorum, unless it has not seen its peer since it started.
+/// Explains why the cluster has no quorum. With `two_node`, a single node has quorum unless it has not seen its peer
+/// since it started.
 fn no_quorum(seen: CheckContext<'_>) -> Trouble {
     const LOOK: &str = "corosync-quorumtool -s; corosync-cfgtool -s";
     if seen.view.is_some_and(|view| view.dc.is_none()) {
-        // Until then every node counts as unclean, which is no reason to fence one.
+        // Until a DC is elected, every node counts as unclean, which is no reason to fence a node.
         let what =
             "the cluster is electing its controller (DC), which takes up to a minute, and may not act until then";
         return Trouble::new(Kind::NoQuorum, None, what).look("either node", LOOK);

@@ -13,7 +13,8 @@ pub struct Memory {
     pub free_mib: u64,
 }
 
-/// The read for [`parse`]. Under Xen only the hypervisor knows: dom0 sees just its own share.
+/// The command whose output [`parse`] reads. Under Xen only the hypervisor knows the total: dom0 sees just its own
+/// share.
 #[must_use]
 pub fn read() -> Cmd {
     Cmd::read_sh(

@@ -1,4 +1,4 @@
-//! What is wrong with DRBD's mirrors, and how to fix it.
+//! Problems with DRBD mirrors, and their remedies.
 
 use super::trouble::{Kind, Trouble};
 use super::{CheckContext, copies, member, split_brain};
@@ -31,7 +31,7 @@ pub(super) fn all(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
     }
 }
 
-/// One trouble, however many volumes and nodes report the resync.
+/// Reports a resync as one problem, however many volumes and nodes show it.
 fn resync(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
     let syncing = |at| Some((at, mirror.on(at)?.devices().find(|device| device.syncing())?));
     let (at, device) = At::BOTH.into_iter().find_map(syncing)?;
@@ -44,10 +44,10 @@ fn resync(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
         seen.peer(target)
     );
     let mut trouble = Trouble::new(Kind::Resync, Some(target), what).about(&mirror.promoter());
-    // Otherwise it only waits for its turn.
+    // A paused resync needs resuming only if no other resync is running; otherwise it is just waiting for its turn.
     let mut all = seen.mirrors.iter().filter_map(|mirror| mirror.on(at)).flat_map(Replica::devices);
     if device.connection.is_paused() && !all.any(|other| other.syncing() && !other.connection.is_paused()) {
-        // Only the node that paused it can resume it.
+        // Only the node that paused the resync can resume it, so suggest the command for each node.
         for (name, _) in seen.reached() {
             trouble = trouble.safe(name, format!("drbdadm resume-sync {}", mirror.resource));
         }
@@ -111,7 +111,8 @@ impl Side<'_> {
         )
     }
 
-    /// The command for a new disk. Without a good copy on the peer, it is more likely an install that was interrupted.
+    /// The hapair command that sets up a new disk. If the peer has no good copy, an interrupted install is the more
+    /// likely cause.
     fn new_disk(&self) -> String {
         let has_source = self.mirror.on(self.at.peer()).is_some_and(|copy| copy.disk() == DiskState::UpToDate);
         if has_source { format!("node replace-disk {}", self.name) } else { "install".to_owned() }
@@ -132,7 +133,7 @@ impl Side<'_> {
         let others = if all > 1 { format!("; {all} mirrors there have none") } else { String::new() };
         let what = format!("{resource} on {name} has lost its disk ({disk}) and {effect}{others}");
         let trouble = Trouble::new(Kind::Diskless, Some(name), what).look(name, format!("dmesg | tail -n 40; {smart}"));
-        // Attaching a volume that has its disk is an error.
+        // Attaching a volume that already has its disk is an error.
         let mut attach = if lost.len() == self.replica.volumes.len() {
             format!("drbdadm attach {resource}")
         } else {
@@ -141,8 +142,8 @@ impl Side<'_> {
             each.join(" && ")
         };
         if lost.iter().any(|volume| volume.inactive) {
-            // A thin pool that has seen I/O errors stays failed until it is activated anew.
-            // The nodes of an earlier release lack that script.
+            // A thin pool that has seen I/O errors stays failed until it is reactivated. Nodes installed by an earlier
+            // release lack the `hapair-mirrors` script, hence the fallback.
             attach = format!("vgchange -a n {GROUP}; hapair-mirrors || {{ vgchange -a y {GROUP} && {attach}; }}");
         } else if all > 1 {
             attach = format!("hapair-mirrors || {{ {attach}; }}");
@@ -155,7 +156,7 @@ impl Side<'_> {
         })
     }
 
-    /// A copy that is attached, but may not be used, while no resync repairs that.
+    /// Reports a copy that is attached but not usable, and that no resync is repairing.
     fn stale(&self) -> Option<Trouble> {
         let Self { name, resource, seen, .. } = *self;
         if self.replica.devices().any(Device::syncing) || self.replica.volumes.iter().any(Volume::diskless) {

@@ -1,4 +1,5 @@
-//! Whether a live move between the nodes has been tried: the records of `templates/kvm/prove-move.tera`.
+//! Whether live migration between the nodes has been tested, according to the records of
+//! `templates/kvm/prove-move.tera`.
 
 use serde::Serialize;
 
@@ -6,32 +7,31 @@ use super::CheckContext;
 use super::trouble::{Kind, Trouble};
 use crate::time;
 
-/// The state of the proof, the best first.
+/// The result of the live migration test. The variants are ordered from best to worst.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(tag = "state", rename_all = "kebab-case")]
 pub enum MoveProof {
-    /// A guest has moved there and back.
+    /// A guest has migrated to the peer and back.
     Proved {
-        /// When: RFC 3339, UTC.
+        /// Time of the test: RFC 3339, UTC.
         date: String,
-        /// From its start until it was back.
+        /// Seconds from the guest's start until it had migrated back.
         seconds: u64,
     },
-    /// It was not tried with one of the nodes.
+    /// At least one node has never been tested.
     Never,
-    /// A node has another mainboard or UUID since.
+    /// A node's mainboard or UUID has changed since the test.
     Void,
-    /// The last attempt has failed.
+    /// The last attempt failed.
     Failed {
-        /// When.
         date: String,
-        /// What libvirt has said.
+        /// libvirt's error message.
         why: String,
     },
 }
 
 impl MoveProof {
-    /// The worse of the nodes' states; `None` if neither has the proof's script, as under Xen.
+    /// The worse of the two nodes' states; `None` if neither node has the test script, as under Xen.
     pub(super) fn of(seen: CheckContext<'_>) -> Option<Self> {
         let parse = |line: &String| match line.splitn(3, ' ').collect::<Vec<_>>()[..] {
             ["proved", date, seconds] => Self::Proved { date: date.to_owned(), seconds: seconds.parse().unwrap_or(0) },
@@ -42,7 +42,7 @@ impl MoveProof {
         seen.reached().filter_map(|(_, node)| node.notes.get("move-proof")).map(parse).max()
     }
 
-    /// As text, after "live move:".
+    /// Describes the state, for display after "live move:".
     pub fn words(&self) -> String {
         match self {
             Self::Proved { date, seconds } => {

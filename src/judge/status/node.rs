@@ -26,8 +26,8 @@ use crate::plan::secrets;
 /// crm_mon with the last result of each action, which [`crate::pair::cluster::CRM_MON`] leaves out.
 const CRM_MON: [&str; 5] = ["crm_mon", "-1", "--inactive", "--timing-details", "--output-as=xml"];
 
-/// The units that any pair may depend on. A unit that is not installed does no harm here, since it can't fail.
-/// `drbd.service` is missing because hapair disables it.
+/// The systemd units that any pair may depend on. Listing a unit that is not installed is harmless, since it can't
+/// fail. `drbd.service` is omitted because hapair disables it.
 const UNITS: [&str; 8] = [
     "corosync.service",
     "pacemaker.service",
@@ -39,7 +39,8 @@ const UNITS: [&str; 8] = [
     "xen.service",
 ];
 
-/// Xen identifies itself. /dev/kvm doesn't prove that KVM is there: kmod-static-nodes.service creates it in any case.
+/// Detects the hypervisor. Xen identifies itself in sysfs. /dev/kvm doesn't prove that KVM is loaded:
+/// kmod-static-nodes.service always creates the device.
 const HYPERVISOR: &str = r"cat /sys/hypervisor/type 2>/dev/null || { grep -q '^kvm_\(intel\|amd\) ' /proc/modules && echo kvm; } || echo none";
 
 /// What one node reports about itself.
@@ -47,19 +48,19 @@ const HYPERVISOR: &str = r"cat /sys/hypervisor/type 2>/dev/null || { grep -q '^k
 pub struct NodeStatus {
     /// DRBD, as this node sees it.
     pub drbd: drbd::View,
-    /// The devices of the VMs in the layout with one mirror per VM, with their names for `drbdadm`.
+    /// With the `drbd-per-vm` layout: the VMs' DRBD devices, with their names for `drbdadm`.
     pub vm_devices: Vec<(String, drbd::Device)>,
-    /// How full the pool of the VMs' disks is, in the same layout.
+    /// With the `drbd-per-vm` layout: how full the thin pool of the VMs' disks is.
     pub pool: Option<Room>,
     /// How the shared file system is mounted, if it is.
     pub mount: Option<Mount>,
-    /// The cluster, as this node sees it, or why it does not answer.
+    /// The cluster as this node sees it, or the error from querying the cluster.
     pub cluster: Result<ClusterView, String>,
     /// The cluster's links from this node.
     pub links: Vec<Link>,
     /// `None` if the answers have no witness.
     pub witness: Option<Connection>,
-    /// `None` if the answers have no UPS, or it was not asked.
+    /// `None` if the answers have no UPS, or the UPS was not queried.
     pub ups: Option<UpsStatus>,
     /// `xen`, `kvm`, `qemu` (emulation) or `none`.
     pub hypervisor: String,
@@ -67,43 +68,44 @@ pub struct NodeStatus {
     pub load: String,
     /// Memory for VMs.
     pub memory: Option<Memory>,
-    /// What it has recorded about fencing.
+    /// The node's stored fencing records.
     pub fencing: fencing::Kept,
-    /// Hash of the fencing configuration in its CIB, if the cluster is running.
+    /// Hash of the fencing configuration in the node's CIB, if the cluster is running.
     pub fencing_configuration: Option<String>,
-    /// That configuration uses SBD.
+    /// Whether the fencing configuration in the CIB uses SBD.
     pub fencing_by_sbd: bool,
     /// The state of SBD, or why it is unknown.
     pub sbd: Result<fencing::sbd::Sbd, String>,
-    /// Fencing devices and levels in its CIB; empty if the cluster is not running.
+    /// Fencing devices and levels in the node's CIB; empty if the cluster is not running.
     pub fencing_objects: Vec<fencing::object::Object>,
-    /// Those of [`UNITS`] that systemd reports as failed.
+    /// The units in [`UNITS`] that systemd reports as failed.
     pub failed_units: Vec<String>,
     /// The handler that DRBD calls when it has lost its peer.
     pub handler: Handler,
-    /// Files with a key that an earlier release of hapair printed for everybody to read.
+    /// Files containing a key that an earlier release of hapair disclosed by printing it.
     pub printed_keys: Vec<String>,
-    /// Its copies of the mirrors.
+    /// The node's copies of the mirrors.
     pub replicas: Replicas,
-    /// What its scheduler would do if the peer were lost; `None` if it was not asked.
+    /// What the node's Pacemaker scheduler would do if the peer were lost; `None` if the scheduler was not queried.
     pub forecast: Option<Result<Forecast, String>>,
-    /// Its guests; `None` if the hypervisor was not asked.
+    /// The state of the node's guests; `None` if the hypervisor was not queried.
     pub guests: Option<Guests>,
-    /// The hardware of its KVM guests, by name.
+    /// The virtual hardware of the node's KVM guests, by name.
     pub domains: BTreeMap<String, Domain>,
-    /// Its disks, file systems and bridges.
+    /// The node's disks, file systems and bridges.
     pub hardware: Hardware,
-    /// When `hapair node drain` has put a node into standby, by the node's name.
+    /// The time at which `hapair node drain` put a node into standby, by node name.
     pub drained: BTreeMap<String, String>,
-    /// What the VMs' agent, `hapair recover` and the backups have noted, by the name of the file.
+    /// The notes written by the VM resource agent, `hapair recover` and the backups, by file name.
     pub notes: BTreeMap<String, String>,
 }
 
 impl NodeStatus {
-    /// Queries a node in one round trip: [`reads`], and also the scheduler and the hypervisor, which take too long for a drill's polling.
+    /// Queries a node in one round trip: [`reads`], plus the scheduler and the hypervisor, which are too slow for a
+    /// drill's polling.
     ///
     /// # Errors
-    /// Why it can't be reached.
+    /// Fails if the node can't be reached.
     pub fn look(answers: &Answers, pair: &Pair, at: At) -> Result<Self, Lost> {
         let mut all = reads(answers);
         all.push(("forecast", Forecast::read(answers.names()[at.peer()])));
@@ -111,7 +113,7 @@ impl NodeStatus {
         all.extend((answers.hypervisor.kind == HypervisorKind::Kvm).then(|| ("domains", pending::read())));
         all.push(("hardware", Hardware::read()));
         all.extend(UpsStatus::reads(answers, at));
-        // After the guests: a backup notes that it pauses one before it does.
+        // Read the notes after the guests, because a backup writes its note before it pauses a guest.
         all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
         let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
         for operation in node.cluster.iter_mut().flat_map(|view| &mut view.operations) {
@@ -123,13 +125,13 @@ impl NodeStatus {
         Ok(node)
     }
 
-    /// What it and its guests use, unless the last sample is old.
+    /// The latest resource usage of the node and its guests; `None` if the last sample is stale.
     pub fn sample(&self) -> Option<Sample> {
         let sample: Sample = serde_json::from_str(self.notes.get("metrics")?).ok()?;
         self.seconds_since(&sample.time.to_string()).is_some_and(|age| age < 3 * INTERVAL).then_some(sample)
     }
 
-    /// Whether nothing renews its right to take over the peer's VMs.
+    /// Whether the service that renews the node's lease (its right to take over the peer's VMs) has stopped.
     pub fn is_quorum_service_stopped(&self) -> bool {
         self.cluster.is_ok() && self.notes.contains_key("lease") && !self.notes.contains_key("quorum-service")
     }
@@ -145,12 +147,12 @@ impl NodeStatus {
         since.is_some_and(|seconds| (0..75).contains(&seconds))
     }
 
-    /// By this node's clock; `time` is in seconds since 1970.
+    /// Seconds elapsed since `time` (a Unix timestamp), by this node's clock.
     pub(super) fn seconds_since(&self, time: &str) -> Option<i64> {
         self.notes.get("now")?.parse::<i64>().ok()?.checked_sub(time.parse().ok()?)
     }
 
-    /// Seconds since hapair has put a node into standby.
+    /// Seconds since hapair put `node` into standby.
     pub fn drained_for(&self, node: &str) -> Option<i64> {
         self.seconds_since(self.drained.get(node)?)
     }
@@ -204,7 +206,7 @@ impl NodeStatus {
 /// The node attribute that `steps/operations/standby.sh` sets.
 const DRAINED: &str = "hapair-drained";
 
-/// The quick queries to a node; they take one round trip.
+/// The fast status commands for a node, which run in one round trip.
 #[must_use]
 pub fn reads(answers: &Answers) -> Reads {
     let failed = ["systemctl", "list-units", "--all", "--state=failed", "--plain", "--no-legend", "--"];
@@ -233,7 +235,8 @@ fn failed_units(list: &str) -> Vec<String> {
     list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
 }
 
-/// Pacemaker also shows a node as in standby while it joins, though nobody has put it there. Only the CIB tells the two apart.
+/// Corrects the standby flag of joining nodes. Pacemaker also shows a node as in standby while it joins; only the CIB
+/// shows whether standby was really requested.
 fn with_real_standby(mut view: ClusterView, cib: &str) -> ClusterView {
     for node in view.nodes.iter_mut().filter(|node| node.pending && !cib.trim().is_empty()) {
         node.standby = node_attribute(cib, "standby").get(&node.name).is_some_and(|value| is_true(value));

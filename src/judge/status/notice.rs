@@ -1,4 +1,4 @@
-//! What a pair lacks although it works. Unlike a trouble, a notice changes no exit code and sends no alert.
+//! Shortcomings of a working pair. Unlike a problem, a notice does not affect the exit code and sends no alert.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::CheckContext;
 
-/// More packages than this are only counted.
+/// The maximum number of packages listed by name; the rest are only counted.
 const MOST_NAMED: usize = 5;
 
 /// Something that the administrator should know about a pair that works.
@@ -16,9 +16,8 @@ pub struct Notice {
     pub name: &'static str,
     /// The node, if the notice is about one node.
     pub node: Option<String>,
-    /// Description.
     pub what: String,
-    /// What to do about it.
+    /// The recommended action.
     pub next: &'static str,
 }
 

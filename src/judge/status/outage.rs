@@ -1,4 +1,4 @@
-//! Which VMs are off or frozen although they should run, and the one thing that helps.
+//! Detects VMs that are off or frozen although they should be running, and picks the single most useful remedy.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use super::{CheckContext, ClusterStatus};
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 
-/// More VMs than this are only counted.
+/// The maximum number of VMs listed by name; above this, only the count is shown.
 const MOST_NAMED: usize = 6;
 
 /// The problems that keep all VMs from working, the most basic one first.
@@ -31,18 +31,18 @@ pub struct Outage {
     pub off: Vec<String>,
     /// The VMs whose guests are paused, or wait for their disks.
     pub frozen: Vec<String>,
-    /// The cluster is ending the outage by itself.
+    /// Whether the cluster is ending the outage by itself.
     pub failover_in_progress: bool,
-    /// Otherwise the command of hapair that helps, if there is one.
+    /// The hapair command that ends the outage; `None` if there is no such command or a failover is in progress.
     pub command: Option<String>,
-    /// The node that has to be off before that command is run.
+    /// The node that must be off before `command` is run.
     pub if_off: Option<String>,
 }
 
 pub(super) fn downtime(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Downtime> {
     let guest_on = |at: At| seen.node(at)?.guests.as_ref()?.as_ref().ok()?.get(&vm.name).copied();
     let Some(view) = seen.view else {
-        // Without a cluster only the hypervisors can tell, and only both together.
+        // Without a cluster, a VM is known to be off only if both hypervisors report that it is not running.
         let is_empty =
             |at: At| seen.node(at).is_some_and(|node| matches!(node.guests, Some(Ok(_)))) && guest_on(at).is_none();
         return At::BOTH.into_iter().all(is_empty).then_some(Downtime::Off);
@@ -50,7 +50,7 @@ pub(super) fn downtime(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Downtime
     if vm.to_stop || vm.role == "not in the CIB" {
         return None;
     }
-    // Until a lost node is fenced, Pacemaker goes on calling its VMs started.
+    // Until a lost node is fenced, Pacemaker still reports the node's VMs as started.
     let is_lost = |at: &At| view.node(seen.names[*at]).is_some_and(|node| node.unclean) && guest_on(*at).is_none();
     let Some(host) = seen.host(vm).filter(|at| !is_lost(at) && vm.role != "Starting") else {
         return At::BOTH.into_iter().all(|at| guest_on(at).is_none()).then_some(Downtime::Off);
@@ -66,7 +66,7 @@ pub(super) fn downtime(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Downtime
 }
 
 impl ClusterStatus {
-    /// The VMs that are off or frozen, except for those that a command under way has stopped on purpose.
+    /// The VMs that are off or frozen, except for VMs that a running command has stopped on purpose.
     pub fn outage(&self) -> Option<Outage> {
         let passing = || self.under_way.iter().flat_map(|run| &run.passing);
         let is_planned = |vm: &VmStatus| {
@@ -91,7 +91,7 @@ impl ClusterStatus {
         };
         let of_all = OF_ALL_VMS.iter().flat_map(|kind| self.troubles.iter().filter(move |it| it.kind == *kind));
         let root = |trouble: &Trouble| self.troubles.iter().find(|it| Some(it.as_cause()) == trouble.because);
-        // One node in standby stops no VM while the other one is there.
+        // One node in standby stops no VM as long as the other node is available.
         let has_no_host = self.view.iter().flat_map(|view| &view.nodes).all(|node| node.standby || !node.online);
         let applies = |it: &&Trouble| has_no_host || ![Kind::NodeStandby, Kind::UpdateUnfinished].contains(&it.kind);
         let causes = of_all.filter(applies).chain(own().map(|it| root(it).unwrap_or(it)));
@@ -108,7 +108,7 @@ impl ClusterStatus {
         })
     }
 
-    /// Whether the cluster is fencing a node, and nothing shows yet that this will fail.
+    /// Whether the cluster is fencing a node, with no sign yet that the fencing will fail.
     fn is_fencing(&self, view: &ClusterView) -> bool {
         let has_failed = |name: &str| {
             let is_its_device = |id: &str| id == format!("fence-{name}") && self.fencing.method != "levels";

@@ -1,4 +1,4 @@
-//! The changes that wait for a guest's restart: where the answers differ from what libvirt runs.
+//! Changes that take effect at a guest's next restart: differences between the answers and the running libvirt domain.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,8 @@ use crate::pair::guest::live::CD_DRIVE;
 use crate::pair::vm_id::VmId;
 use crate::plan::variables::{UEFI_VOLUME, vm_macs};
 
-/// From libvirt's own files, which move with a guest. Only these parts: the whole may hold the password of a screen.
+/// Reads the hardware from libvirt's runtime files, which migrate with a guest. Only selected elements are extracted,
+/// because the whole file may contain a display password.
 const READ: &str = r#"cd /run/libvirt/qemu 2>/dev/null && grep -sHoE -e "<memory unit='KiB'>[0-9]+" -e '<vcpu [^>]*>[0-9]+' \
 	-e "<(mac address|source bridge|source dev|target dev|model type|clock offset)='[^']*" -e '<(loader|tpm) ' -- *.xml"#;
 
@@ -21,11 +22,11 @@ pub struct Domain {
     has_uefi: bool,
     has_tpm: bool,
     has_local_clock: bool,
-    /// Bridge and MAC address.
+    /// Bridge and MAC address of each network interface.
     cards: Vec<(String, String)>,
-    /// The numbers of its disks on a mirror, from 1.
+    /// The numbers of the guest's mirrored disks, counted from 1.
     disks: BTreeSet<u32>,
-    /// The names of its drives, and the models of its devices.
+    /// The names of the guest's drives, and the models of its devices.
     parts: BTreeSet<String>,
 }
 
@@ -54,12 +55,12 @@ pub(super) fn parse(text: &str) -> BTreeMap<String, Domain> {
             _ => domain.cards.push((value.to_owned(), mac.to_owned())),
         }
     }
-    // A file that libvirt was just writing.
+    // Skip incomplete entries from a file that libvirt was still writing.
     all.retain(|_, domain| domain.memory_kib > 0 && domain.vcpus > 0);
     all
 }
 
-/// Each as `memory: 1G, then 2G`.
+/// Lists the pending changes, each formatted like `memory: 1G, then 2G`.
 pub(super) fn changes(answers: &Answers, vm: &Vm, id: &VmId, live: &Domain) -> Vec<String> {
     let VmSource::Made { memory_mib, vcpus, firmware, definition, interfaces, .. } = &vm.source else {
         return Vec::new();
@@ -82,7 +83,7 @@ pub(super) fn changes(answers: &Answers, vm: &Vm, id: &VmId, live: &Domain) -> V
             [live.disks.clone(), vm.numbered_disks().map(|(number, _)| number + 1).collect()].map(numbers),
         ));
     }
-    // A guest that was taken over may have these without a key that says so.
+    // An imported guest may have these devices without a corresponding key in the answers.
     if definition.is_none() {
         let has = |part: &str| live.parts.contains(part);
         let model = ["e1000", "e1000e"].into_iter().find(|model| has(model)).unwrap_or("virtio");

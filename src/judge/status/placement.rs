@@ -21,7 +21,7 @@ const NEVER: i64 = -1_000_000;
 enum Veto<'a> {
     Constraint(&'a BanView),
     Scheduler,
-    /// The scheduler could not be asked.
+    /// The scheduler could not be queried.
     Unknown(&'a str),
 }
 
@@ -31,7 +31,7 @@ impl<'a> Veto<'a> {
         if let Some(ban) = ban(seen.view?, vm, name).filter(|ban| ban.weight <= NEVER) {
             return Some(Self::Constraint(ban));
         }
-        // A node that takes no VMs at all has been reported as such.
+        // A node that accepts no VMs at all is reported by another check.
         match seen.node(target).filter(|_| seen.takes_vms(target))?.forecast.as_ref()? {
             Ok(forecast) => (!forecast.runs(vm, name)).then_some(Self::Scheduler),
             Err(why) => Some(Self::Unknown(why)),
@@ -47,7 +47,7 @@ impl<'a> Veto<'a> {
     }
 }
 
-/// What keeps any VM from working on a node that is in the cluster.
+/// A fault that keeps every VM from working on a node, although the node is in the cluster.
 pub(super) fn node_fault(seen: CheckContext<'_>, at: At) -> Option<String> {
     let (name, node) = (seen.names[at], seen.node(at)?);
     if node.hypervisor_error().is_some() {
@@ -59,12 +59,12 @@ pub(super) fn node_fault(seen: CheckContext<'_>, at: At) -> Option<String> {
     node.pool.filter(|pool| pool.data >= 100).map(|_| format!("the pool on {name} is full"))
 }
 
-/// What keeps any VM from starting or arriving on a node, while those that run there can still leave.
+/// A full disk that keeps any VM from starting on a node or migrating to it. VMs that run there can still migrate away.
 pub(super) fn no_room(seen: CheckContext<'_>, at: At) -> Option<String> {
     seen.node(at)?.hardware.is_full.then(|| format!("/var/lib on {} is full", seen.names[at]))
 }
 
-/// Why a VM can't move live now; `None` if it can.
+/// Why a VM can't be live-migrated now; `None` if it can.
 pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Option<String> {
     let Some((view, source)) = seen.view.zip(seen.host(vm)) else { return Some("it is not running".to_owned()) };
     let (target, name) = (source.peer(), seen.names[source.peer()]);
@@ -107,13 +107,13 @@ pub(super) fn migration_obstacle(seen: CheckContext<'_>, vm: &VmStatus) -> Optio
     })
 }
 
-/// What keeps this VM, as opposed to all VMs, from starting on the survivor.
+/// The obstacles that keep this particular VM, as opposed to all VMs, from starting on the survivor.
 pub(super) fn failover_obstacles(seen: CheckContext<'_>, vm: &VmStatus, survivor: At) -> Vec<String> {
     let name = seen.names[survivor];
     let copy = seen.mirror_of(&vm.name).and_then(|mirror| {
         let replica = mirror.on(survivor)?;
         let data = if mirror.shared { "the data" } else { &mirror.resource };
-        // A copy that has lost its peer goes on calling itself UpToDate.
+        // A copy that has lost its peer still reports itself as UpToDate.
         let state = match replica.disk() {
             _ if mirror.split_brain() => "one side of a split brain",
             DiskState::UpToDate if replica.all(Device::connected) || seen.node(survivor.peer()).is_none() => {
@@ -131,7 +131,7 @@ pub(super) fn failover_obstacles(seen: CheckContext<'_>, vm: &VmStatus, survivor
         .collect()
 }
 
-/// Running VMs that the cluster would not take over, unless another check reports why.
+/// Reports running VMs that would not fail over, unless another check reports the reason.
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let Some(view) = seen.view.filter(|view| view.quorum && view.fencing_enabled) else { return Vec::new() };
     let down = view.down();

@@ -4,10 +4,10 @@ use super::trouble::{Kind, PAIR_OPTIONS, Trouble};
 use crate::pair::lvm::usage::Room;
 use crate::pair::lvm::{GROUP, POOL};
 
-/// The percentage from which on the pool is reported. From 90 % on, `hapair vm snapshot` refuses.
+/// Pool usage in percent at which a problem is reported. At 90 % or more, `hapair vm snapshot` refuses to run.
 const MANY: u64 = 80;
 
-/// What is wrong with the pool of a node.
+/// Reports a node's pool if it is filling up, full or damaged.
 pub(super) fn trouble(name: &str, room: Room) -> Option<Trouble> {
     let fullest = room.data.max(room.metadata);
     let usage = format!("lvs -a {GROUP}; vgs {GROUP}");

@@ -1,4 +1,4 @@
-//! Whether it is proved that each node can switch off the other, with the current fencing configuration.
+//! Whether a fencing test has shown that each node can switch off the other, with the current fencing configuration.
 
 use serde::Serialize;
 
@@ -6,39 +6,38 @@ use super::CheckContext;
 use super::trouble::{Kind, Trouble};
 use crate::pair::fencing::{Configuration, Proof};
 
-/// Whether the fencing of one node is proved.
+/// The fencing test status of one node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Proved {
     /// The node that would be switched off.
     pub node: String,
-    /// Whether that is proved.
     pub state: State,
-    /// The last proof, even if it is for another configuration.
+    /// The last successful test, even if it was for another configuration.
     pub last: Option<Proof>,
-    /// When the proof was skipped on request, if it was for the current configuration.
+    /// When the test was skipped on request, if the skip applies to the current configuration.
     pub skipped: Option<String>,
-    /// Why the last proof is void, or why that is unknown.
+    /// Why the last test is invalid, or why its validity is unknown.
     pub why: Option<String>,
 }
 
-/// Whether the fencing of a node is proved.
+/// Whether a node has a valid fencing test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum State {
-    /// Proved for the current configuration.
+    /// Tested with the current configuration.
     Proved,
-    /// Proved for another configuration or machine only.
+    /// Tested only with another configuration or machine.
     Void,
-    /// It is unknown whether the record is about the current configuration.
+    /// It is unknown whether the recorded test applies to the current configuration.
     Untold,
     /// Skipped on request.
     Skipped,
-    /// Never proved.
+    /// Never tested.
     Never,
 }
 
 impl Proved {
-    /// The state as text.
+    /// Describes the state for display.
     pub fn words(&self) -> String {
         let node = &self.node;
         let why = self.why.as_deref().unwrap_or("?");
@@ -64,7 +63,7 @@ impl Proved {
     }
 }
 
-/// The state for both nodes; empty if the cluster answers on neither of them, or is one without proofs (Heartbeat).
+/// The test status of both nodes; empty if the cluster answers on neither node, or has no fencing tests (Heartbeat).
 pub(super) fn all(seen: CheckContext<'_>) -> Vec<Proved> {
     let known = || seen.reached().map(|(_, node)| node);
     let Some((of, cib)) = known().find_map(|node| Some((node, node.fencing_configuration.as_ref()?))) else {
@@ -81,7 +80,7 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<Proved> {
         .into_iter()
         .zip(seen.nodes)
         .map(|(name, node)| {
-            // A node that does not answer is assumed to be the same machine.
+            // An unreachable node is assumed not to have been replaced.
             let replaced = |proof: &Proof| node.as_ref().is_ok_and(|node| !proof.is_for(&node.fencing));
             let proofs = || known().filter_map(|node| node.fencing.proofs.get(name));
             let skips = || known().filter_map(|node| node.fencing.skipped.as_ref());
@@ -108,7 +107,7 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<Proved> {
         .collect()
 }
 
-/// One trouble for each node whose fencing is not proved, with the command that proves it.
+/// Reports one problem for each node without a valid fencing test, with the command that runs the test.
 pub(super) fn troubles(proved: &[Proved]) -> Vec<Trouble> {
     const RISK: &str = "each node without a proof is switched off once, without warning; VMs have to be moved away first, and the command says so";
     let open = proved.iter().filter(|one| one.state != State::Proved);

@@ -11,7 +11,7 @@ use crate::plan::variables::mirror;
 /// The copies on one node, by the name of their resource.
 pub(super) type Replicas = BTreeMap<String, Replica>;
 
-/// The read for [`parse`].
+/// The command whose output [`parse`] reads.
 pub(super) fn read(answers: &Answers) -> Cmd {
     match answers.storage.layout {
         Layout::Ocfs2 => drbd::look(&answers.storage.resource, drbd::MINOR),

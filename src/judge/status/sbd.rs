@@ -1,6 +1,7 @@
-//! Faults that would keep SBD from fencing: a daemon that is not running, a disk that can't be read or has lost its header, an
-//! unread message. The cluster notices none of them: its fencing device answers from the node that it runs on, and reports the
-//! target as dead once the message has timed out, whether it was read or not (sbd(8)).
+//! Faults that would keep SBD from fencing: a daemon that is not running, a disk that can't be read or has lost its
+//! header, an unread message. The cluster notices none of these faults: the SBD fencing device answers from the node
+//! that it runs on, and reports the target as dead once the message has timed out, whether or not the target has read
+//! the message (sbd(8)).
 
 use super::CheckContext;
 use super::node::NodeStatus;
@@ -16,7 +17,7 @@ const RESTARTS: &str = "the cluster and SBD restart on this node; nothing else r
 const MUST_READ: &str = "if this node is fenced, it keeps running, but the other node takes over its VMs, and both write to the \
                          same disks";
 
-/// What is wrong with SBD; nothing if the fencing does not use it.
+/// Problems with SBD; empty if fencing does not use SBD.
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     let mut found = Vec::new();
     if !seen.answers.fencing.method.needs_watchdog() && !seen.reached().any(|(_, node)| node.fencing_by_sbd) {
@@ -42,7 +43,8 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     found
 }
 
-/// Adds the commands that empty the node, restart its cluster together with SBD, and take it out of standby.
+/// Adds the commands that drain the node, restart its cluster stack together with SBD, and take the node out of
+/// standby.
 fn restarted(trouble: Trouble, name: &str) -> Trouble {
     trouble
         .mend(name, format!("crm_standby -v on -N {name} && crm_resource --wait"), AWAY)
@@ -50,7 +52,8 @@ fn restarted(trouble: Trouble, name: &str) -> Trouble {
         .safe(name, format!("crm_standby -D -N {name}"))
 }
 
-/// SBD starts and stops with Corosync, so it is only missing where the cluster is running.
+/// Reports a stopped SBD daemon. SBD starts and stops with Corosync, so it is only expected where the cluster is
+/// running.
 fn daemon(name: &str, node: &NodeStatus, sbd: &Sbd, found: &mut Vec<Trouble>) {
     if sbd.running || node.cluster.is_err() {
         return;
@@ -62,7 +65,7 @@ fn daemon(name: &str, node: &NodeStatus, sbd: &Sbd, found: &mut Vec<Trouble>) {
 }
 
 fn watchdog(answers: &Answers, name: &str, sbd: &Sbd, found: &mut Vec<Trouble>) {
-    // The first watchdog has two names.
+    // `/dev/watchdog` is an alias of `/dev/watchdog0`.
     let one = |path: &str| if path == "/dev/watchdog" { "/dev/watchdog0".to_owned() } else { path.to_owned() };
     if let Some(held) = sbd.held.iter().find(|held| one(held) != one(&sbd.watchdog)) {
         let what = format!("SBD on {name} uses the watchdog {held}, but is configured for {}", sbd.watchdog);
@@ -113,7 +116,7 @@ fn check_disk(names: [&str; 2], name: &str, sbd: &Sbd, disk: &Disk, found: &mut 
             if sbd.running && !sbd.watched.contains(path) {
                 let what =
                     format!("SBD runs on {name} but does not watch {path}, one of its configured disks: {MUST_READ}");
-                // A watcher that has ended is restarted after five seconds (`-t` of sbd(8)).
+                // SBD restarts a watcher that has exited after five seconds (`-t` of sbd(8)).
                 let look = "sleep 10; systemctl status sbd; journalctl -b -u sbd";
                 let looked = Trouble::new(Kind::SbdUnwatched, Some(name), what).look(name, look);
                 found.push(restarted(looked, name));
@@ -139,7 +142,7 @@ fn check_disk(names: [&str; 2], name: &str, sbd: &Sbd, disk: &Disk, found: &mut 
     }
 }
 
-/// Reports a lost header. The new one must have the timeouts of the headers that are still there.
+/// Reports a lost header. The new header must have the same timeouts as the headers of the remaining disks.
 fn gone(name: &str, sbd: &Sbd, disk: &Disk) -> Trouble {
     let path = &disk.path;
     let time = |name: &str, usual: &str| {
@@ -164,7 +167,7 @@ fn gone(name: &str, sbd: &Sbd, disk: &Disk) -> Trouble {
         )
 }
 
-/// Reports a name that stands for a different disk on each node: messages written to one are not read from the other.
+/// Reports a path that refers to a different disk on each node, so that a node never sees its peer's messages.
 fn two_disks(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
     let [Some(first), Some(second)] = At::BOTH.map(|at| sbd(seen, at)) else { return };
     for disk in &first.disks {

@@ -1,12 +1,12 @@
-//! A first node whose peer has not joined yet.
+//! The status of a single node whose peer has not joined yet.
 
 use super::CheckContext;
 use super::trouble::{Kind, Trouble};
 
-/// What to do with the second machine and the answers.
+/// Instructions for adding the second machine.
 pub const HOW_TO_JOIN: &str = "give it a fresh system, put its `ssh` in the place of `later`, add `fencing`";
 
-/// One trouble takes the place of all that only say that the peer is missing.
+/// Replaces all problems that merely follow from the missing peer with a single problem.
 pub(super) fn replace_troubles(seen: CheckContext<'_>, troubles: &mut Vec<Trouble>) {
     const EXPECTED: [Kind; 6] = [
         Kind::Disconnected,

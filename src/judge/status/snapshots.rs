@@ -1,4 +1,4 @@
-//! Snapshots that could take the room of the VMs' disks, and scheduled snapshots that were not taken.
+//! Detects snapshots that could use up the space that the VMs' disks need, and scheduled snapshots that were missed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,8 @@ use crate::pair::device::bytes;
 use crate::pair::lvm::snapshots::{self, Commitment};
 use crate::pair::lvm::{GROUP, POOL};
 
-/// Seconds for which a scheduled snapshot may fail before that is reported: it waits for a resync, a move or another command.
+/// Seconds for which a scheduled snapshot may be overdue before it is reported. A snapshot has to wait for a resync, a
+/// live migration or another command.
 const PATIENCE: i64 = 15 * 60;
 
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
@@ -31,7 +32,8 @@ pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
     found
 }
 
-/// hapair refuses such a snapshot. But a pool can have them from an earlier release, a recovery or `--ignore`, and they are a person's to remove.
+/// Reports snapshots that could overfill the pool. hapair refuses to create such snapshots, but they can come from an
+/// earlier release, a recovery or `--ignore`, and only the administrator may remove them.
 fn overcommitted(node: &str, notes: &BTreeMap<String, String>) -> Option<Trouble> {
     // `dmsetup status`: `hapair-vm--web: 0 2105344 thin 12800 2105343`, with the size and the allocated sectors.
     let (prefix, mut pool, mut volumes) = (format!("device-{GROUP}-"), None, Vec::new());

@@ -1,4 +1,4 @@
-//! Split brain: both nodes have written without the other, and the writes of one have to be discarded.
+//! Split brain: both nodes have written while disconnected, and one node's writes have to be discarded.
 
 use std::cmp::Reverse;
 
@@ -7,7 +7,7 @@ use super::trouble::{Kind, Trouble};
 use crate::node::At;
 use crate::pair::drbd::mirror::{Mirror, Replica};
 
-/// The trouble of a mirror that has a split brain, or whose recovery from one was interrupted.
+/// Reports a mirror that has a split brain, or whose recovery from a split brain was interrupted.
 pub(super) fn trouble(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble> {
     let resource = &mirror.resource;
     let begun = seen.reached().find_map(|(_, node)| seen.at(node.recovery_keeps(resource)?));
@@ -38,7 +38,8 @@ pub(super) fn trouble(seen: CheckContext<'_>, mirror: &Mirror) -> Option<Trouble
     }))
 }
 
-/// The copy in use comes first, then the one that the cluster allows, then the one with more changes.
+/// Sorts the nodes by how likely their copy is the one to keep: the copy in use first, then a copy that the cluster has
+/// not banned, then the copy with more changes.
 fn likeliest_first(seen: CheckContext<'_>, mirror: &Mirror) -> Vec<At> {
     let mut nodes = At::BOTH.to_vec();
     nodes.sort_by_key(|at| {

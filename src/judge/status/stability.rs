@@ -1,5 +1,5 @@
-//! Guests that keep crashing, or have stopped answering. The nodes note both: `templates/vm/agent.tera` or
-//! `hapair crash-check`, and `hapair guest-check`.
+//! Detects guests that keep crashing or have stopped answering. The nodes record crashes (`templates/vm/agent.tera` or
+//! `hapair crash-check`) and hangs (`hapair guest-check`).
 
 use super::CheckContext;
 use super::node::NodeStatus;
@@ -7,7 +7,7 @@ use super::trouble::{Kind, Trouble};
 use super::vm::VmStatus;
 use crate::pair::crashes::{PERIOD, PERIOD_IN_WORDS};
 
-/// How often a guest has lately ended unasked on a node.
+/// How often a guest has terminated unexpectedly on a node within [`PERIOD`].
 fn crashes(node: &NodeStatus, vm: &str) -> usize {
     let times = node.notes.get(&format!("crashed-{vm}")).into_iter().flat_map(|times| times.split(' '));
     times.filter_map(|time| node.seconds_since(time)).filter(|age| *age < PERIOD).count()
@@ -40,7 +40,8 @@ fn hung(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Trouble> {
     Some(trouble.hapair(&format!("vm console {name}"), "none: read-only, unless you type something"))
 }
 
-/// For a guest without a check: its agent has run before, on either node, and has been gone for longer than a boot takes.
+/// Reports a guest without a `check` whose guest agent has run before, on either node, but has been missing for longer
+/// than a boot takes.
 fn lost_agent(seen: CheckContext<'_>, vm: &VmStatus) -> Option<Trouble> {
     const BOOT: i64 = 600;
     let (name, at) = (&vm.name, seen.host(vm)?);

@@ -26,7 +26,7 @@ fn output(text: &str) -> Output {
 
 pub(crate) const CIB: &str = r#"<configuration><resources><primitive id="fence-node1" class="stonith" type="fence_ipmilan"><instance_attributes id="p"><nvpair id="c" name="ip" value="192.0.2.11"/></instance_attributes></primitive></resources></configuration>"#;
 
-/// The record of a node after the fencing of both nodes was proved with this CIB.
+/// A node's fencing record after both nodes have passed the fencing test with this CIB.
 pub(crate) fn proved(cib: &str) -> String {
     let configuration = crate::pair::fencing::hash(cib, "i1").unwrap();
     let of = |victim: &str, by: &str| {
@@ -38,7 +38,7 @@ pub(crate) fn proved(cib: &str) -> String {
     format!("boot x\nuptime 1\nnow n\ninstall i1\n{}{}", of("node1", "node2"), of("node2", "node1"))
 }
 
-/// A healthy node, but for these outputs.
+/// A healthy node, except for the command outputs in `changed`.
 pub(crate) fn node_with(answers: &Answers, changed: &[(&'static str, &str)]) -> NodeStatus {
     let proofs = proved(CIB);
     let usual = [
@@ -231,7 +231,7 @@ fn a_node_that_is_off_is_the_one_cause_of_everything_else() {
     let follows = gone.troubles.iter().filter(|trouble| trouble.because.as_ref() == Some(&cause));
     let follows: Vec<&str> = follows.map(|trouble| trouble.kind.name()).collect();
     assert_eq!(follows, ["link-down", "disconnected", "node-offline", "resource-down"]);
-    // A node that only hapair can't reach is still active: it causes no other trouble.
+    // A node that the cluster can reach but hapair can't is still active, so it causes no other problem.
     left.cluster = Ok(view());
     let ours = status([Ok(left), Err(Lost::Unreachable("no answer".into()))]);
     assert_eq!(causes(&ours), ["link-down", "node-unreachable"]);
@@ -321,7 +321,7 @@ fn a_constraint_of_drbds_handler_is_reported_only_when_both_sides_are_good() {
     let left = with_view(forbidden);
     assert_eq!(names(&left), ["drbd-fence-left"]);
     assert!(left.troubles[0].mend[0].command.contains("rsc_location[@id='drbd-fence-by-handler-r0-drbd-r0-clone']"));
-    // While one node is lost, the constraint is right.
+    // While one node is lost, the constraint is legitimate.
     let mut view = view();
     forbidden(&mut view);
     let mut alone = node(GOOD, MOUNTS);

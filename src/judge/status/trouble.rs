@@ -1,5 +1,5 @@
-//! Something that is wrong, with the commands that fix it and their risks. hapair never runs them by itself: most of them
-//! need somebody who knows what happened.
+//! A problem, with the commands that fix it and their risks. hapair never runs these commands by itself, because most
+//! of them need an administrator who knows what happened.
 
 mod kind;
 
@@ -7,58 +7,55 @@ use serde::Serialize;
 
 pub use self::kind::{Kind, Property};
 
-/// Something that is wrong.
+/// A problem found on a running pair.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Trouble {
-    /// Its kind.
     #[serde(rename = "name")]
     pub kind: Kind,
-    /// The node, if it is about one node.
+    /// The affected node, if the problem concerns a single node.
     pub node: Option<String>,
-    /// The cluster's resource or clone, or the node's disk, array, file system, bridge or link, if it is about one.
+    /// The affected cluster resource or clone, or the node's affected disk, array, file system, bridge or link, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource: Option<String>,
-    /// Description.
     pub what: String,
-    /// The commands that fix it, in this order.
+    /// The remedies, in the order in which to run them.
     pub mend: Vec<Mend>,
-    /// The trouble that causes this one; both end together.
+    /// The root cause, if this problem follows from another and ends together with it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub because: Option<Cause>,
 }
 
-/// The trouble that causes another one.
+/// Identifies the problem that causes another problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Cause {
-    /// Its kind.
     #[serde(rename = "name")]
     pub kind: Kind,
-    /// The node that it is about, if it is about one.
+    /// The affected node, if any.
     pub node: Option<String>,
-    /// The resource that it is about, if it is about one.
+    /// The affected resource, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resource: Option<String>,
 }
 
-/// A command that fixes something.
+/// A remedy: one command that helps to diagnose or fix a problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Mend {
-    /// Where to run it.
+    /// Where to run the command.
     pub on: String,
     /// The command, or what to do by hand.
     pub command: String,
-    /// What can go wrong, or what it costs.
+    /// What can go wrong, or what the command costs.
     pub risk: String,
     /// The name that the command asks for before it acts.
     #[serde(skip)]
     pub confirm: Option<String>,
 }
 
-/// Stands for the options with which a hapair command finds this pair.
+/// Placeholder for the options with which a hapair command finds this pair.
 pub const PAIR_OPTIONS: &str = "--answers FILE";
 
 impl Trouble {
-    /// How its consequences refer to it.
+    /// The reference to this problem that its consequences store in `because`.
     pub fn as_cause(&self) -> Cause {
         Cause { kind: self.kind, node: self.node.clone(), resource: self.resource.clone() }
     }
@@ -72,7 +69,7 @@ impl Trouble {
         self
     }
 
-    /// Names the cluster's resource that it is about.
+    /// Sets the affected resource.
     pub(super) fn about(self, resource: &str) -> Self {
         Self { resource: Some(resource.to_owned()), ..self }
     }
@@ -82,7 +79,7 @@ impl Trouble {
         self.mend("here", format!("hapair {command} {PAIR_OPTIONS}"), risk)
     }
 
-    /// Notes the name that the last command asks for.
+    /// Records the name that the most recently added command asks for as confirmation.
     pub(super) fn confirmed_by(mut self, name: &str) -> Self {
         if let Some(mend) = self.mend.last_mut() {
             mend.confirm = Some(name.to_owned());
@@ -95,7 +92,7 @@ impl Trouble {
         self.mend(on, command, "none")
     }
 
-    /// Adds a command that only shows what is wrong.
+    /// Adds a read-only diagnostic command.
     pub(super) fn look(self, on: &str, command: impl Into<String>) -> Self {
         self.mend(on, command, "none: read-only")
     }

@@ -1,4 +1,5 @@
-//! What somebody is doing to the pair now, and which troubles are only its passing states.
+//! The operations that are currently running on the pair, and which problems are only their expected intermediate
+//! states.
 
 use serde::Serialize;
 
@@ -11,24 +12,24 @@ use crate::run::lock::Who;
 use crate::run::record::RENEWED_EVERY;
 use crate::time;
 
-/// A run that has locked the nodes, or a job there.
+/// A hapair run that has locked the nodes, or a job on a node.
 #[derive(Debug, Clone, Serialize)]
 pub struct Activity {
-    /// The words after `hapair`.
+    /// The command's arguments after `hapair`.
     pub command: String,
-    /// Who has started it; an earlier release names only its machine.
+    /// Who started the run; an earlier release records only the machine.
     pub by: String,
-    /// When it began to change the pair.
+    /// When the run started to change the pair.
     pub since: jiff::Timestamp,
-    /// Of its hapair, on the machine where that runs.
+    /// Process id of hapair, on the machine where it runs.
     pub process: u32,
-    /// Those in one sentence.
+    /// Command, user and start time in one sentence.
     pub headline: String,
-    /// Its current action, if known.
+    /// The current action, if known.
     pub doing: String,
-    /// How far that is.
+    /// Progress of the current action.
     pub percent: Option<f64>,
-    /// What would be wrong without it: see [`ClusterStatus::excuse_passing_states`].
+    /// Problems that are expected during this run: see [`ClusterStatus::excuse_passing_states`].
     pub passing: Vec<Trouble>,
 }
 
@@ -40,7 +41,8 @@ impl Activity {
         Some(Self { command, by, since, process, headline, doing, percent, passing: Vec::new() })
     }
 
-    /// Unless it has missed a renewal: then it was killed, and what it has left is a problem.
+    /// The run that holds a node's lock. `None` if the run has missed a lock renewal: then the run was killed, and the
+    /// state it left behind is a real problem.
     fn of_lock(node: &NodeStatus) -> Option<Self> {
         let number = |name: &str| node.notes.get(name)?.parse::<u64>().ok();
         let is_alive = node.notes.get("lock-boot") == node.notes.get("boot")
@@ -57,13 +59,13 @@ impl Activity {
         Self::new(who, format!("copying the disks of {vm}"), percent.map(real))
     }
 
-    /// Whether the pair's other VMs are as safe as without it.
+    /// Whether the run affects a single VM and leaves the other VMs as safe as before.
     pub fn is_about_one_vm(&self) -> bool {
         matches!(self.command.split(' ').next(), Some("vm" | "backup"))
     }
 }
 
-/// Each run once; its job knows the progress best.
+/// Lists each run once. A run's job is preferred to its lock, because the job has the more accurate progress.
 pub(super) fn all(seen: CheckContext<'_>) -> Vec<Activity> {
     let nodes = || seen.reached().map(|(_, node)| node);
     let jobs = nodes().flat_map(|node| {
@@ -76,7 +78,8 @@ pub(super) fn all(seen: CheckContext<'_>) -> Vec<Activity> {
 }
 
 impl ClusterStatus {
-    /// For people: moves the troubles that are part of what is under way to that. Preconditions have to see them all.
+    /// Moves the problems that a running operation is expected to cause from `troubles` to the operation's `passing`.
+    /// For display only: precondition checks must see all problems.
     pub fn excuse_passing_states(&mut self) {
         for index in 0..self.under_way.len() {
             let causes = self.causes().filter(|it| is_caused_by(&self.under_way[index].command, self, it));
@@ -93,8 +96,8 @@ impl ClusterStatus {
     }
 }
 
-/// Whether the command that holds the nodes' lock brings this about. A node's absence is planned only where the command takes that very
-/// node down, so a command that is not listed hides nothing.
+/// Whether `command`, which holds the nodes' lock, is expected to cause this problem. A node's absence is expected only
+/// if the command takes that particular node down. A command that is not listed here hides no problem.
 pub fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) -> bool {
     let has = |property| trouble.kind.has(property);
     let is_away = |node: &str| has(Property::NodeAway) && trouble.node.as_deref() == Some(node);
@@ -113,7 +116,7 @@ pub fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) ->
             is_away(node) || has(Property::PeerAway) || has(Property::VmChange)
         }
         ["install" | "step" | "witness" | "update", ..] | ["config", "edit"] => {
-            // To prove its fencing, each node is switched off once.
+            // The fencing test switches each node off once.
             let mut open =
                 status.fencing.proved.iter().filter(|it| !matches!(it.state, State::Proved | State::Skipped));
             has(Property::VmChange)
@@ -124,7 +127,7 @@ pub fn is_caused_by(command: &str, status: &ClusterStatus, trouble: &Trouble) ->
     }
 }
 
-/// Whether the command is the operation that has not ended, or one of its stages.
+/// Whether `command` is the unfinished operation that `kind` reports, or one of its stages.
 fn is_continued_by(command: &str, kind: Kind) -> bool {
     let verb = command.split(' ').next().unwrap_or_default();
     match kind {
@@ -132,7 +135,7 @@ fn is_continued_by(command: &str, kind: Kind) -> bool {
         Kind::ReplacementUnfinished => {
             ["node replace", "prove", "config rotate-keys", "vm move"].iter().any(|stage| command.starts_with(stage))
         }
-        // A replacement ends with new keys, and begins by catching up.
+        // A node replacement starts with a catch-up and ends with a key rotation.
         _ => ["install", "config", "prove", "catch-up"].contains(&verb) || command.starts_with("node replace"),
     }
 }

@@ -1,5 +1,6 @@
-//! Operations that have begun and not ended. Each is one problem, with the command that finishes it. Whatever it has left half done
-//! follows from that problem, because any other repair would work against the operation.
+//! Operations that were started but not finished. Each is reported as one problem, with the command that finishes it.
+//! Anything that the operation left half done is marked as a consequence of that problem, because a separate repair
+//! would work against the operation.
 
 use super::CheckContext;
 use super::trouble::{Kind, Property, Trouble};
@@ -65,12 +66,12 @@ fn update(seen: CheckContext<'_>) -> Option<Trouble> {
     Some(trouble.hapair(&format!("update{option}"), CONTINUES).confirmed_by(seen.answers.cluster.as_str()))
 }
 
-/// Whether an unfinished operation brings this problem about, and ends it when it is finished.
+/// Whether the unfinished operation `cause` causes `effect`, so that finishing the operation also resolves `effect`.
 pub(super) fn explains(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
     let is = |kinds: &[Kind]| kinds.contains(&effect.kind);
     let is_same_node = cause.node == effect.node;
     let is_about_vm = seen.vms.iter().any(|vm| effect.resource.as_ref() == Some(&vm.name));
-    // A node that is off has to be switched on first, and a lost one has to be fenced.
+    // A node that is off has to be switched on first, and a lost node has to be fenced.
     if is(&[Kind::NodeUnreachable, Kind::NodeUnclean]) {
         return false;
     }

@@ -10,12 +10,12 @@ use crate::pair::ups::{HOLD, LOGIN_ADVICE, LOGIN_FAILURE, Reading, Settings};
 /// What a node knows about its power.
 #[derive(Debug, Clone)]
 pub struct UpsStatus {
-    /// Or why there is none.
+    /// The UPS reading, or the reason why there is none.
     pub reading: Result<Reading, String>,
     is_watched: bool,
-    /// The cluster keeps the VMs off because of a battery.
+    /// Whether the cluster keeps the VMs off because of a low battery.
     holds_vms: bool,
-    /// Why the login that the answers give for a foreign NUT server fails.
+    /// The error from logging in to an external NUT server with the credentials in the answers.
     login_failure: Option<String>,
 }
 
@@ -37,13 +37,13 @@ impl UpsStatus {
         Some(Self { reading, is_watched: state.starts_with("activ"), holds_vms: cib.contains(HOLD), login_failure })
     }
 
-    /// For a table.
+    /// A short description for a table cell.
     pub fn words(&self) -> String {
         self.reading.as_ref().map_or_else(|_| "no answer".to_owned(), Reading::words)
     }
 }
 
-/// Adds the troubles of the UPSes, and names them as the reason why all VMs are stopped.
+/// Adds the UPS problems. If a low battery has stopped all VMs, also rewords the `all-stopped` problem to say so.
 pub(super) fn add_troubles(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
     let is_shared = seen.answers.ups.len() == 1;
     let is_waiting = |name: &str| {

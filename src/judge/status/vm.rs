@@ -1,4 +1,4 @@
-//! The state of the VMs: those of the answers, and all others that the cluster has.
+//! The state of the VMs in the answers, and of all other VMs in the cluster.
 
 use serde::Serialize;
 
@@ -13,28 +13,29 @@ use crate::pair::vm_id::{RECORD, VmId};
 /// The state of a VM.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct VmStatus {
-    /// Its name, which is also the id of its resource.
+    /// The VM's name, which is also its Pacemaker resource id.
     pub name: String,
     /// `Started`, `Stopped`...; `unknown` if no cluster answers; `not in the CIB`.
     pub role: String,
-    /// The node it runs on.
+    /// The node that the VM runs on.
     pub node: Option<String>,
-    /// Since when it has been running there, by Pacemaker's clock.
+    /// When the VM started on `node`, by Pacemaker's clock.
     pub since: Option<String>,
-    /// The same for people, and by its QEMU where there is one: Pacemaker also counts a changed definition as a start.
+    /// The start time, formatted for display. The start of the QEMU process is preferred, because Pacemaker also counts
+    /// a changed definition as a start.
     #[serde(skip)]
     pub started: Option<String>,
-    /// Memory in MiB that it needs; `None` if the user wrote its configuration, or the answers lack it.
+    /// The VM's memory in MiB; `None` if the user wrote the VM's configuration, or the VM is not in the answers.
     pub memory_mib: Option<u64>,
-    /// Why it can't move now; `None` if it can.
+    /// Why the VM can't be live-migrated now; `None` if it can.
     pub bound: Option<String>,
-    /// It is meant to be stopped.
+    /// Whether the VM is meant to be stopped.
     pub to_stop: bool,
-    /// Why it does not work although it should run.
+    /// Why the VM is out of service although it should be running.
     pub downtime: Option<Downtime>,
-    /// What the hypervisor says about it, if it is started and the hypervisor answers.
+    /// The state that the hypervisor reports, if the VM is started and the hypervisor answers.
     pub guest: Option<GuestState>,
-    /// The changes that wait for its restart; known under KVM only.
+    /// The changes that take effect at the VM's next restart; known under KVM only.
     pub pending: Vec<String>,
 }
 
@@ -55,9 +56,9 @@ pub fn id(nodes: &[Result<NodeStatus, Lost>; 2], vm: &str) -> VmId {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Downtime {
-    /// Its guest does not run.
+    /// The guest is not running.
     Off,
-    /// Its guest is paused, or waits for its disk.
+    /// The guest is paused, or is waiting for its disk.
     Frozen,
 }
 

@@ -1,4 +1,4 @@
-//! The web page that the nodes serve.
+//! Problems with the web page that the nodes serve.
 
 use jiff::Timestamp;
 
@@ -6,7 +6,7 @@ use super::CheckContext;
 use super::trouble::{Kind, Trouble};
 use crate::time;
 
-/// In seconds. Less than the 30 days at which certbot renews.
+/// How long before expiry a certificate is reported, in seconds. This is less than the 30 days at which certbot renews.
 const WARNED: i64 = 21 * 24 * 3600;
 
 pub(super) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {

@@ -1,4 +1,4 @@
-//! The witness, as the nodes see it: only their view counts, so hapair does not ask the witness itself.
+//! The witness, as the nodes see it. Only the nodes' view matters, so hapair does not query the witness itself.
 
 use serde::Serialize;
 
@@ -15,7 +15,7 @@ use crate::pair::quorum::{LAST_NODE, NO_VOTE, WITHOUT_WITNESS};
 pub enum Connection {
     /// The witness answers.
     Connected,
-    /// It does not.
+    /// The witness does not answer.
     Disconnected,
     /// corosync-qdevice does not run.
     Stopped,
@@ -25,7 +25,7 @@ impl Connection {
     /// The command whose output [`Connection::parse`] reads.
     pub const QUERY: [&str; 2] = ["corosync-qdevice-tool", "-s"];
 
-    /// The state in that output.
+    /// Parses the output of [`Connection::QUERY`].
     pub fn parse(output: &Output) -> Self {
         match output.text().lines().find_map(|line| line.strip_prefix("State:")).map(str::trim) {
             Some("Connected") => Self::Connected,
@@ -34,7 +34,7 @@ impl Connection {
         }
     }
 
-    /// As in JSON.
+    /// The state's name, as in the JSON output.
     pub fn word(self) -> &'static str {
         match self {
             Self::Connected => "connected",
@@ -47,16 +47,16 @@ impl Connection {
 /// The state of the witness.
 #[derive(Debug, Clone, Serialize)]
 pub struct WitnessStatus {
-    /// Where the nodes reach it.
+    /// The address at which the nodes reach the witness.
     pub address: String,
     /// `None` for a node on which the cluster is not known to run.
     pub nodes: [Option<Connection>; 2],
-    /// What its loss means, or has meant.
+    /// Describes the consequences of losing the witness, or of a loss that has already happened.
     pub loss: String,
 }
 
 impl WitnessStatus {
-    /// Whether each node on which the cluster runs is connected to it.
+    /// Whether every node that runs the cluster is connected to the witness.
     pub fn votes(&self) -> bool {
         self.nodes.iter().any(Option::is_some) && self.nodes.iter().flatten().all(|it| *it == Connection::Connected)
     }
@@ -66,7 +66,7 @@ fn connection(seen: CheckContext<'_>, at: At) -> Option<Connection> {
     seen.node(at).filter(|node| node.cluster.is_ok())?.witness
 }
 
-/// What a node does that has lost quorum.
+/// Describes what a node does when it loses quorum.
 fn without_quorum(answers: &Answers) -> &'static str {
     if answers.fencing.method.watchdog().is_some() { "resets itself, with its VMs" } else { "takes nothing over" }
 }
@@ -76,7 +76,7 @@ fn has_noted(seen: CheckContext<'_>, at: At, path: &str) -> bool {
     seen.node(at).is_some_and(|node| path.rsplit('/').next().is_some_and(|name| node.notes.contains_key(name)))
 }
 
-/// Whether the nodes do without their watchdogs, because one of them lacks the witness.
+/// Whether watchdog fencing is suspended because a node can't reach the witness.
 pub(super) fn is_suspended(seen: CheckContext<'_>) -> bool {
     At::BOTH.into_iter().any(|at| has_noted(seen, at, WITHOUT_WITNESS))
 }
@@ -105,7 +105,7 @@ pub(super) fn status(seen: CheckContext<'_>) -> Option<WitnessStatus> {
     Some(WitnessStatus { address, nodes, loss })
 }
 
-/// What keeps a node from going on without its peer.
+/// The obstacle to failover if the survivor lacks the witness's vote.
 pub(super) fn obstacle(seen: CheckContext<'_>, survivor: At) -> Option<String> {
     connection(seen, survivor).filter(|it| *it != Connection::Connected && !is_independent(seen, survivor))?;
     Some(format!(

@@ -1,4 +1,4 @@
-//! What a node's journal says about its boots, the cluster and the VMs, and what its audit log says about people.
+//! Parses a node's journal for boots, cluster events and VM events, and the node's audit log for user actions.
 
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -7,22 +7,22 @@ use crate::node::named::{Outputs, Reads};
 use crate::node::{Cmd, Output};
 use crate::run::audit::{self, Entry};
 
-/// The most lines that are read from a node: the latest.
+/// The maximum number of journal entries read from a node; the latest entries are read.
 const MOST_LINES: &str = "20000";
 const WANTED: &str = "Result of (probe|start|stop|migrate_to|migrate_from) operation|Result of monitor operation .*: (?!ok|OK|Cancelled)|\
     Node .* state is now (lost|member)|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'|^the UPS is: |^on the page: ";
-/// A boot whose journal ends this many microseconds after `Journal stopped`, or sooner, was shut down.
+/// A boot ended in a clean shutdown if its journal ends within this many microseconds after `Journal stopped`.
 const LAST_WORDS: i64 = 10_000_000;
 
-/// Something that a node has noted.
+/// An event that a node has logged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Sign {
-    /// Its last line before it booted again.
+    /// The node's last journal entry before the next boot.
     Ended {
         is_clean: bool,
     },
     Booted,
-    /// Of an operation on a resource of this node. `failure`: what Pacemaker says, unless it went well.
+    /// The result of an operation on a resource on this node. `failure` is Pacemaker's message if the operation failed.
     Result {
         operation: String,
         resource: String,
@@ -35,11 +35,11 @@ pub(super) enum Sign {
         victim: String,
         failure: Option<String>,
     },
-    /// The guest check cuts the power of this VM.
+    /// The guest health check is powering off this VM.
     Hung(String),
-    /// This VM has reset itself, of which the cluster sees nothing.
+    /// This VM has reset itself, which the cluster does not notice.
     Rebooted(String),
-    /// The new state of its UPS, in words.
+    /// A description of the new state of the node's UPS.
     Ups(String),
     /// A line of the audit log.
     Audit(Entry),
@@ -49,7 +49,7 @@ pub(super) enum Sign {
         command: String,
         author: Option<String>,
     },
-    /// What somebody has done on the web page of such a release.
+    /// A user's action on the web page of hapair 0.3.0 or earlier.
     Web(String),
 }
 
@@ -67,7 +67,8 @@ struct Boot {
     last_entry: i64,
 }
 
-/// The whole journal is read, since the cause of a start may be much older than the start. The audit log is read `since` then.
+/// The commands that read a node's logs. `since` limits only the audit log: the whole journal is read, because the
+/// cause of a VM start may be much older than the start.
 pub fn reads(since: Timestamp) -> Reads {
     vec![
         ("audit", audit::read_since(since)),
@@ -77,7 +78,7 @@ pub fn reads(since: Timestamp) -> Reads {
     ]
 }
 
-/// The read for [`crashes`]. It begins at the whole second.
+/// The command whose output [`crashes`] parses. `time` is rounded down to a whole second.
 pub fn read_since(time: Timestamp) -> Cmd {
     read_lines(["--since", &format!("@{}", time.as_second())])
 }
@@ -96,7 +97,7 @@ fn lines(output: &Output) -> Vec<(i64, String)> {
     lines.filter_map(|line| Some((line.time.parse().ok()?, line.message))).collect()
 }
 
-/// The resources that a monitor has found gone, and when.
+/// The resources that a monitor operation found not running, each with the time.
 pub fn crashes(output: &Output) -> Vec<(Timestamp, String)> {
     let crash = |(time, text): (i64, String)| match sign(&text)? {
         Sign::Result { operation, resource, failure: Some(why) } if is_crash(&operation, &why) => {
@@ -107,12 +108,13 @@ pub fn crashes(output: &Output) -> Vec<(Timestamp, String)> {
     lines(output).into_iter().filter_map(crash).collect()
 }
 
-/// Pacemaker's case differs between its releases.
+/// Whether a failed operation means that the guest crashed. The capitalization of the message differs between Pacemaker
+/// releases.
 pub(super) fn is_crash(operation: &str, failure: &str) -> bool {
     operation == "monitor" && failure.to_lowercase().starts_with("not running")
 }
 
-/// With their times in microseconds, by the node's clock.
+/// All events of a node, with their times in microseconds by the node's clock.
 pub(super) fn signs(outputs: &Outputs) -> Vec<(i64, Sign)> {
     let lines = lines(&outputs["lines"]);
     let stops: Vec<i64> = lines.iter().filter(|(_, text)| text == "Journal stopped").map(|(time, _)| *time).collect();
@@ -127,12 +129,12 @@ pub(super) fn signs(outputs: &Outputs) -> Vec<(i64, Sign)> {
 }
 
 fn sign(message: &str) -> Option<Sign> {
-    // First: it may quote what a stranger has typed.
+    // Match web entries first, because they may quote untrusted input.
     if let Some(text) = message.strip_prefix("on the page: ") {
         return Some(Sign::Web(text.to_owned()));
     }
     let message = message.split(" | ").next()?.trim();
-    // Pacemaker begins with the level.
+    // Pacemaker prefixes its messages with the log level.
     let message = message.split_once(": ").filter(|(level, _)| !level.contains(' ')).map_or(message, |(_, rest)| rest);
     let (head, tail) = message.split_once(": ").unwrap_or((message, ""));
     let failure = (!tail.eq_ignore_ascii_case("ok")).then(|| tail.to_owned());
@@ -145,7 +147,7 @@ fn sign(message: &str) -> Option<Sign> {
         ["Peer", victim, "was", "terminated", ..] => Sign::Fenced { victim: victim.to_owned(), failure: None },
         ["Peer", victim, "was", "not", ..] => Sign::Fenced { victim: victim.to_owned(), failure },
         [vm, "has", "not", "answered", ..] => Sign::Hung(vm.to_owned()),
-        // The copy that tests a backup is no VM.
+        // Skip the temporary guest that test-boots a backup.
         ["event", "'reboot'", "for", "domain", vm] if !vm.starts_with("'_") => {
             Sign::Rebooted(vm.trim_matches('\'').to_owned())
         }

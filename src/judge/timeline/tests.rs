@@ -1,11 +1,11 @@
-//! Journals with the lines of Pacemaker, and the outages that follow from them.
+//! Tests that derive outages from journals with Pacemaker messages.
 
 use serde_json::json;
 
 use super::*;
 use crate::node::Output;
 
-/// A node's answer. All times are seconds; `now` is its clock.
+/// A node's output for `journal::reads`. All times are in seconds; `now` is the node's clock.
 fn journal(now: i64, boots: &[(i64, i64)], lines: &[(i64, &str)]) -> Outputs {
     let boot = |(first, last): &(i64, i64)| json!({"first_entry": first * SECOND, "last_entry": last * SECOND});
     let line = |(time, text): &(i64, &str)| {
@@ -27,7 +27,7 @@ fn journal(now: i64, boots: &[(i64, i64)], lines: &[(i64, &str)]) -> Outputs {
     texts.into_iter().map(|(name, text)| (name, Output { stdout: text.into(), ..Output::default() })).collect()
 }
 
-/// The kinds, with each outage behind its start.
+/// The kinds of all events, with each outage appended to the start that ended it.
 fn told(first: &Outputs, second: Option<&Outputs>) -> String {
     let word = |event: &Event| match event.outage {
         Some(Outage { cause, seconds }) => format!("{}({cause:?} {seconds})", event.kind),
@@ -200,10 +200,11 @@ fn the_first_start_after_the_proof_of_the_fencing_is_no_takeover() {
             .ends_with("(NodeLost 10)")
     );
     for (own, peers) in [
-        // The survivor has booted, and the victim's journal has the guest or is missing.
+        // The survivor has rebooted, and the fenced node's journal either mentions the guest or is missing.
         (&[probe][..], Some(&[(10, "start ok")][..])),
         (&[probe], None),
-        // The journals no longer have its start. The victim probes when it is back; the survivor did at its own boot.
+        // The guest's start has been rotated out of the journals. The fenced node probes when it returns; the survivor
+        // probed at its own boot.
         (&[], Some(&[probe])),
         (&[(10, probe.1)], Some(&[])),
     ] {

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::CHECKS;
 use super::Weight::{Either, Error, Warning};
 
-/// The page `docs/checks.md`.
+/// Generates `docs/checks.md`.
 pub fn page() -> String {
     let mut page = String::from(
         "# The preflight\n\n\

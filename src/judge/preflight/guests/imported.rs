@@ -1,10 +1,10 @@
-//! What a guest that is taken over needs from the nodes, once it has the pair's disks and network.
+//! What an imported guest needs from the nodes once its configuration is adapted to the pair's disks and network.
 
 use crate::answers::{Answers, Firmware, Vm, VmSource};
 use crate::pair::guest::taken::{self, Place, adapt};
 use crate::pair::guest::{Guest, Language, Need, masked};
 
-/// `None` if the VM has no definition.
+/// The requirements of an imported VM; `None` if the VM has no definition.
 pub(super) fn guest(answers: &Answers, language: Language, vm: &Vm) -> Option<Guest> {
     let uefi = matches!(vm.source, VmSource::Made { firmware: Firmware::Uefi, .. });
     let cards: Vec<(&str, &str)> = vm.interfaces().iter().map(|card| (card.bridge.as_str(), "")).collect();
@@ -28,14 +28,14 @@ pub(super) fn guest(answers: &Answers, language: Language, vm: &Vm) -> Option<Gu
     if language == Language::Libvirt {
         guest.needs.extend([&guest.name, &guest.uuid].into_iter().flatten().cloned().map(Need::Identity));
     }
-    // These are in the answers.
+    // Memory size and MAC addresses come from the answers.
     guest.memory_mib = None;
     guest.macs.clear();
     Some(guest)
 }
 
-/// The configuration of a guest that is being taken over, for the hypervisor to judge. It lacks what only the install brings: disks,
-/// firmware and packages.
+/// The configuration of a guest that is being imported, for validation by the hypervisor. The configuration omits what
+/// only the install provides: disks, firmware and packages.
 pub(super) fn trial(answers: &Answers, language: Language, vm: &Vm) -> Option<Need> {
     let (own, VmSource::Made { memory_mib, vcpus, firmware, .. }) = (vm.definition()?, &vm.source) else { return None };
     let packages = taken::read(language, &own.text).ok()?.packages;

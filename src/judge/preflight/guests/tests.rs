@@ -8,7 +8,8 @@ fn own(language: Language, name: &str, text: &str) -> Own {
     Own { name: name.to_owned(), defined: false, guest: Guest::read(language, text).expect("a configuration") }
 }
 
-/// A pair with a mounted shared file system and vm01 as `text` defines it. `host`: what each node has of what the VM needs.
+/// A pair with a mounted shared file system, and vm01 as defined by `text`. `host` gives, for each node, the state of
+/// what the VM needs.
 fn sample(language: Language, text: &str, host: [&[(&str, &str)]; 2]) -> Sample {
     let mut sample = Sample::default();
     sample.answers.vms.truncate(1);
@@ -48,7 +49,7 @@ fn files_and_bridges_that_only_one_node_has_are_refused() {
     // A VM that is already defined only causes warnings, and does not stop an install.
     sample.guests.own[0].defined = true;
     assert!(sample.find().len() == 3 && !sample.find().iter().any(|finding| finding.error), "{:?}", sample.find());
-    // Both nodes have a file with that name, but not the same one.
+    // Both nodes have a file with the kernel's name, but the files differ.
     sample.guests.host[1].insert(kernel.to_owned(), "8000001".to_owned());
     assert!(sentences(&sample)[1].contains("is not the same file on both nodes"), "{:?}", sentences(&sample));
 }
@@ -62,7 +63,7 @@ fn files_that_both_nodes_have_or_share_are_no_finding() {
     assert_eq!(sentences(&sample(Language::Xl, text, [both, both])), Vec::<String>::new());
     let text = "<domain type='kvm'>\n<name>vm01</name>\n<cpu mode='host-model'/><devices><emulator>/usr/bin/qemu-system-x86_64</emulator>\
                 <interface type='network'><source network='lan'/></interface></devices></domain>";
-    // The install brings the emulator.
+    // The install provides the emulator.
     let host: &[(&str, &str)] = &[("file:/usr/bin/qemu-system-x86_64", "no"), ("network:lan", "yes")];
     assert_eq!(sentences(&sample(Language::Libvirt, text, [host, host])), Vec::<String>::new());
 }
@@ -108,7 +109,7 @@ fn no_two_vms_share_an_address_a_uuid_or_a_disk() {
     sample.answers.vms.push(other);
     sample.guests.own.push(own(Language::Xl, "vm02", &text.replace("vm01", "vm02")));
     assert_eq!(sample.names(), ["vm-twice"; 3]);
-    // A VM that hapair creates, with the address of a node's own network card.
+    // A VM that hapair creates, with the MAC address of a node's network interface.
     sample = Sample::default();
     if let VmSource::Made { interfaces, .. } = &mut sample.answers.vms[0].source {
         interfaces[0].mac = Some("52:54:00:00:01:02".to_owned());
@@ -146,7 +147,7 @@ fn images_that_do_not_fit_on_the_mirror_are_refused_before_the_copy() {
         sentences(&sample),
         ["image-space true: the disk images of the VMs contain 3 GiB, but the mirrored device has only 2 GiB"]
     );
-    // On a running pair, what is left counts.
+    // On a running pair, the images are compared with the free space.
     sample.guests.images = Images { data: 2 << 30, free: Some(1 << 30) };
     assert_eq!(
         sentences(&sample),
@@ -170,7 +171,7 @@ fn a_processor_that_one_node_lacks_is_reported() {
     assert!(sentences(&own).iter().any(|told| told.starts_with("vm-config false: vm01 gets")), "{:?}", sentences(&own));
 }
 
-/// The real script on this machine.
+/// Runs the real script on this machine.
 #[test]
 fn the_script_reports_what_a_node_has() {
     use crate::node::{Transport as _, local::Local};

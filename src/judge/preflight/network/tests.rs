@@ -130,7 +130,7 @@ fn large_packets_must_pass_where_small_ones_do() {
     let mut sample = Sample::default();
     let port = corosync(&sample);
     sample.wire.0[0].packets = vec![(peer(), 9000, "silent".to_owned()), (peer(), 1500, "open".to_owned())];
-    // Nothing passes at all: the check of the port reports that.
+    // No packet passes at all, which is left to the `port` check.
     assert!(sample.names().is_empty());
     sample.wire.0[0].ports = vec![(port, peer(), "open".to_owned())];
     let findings = sample.find();

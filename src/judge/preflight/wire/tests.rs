@@ -68,7 +68,7 @@ fn kvms_live_migration_has_ports_of_its_own() {
     assert_eq!((trial.listen.len(), trial.listen[1].as_str()), (63, "tcp:10.77.0.2:49154"));
     assert!(trial.talk[1].starts_with("many:10.77.0.1:10.77.0.2:49152,49154,"), "{:?}", trial.talk);
     assert_eq!(trial.talk[2..], ["bye:10.77.0.1:10.77.0.2:49152"]);
-    // A filter that lets only the first port through: it is reported once, with the first closed port.
+    // A filter that lets only the first port through is reported once, with the first closed port.
     let said = |second: &str| {
         says(format!("many 10.77.0.2 49152 open\nmany 10.77.0.2 49154 {second}\nmany 10.77.0.2 49155 {second}\n"))
     };

@@ -1,4 +1,4 @@
-//! What a disk says of its own health, from the JSON of smartctl.
+//! A disk's SMART health, parsed from the JSON output of smartctl.
 
 use serde_json::Value;
 
@@ -16,22 +16,22 @@ const LIFE_LEFT: [&str; 11] = [
     "DriveLife_Remaining%",
     "PCT_Life_Remaining",
 ];
-/// Of these, some makers leave the value at 100 or 0, and count in the raw one.
+/// For these attributes, some vendors leave the normalized value at 100 or 0, and count in the raw value.
 const OR_RAW: [&str; 3] = ["SSD_Life_Left", "Remaining_Lifetime_Perc", "Lifetime_Remaining%"];
-/// smartctl gives these names also for disks that it does not know, and that may leave the value at 0. The number matters: 230 has the
-/// name of 233, and counts up on some disks and down on others.
+/// Attribute ids and names that smartctl also assigns to unknown disks, which may leave the value at 0. The id matters:
+/// attribute 230 has the same name as 233, but counts up on some disks and down on others.
 const GUESSED: [(u64, &str); 3] =
     [(173, "Wear_Leveling_Count"), (177, "Wear_Leveling_Count"), (233, "Media_Wearout_Indicator")];
 
-/// A disk that has told its SMART state.
+/// A disk that has reported its SMART state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Disk {
-    /// What follows `smartctl` to ask it.
+    /// The `smartctl` arguments that select this disk.
     pub(super) arguments: String,
-    /// With model and serial number.
+    /// The device path, with model and serial number.
     pub(super) name: String,
     pub(super) has_failed: bool,
-    /// Percent of its rated writes.
+    /// Percentage of the rated writes that has been used.
     pub(super) wear: u64,
 }
 
@@ -53,11 +53,11 @@ impl Disk {
     }
 }
 
-/// In percent. Where attributes disagree, the most hopeful one counts.
+/// Remaining life in percent. If attributes disagree, the highest value counts.
 fn life_left(attributes: &[Value]) -> Option<u64> {
     let known = |it: &Value| {
         let (name, value) = (it["name"].as_str().filter(|name| LIFE_LEFT.contains(name))?, it["value"].as_u64()?);
-        // A value with a threshold is in use.
+        // A normalized value with a nonzero threshold is really in use, not stuck.
         let is_stuck = OR_RAW.contains(&name) && [0, 100].contains(&value) && it["thresh"] == 0;
         Some(it["raw"]["value"].as_u64().filter(|raw| is_stuck && (1..=100).contains(raw)).unwrap_or(value))
     };

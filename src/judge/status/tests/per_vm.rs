@@ -1,4 +1,4 @@
-//! A KVM pair with a mirror for each VM, from the output of the nodes' programs to the verdict.
+//! Tests of a KVM pair with one mirror per VM, from the nodes' command output to the evaluated status.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ pub(crate) fn answers() -> Answers {
     answers
 }
 
-/// What the programs of a node print.
+/// The simulated command output of a node.
 #[derive(Clone)]
 pub(crate) struct Machine {
     pub(crate) mirrors: String,
@@ -34,7 +34,7 @@ pub(crate) struct Machine {
 }
 
 impl Machine {
-    /// With vm01's mirror in this state.
+    /// A node with vm01's mirror in `state`.
     pub(crate) fn new(state: &str) -> Self {
         Self::with(state, 0, "")
     }
@@ -75,7 +75,7 @@ fn domain(state: u8, reason: u8) -> Output {
     says(format!("Domain: 'vm01'\n  state.state={state}\n  state.reason={reason}\n\n"))
 }
 
-/// The pair with these machines, of which `None` is off.
+/// The status of a pair of these machines; `None` stands for a machine that is off.
 pub(crate) fn look(answers: &Answers, machines: [Option<Machine>; 2], view: &ClusterView) -> ClusterStatus {
     let nodes = machines.map(|machine| {
         let machine = machine.ok_or(Lost::Unreachable("off".into()))?;
@@ -92,7 +92,7 @@ fn pair(first: Machine, second: Machine) -> ClusterStatus {
     look(&answers(), [Some(first), Some(second)], &view())
 }
 
-/// The first command of each root cause that changes something.
+/// For each root cause, the first remedy command that is not read-only.
 fn advice(status: &ClusterStatus) -> Vec<String> {
     let runnable = |mend: &&trouble::Mend| !mend.risk.contains("read-only") && !mend.on.contains("console");
     let first = status.causes().filter_map(|trouble| trouble.mend.iter().find(runnable));
@@ -268,7 +268,7 @@ fn a_node_that_leaves_and_a_vm_that_moves_need_no_command() {
     assert_eq!((names(&status), advice(&status)), (vec!["node-offline", "resource-down"], Vec::new()));
 }
 
-/// The troubles of a whole pair with a web page, whose nodes have these notes.
+/// The problems of an otherwise healthy pair with a web page, whose nodes have these notes.
 fn noted(notes: [&'static str; 2]) -> Vec<String> {
     let answers = Answers {
         web: Some(crate::answers::Web { port: 443, certificate: None, key: None, proxies: Vec::new() }),

@@ -1,4 +1,4 @@
-//! The commands that fix something: in the right order, with the names and devices filled in.
+//! Tests that remedies list their commands in the right order, with node names and devices filled in.
 
 use super::*;
 
@@ -33,7 +33,7 @@ fn a_node_that_waits_for_its_peer_is_not_told_to_go_alone_while_the_peer_answers
     let alone = of(false);
     let last = alone.mend.last().unwrap();
     assert_eq!((last.on.as_str(), last.command.as_str()), ("node2", "systemctl start corosync pacemaker"));
-    // If both run without seeing each other, both would continue alone.
+    // If both nodes run without seeing each other, advice to continue alone would apply to both, so none is given.
     assert!(of(true).mend.iter().all(|mend| mend.risk.starts_with("none")), "{:?}", of(true));
 }
 

@@ -14,7 +14,8 @@ fn by_sbd() -> Answers {
     answers
 }
 
-/// A pair whose fencing was proved while both nodes reported [`SOUND`], and that reports this now. `None`: a node that can't be reached.
+/// A pair that passed the fencing test while both nodes reported [`SOUND`], and whose nodes currently report `first`
+/// and `second`. `None` stands for an unreachable node.
 fn looked(answers: &Answers, first: Option<&str>, second: Option<&str>) -> ClusterStatus {
     let cib = crate::pair::fencing::object::tests::cib(DEVICE, "", "");
     let sound = said(SOUND).unwrap().hash("i1").unwrap();

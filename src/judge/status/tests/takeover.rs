@@ -1,11 +1,11 @@
-//! The minutes in which the VMs of a lost node wait for their start.
+//! Tests of the status during a failover, while the VMs of a lost node are waiting to start.
 
 use super::*;
 use crate::answers::HypervisorKind;
 use crate::pair::cluster::FailureView;
 use crate::pair::cluster::scheduler::Forecast;
 
-/// The causes while node1 is lost, its VM is off, and the hypervisor of node2 takes too long.
+/// The root causes while node1 is lost, its VM is off, and the hypervisor of node2 times out.
 fn causes(change: impl Fn(&mut NodeStatus, &mut ClusterView)) -> Vec<&'static str> {
     let forecast = "Revised Cluster Status:\n * vm01 (ocf:heartbeat:Xen): Started node2\n";
     let (mut node, mut view) = (node_with(&answers(), &[("forecast", forecast)]), view());

@@ -1,59 +1,58 @@
-//! The kinds of trouble, each with its name and with how alerts and commands treat it.
+//! The kinds of problem, each with its name and the properties that decide how alerts and commands treat it.
 
 use std::fmt;
 
 use serde::{Serialize, Serializer};
 
-/// Something that several kinds of trouble have in common.
+/// A property that several kinds of problem share.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Property {
-    /// A node has it while it is in standby, off or booting.
+    /// Expected on a node while that node is in standby, off or booting.
     NodeAway,
-    /// Either node may have it while one of them is in standby, off or booting.
+    /// Possible on either node while one of the two is in standby, off or booting.
     PeerAway,
-    /// A VM has it while it is added, moved, changed or removed.
+    /// Expected while a VM is added, migrated, changed or removed.
     VmChange,
-    /// The nodes have it while an install changes them.
+    /// Expected while an install changes the nodes.
     Install,
-    /// The pair has it while it is stopped or started.
+    /// Expected while the pair is stopped or started.
     PairRestart,
-    /// It also comes and goes in good times, so an alert waits: a VM moves back to its node, or a restore is between two of its
-    /// stages and holds no lock.
+    /// Also occurs briefly in normal operation, so the alert is delayed. Examples: a VM migrates back to its node, or a
+    /// restore is between two stages and holds no lock.
     Transient,
-    /// A stage of a node or link that is coming back. An alert waits if a reported problem has just ended.
+    /// An intermediate state of a node or link that is recovering. The alert is delayed if a reported problem has just
+    /// ended.
     Rejoin,
-    /// Only the node itself can report it, and a reboot doesn't fix it.
+    /// Only the affected node can report the problem, and a reboot doesn't fix the problem.
     SurvivesReboot,
     /// Only a running cluster can report the problem, and stopping the cluster doesn't fix the problem.
     SeenByCluster,
-    /// `hapair update` goes on: a pair may live with it, or the drain judges it itself.
+    /// Does not block `hapair update`: either the problem is tolerable, or the drain checks for it separately.
     AllowsUpdate,
-    /// It is only the record of something that is over.
+    /// Only the record of an event that is over.
     History,
-    /// It is an operation that has not ended, and so no problem while a command works on the pair.
+    /// An unfinished operation, which is not a problem while a command is working on the pair.
     Unfinished,
-    /// The cluster could not stop its VMs cleanly for `hapair shutdown`.
+    /// Would keep the cluster from stopping the VMs cleanly for `hapair shutdown`.
     BlocksShutdown,
 }
 
 macro_rules! kinds {
     ($($kind:ident $name:literal [$($property:ident),*];)*) => {
-        /// What kind of thing is wrong. `docs/troubles.md` says what each one asks for.
+        /// The kind of a problem. `docs/troubles.md` describes what to do about each kind.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Kind {
             $(#[doc = $name] $kind,)*
         }
 
         impl Kind {
-            /// All kinds.
             pub const ALL: &[Self] = &[$(Self::$kind),*];
 
-            /// The name in messages, JSON, metrics and alerts. Users' programs rely on it.
+            /// The name in messages, JSON, metrics and alerts. Users' programs rely on these names.
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$kind => $name,)* }
             }
 
-            /// Whether it has this property.
             pub fn has(self, property: Property) -> bool {
                 match self { $(Self::$kind => [$(Property::$property),*].contains(&property),)* }
             }
@@ -158,7 +157,7 @@ kinds! {
 }
 
 impl Kind {
-    /// The kind with this name; `None` for one that only another release knows.
+    /// The kind with this name; `None` for a name that only another release knows.
     pub fn parse(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|kind| kind.name() == name)
     }
