@@ -11,7 +11,7 @@ use crate::run::setup::Setup;
 use crate::ui::report::drilled::precise;
 use crate::ui::report::words::duration;
 
-/// Width of the picture, in its own units.
+/// The width of the timeline picture, in its own units.
 const WIDTH: f64 = 1000.0;
 
 /// The head of the page.

@@ -1,5 +1,5 @@
-//! Runs the parts, one after the other: makes sure that the pair is healthy, causes the fault, undoes it, waits until the pair is
-//! healthy again, and reports what was measured.
+//! Runs the parts of a drill one after the other. For each part: makes sure that the pair is healthy, causes the fault,
+//! undoes the fault, waits until the pair is healthy again, and reports the measurements.
 
 mod amiss;
 mod lost;
@@ -71,25 +71,23 @@ impl From<Failure> for Stop {
 
 /// What a drill needs.
 pub struct Drill<'a> {
-    /// The pair.
     pub setup: &'a Setup,
-    /// Its platform.
     pub platform: &'a Platform,
-    /// The connections to its nodes.
+    /// The connections to the nodes.
     pub pair: &'a Pair,
     /// What the pair is equipped with.
     pub capabilities: Capabilities,
-    /// The pair's mirrors, the counter's last.
+    /// The pair's mirrors. The counter's mirror is the last.
     pub mirrors: Vec<Mirror>,
     /// Creates and starts the counter, where that takes more than [`guest::start`].
     pub counter: Option<&'a dyn Fn() -> Result<(), Stop>>,
-    /// Ctrl-C.
+    /// Signals Ctrl-C.
     pub cancel: &'a Cancel,
     /// Watches the pair.
     pub watch: &'a Watch<'a>,
     /// Receives the events.
     pub emit: &'a dyn Fn(&Event) -> anyhow::Result<()>,
-    /// The hand at the machines themselves, if there is one.
+    /// The injector that causes faults at the machines themselves; a no-op on a real pair.
     pub hand: &'a RefCell<dyn FaultInjector + 'a>,
 }
 
@@ -140,15 +138,15 @@ impl Drill<'_> {
         Ok(())
     }
 
-    /// Undoes what an interrupted drill may have left, then checks again what the pair can do: a part must not be skipped because of
-    /// something that was down only until then.
+    /// Undoes what an interrupted drill may have left, then determines the pair's capabilities again: a part must not
+    /// be skipped because of something that was down only until this repair.
     ///
     /// # Errors
-    /// What could not be undone, with the commands.
+    /// A failure that names what could not be undone, and the commands to undo it.
     pub fn restore(&mut self, kept: &mut Unfinished) -> Result<(), Stop> {
         let Some(part) = kept.running else { return Ok(()) };
         self.note(format!("{part} was interrupted: its changes are undone first"))?;
-        // The counter may have been killed as well; it is started again after this.
+        // Don't wait for the counter, which may have been killed too. It is started again later.
         self.mend(part, false)?;
         kept.running = None;
         kept.keep(&self.setup.state)?;
@@ -162,7 +160,7 @@ impl Drill<'_> {
         (self.emit)(&Event::Note { text })
     }
 
-    /// Starts the counter. One that a killed drill left is removed first.
+    /// Starts the counter, after removing a counter that a killed drill left behind.
     fn guest(&self) -> Result<(), Stop> {
         let left = At::both(|at| self.pair.at(at).exec(&guest::there()).is_ok_and(|output| output.ok()));
         if left.contains(&true) {
@@ -182,10 +180,10 @@ impl Drill<'_> {
         })
     }
 
-    /// Stops the counter and removes all that belongs to it.
+    /// Stops the counter and removes everything that belongs to it.
     ///
     /// # Errors
-    /// What is left, with the commands.
+    /// A failure that names the command that could not be run.
     pub fn remove_guest(&self) -> Result<(), Stop> {
         for order in guest::remove(self.setup, self.platform) {
             self.run(&order)?;
@@ -279,11 +277,12 @@ impl Drill<'_> {
         self.wait(part.id(), what, 60.0, |now| (now.at - start >= NORMAL && now.serves()).then_some(()))?;
         let mut fault_at: Option<f64> = None;
         'stages: for index in 0..count {
-            // A part that has failed causes no further faults, but VMs that were moved away still move back.
+            // A part that has failed causes no further faults, but VMs that were migrated away still migrate back.
             if !seen.is_empty() && part != Part::Migrate {
                 break;
             }
-            // Each stage begins on a healthy pair, wherever the service runs by then. A move and its way back belong together.
+            // Each stage starts on a healthy pair, wherever the service runs by then. The two stages of `migrate` (away
+            // and back) share one starting state.
             let now = if index == 0 || part == Part::Migrate {
                 before.clone()
             } else {
@@ -347,7 +346,8 @@ impl Drill<'_> {
         let after = self.watch.now();
         self.note(format!("{part}: the pair is healthy again, {:.0} s after the fault", (redundant - zero).max(0.0)))?;
         seen.extend(amiss::unnoticed(part, &self.watch.noticed(), held));
-        // In this order: a write that is acknowledged while the disk is being read may be missing from the result without being lost.
+        // Copy the ledger before reading the disk: a write that is acknowledged during the read may be missing from the
+        // result without being lost.
         let ledger = self.watch.ledger();
         let disk = self.on_disk()?;
         let end = after.at;
@@ -361,7 +361,7 @@ impl Drill<'_> {
             began,
             commands,
             seconds: end - zero,
-            // The sum of an empty list is -0.0.
+            // `fold` instead of `sum`, because the sum of an empty list is -0.0.
             seconds_without_service: pauses.iter().map(Pause::seconds).fold(0.0, |sum, each| sum + each),
             pauses: pauses.into_iter().map(|pause| Pause { from: pause.from - zero, to: pause.to - zero }).collect(),
             acknowledged: ledger.count(start, end),
@@ -403,7 +403,8 @@ impl Drill<'_> {
         ScenarioContext { answers: &self.setup.answers, serving, vms, mirrors: &self.mirrors }
     }
 
-    /// The node on which the counter's data can be read. If it has its own mirror, that is only the node that runs it.
+    /// The node on which the counter's data can be read. If the counter has its own mirror, only the node that runs the
+    /// counter can read it.
     fn reader(&self) -> At {
         let runs = self.watch.now().acknowledged.map(|(_, at)| at);
         runs.filter(|_| self.capabilities.mirrored).unwrap_or(At::First)

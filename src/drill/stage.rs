@@ -22,26 +22,28 @@ const KILL_QEMU: &str = include_str!("kill_qemu.sh");
 
 /// Seconds after which the node's own timer restores a cut link or a detached disk.
 const CUT: u64 = 600;
-/// The same for a node in standby.
+/// Seconds after which the node's own timer ends a standby.
 const STANDBY: u64 = 900;
-/// Seconds for which nothing may happen while neither node can fence the other. As long as the links are cut, no heartbeat reaches the
-/// disks, and a node without a heartbeat resets itself after 150 s (`templates/ocfs2/o2cb.tera`): the links have to be back well before.
+/// Seconds for which nothing may happen while neither node can fence the other. While the links are cut, no heartbeat
+/// reaches the disks, and a node without a heartbeat resets itself after 150 s (`templates/ocfs2/o2cb.tera`). The links
+/// have to be back well before that.
 const HELPLESS: f64 = 90.0;
-/// Seconds after which the node's own timer restores those links if nothing else has done so.
+/// Seconds after which the node's own timer restores the links in the part `fencing-dead`, if nothing else has done so.
 const HELPLESS_AT_MOST: u64 = 120;
 
 /// OCFS2's port (`templates/ocfs2/`).
 const O2CB: u16 = 7777;
 
-/// Ends the node one second later, so that the command can still return.
+/// Resets or crashes the node with the SysRq key `$1`, after one second so that the command can still return.
 const END: &str = "setsid sh -c 'sleep 1; echo \"$1\" >/proc/sysrq-trigger' sh \"$1\" </dev/null >/dev/null 2>&1 &";
-/// `$1` unit, `$2` seconds, then the command that undoes what the next order does.
+/// Sets a timer that undoes the next fault. `$1` unit, `$2` seconds, then the undo command.
 const TIMER: &str = r#"systemctl stop "$1.timer" 2>/dev/null
 unit=$1 seconds=$2; shift 2
 systemd-run --quiet --collect --unit="$unit" --on-active="$seconds" "$@""#;
 
-/// Reads the beginning of the DRBD device, where OCFS2 has its journals, as `blkid`, udev or a backup may do at any time. The blocks
-/// stay in the node's cache. The node must not replay a dead peer's journal from these old blocks: acknowledged writes were lost that way.
+/// Reads the start of the DRBD device, where OCFS2 has its journals, as `blkid`, udev or a backup may do at any time.
+/// The blocks stay in the node's cache. The node must not replay a dead peer's journal from these stale blocks, which
+/// would lose acknowledged writes.
 pub fn read_device(at: At) -> Order {
     let device = format!("if=/dev/drbd{}", crate::pair::drbd::MINOR);
     Order::plain(at, Cmd::read(["dd", &device, "of=/dev/null", "bs=1M", "count=64"]))
@@ -54,7 +56,7 @@ pub enum Until {
     Left(At),
     /// The service and each VM run on the peer of the node where they were.
     Swapped,
-    /// They are back where they were before.
+    /// The service and the VMs are back on their original nodes.
     Back,
     /// The node has rebooted.
     Booted(At),
@@ -65,7 +67,7 @@ pub enum Until {
         /// Maximum seconds to wait for the service.
         most: f64,
     },
-    /// The same, and each VM that ran has been restarted.
+    /// Like `Answered`, and each VM that was running has been restarted.
     Restarted {
         /// Minimum seconds to watch the pair.
         least: f64,
@@ -83,16 +85,17 @@ pub enum Until {
 pub struct Stage {
     /// The commands, in order.
     pub orders: Vec<Order>,
-    /// The moves, one after the other.
+    /// The live migrations, run one after the other.
     pub migrations: Vec<Migration>,
-    /// The plugs that a hand at the machines pulls instead, in order; empty where only commands can do it.
+    /// The connections that a fault injector unplugs instead of running `orders`, in order; empty if only commands can
+    /// cause the fault.
     pub plugs: &'static [Plug],
     /// What to wait for afterwards.
     pub until: Until,
 }
 
 impl Stage {
-    /// The stage as it is done with this hand: if it pulls plugs, that replaces the commands.
+    /// Adapts the stage to the injector. If the injector can unplug connections, that replaces the commands.
     #[must_use]
     pub fn with(self, hand: &dyn FaultInjector) -> Self {
         if hand.pulls() && !self.plugs.is_empty() {
@@ -103,16 +106,15 @@ impl Stage {
     }
 }
 
-/// What the orders are made from.
+/// The inputs from which the commands of a stage are built.
 #[derive(Debug, Clone, Copy)]
 pub struct ScenarioContext<'a> {
-    /// Names, addresses, the resource.
     pub answers: &'a Answers,
     /// The node that runs the counter.
     pub serving: At,
     /// The running VMs, each with its node.
     pub vms: &'a [(String, At)],
-    /// The pair's mirrors, the counter's last.
+    /// The pair's mirrors. The counter's mirror is the last.
     pub mirrors: &'a [Mirror],
 }
 
@@ -130,7 +132,8 @@ impl ScenarioContext<'_> {
         let answered = Until::Answered { least: 45.0, most: 480.0 };
         match part {
             Part::Migrate => {
-                // Each VM moves away from its own node: one that runs on the other node proves just as much by its move.
+                // Each VM migrates away from its own node: a VM on the counter's peer proves just as much by its
+                // migration.
                 let away = self.each(|id, from| Migration { id: id.to_owned(), to: from.peer() });
                 let back = self.each(|id, to| Migration { id: id.to_owned(), to });
                 let moves = |migrations, until| Stage { migrations, ..stage(Vec::new(), until) };
@@ -161,7 +164,7 @@ impl ScenarioContext<'_> {
                     let cuts = bmcs.iter().map(|bmc| (bmc.clone(), "all".to_owned()));
                     Self::cut(at, seconds, &cuts.chain(links).collect::<Vec<_>>())
                 };
-                // The BMCs first, on both nodes. The links last, when every name has been resolved.
+                // Cut the BMCs first, on both nodes. Cut the links last, when every name has been resolved.
                 let orders = vec![bmcs(at.peer(), CUT, Vec::new()), bmcs(at, HELPLESS_AT_MOST, self.all(at))];
                 vec![pulled(orders, &[Plug::Bmcs, Plug::Links], Until::Watched(HELPLESS))]
             }
@@ -182,20 +185,20 @@ impl ScenarioContext<'_> {
         }
     }
 
-    /// Makes something for the counter and for each running VM; `make` gets its id and its node.
+    /// Calls `make` with the id and the node of the counter and of each running VM.
     fn each<T>(&self, make: impl Fn(&str, At) -> T) -> Vec<T> {
         let vms = self.vms.iter().map(|(id, at)| (id.as_str(), *at));
         std::iter::once((guest::ID, self.serving)).chain(vms).map(|(id, at)| make(id, at)).collect()
     }
 
-    /// Kills the counter or a VM as a crash would, without telling the cluster.
+    /// Kills the counter or a VM as a crash would, without notifying the cluster.
     fn kill(&self, at: At, id: &str) -> Order {
         let kind = if id == guest::ID { HypervisorKind::StandIn } else { self.answers.hypervisor.kind };
         let (file, script) = match kind {
             HypervisorKind::StandIn => (format!("/run/hapair/StandIn-{id}.pid"), KILL_STAND_IN),
             HypervisorKind::Kvm => (format!("/run/libvirt/qemu/{id}.pid"), KILL_QEMU),
             HypervisorKind::Xen => {
-                // By its domain id: xl takes a name that consists of digits for an id.
+                // Destroy by domain id, because xl mistakes a name that consists of digits for an id.
                 let script = "id=$(xl domid \"$1\") && { touch \"/run/hapair/killed-$1\" || :; } && xl destroy \"$id\"";
                 return Order::new(at, format!("xl destroy $(xl domid {id})"), Cmd::write_sh(script, [id]));
             }
@@ -205,13 +208,13 @@ impl ScenarioContext<'_> {
         Order::new(at, typed, Cmd::write_sh(script, [file.as_str(), id]))
     }
 
-    /// Cuts for the peer's first address, which DRBD uses.
+    /// The cuts (address and traffic) that block `what` on the peer's first address, which DRBD uses.
     fn first(&self, at: At, what: impl IntoIterator<Item = String>) -> Vec<(String, String)> {
         let peer = self.answers.nodes[at.peer()].address.to_string();
         what.into_iter().map(|what| (peer.clone(), what)).collect()
     }
 
-    /// Cuts for everything, on every address of the peer.
+    /// The cuts that block all traffic on every address of the peer.
     fn all(&self, at: At) -> Vec<(String, String)> {
         let peer = &self.answers.nodes[at.peer()];
         let second = peer.second_address.map(|address| address.to_string());
@@ -247,8 +250,8 @@ impl ScenarioContext<'_> {
         At::BOTH.into_iter().map(mend).chain([self.unban(self.serving)]).collect()
     }
 
-    /// Restores the links. This comes before anything else: it is quick and needs no answer from the cluster, whereas all other commands
-    /// may have to wait for one until the links are back.
+    /// The commands that restore the links. They come before anything else, because they are quick and need no answer
+    /// from the cluster, whereas other commands may wait for the cluster until the links are back.
     #[must_use]
     pub fn links(&self) -> Vec<Order> {
         let unlink =
@@ -256,7 +259,7 @@ impl ScenarioContext<'_> {
         At::BOTH.map(unlink).to_vec()
     }
 
-    /// Removes the constraints of a move, for all VMs and the counter, by a command on `at`.
+    /// A command on `at` that removes the ban constraints of a migration, for all VMs and the counter.
     #[must_use]
     pub fn unban(&self, at: At) -> Order {
         let names = self.answers.vms.iter().map(|vm| vm.name.as_str());
@@ -368,7 +371,8 @@ mod tests {
 
     #[test]
     fn packets_on_a_cut_link_are_lost_and_not_refused() {
-        // After a refusal knet sends nothing over the second link either, and one node fences the other.
+        // If packets were refused, knet would send nothing over the second link either, and one node would fence the
+        // other.
         assert!(LINK.contains("[ \"$direction\" = ingress ] || verdict=trap"));
         assert!(!LINK.contains("action drop"));
     }

@@ -1,14 +1,15 @@
-//! Where the time of a takeover went, by the survivor's journal.
+//! Breaks the duration of a failover down into stages, from the survivor's journal.
 
 use crate::node::Cmd;
 use crate::run::outcome::Takeover;
 
-/// The read for [`parse`], which looks back so many seconds.
+/// The read for [`parse`], which covers the last `seconds` of the journal.
 pub fn read(seconds: f64) -> Cmd {
     Cmd::read_sh(include_str!("takeover.sh"), [format!("{:.0}", seconds + 10.0)])
 }
 
-/// `ago`: seconds from the fault until this output arrived. `services`: the VMs and the counter. `None` if no node was fenced.
+/// Parses the output of [`read`]. `ago`: seconds from the fault until the output arrived. `services`: the VMs and the
+/// counter. Returns `None` if no node was fenced.
 pub fn parse(text: &str, ago: f64, services: &[&str]) -> Option<Takeover> {
     let mut stages: Vec<(&str, f64, &str)> = Vec::new();
     for line in text.lines() {
@@ -22,7 +23,7 @@ pub fn parse(text: &str, ago: f64, services: &[&str]) -> Option<Takeover> {
     let first = |wanted: &str, from: f64| after(from).find(|it| it.0 == wanted).map(|it| it.1);
     let lost = first("lost", 0.0)?;
     let fenced = first("fenced", lost)?;
-    // Later ones belong to the next fault, or to the way back.
+    // Events after the next loss of a node belong to the next fault, or to the recovery.
     let end = first("lost", fenced).unwrap_or(f64::MAX);
     let starts =
         after(fenced).filter(|(stage, time, name)| *stage == "started" && *time < end && services.contains(name));

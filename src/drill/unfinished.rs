@@ -13,7 +13,7 @@ const FILE: &str = "drill.json";
 /// A drill that has not finished.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Unfinished {
-    /// When it began.
+    /// When the drill started.
     pub began: jiff::Timestamp,
     /// The results so far.
     pub outcomes: Vec<Outcome>,
@@ -22,7 +22,7 @@ pub struct Unfinished {
 }
 
 impl Unfinished {
-    /// A drill that begins now.
+    /// A drill that starts now.
     #[must_use]
     pub fn new() -> Self {
         Self { began: jiff::Timestamp::now(), outcomes: Vec::new(), running: None }
@@ -42,18 +42,12 @@ impl Unfinished {
         state::kept(state, FILE, "remove it to start the drill from the beginning")
     }
 
-    /// Saves the drill. It is on disk when this returns.
-    ///
-    /// # Errors
-    /// When it can't be written.
+    /// Saves the drill durably: the file is on disk when this returns.
     pub fn keep(&self, state: &Path) -> Result<()> {
         state::keep(state, FILE, self)
     }
 
-    /// Removes the file once the drill has finished.
-    ///
-    /// # Errors
-    /// When the file can't be removed.
+    /// Removes the saved state once the drill has finished. A missing file is not an error.
     pub fn over(state: &Path) -> Result<()> {
         match std::fs::remove_file(state.join(FILE)) {
             Err(error) if error.kind() != std::io::ErrorKind::NotFound => {

@@ -1,5 +1,5 @@
-//! Watches the pair during a drill. Each node has its own threads that query it again and again, so that a node that does not answer
-//! holds up nothing else.
+//! Watches the pair during a drill. Each node is polled by its own threads, so that an unresponsive node delays nothing
+//! else.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,18 +17,20 @@ use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::{Connection, DiskState, Role};
 use crate::run::outcome::Moment;
 
-/// Minimum seconds between two queries of a node. After a slow query the pause is twice as long as the query took, so that it is not
-/// the queries that keep the node busy.
+/// Minimum seconds between two queries of a node. After a slow query the pause is twice as long as the query took, so
+/// that the queries don't keep the node busy.
 const EVERY: f64 = 2.0;
-/// After this long a silence the stream of a node's acknowledgements is given up and started again. It has a line every second.
+/// A node's stream of acknowledgements is restarted after this much silence. The stream normally has a line every
+/// second.
 const SILENCE: Duration = Duration::from_secs(12);
 /// Minimum seconds after which a node's last answer is out of date.
 const STALE: f64 = 25.0;
-/// Timeout of a single read in a query. No query is worth waiting a minute for, but an emulated machine is slow, not silent.
+/// The timeout of a single read in a query. It is short because a late result is of little use, but longer for emulated
+/// machines, which are slow without being down.
 const READ: Duration = Duration::from_secs(3);
 const READ_EMULATED: Duration = Duration::from_secs(10);
 
-/// Watches the pair until it is told to stop.
+/// Watches the pair until stopped.
 pub struct Watch<'a> {
     answers: &'a Answers,
     pair: &'a Pair,
@@ -56,14 +58,15 @@ struct Sample {
 }
 
 impl Sample {
-    /// The age of the sample, if it is out of date. The next sample is due after three times as long as this one took.
+    /// The age of the sample, if the sample is out of date. The next sample is due after three times this sample's
+    /// duration.
     fn stale(&self, now: f64) -> Option<f64> {
         let age = now - self.at;
         (age > STALE.max(6.0 * self.took)).then_some(age)
     }
 }
 
-/// The pair as it is now.
+/// A snapshot of the pair's current state.
 #[derive(Debug, Clone)]
 pub struct Now {
     /// Seconds since the drill began.
@@ -74,7 +77,7 @@ pub struct Now {
     pub answers: [bool; 2],
     /// The state of the pair; `None` until both nodes have been queried.
     pub status: Option<ClusterStatus>,
-    /// Since when both nodes have shown no trouble.
+    /// Since when both nodes have shown no problem.
     pub healthy_since: Option<f64>,
     /// The boot id of each node, if known.
     pub boot_ids: [Option<String>; 2],
@@ -89,7 +92,7 @@ impl Now {
         self.acknowledged.is_some_and(|(at, _)| self.at - at < 2.0)
     }
 
-    /// The current troubles, one line each.
+    /// The current problems, one line each.
     #[must_use]
     pub fn troubles(&self) -> Vec<String> {
         match &self.status {
@@ -98,7 +101,7 @@ impl Now {
         }
     }
 
-    /// Whether there is a trouble of this kind.
+    /// Whether there is a problem of this kind.
     #[must_use]
     pub fn has(&self, kind: Kind) -> bool {
         self.status.iter().flat_map(|status| &status.troubles).any(|trouble| trouble.kind == kind)
@@ -129,7 +132,6 @@ impl Now {
 }
 
 impl<'a> Watch<'a> {
-    /// A watcher that has seen nothing yet.
     #[must_use]
     pub fn new(answers: &'a Answers, pair: &'a Pair) -> Self {
         Self { answers, pair, began: Instant::now(), stop: AtomicBool::new(false), seen: Mutex::default() }
@@ -142,13 +144,14 @@ impl<'a> Watch<'a> {
                 scope.spawn(move || self.listen(at));
                 scope.spawn(move || self.look(at));
             }
-            // This also ends the threads when the work panics. Otherwise they would keep the process alive.
+            // The guard also ends the threads if `work` panics. Otherwise the threads would keep the process alive.
             let _end = End(&self.stop);
             work()
         })
     }
 
-    /// Seconds since the watcher was created, as they pass on the nodes: the counter dates its writes by their clock.
+    /// Seconds since the watcher was created, at the rate of the nodes' clocks, because the counter timestamps its
+    /// writes with those clocks.
     #[must_use]
     pub fn time(&self) -> f64 {
         self.began.elapsed().as_secs_f64() * self.answers.clock_rate()
@@ -162,7 +165,7 @@ impl<'a> Watch<'a> {
         self.stop.load(Ordering::SeqCst)
     }
 
-    /// The pair as it is now.
+    /// A snapshot of the pair's current state.
     #[must_use]
     pub fn now(&self) -> Now {
         let at = self.time();
@@ -191,14 +194,14 @@ impl<'a> Watch<'a> {
         self.seen().ledger.forget();
     }
 
-    /// Forgets what was noticed so far, because a part begins.
+    /// Clears the problems noticed so far. Called when a part starts.
     pub fn forget(&self) {
         let mut seen = self.seen();
         seen.noticed.clear();
         seen.healthy_since = None;
     }
 
-    /// Names of the troubles that were seen since then.
+    /// The kinds of problems seen since the last call of [`Self::forget`].
     #[must_use]
     pub fn noticed(&self) -> BTreeSet<Kind> {
         self.seen().noticed.clone()
@@ -269,7 +272,7 @@ impl<'a> Watch<'a> {
         };
         let status = ClusterStatus::judge(self.answers, [current(first), current(second)]);
         if status.troubles.is_empty() {
-            // Not from when the reads began: one may have hung through a whole reboot.
+            // Use the current time, not the start of the reads: a read may have hung through a whole reboot.
             seen.healthy_since.get_or_insert(time);
         } else {
             seen.healthy_since = None;
@@ -293,7 +296,8 @@ impl Drop for End<'_> {
     }
 }
 
-/// The current state of the pair as lanes of the picture: the lane's name, its state, and whether that is good.
+/// The current state of the pair as lanes of the report's timeline: the lane's name, its state, and whether that state
+/// is good.
 fn lanes(answers: &Answers, status: &ClusterStatus) -> Vec<(String, String, bool)> {
     let mut lanes = Vec::new();
     for (answer, node) in answers.nodes.iter().zip(&status.nodes) {

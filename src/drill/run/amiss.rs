@@ -1,4 +1,5 @@
-//! Judges what a part did to the pair: which node may reboot, which has to take over, and what the pair must have noticed.
+//! Evaluates what a part did to the pair: which node may reboot, which node has to take over, and what the pair must
+//! have detected.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +7,7 @@ use crate::drill::capabilities::Capabilities;
 use crate::judge::status::trouble::Kind;
 use crate::run::outcome::{Moment, Outcome, Part};
 
-/// Everything that is not as it must be, one sentence each. `nodes`: the one with the fault, then its peer.
+/// Lists everything that went wrong, one sentence each. `nodes`: the node with the fault, then its peer.
 pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], capabilities: &Capabilities) -> Vec<String> {
     let mut seen = Vec::new();
     let booted = &outcome.booted;
@@ -16,7 +17,8 @@ pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], capabilities: &Capabi
     }
     let [target, other] = nodes;
     let ends = matches!(outcome.part, Part::Halt | Part::Power | Part::Panic);
-    // A node that is back within half a minute may get the counter again. Then the takeover shows in its VMs, which have moved.
+    // A node that is back within half a minute may get the counter again. The failover then shows only in its VMs,
+    // which have moved to the peer.
     let took_over = outcome.served_by.contains(other) || (ends && has_moved(&outcome.story, target, other));
     if (ends || outcome.part == Part::Standby) && !took_over {
         seen.push(format!("{other} did not take over"));
@@ -27,14 +29,15 @@ pub(super) fn find(outcome: &Outcome, nodes: &[String; 2], capabilities: &Capabi
     let quiet = match outcome.part {
         Part::Migrate | Part::Standby | Part::DiskError | Part::PoolFull => true,
         Part::ClusterLink => capabilities.second_link,
-        // The nodes still hear each other: it is enough to keep the VM from running where the outdated copy is.
+        // The nodes can still communicate, so it is enough to ban the VM from the node with the outdated copy.
         Part::ReplicationLink => capabilities.mirrored,
         _ => false,
     };
     if quiet {
         seen.extend(booted.iter().map(|node| format!("{node} rebooted for no reason")));
     }
-    // A node that shuts down in order has stopped all that it ran. If the cluster fences it, it took the shutdown for a failure.
+    // A node that shuts down cleanly has stopped all its resources. If the cluster fences that node, the cluster has
+    // mistaken the shutdown for a failure.
     if quiet || outcome.part == Part::Halt {
         seen.extend(outcome.fenced.iter().map(|fenced| format!("a node was fenced for no reason: {fenced}")));
     }
@@ -52,8 +55,8 @@ fn has_moved(story: &[Moment], from: &str, to: &str) -> bool {
     })
 }
 
-/// Troubles that must not have occurred, and a fault that the pair did not notice, one sentence each. `held`: for how many seconds the
-/// signs of the fault were looked for.
+/// Lists problems that must not have occurred, and a fault that the pair did not detect, one sentence each. `held`: for
+/// how many seconds the drill watched for signs of the fault.
 pub(super) fn unnoticed(part: Part, noticed: &BTreeSet<Kind>, held: f64) -> Vec<String> {
     let mut seen = Vec::new();
     if noticed.contains(&Kind::SplitBrain) {
@@ -62,7 +65,7 @@ pub(super) fn unnoticed(part: Part, noticed: &BTreeSet<Kind>, held: f64) -> Vec<
     let wanted: &[Kind] = match part {
         Part::Standby => &[Kind::NodeStandby],
         Part::DiskError => &[Kind::Diskless],
-        // The cluster remembers at least that the counter ended.
+        // The cluster records at least that the counter failed.
         Part::Kill => &[Kind::ActionFailed],
         Part::ClusterLink => &[Kind::LinkDown, Kind::NodeUnclean, Kind::NodeOffline],
         Part::ReplicationLink => {
@@ -130,7 +133,7 @@ mod tests {
             assert_eq!(after(part, &[], &["node1", "node2"]), [""; 0], "{part}");
             assert!(after(part, &["node2"], &["node1", "node2"])[0].contains("for no reason"), "{part}");
         }
-        // Which side continues after a cut is the cluster's choice. With a dead node there is no choice.
+        // After a link is cut, the cluster may choose either node to continue. With a dead node there is no choice.
         assert_eq!(after(Part::BothLinks, &["node2"], &["node1"]), [""; 0]);
         assert_eq!(after(Part::ReplicationLink, &["node2"], &["node1"]), [""; 0]);
     }

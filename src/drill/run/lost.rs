@@ -13,8 +13,9 @@ use crate::node::{At, Cmd};
 use crate::run::outcome::Part;
 
 impl Drill<'_> {
-    /// Which writes are lost, when they were acknowledged (in seconds since `zero`, the fault), what is on disk instead, and the file
-    /// in which that is saved before the counter is removed. Empty if no write is lost.
+    /// Describes the lost writes: their numbers, when they were acknowledged (in seconds since `zero`, the time of the
+    /// fault), and what is on disk instead. Also saves the evidence before the counter is removed, and names its file.
+    /// Empty if no write is lost.
     pub(super) fn losses(&self, part: Part, lost: &[Loss], ledger: &Ledger, disk: &OnDisk, zero: f64) -> Vec<String> {
         let mut losses: Vec<String> = lost
             .iter()

@@ -12,15 +12,15 @@ use crate::run::outcome::Part;
 const STEADY: f64 = 4.0;
 /// Seconds for which failed attempts to undo something are repeated.
 const AGAIN: f64 = 900.0;
-/// Seconds for which DRBD's own constraint may outlast the recovery of both sides: a handler removes it.
+/// Seconds for which DRBD's fencing constraint may remain after both sides have recovered, since a handler removes it.
 const HANDLER: f64 = 30.0;
 
 impl Drill<'_> {
-    /// Waits until the pair is healthy and, with `serving`, the service runs; both must have been seen after `since`. Cleans up what is
-    /// only the record of a past failure.
+    /// Waits until the pair is healthy and, if `serving` is set, the service runs. Both must be observed after `since`.
+    /// Clears entries that only record a past failure.
     ///
     /// # Errors
-    /// The pair did not become healthy; Ctrl-C.
+    /// When the pair does not become healthy in time, or on Ctrl-C.
     pub(super) fn healthy(&self, part: Part, since: f64, serving: bool) -> Result<Now, Stop> {
         let mut cleaned = f64::NEG_INFINITY;
         let mut left: Option<f64> = None;
@@ -31,7 +31,8 @@ impl Drill<'_> {
                 return Some(now.clone());
             }
             let troubles: &[Trouble] = now.status.as_ref().map_or(&[], |status| &status.troubles);
-            // When the cluster forgets a failure, it also starts the resource again (a fencing device) that it had given up on.
+            // When the cluster forgets a failure, it also restarts a resource that it had given up on, such as a
+            // fencing device.
             let past = |kind: Kind| kind.has(Property::History) || kind == Kind::ResourceDown;
             let memories = troubles.iter().any(|trouble| trouble.kind.has(Property::History))
                 && troubles.iter().all(|trouble| past(trouble.kind));
@@ -61,8 +62,9 @@ impl Drill<'_> {
         }
     }
 
-    /// Removes a constraint of DRBD's handler that is no longer needed. DRBD itself removes it only after a resynchronisation, and a link
-    /// that came back before anything was written needs none.
+    /// Removes a constraint of DRBD's fence handler that is not needed any more. DRBD itself removes the constraint
+    /// only after a resynchronisation, and a link that came back before anything was written needs no
+    /// resynchronisation.
     fn lift(&self, troubles: &[Trouble]) {
         let left = troubles.iter().filter(|trouble| trouble.kind == Kind::DrbdFenceLeft);
         for mend in left.flat_map(|trouble| &trouble.mend) {
@@ -71,11 +73,12 @@ impl Drill<'_> {
         }
     }
 
-    /// Undoes whatever the part did, and waits until the pair is healthy again. Returns since when it has been healthy.
+    /// Undoes whatever the part did, and waits until the pair is healthy again. Returns the time at which the pair
+    /// became healthy.
     pub(super) fn mend(&self, part: Part, serving: bool) -> Result<f64, Stop> {
         let began = self.watch.time();
         let mut linked = part.cuts_links() && self.links_back().is_ok();
-        // A booting node can't be reached yet. It has nothing to undo except for what the cluster remembers.
+        // A booting node can't be reached yet. After a boot, only the state stored in the cluster is left to undo.
         let both = |now: &Now| (now.answers == [true; 2]).then_some(());
         loop {
             if self.wait(part.id(), "both nodes to answer", HEALTHY, both)?.is_none() {
@@ -99,12 +102,13 @@ impl Drill<'_> {
                 }
             }
         }
-        // What was seen before this time shows the pair as it was before the repair.
+        // Observations from before this moment show the pair as it was before the repair.
         let now = self.healthy(part, self.watch.time(), serving)?;
         Ok(now.healthy_since.unwrap_or(now.at))
     }
 
-    /// Restores the links and the BMCs, even if a node does not answer: the nodes' own time limits are running.
+    /// Restores the links and the BMC connections without waiting for both nodes to respond, because the nodes' own
+    /// timeouts are running.
     fn links_back(&self) -> Result<(), Stop> {
         self.all_of(self.plug_in(), &self.ground(At::First, &[]).links())
     }
@@ -114,7 +118,8 @@ impl Drill<'_> {
         self.all_of(links, &self.ground(At::First, &[]).mend())
     }
 
-    /// Runs all these orders, even if an earlier one fails, and returns the first failure. `first` is the result of what was done before.
+    /// Runs all these commands, even if an earlier one fails, and returns the first failure. `first` is the result of
+    /// the preceding work.
     fn all_of(&self, mut first: Result<(), Stop>, orders: &[Order]) -> Result<(), Stop> {
         for order in orders {
             let done = self.run(order);
@@ -125,10 +130,8 @@ impl Drill<'_> {
         first
     }
 
-    /// Undoes what can be undone when a drill ends early, after Ctrl-C for example, and reports the rest.
-    ///
-    /// # Errors
-    /// What could not be undone.
+    /// Undoes what can be undone when a drill ends early, for example after Ctrl-C. The error reports what could not be
+    /// undone.
     pub fn leave(&self) -> Result<(), Stop> {
         let taken = self.rest_back(self.links_back());
         let removed = self.remove_guest();
@@ -144,7 +147,7 @@ impl Drill<'_> {
     }
 }
 
-/// The commands that repair these troubles, each with its node.
+/// The commands that remedy these problems, each with its node.
 pub fn mends(troubles: &[Trouble]) -> String {
     let mends = troubles.iter().flat_map(|trouble| &trouble.mend);
     mends.map(|mend| format!("on {}: {}", mend.on, mend.command)).collect::<Vec<_>>().join("; ")

@@ -1,4 +1,4 @@
-//! Moves VMs, and tells how they got from one node to the other, according to the cluster's history.
+//! Live-migrates VMs, and determines from the cluster's history how they got from one node to the other.
 
 use super::super::migration::Migration;
 use super::super::watch::Now;
@@ -10,7 +10,7 @@ use crate::run::event::Event;
 use crate::run::outcome::Done;
 
 impl Drill<'_> {
-    /// Carries out a move and adds it to `commands`. Returns why it has failed, if it has.
+    /// Runs a live migration and adds it to `commands`. Returns the reason if the migration failed.
     pub(super) fn migrate(&self, migration: &Migration, commands: &mut Vec<Done>) -> Result<Option<String>, Stop> {
         let (node, command) = (self.name(migration.to.peer()), migration.typed(&self.setup.answers));
         commands.push(Done { node: node.clone(), command: command.clone() });
@@ -30,16 +30,18 @@ impl Drill<'_> {
 pub(super) struct Move {
     vm: String,
     nodes: [String; 2],
-    /// The operation that brought it up there: `migrate_from` or `start`; `None` if the cluster has no record of it.
+    /// The operation that brought the VM up on the new node: `migrate_from` or `start`; `None` if the cluster has no
+    /// record of it.
     task: Option<String>,
 }
 
-/// Finds out how each of these VMs got to the node given with it.
+/// Determines how each VM in `vms` got to the node that is paired with it.
 pub(super) fn find(answers: &Answers, now: &Now, vms: &[(&str, At)]) -> Vec<Move> {
     let name = |at: At| answers.nodes[at].name.clone();
     let moved = |(vm, to): &(&str, At)| {
         let nodes = [name(to.peer()), name(*to)];
-        // A live migration leaves no start on its target. If it failed and the VM was started instead, the start comes after it.
+        // A live migration records no `start` on its target. If the migration failed and the VM was started instead,
+        // the `start` is the later operation.
         let task = now.view().and_then(|view| view.operation(vm, Some(&nodes[1]), &["start", "migrate_from"]));
         Move { vm: (*vm).to_owned(), nodes, task: task.map(|operation| operation.task.clone()) }
     };

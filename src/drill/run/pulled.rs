@@ -1,4 +1,4 @@
-//! Faults caused by a hand at the machines.
+//! Faults that the injector causes by unplugging connections at the machines.
 
 use super::super::injector::Plug;
 use super::{Drill, Stop};

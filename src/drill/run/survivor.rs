@@ -1,4 +1,4 @@
-//! Asks the node that has stayed up how its takeover went.
+//! Queries the surviving node for the timeline of its failover.
 
 use super::super::watch::Now;
 use super::super::{guest, takeover};
@@ -7,7 +7,7 @@ use crate::node::At;
 use crate::run::outcome::Takeover;
 
 impl Drill<'_> {
-    /// `zero`: the time of the fault. `None` unless exactly one node has rebooted.
+    /// The timeline of the failover. `zero` is the time of the fault. `None` unless exactly one node has rebooted.
     pub(super) fn takeover(&self, before: &Now, after: &Now, zero: f64) -> Option<Takeover> {
         let stayed = |at: At| before.boot_ids[at] == after.boot_ids[at];
         let survivor = At::BOTH.into_iter().find(|at| stayed(*at) && !stayed(at.peer()))?;

@@ -18,7 +18,7 @@ const LEAVE: f64 = 900.0;
 /// Extra seconds for which the pair is left as it is, so that a running query can finish.
 const LATE_QUERY: f64 = 20.0;
 
-/// Seconds after which no power cut of `move-power` can come any more: `ambush.pl` gives up after five minutes.
+/// Seconds after which `move-power` can't cause its power failure any more: `ambush.pl` gives up after five minutes.
 const AMBUSH: f64 = 360.0;
 
 /// Maximum seconds for which the counter can go on writing in space that it already has.
@@ -27,7 +27,7 @@ const STAND: f64 = 300.0;
 const SILENT: f64 = 5.0;
 
 impl Drill<'_> {
-    /// Waits for `until`. If that is a move of all VMs, returns in words how each has moved.
+    /// Waits for `until`. If `until` is a migration of all VMs, returns a description of how each VM moved.
     pub(super) fn until(
         &self,
         part: Part,
@@ -98,7 +98,8 @@ impl Drill<'_> {
             }
             Until::Watched(seconds) => {
                 let mut taken: BTreeSet<(String, At)> = BTreeSet::new();
-                // Querying nodes that don't hear each other can take long. Waiting a little longer than planned does no harm.
+                // Querying nodes that can't communicate with each other can take long. Waiting a little longer than
+                // planned does no harm.
                 self.wait(part.id(), "some time to pass in which nothing may happen", seconds + LATE_QUERY, |now| {
                     taken.extend(taken_over(answers, before, now));
                     (now.at - began >= seconds && self.watch.noticed().contains(&Kind::NodeUnclean)).then_some(())
@@ -123,8 +124,8 @@ impl Drill<'_> {
         Ok(Vec::new())
     }
 
-    /// Waits until the counter and each VM run on their new node, which `goal` derives from the node where each was `before`. Returns
-    /// how the VMs got there.
+    /// Waits until the counter and each VM run on their new node, which `goal` derives from their node in `before`.
+    /// Returns how the VMs got there.
     fn gone_to(
         &self,
         part: Part,
@@ -136,7 +137,7 @@ impl Drill<'_> {
         let answers = &self.setup.answers;
         let counter = goal(serving(before)?);
         let placed = answers.vms.iter().filter_map(|vm| Some((vm, goal(before.host(answers, &vm.name)?))));
-        // After a move, unlike during a standby, nothing keeps a VM from going back to the node that it prefers.
+        // After a migration, unlike during a standby, nothing keeps a VM from going back to its preferred node.
         let leaves = |vm: &Vm, at: At| {
             part == Part::Migrate
                 && answers.cib.fails_back()
@@ -156,7 +157,8 @@ impl Drill<'_> {
         Ok(gone.unwrap_or_default())
     }
 
-    /// How VMs have moved, in words. Where they can migrate live, anything else is reported as a failure.
+    /// Describes how the VMs moved. If the pair supports live migration, any other kind of move is added to `seen` as a
+    /// failure.
     fn moved(&self, moves: &[Move], seen: &mut Vec<String>) -> Vec<String> {
         if self.capabilities.live {
             seen.extend(moves.iter().filter_map(Move::amiss));
@@ -170,7 +172,7 @@ fn has_rebooted(before: &Now, now: &Now, at: At) -> bool {
     new.is_some() && *new != before.boot_ids[at]
 }
 
-/// Whether the node has rebooted, after a fault at `began`. `None` as long as it still may.
+/// Whether the node has rebooted after a fault at `began`; `None` while a reboot is still possible.
 fn reboot_result(part: Part, before: &Now, now: &Now, at: At, began: f64) -> Option<bool> {
     if has_rebooted(before, now, at) {
         return Some(true);
@@ -178,13 +180,14 @@ fn reboot_result(part: Part, before: &Now, now: &Now, at: At, began: f64) -> Opt
     (part == Part::MovePower && now.at - began > AMBUSH && now.answers[at]).then_some(false)
 }
 
-/// Whether the service continues and no node is still to be fenced. Otherwise the links would come back in the middle of the fencing,
-/// and until then the service may still run on the node that is to be fenced.
+/// Whether the service continues and no node is waiting to be fenced. Without the second condition, the links would
+/// come back in the middle of the fencing, and until then the service may still run on the node that is to be fenced.
 fn continues(now: &Now) -> bool {
     now.serves() && !now.has(Kind::NodeUnclean)
 }
 
-/// Whether a killed VM runs again: it must have been started since, so its start time has to differ from the one known `before`.
+/// Whether a killed VM runs again. The VM must have been started since the kill, so its start time has to differ from
+/// the start time in `before`.
 fn restarted(answers: &Answers, before: &Now, now: &Now, vm: &str) -> bool {
     let since = |now: &Now| {
         let vms = now.status.iter().flat_map(|status| &status.vms);
@@ -195,8 +198,8 @@ fn restarted(answers: &Answers, before: &Now, now: &Now, vm: &str) -> bool {
     runs && now.host(answers, vm).is_some() && since(now).is_some() && since(now) != since(before)
 }
 
-/// VMs that ran on one node before, and that the other node now reports to run itself. Nodes that don't see each other contradict each
-/// other, but each knows what it has started itself.
+/// The VMs that ran on one node before, and that the other node now reports running itself. Nodes that can't
+/// communicate contradict each other, but each node knows what it has started itself.
 fn taken_over(answers: &Answers, before: &Now, now: &Now) -> Vec<(String, At)> {
     let vms = answers.vms.iter().filter_map(|vm| Some((vm.name.clone(), before.host(answers, &vm.name)?.peer())));
     vms.filter(|(vm, at)| now.says_to_run(*at, answers, vm)).collect()

@@ -30,7 +30,8 @@ const PHASES: [(&str, bool); 6] = [
 ];
 
 impl ScenarioContext<'_> {
-    /// Moves the counter and all VMs on its node, and cuts the power of one of the two nodes on the way.
+    /// Migrates the counter and all VMs on its node, and causes a power failure on one of the two nodes during the
+    /// migration.
     pub(super) fn power_cuts_in_a_move(&self) -> Vec<Stage> {
         let from = self.serving;
         let minor = self.mirrors.last().map_or(0, |mirror| mirror.minor).to_string();
@@ -61,15 +62,18 @@ impl ScenarioContext<'_> {
             let fill = Cmd::write_sh(FILL, [GROUP, POOL, FILLING, &counter]).timeout(Duration::from_secs(FILLS));
             Order::new(at, format!("fill the pool {GROUP}/{POOL} with {volume}"), fill)
         });
-        // Filling writes all free space, which takes a while: until it is done, the timer has to be a long one.
+        // Filling writes all free space, which takes a while, so the timer is long during the fill and shortened
+        // afterwards.
         let orders = [back(2 * FILLS), fill, back(CUT)].into_iter().flatten().collect();
         Stage { orders, migrations: Vec::new(), plugs: &[], until: Until::Stands(FULL) }
     }
 }
 
-/// Only begins a move: `hapair vm move` would wait for its end, which the power cut is there to prevent.
+/// Only starts a migration. `hapair vm move` would wait for the migration to finish, which the power failure is meant
+/// to prevent.
 fn ban(on: At, id: &str, from: &str) -> Order {
-    // Banned from its node, not called to the other one: with a stickiness of INFINITY a resource ignores that another node is preferred.
+    // Ban the resource from its node instead of preferring the other node: with a stickiness of INFINITY a resource
+    // ignores preferences.
     let words = ["crm_resource", "--ban", "--resource", id, "--node", from, "--lifetime", "PT30M"];
     Order::plain(on, Cmd::write(words))
 }

@@ -29,7 +29,8 @@ pub struct DrbdSync {
     /// `true`: neither node is to be Primary afterwards.
     #[serde(default, deserialize_with = "flag")]
     pub demote: bool,
-    /// Speed of the link between the nodes, 0 if unknown: the copy may use all of it, since nothing else is running yet.
+    /// The speed of the link between the nodes; 0 if unknown. The copy may use the whole link, since nothing else is
+    /// running yet.
     #[serde(deserialize_with = "number")]
     pub link_bytes_per_second: u64,
 }

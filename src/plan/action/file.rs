@@ -49,7 +49,7 @@ pub struct File {
     /// `user:group`.
     #[serde(default = "owner")]
     pub owner: String,
-    /// The file contains a secret, so it is never shown, not even as a diff.
+    /// The file contains a secret, so its content is never shown, not even as a diff.
     #[serde(default, deserialize_with = "flag")]
     pub secret: bool,
 }
