@@ -1,8 +1,8 @@
 //! `hapair drill`: causes faults on a running pair on purpose, and measures what they cost.
 //!
 //! Faults are caused by commands on the nodes or, in a rehearsal, by a fault [`injector`] that acts on the machines.
-//! Their cost is measured from the machine where hapair runs: a counter ([`guest`]) writes ten times a second, its
-//! acknowledgements arrive over the network ([`watch`], [`ledger`]), and afterwards its data is read from disk.
+//! The cost of a fault is measured from the machine where hapair runs: a counter ([`guest`]) writes ten times a second,
+//! its acknowledgements arrive over the network ([`watch`], [`ledger`]), and afterwards its data is read from disk.
 
 pub mod capabilities;
 pub mod guest;

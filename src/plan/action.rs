@@ -165,7 +165,7 @@ impl Order {
         Self { at, cmd }
     }
 
-    /// The same command for each node.
+    /// Runs `cmd` on both nodes.
     pub fn both(cmd: &Cmd) -> [Self; 2] {
         At::BOTH.map(|at| Self::new(at, cmd.clone()))
     }
@@ -186,7 +186,7 @@ pub struct Told {
 /// What an action does on a fresh pair, for a script that is run by hand.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ByHand {
-    /// The same write commands that an install runs.
+    /// The write commands, identical to those of an install.
     pub orders: Vec<Order>,
     /// The placeholders in `orders` for values that the nodes will supply.
     pub told: Vec<Told>,
@@ -217,7 +217,7 @@ pub struct Settle {
     pub limit: Duration,
     /// The node reboots, so the connection may be lost while waiting.
     pub reboots: bool,
-    /// The same condition for a shell, used in `plan --format sh`: a command that succeeds once the condition is met.
+    /// The end state as a shell command that succeeds once the state is reached; used in `plan --format sh`.
     pub shell: String,
 }
 

@@ -5,7 +5,7 @@ use super::{Drill, Stop};
 use crate::run::outcome::Done;
 
 impl Drill<'_> {
-    /// Pulls these plugs, in this order. A failure ends the drill.
+    /// Unplugs these connections, in this order. A failure ends the drill.
     pub(super) fn pull(&self, plugs: &[Plug], commands: &mut Vec<Done>) -> Result<(), Stop> {
         for plug in plugs {
             commands.push(Done { node: "both".to_owned(), command: plug.to_string() });

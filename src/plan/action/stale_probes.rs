@@ -1,7 +1,7 @@
 //! Makes Pacemaker probe a resource again where it once found the agent missing.
 //!
-//! That probe result keeps the resource off the node. `crm_mon` does not list it among the failures; it appears only in
-//! the CIB's status section.
+//! A "not installed" probe result keeps the resource off the node. `crm_mon` does not list that result among the
+//! failures; it appears only in the CIB's status section.
 
 use anyhow::Result;
 use roxmltree::{Document, Node};

@@ -228,7 +228,8 @@ fn elements<'a, 'input>(node: Node<'a, 'input>) -> impl Iterator<Item = Node<'a,
     node.children().filter(Node::is_element)
 }
 
-/// The same element in the live CIB: found by set and name for an `nvpair`, by id if it has one, otherwise by its tag.
+/// Finds the live counterpart of an element: by set and name for an `nvpair`, by id if the element has one, otherwise
+/// by tag.
 fn counterpart<'a>(wanted: Node<'_, '_>, parent: Option<Node<'a, 'a>>) -> Option<Node<'a, 'a>> {
     let key = if wanted.has_tag_name("nvpair") { "name" } else { "id" };
     parent?

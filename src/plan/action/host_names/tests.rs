@@ -92,8 +92,8 @@ fn name_file_and_both_addresses_are_all_checked() {
 #[test]
 fn a_node_keeps_its_full_name() {
     let with = |old: &str, domain: &str| names().hosts(old, Some(domain));
-    // The full name comes from a name server, from a line next to one with the cluster address, or from a line with a
-    // separate address.
+    // Three cases: the full name comes from a name server; a line with the cluster address exists already; the full
+    // name has an address of its own.
     assert_eq!(with("", "example.org"), "10.0.0.1\tnode1.example.org node1\n10.0.0.2\tnode2\n");
     assert_eq!(
         with("127.0.1.1 node1.example.org node1\n10.0.0.1 node1 storage1\n10.0.0.2 node2\n", "example.org"),
