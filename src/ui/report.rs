@@ -1,7 +1,8 @@
-//! How events are shown: a live list of steps on a terminal, a line per event elsewhere, JSON lines for programs.
+//! Displays the events of a run: a live list of steps on a terminal, one line per event elsewhere, JSON lines for
+//! programs.
 //!
-//! The reporter is chosen once, at the start. It never fails: a run must not stop halfway because its output can't be shown. The
-//! journal keeps everything that matters.
+//! The reporter is chosen once, at the start. A reporter never fails, because a run must not stop halfway when its
+//! output can't be shown. The journal records everything that matters.
 
 mod bars;
 pub mod drilled;
@@ -29,7 +30,7 @@ pub enum Format {
     Json,
 }
 
-/// The reporter for this process: on a terminal that can't move its cursor, plain lines.
+/// Chooses the reporter for this process. A terminal that can't move its cursor gets plain lines.
 pub fn choose_here(format: Format) -> Box<dyn Sink> {
     match format {
         Format::Json => Box::new(json::Json::stdout()),

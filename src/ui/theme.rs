@@ -1,11 +1,11 @@
-//! How dialoguer's prompts look. The question itself stands above them, wrapped to the window.
+//! The appearance of dialoguer's prompts. The question itself is printed above the prompt, wrapped to the window.
 
 use std::cell::RefCell;
 use std::fmt;
 
 use super::report::style::{Style, Tone};
 
-/// Columns of the sign in front of the typed text and of the selected choice.
+/// Width of the marker in front of the typed text and of the selected choice.
 pub const INDENT: usize = 3;
 
 /// The theme of one prompt.
@@ -13,19 +13,19 @@ pub const INDENT: usize = 3;
 pub struct Theme {
     style: Style,
     width: usize,
-    /// The texts of a list, and whether each can be selected. dialoguer gets only their numbers: it would count the bytes of a long one
-    /// as columns, and then clear lines that aren't its own.
+    /// The labels of a list, and whether each can be selected. dialoguer gets only the indexes: it would count the
+    /// bytes of a long label as columns, and then clear lines that it did not draw.
     choices: Vec<(String, bool)>,
     drawn: RefCell<Vec<Vec<String>>>,
 }
 
 impl Theme {
-    /// For text or a password.
+    /// A theme for a text or password prompt.
     pub fn new(style: Style) -> Self {
         Self::list(style, 0, Vec::new())
     }
 
-    /// For a selection among these choices, in so many columns.
+    /// A theme for a selection among `choices`, `width` columns wide.
     pub fn list(style: Style, width: usize, choices: Vec<(String, bool)>) -> Self {
         Self { style, width, choices, drawn: RefCell::default() }
     }
@@ -35,7 +35,7 @@ impl Theme {
         self.drawn.borrow().iter().rev().take(count).flatten().cloned().collect()
     }
 
-    /// A choice: the selected one in full, any other on one line.
+    /// Renders a choice: the selected choice in full, any other truncated to one line.
     pub fn choice(&self, index: usize, active: bool) -> Vec<String> {
         let (style, Some((text, open))) = (self.style, self.choices.get(index)) else { return Vec::new() };
         let tone = |usual: Tone| if *open { usual } else { Tone::Faint };
@@ -64,7 +64,7 @@ impl dialoguer::theme::Theme for Theme {
         out.write_str(&self.sign())
     }
 
-    /// Leaves room for the number of the page.
+    /// Leaves room for the page number.
     fn format_select_prompt(&self, out: &mut dyn fmt::Write, _: &str) -> fmt::Result {
         out.write_str("  ")
     }

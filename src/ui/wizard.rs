@@ -1,8 +1,8 @@
 //! The wizard: asks only what is left to decide, and writes an answers file that every other command can use.
 //!
-//! The next question depends only on the answers so far and on what was found on the machines ([`Known::next`]).
-//! An answer goes into the text of an answers file ([`draft::Draft`]), and the loader of answers files validates it, so the
-//! wizard accepts nothing that a file could not contain. An [`asker::Asker`] asks the questions.
+//! The next question depends only on the answers so far and on the facts about the machines ([`Known::next`]). Each
+//! answer goes into the text of an answers file ([`draft::Draft`]), which the regular loader validates, so the wizard
+//! accepts nothing that a file could not contain. An [`asker::Asker`] presents the questions.
 
 mod addresses;
 pub mod asker;
@@ -58,15 +58,15 @@ pub(crate) struct Known<'a> {
     draft: &'a Draft,
     /// What was found on the machines.
     facts: &'a [Facts; 2],
-    /// The steps: they give the reasons for the questions.
+    /// The install steps, which supply the explanations for the questions.
     catalog: &'a Catalog,
     /// The machines are throw-away machines of a rehearsal.
     lab: bool,
-    /// It began without any answer, so optional features are offered too.
+    /// The wizard started without any answers, so optional features are offered too.
     new: bool,
-    /// It began with a file that lacks answers.
+    /// The wizard started with an incomplete answers file.
     is_half_written: bool,
-    /// The design that the machines are bound to, by an install or by their platform.
+    /// The design that an existing install or the platform imposes on the machines.
     installed: Option<Design>,
 }
 
@@ -108,7 +108,8 @@ impl Known<'_> {
         self.draft.get(&format!("nodes[{n}].name")).unwrap_or_else(|| format!("node{}", n + 1))
     }
 
-    /// Why something is asked: the key's hint, and a long text with the key, the step and its warnings.
+    /// The explanation for a question: the key's short hint, and a long text that describes the key, the step and the
+    /// step's warnings.
     fn step(&self, id: &str, field: &str) -> (String, String) {
         let doc = fields::find(field).map(|field| field.doc).unwrap_or_default();
         let hint = hints::of(field).unwrap_or(doc).to_owned();
@@ -138,9 +139,10 @@ pub struct Wizard<'a> {
     pub draft: Draft,
     /// The draft before each answered question, for going back.
     history: Vec<Draft>,
-    /// Machines that let us log in, and the fingerprint of the host key if it was accepted in the wizard.
+    /// The machines where the login succeeded, each with the fingerprint of its host key if the key was accepted in the
+    /// wizard.
     entered: BTreeMap<String, Option<String>>,
-    /// What was found on the machines, and how they were reached.
+    /// How the machines were reached, and the facts gathered from them.
     found: Option<([Reach; 2], [Facts; 2])>,
 }
 
@@ -170,13 +172,14 @@ impl<'a> Wizard<'a> {
         }
     }
 
-    /// Asks until nothing is left to decide. Returns what was found on the machines.
+    /// Asks until nothing is left to decide. Returns the facts about the machines.
     ///
     /// # Errors
-    /// [`asker::Interrupted`]; a [`Failure`](crate::run::failure::Failure) when a machine that the given answers name can't be reached.
+    /// [`asker::Interrupted`]; a [`Failure`](crate::run::failure::Failure) if a machine in the given answers can't be
+    /// reached.
     pub fn ask(&mut self) -> Result<[Facts; 2]> {
         loop {
-            // Whoever has been named is called upon before the next question.
+            // Connect to every machine named so far before asking the next question.
             if !self.meet_all()? {
                 continue;
             }
@@ -196,7 +199,7 @@ impl<'a> Wizard<'a> {
         }
     }
 
-    /// Does something with the machines that takes a while, and shows that it is running.
+    /// Runs slow work on the machines while showing a busy indicator.
     fn wait<T>(&mut self, what: &str, work: impl Fn(&mut dyn Machines) -> T) -> Result<T> {
         let mut done = None;
         let machines = &mut *self.machines;
@@ -223,7 +226,7 @@ impl<'a> Wizard<'a> {
         }
     }
 
-    /// Looks at both machines with the whole plan, while somebody waits.
+    /// Checks both machines against the whole plan while showing a busy indicator.
     ///
     /// # Errors
     /// As [`review::Review::new`].
@@ -278,21 +281,21 @@ impl<'a> Wizard<'a> {
         net::reach(&login("initial_ssh").or_else(|| login("ssh"))?).ok()
     }
 
-    /// Connects to the machines that have been named. `false`: a question has to be asked again.
+    /// Connects to the machines that have been named. Returns `false` if a question has to be asked again.
     fn meet_all(&mut self) -> Result<bool> {
         let is_pair = self.draft.machines() == 2;
         for section in MACHINES.into_iter().take(if is_pair { MACHINES.len() } else { 1 }) {
             let Some(reach) = self.reach(section) else { continue };
             let name = format!("{reach:?}");
             if let Some(accepted) = self.entered.get(&name).cloned() {
-                // After going back and naming the machine again: its key is already accepted.
+                // The user went back and named the machine again, so its host key is already accepted.
                 self.keep_key(section, accepted)?;
                 continue;
             }
             match self.meet(section, &reach)? {
                 Ok(()) => {
                     let accepted = self.draft.get(&format!("{section}.host_key"));
-                    // By now it may be root's login.
+                    // Read the login again, because `meet` may have changed it to root.
                     self.entered.insert(format!("{:?}", self.reach(section).unwrap_or(reach)), accepted);
                 }
                 Err(why) => {
@@ -304,8 +307,8 @@ impl<'a> Wizard<'a> {
         Ok(true)
     }
 
-    /// Says why a machine can't be used, and goes back to the last question. If there is none, the given answers name the machine,
-    /// and that is an error.
+    /// Reports why a machine can't be used, and goes back to the last question. Fails if there is no earlier question,
+    /// which means that the machine came from the given answers.
     fn ask_again(&mut self, who: &str, why: &str, lost: &Lost) -> Result<()> {
         self.asker.say(Tone::Bad, why);
         if self.back() { Ok(()) } else { Err(unreachable(who, lost).into()) }
@@ -321,7 +324,8 @@ impl<'a> Wizard<'a> {
             Ok(Meeting::Unknown(keys)) => keys,
         };
         let Some(best) = keys.first() else { return Ok(Err(format!("{who} offers no host key."))) };
-        // Show, compare and keep a single key: a man in the middle could offer the right one along with keys of their own.
+        // Show, compare and store a single key: a man in the middle could offer the right key along with keys of their
+        // own.
         let compared = if let Some(want) = expected {
             let Some(same) = keys.iter().find(|key| key.fingerprint == want) else {
                 let has = &best.fingerprint;
@@ -347,7 +351,7 @@ impl<'a> Wizard<'a> {
         self.enter(section, reach)
     }
 
-    /// Adds an accepted key to the answers, so that the file also works when hapair runs somewhere else.
+    /// Adds an accepted host key to the answers, so that the file also works when hapair runs on another machine.
     fn keep_key(&mut self, section: &str, accepted: Option<String>) -> Result<()> {
         let path = format!("{section}.host_key");
         if let (Some(fingerprint), false) = (accepted, self.draft.has(&path)) {
@@ -356,9 +360,9 @@ impl<'a> Wizard<'a> {
         Ok(())
     }
 
-    /// Inspects both machines, once. `None`: a question has to be asked again.
+    /// Inspects both machines and caches the result. Returns `None` if a question has to be asked again.
     fn survey(&mut self) -> Result<Option<[Facts; 2]>> {
-        // A single machine stands for both.
+        // If there is only one machine, its facts are used for both nodes.
         let count = self.draft.machines();
         let (Some(left), Some(right)) = (self.reach(MACHINES[0]), self.reach(MACHINES[count - 1])) else {
             return Ok(None);
@@ -384,7 +388,7 @@ impl<'a> Wizard<'a> {
         }
     }
 
-    /// Uses the machines' own host names where they can be used, without asking.
+    /// Uses the machines' host names as node names without asking, if they are suitable.
     fn take_names(&mut self, facts: &[Facts; 2]) -> Result<()> {
         if (0..2).any(|n| self.draft.has(&format!("nodes[{n}].name"))) {
             return Ok(());

@@ -7,14 +7,14 @@ use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle, T
 
 use super::style::{Style, rows};
 
-/// The length of every bar: hundredths of a percent.
+/// The length of every bar, in hundredths of a percent.
 const LENGTH: u64 = 10_000;
 
-/// A row: text, and perhaps a gauge in it.
+/// A row of text with an optional progress gauge.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(super) struct Row {
     pub(super) before: String,
-    /// Percentage and columns.
+    /// The gauge's percentage, and its width in columns.
     pub(super) gauge: Option<(f64, usize)>,
     pub(super) after: String,
 }
@@ -37,12 +37,12 @@ impl Bars {
         let state =
             State { out, size: (24, 80), text: String::new(), lines: Vec::new(), drawn: Vec::new(), ended: false };
         let terminal = Terminal(Arc::new(Mutex::new(state)));
-        // It draws when it is told to.
+        // `draw` triggers each redraw explicitly.
         let target = ProgressDrawTarget::term_like_with_hz(Box::new(terminal.clone()), 1);
         Self { multi: MultiProgress::with_draw_target(target), shown: Vec::new(), terminal, style }
     }
 
-    /// Prints lines that stay, and the rows below them, if anything looks different now.
+    /// Prints `lines` permanently and redraws `rows` below them. Does nothing if nothing has changed.
     pub(super) fn draw(&mut self, lines: &[String], rows: Vec<Row>, size: (usize, usize)) {
         let resized = std::mem::replace(&mut self.terminal.state().size, size) != size;
         if lines.is_empty() && !resized && rows.iter().eq(self.shown.iter().map(|(_, row)| row)) {
@@ -72,7 +72,7 @@ impl Bars {
             bar.update(|state| state.set_pos((percent * 100.0) as u64));
             *old = row;
         }
-        // Draws all of them, or clears the screen if there are none.
+        // Redraws all bars, or clears their area if there are none.
         self.multi.suspend(|| ());
         self.terminal.state().send(self.shown.is_empty());
     }
@@ -92,8 +92,9 @@ impl Bars {
     }
 }
 
-/// The terminal, with what indicatif can't do itself. It ends a line with blanks up to the edge and not with a line break, so a window
-/// of another width would run the lines together. And it writes piece by piece, which flickers.
+/// A terminal wrapper that works around two limits of indicatif. First, indicatif ends a line by padding it to the edge
+/// instead of with a line break, so resizing the window would run the lines together. Second, indicatif writes piece by
+/// piece, which flickers.
 #[derive(Clone)]
 struct Terminal(Arc<Mutex<State>>);
 
@@ -101,24 +102,25 @@ struct State {
     out: Box<dyn Write + Send>,
     /// Rows and columns.
     size: (usize, usize),
-    /// What has not been sent yet.
+    /// Output that has not been written yet.
     text: String,
-    /// The lines that indicatif is drawing, and those that it drew last.
+    /// The lines that indicatif is drawing, and (`drawn`) the lines of the previous frame.
     lines: Vec<String>,
     drawn: Vec<String>,
-    /// The last line has been written whole.
+    /// Whether the last line is complete.
     ended: bool,
 }
 
 impl State {
-    /// How many more rows than indicatif knows its lines take, now that the window is narrower.
+    /// The number of extra rows, unknown to indicatif, that the drawn lines occupy after the window became narrower.
     fn rewrapped(&self) -> usize {
         rows(&self.drawn, self.size.1) - self.drawn.len()
     }
 
     fn print(&mut self, up: usize, lines: &[String]) {
         self.shift(up, 'A');
-        // All at once and not line by line: a line whose end was cleared may still count as a full one when the terminal rewraps.
+        // Clear everything at once, not line by line: a line whose end was cleared may still count as full when the
+        // terminal rewraps.
         self.text.push_str("\r\x1b[J");
         self.text.extend(lines.iter().flat_map(|line| [line, "\r\n"]));
     }
@@ -129,7 +131,8 @@ impl State {
         }
     }
 
-    /// One write, so that a half-drawn screen is never seen, not even after a kill. A closed terminal is no reason to stop a run.
+    /// Sends the frame in a single write, so that a half-drawn screen is never seen, not even after a kill. Errors are
+    /// ignored, because a closed terminal is no reason to stop a run.
     fn send(&mut self, cursor: bool) {
         // Synchronised output: terminals that support it show everything at once, others ignore it.
         let text = format!("\x1b[?2026h{}\x1b[?25{}\x1b[?2026l", self.text, if cursor { 'h' } else { 'l' });
@@ -157,7 +160,8 @@ impl std::fmt::Debug for Terminal {
 }
 
 impl TermLike for Terminal {
-    /// More than any row has, so that each counts as one: they are cut to the window, and never wrapped.
+    /// Wider than any row, so that indicatif counts each row as one line. Rows are truncated to the window, never
+    /// wrapped.
     fn width(&self) -> u16 {
         256
     }
@@ -187,7 +191,7 @@ impl TermLike for Terminal {
             return Ok(());
         }
         let start = if std::mem::take(&mut state.ended) { "\r\n" } else { "" };
-        // It may be a row for the window before.
+        // The row may have been laid out for the previous window size.
         let text = console::truncate_str(text, state.size.1, "");
         // No automatic line breaks: a character that is wider than expected must not start a new row, since rows are counted.
         state.text.push_str(&format!("{start}\x1b[?7l{text}\x1b[?7h"));

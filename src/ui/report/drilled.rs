@@ -68,7 +68,7 @@ pub fn table(outcomes: &[Outcome]) -> Vec<String> {
     lines
 }
 
-/// The lines below the first one at the end of a drill.
+/// The summary that follows the headline at the end of a drill.
 pub(super) fn ended(passed: bool, parts: &[Outcome], report: Option<&String>) -> Vec<String> {
     let mut lines: Vec<String> = table(parts).into_iter().map(|line| format!("  {line}")).collect();
     lines.push(match parts.iter().filter(|part| !part.passed()).count() {

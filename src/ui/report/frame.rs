@@ -8,9 +8,9 @@ use crate::ui::report::model::{Doing, Lane, Mark, Model, Said, Step};
 use crate::ui::report::style::{Style, Tone, columns};
 use crate::ui::report::words;
 
-/// The most remarks that are shown while a step runs.
+/// The maximum number of remarks shown while a step runs.
 const REMARKS: usize = 3;
-/// Rows that stay free for finished steps if the screen is too small for the whole list.
+/// Rows reserved for finished steps if the screen is too small for the whole list.
 const OVER: usize = 5;
 
 /// The column in which the values of a failure's fields begin.
@@ -33,10 +33,10 @@ fn mark(model: &Model, mark: Mark, style: Style) -> (Tone, String) {
     (tone, if style.unicode { unicode } else { ascii }.to_string())
 }
 
-/// The part that is redrawn all the time, below the permanent output: the running step, both nodes, and the remaining steps.
+/// The live area that is redrawn below the permanent output: the running step, both nodes, and the remaining steps.
 pub(super) fn frame(model: &Model, width: usize, height: usize, style: Style) -> Vec<Row> {
     let width = columns(width);
-    // One row less: the cursor is below the last line.
+    // Leave one row for the cursor, which is below the last line.
     let rows = height.saturating_sub(1).max(1);
     let mut lines: Vec<Row> = Vec::new();
     if let Some(step) = model.step() {
@@ -102,7 +102,8 @@ fn footer_row(model: &Model, width: usize, style: Style) -> String {
     style.line(Tone::Faint, &text, width)
 }
 
-/// One line for each node, or one for both while they do something together; a bar below where there is progress.
+/// One line for each node, or a single line while both nodes do something together. A progress bar follows below if the
+/// progress is known.
 fn lanes(model: &Model, width: usize, style: Style) -> Vec<Row> {
     let idle = |lane: &Lane| lane.doing == Doing::Nothing;
     let all_idle = model.lanes.iter().all(idle);
@@ -177,23 +178,24 @@ fn doing(lane: &Lane, style: Style) -> (Tone, String) {
     }
 }
 
-/// The progress of a wait, fitted into the available room.
+/// The progress of a wait, fitted into the available width.
 struct SoFar {
     bar: usize,
     text: String,
-    /// The rate or stage, if there was no room for it beside the bar.
+    /// The rate or stage, if it did not fit beside the bar.
     over: Option<String>,
 }
 
-/// Percentage, remaining time and rate, as far as there is room beside the bar: in this order, since people first want to know
-/// when it will be done. `age`: seconds since the last report, by which the remaining time has shrunk.
+/// Lays out percentage, remaining time and rate beside the bar, as far as they fit. They have this priority because
+/// users first want to know when the wait will end. `age` is the number of seconds since the last report, and is
+/// subtracted from the remaining time.
 fn so_far(progress: &Progress, age: u64, room: usize) -> SoFar {
     let left = progress.eta_seconds.map(|eta| words::left(eta.saturating_sub(age)));
     let detail = Some(words::tidy(progress.detail.trim())).filter(|detail| !detail.is_empty());
     let Some(percent) = words::percent(progress) else {
         return SoFar { bar: 0, text: left.unwrap_or_default(), over: detail };
     };
-    // The width does not depend on the text beside it, or the bar would jump every second.
+    // The bar's width does not depend on the text beside it, or the bar would jump every second.
     let mut bar = (room * 3 / 8).clamp(6, 40);
     let mut text = format!("{:>3.0} %", percent.floor());
     if let Some(left) = left {
@@ -212,7 +214,7 @@ fn so_far(progress: &Progress, age: u64, room: usize) -> SoFar {
     }
 }
 
-/// The permanent output, as lines.
+/// Renders the permanent output as lines.
 pub(super) fn stays(model: &Model, said: &[Said], width: usize, style: Style) -> Vec<String> {
     let width = columns(width);
     let mut lines = Vec::new();

@@ -23,12 +23,10 @@ struct Stamped<'a> {
 }
 
 impl Json {
-    /// Writes to stdout.
     pub fn stdout() -> Self {
         Self::new(Box::new(io::stdout()), Timestamp::now)
     }
 
-    /// Writes to `out`, with the time from `clock`.
     pub fn new(out: Box<dyn Write + Send>, clock: fn() -> Timestamp) -> Self {
         Self { out, clock }
     }

@@ -7,7 +7,7 @@ use crate::ui::report::drilled;
 /// What [`lines`] needs to know beyond the event itself.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Context {
-    /// Columns for a node's name.
+    /// Width of the node name column.
     pub pad: usize,
     /// Id of the running step.
     pub step: String,

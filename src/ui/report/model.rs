@@ -54,14 +54,14 @@ pub(super) enum Doing {
     Done(String),
 }
 
-/// One node, or both together.
+/// The display line of one node, or of both nodes together.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Lane {
     /// The node's name; empty for both.
     pub(super) label: String,
     pub(super) doing: Doing,
     pub(super) since: Duration,
-    /// When its reboot began, while it reboots.
+    /// When the node's current reboot started; `None` if the node is not rebooting.
     pub(super) reboots: Option<Duration>,
 }
 
@@ -71,7 +71,7 @@ impl Lane {
     }
 }
 
-/// Output that stays on the screen.
+/// Permanent output, which is printed once and never redrawn.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Said {
     /// A finished step, by its index, with its remarks.
@@ -80,7 +80,7 @@ pub(super) enum Said {
     Text(Tone, String),
     /// A field of a failure whose value is a sentence; wrapped and indented.
     Field(String),
-    /// A line to copy: never wrapped.
+    /// A line that the user may copy, so it is never wrapped.
     Verbatim(Tone, String),
     /// The time that each step took.
     Times,
@@ -93,16 +93,16 @@ pub(super) struct Model {
     /// The current time, counted from when the reporter was created.
     pub(super) now: Duration,
     pub(super) begun: Duration,
-    /// Between the first and the last event of a run.
+    /// True between the first and the last event of a run.
     pub(super) active: bool,
     pub(super) steps: Vec<Step>,
-    /// The ids of the steps for other pairs, and how many of them the run has passed.
+    /// The ids of the steps that don't apply to this kind of pair, and (`passed`) how many of them the run has skipped.
     unlisted: Vec<String>,
     passed: usize,
     pub(super) running: Option<usize>,
     pub(super) lanes: Vec<Lane>,
     pub(super) both: Lane,
-    /// The node that rebooted in this run, and how long that took: its peer will take about as long.
+    /// The node that rebooted in this run, and how long the reboot took. The peer's reboot will take about as long.
     pub(super) rebooted: Option<(String, Duration)>,
 }
 
@@ -112,7 +112,7 @@ impl Model {
         self.running.and_then(|index| self.steps.get(index))
     }
 
-    /// Steps that have not begun.
+    /// Steps that have not started.
     pub(super) fn pending(&self) -> impl Iterator<Item = &Step> {
         self.steps.iter().filter(|step| step.mark == Mark::Waiting)
     }
@@ -164,7 +164,8 @@ impl Model {
             Event::ActionStarting { node, change, .. } => {
                 let summary = change.summary.clone();
                 self.set(node.as_deref(), Doing::Changing { summary, risk: change.risk }, now);
-                // Shown at once and not when the step is over, so that it is seen before the old content is replaced.
+                // Print the message immediately, not when the step ends, so that it is seen before the old content is
+                // replaced.
                 let first = self.lanes.first().map_or("the first node", |lane| lane.label.as_str());
                 if let Some(sentence) = words::replaced_in_short(node.as_deref().unwrap_or(first), change) {
                     return vec![Said::Text(Tone::Warning, sentence)];
@@ -176,7 +177,7 @@ impl Model {
                 }
             }
             Event::Command { node, command } => self.set(Some(node), Doing::Command(command.clone()), now),
-            // The lane itself shows for how long.
+            // The lane already shows the elapsed time.
             Event::CommandRuns { .. } => {}
             Event::Rebooting { node, .. } => {
                 self.set(Some(node), Doing::Rebooting, now);
@@ -265,13 +266,13 @@ impl Model {
         }
     }
 
-    /// Ends the run.
     fn end(&mut self, mark: Mark) -> Vec<Said> {
         self.active = false;
         self.end_step(mark, None)
     }
 
-    /// Ends the running step, if there is one. `seconds`: the time that the engine measured; by default, our own.
+    /// Ends the running step, if there is one. `seconds` is the duration that the engine measured; the default is the
+    /// model's own measurement.
     fn end_step(&mut self, mark: Mark, seconds: Option<f64>) -> Vec<Said> {
         self.set_idle();
         let Some(index) = self.running.take() else { return Vec::new() };
@@ -304,7 +305,7 @@ impl Model {
 
     fn set(&mut self, node: Option<&str>, doing: Doing, since: Duration) {
         let lane = match node {
-            // An action on both nodes replaces what each of them did.
+            // An action on both nodes replaces each node's own activity.
             None => {
                 self.set_idle();
                 &mut self.both
@@ -339,7 +340,7 @@ impl Model {
         &mut self.lanes[index]
     }
 
-    /// Index of a step; adds it if it was not announced.
+    /// The index of a step. A step that was not announced is added.
     fn find(&mut self, id: &str, title: &str) -> usize {
         let found = self.steps.iter().position(|step| step.id == id);
         found.unwrap_or_else(|| self.add(id, title))

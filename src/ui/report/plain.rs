@@ -19,14 +19,13 @@ pub struct Plain {
     out: Box<dyn Write + Send>,
     clock: fn() -> String,
     context: Context,
-    /// The last report about each wait that is not over: by node and what is waited for, the seconds and the percentage.
+    /// For each ongoing wait, keyed by node and condition: the seconds and the percentage at the last report.
     waits: BTreeMap<(Option<String>, String), (u64, Option<f64>)>,
     /// Time per step, for the summary.
     times: Vec<(String, String)>,
 }
 
 impl Plain {
-    /// Writes to stderr.
     pub fn stderr() -> Self {
         Self::to(Box::new(io::stderr()))
     }
@@ -61,7 +60,7 @@ impl Plain {
     fn is_due(&mut self, node: Option<&String>, what: &str, seconds: u64, percent: Option<f64>) -> bool {
         let wait = (node.cloned(), what.to_owned());
         let due = self.waits.get(&wait).is_none_or(|(before, reached)| {
-            // Fewer seconds than before: a new wait for the same thing.
+            // Fewer seconds than at the last report mean a new wait for the same condition.
             seconds < *before
                 || seconds - before >= EVERY_SECONDS
                 || percent.is_some_and(|now| reached.is_none_or(|reached| now - reached >= EVERY_PERCENT))

@@ -5,7 +5,7 @@ use console::{measure_text_width, truncate_str};
 use crate::change::Risk;
 use crate::ui::report::words;
 
-/// The meaning of a text; [`Style`] decides how it looks.
+/// The meaning of a text; [`Style`] decides how each tone looks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tone {
     /// Ordinary text.
@@ -42,7 +42,7 @@ pub struct Style {
 }
 
 impl Style {
-    /// The style for this process: `NO_COLOR`, `TERM` and the locale decide.
+    /// The style for this process, determined by `NO_COLOR`, `TERM` and the locale.
     pub fn here() -> Self {
         let term = std::env::var("TERM").unwrap_or_default();
         let no_color = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
@@ -67,7 +67,7 @@ impl Style {
         style.apply_to(text).to_string()
     }
 
-    /// One line that is safe to show, with only characters that the terminal has.
+    /// Reduces a text to one line that is safe to show, with only characters that the terminal can display.
     pub(crate) fn clean(self, text: &str) -> String {
         let text = words::tidy(text);
         if self.unicode || text.is_ascii() {
@@ -87,12 +87,12 @@ impl Style {
         ascii
     }
 
-    /// One line, cut off at the width.
+    /// One line, truncated to `width`.
     pub(crate) fn line(self, tone: Tone, text: &str, width: usize) -> String {
         self.row(&[(tone, text)], "", width)
     }
 
-    /// A line of parts from the left, cut off before the right-aligned text.
+    /// A line of left-aligned `parts`, truncated to leave room for the right-aligned text `right`.
     pub(crate) fn row(self, parts: &[(Tone, &str)], right: &str, width: usize) -> String {
         let tail = if self.unicode { "…" } else { "..." };
         let right = self.clean(right);
@@ -103,7 +103,7 @@ impl Style {
         };
         let mut line = String::new();
         for (tone, text) in parts {
-            // Trailing spaces separate it from the next part.
+            // Trailing spaces separate this part from the next.
             let end = text.trim_end();
             let text = self.clean(end) + &" ".repeat(text.len() - end.len());
             let tail = if tail.chars().count() <= room { tail } else { "" };
@@ -140,18 +140,19 @@ impl Style {
     }
 }
 
-/// The columns to use: never the last one, since writing there may start a new line, and never so many that a duration would be
-/// too far from its step.
+/// The number of columns to use. The last column is never used, since writing there may start a new line, and the width
+/// is capped so that a duration is not too far from its step.
 pub(crate) fn columns(width: usize) -> usize {
     width.saturating_sub(1).clamp(10, 100)
 }
 
-/// How many rows lines take. Most terminals rewrap lines when they get narrower, so these may be more than the lines.
+/// The number of screen rows that `lines` occupy. Most terminals rewrap lines when the window gets narrower, so there
+/// may be more rows than lines.
 pub(crate) fn rows(lines: &[String], width: usize) -> usize {
     lines.iter().map(|line| measure_text_width(line).div_ceil(width.max(1)).max(1)).sum()
 }
 
-/// The locale that decides about the character set: the first of the three variables that is not empty, as in POSIX.
+/// The locale that determines the character set: the first of the three variables that is not empty, as in POSIX.
 fn locale(get: impl Fn(&str) -> Option<String>) -> String {
     ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().filter_map(get).find(|value| !value.is_empty()).unwrap_or_default()
 }

@@ -1,7 +1,8 @@
-//! Output on a terminal: the list of steps, and below it what both nodes are doing right now.
+//! Output on a terminal: the list of steps, and below the list what both nodes are currently doing.
 //!
-//! Finished steps are printed once and stay, so that you can scroll back and copy them. Only the last lines are redrawn,
-//! ten times a second while something changes. A thread does that, since a command may run for minutes without any event.
+//! Finished steps are printed once and stay, so that the user can scroll back and copy them. Only the last lines are
+//! redrawn, ten times a second while something changes. A thread does the redrawing, since a command may run for
+//! minutes without any event.
 
 use std::io::Write;
 use std::panic;
@@ -70,7 +71,8 @@ impl Tty {
     }
 }
 
-/// A panic message goes to the same terminal and would be overwritten.
+/// Installs a panic hook that pauses drawing, because a panic message goes to the same terminal and would be
+/// overwritten.
 fn make_way_for_panics(screen: &Arc<Mutex<Screen>>) {
     let screen = Arc::downgrade(screen);
     let before = panic::take_hook();
@@ -99,7 +101,7 @@ fn tick(screen: &Mutex<Screen>, stopped: &Receiver<()>) {
 }
 
 fn lock(screen: &Mutex<Screen>) -> MutexGuard<'_, Screen> {
-    // Another thread's panic is reported there; the terminal must still be restored here.
+    // Ignore poisoning: the other thread reports its own panic, and the terminal must still be restored.
     screen.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -131,13 +133,13 @@ impl Drop for Tty {
         if let Some(ticker) = self.ticker.take() {
             let _ = ticker.join();
         }
-        // The last drawn lines stay: they show how far a run got that ended without a final event.
+        // Keep the last drawn lines: they show how far the run got if it ended without a final event.
         lock(&self.screen).bars.leave();
     }
 }
 
 impl Screen {
-    /// Prints lines that stay, and the changing part below them, if it looks different now.
+    /// Prints `lines` permanently, and redraws the live area below them if it has changed.
     fn draw(&mut self, lines: &[String]) {
         self.model.now = self.start.elapsed();
         let (height, width) = (self.size)();
@@ -145,7 +147,7 @@ impl Screen {
         self.drawn_at = Some(Instant::now());
     }
 
-    /// Removes the changing part and shows the cursor, so that something else can write to the terminal.
+    /// Removes the live area and shows the cursor, so that other code can write to the terminal.
     fn pause(&mut self) {
         self.paused = true;
         self.bars.draw(&[], Vec::new(), (self.size)());
@@ -163,7 +165,7 @@ mod tests {
     use crate::run::event::StepName;
     use crate::run::failure::Failure;
 
-    /// What a large screen shows after all that output, and whether the cursor is visible.
+    /// The contents of a large screen after it has received `bytes`, and whether the cursor is visible.
     fn seen(bytes: &[u8]) -> (String, bool) {
         let size = std::num::NonZeroU16::new(100).unwrap();
         let mut terminal = vt100::Parser::new(size, size, 0);
@@ -249,7 +251,7 @@ mod tests {
             let text = terminal.screen().contents();
             assert_eq!(text.matches("so far").count(), 1, "{rows}x{columns}:\n{text}");
             assert_eq!(text.matches("node2  checking").count(), 1, "{rows}x{columns}:\n{text}");
-            // Without the heading: it was printed before, and a terminal cuts it off.
+            // Skip the heading, which was printed before the resize and is cut off by the terminal.
             let picture = text.lines().filter(|line| !line.starts_with("hapair "));
             assert!(picture.map(measure_text_width).all(|width| width < columns.into()), "{rows}x{columns}:\n{text}");
         }

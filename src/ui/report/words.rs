@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::change::{Change, Progress, Risk};
 use crate::pair::device::STATE;
 
-/// A duration for people: `0.3 s`, `12 s`, `1 min 12 s`, `2 h 5 min`.
+/// Formats a duration for display: `0.3 s`, `12 s`, `1 min 12 s`, `2 h 5 min`.
 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)] // both are kept off by max()
 pub fn duration(seconds: f64) -> String {
     let seconds = if seconds.is_finite() { seconds.max(0.0) } else { 0.0 };
@@ -23,7 +23,7 @@ pub fn duration(seconds: f64) -> String {
     }
 }
 
-/// The same for whole seconds.
+/// Like [`duration`], for whole seconds.
 pub fn seconds(seconds: u64) -> String {
     duration(Duration::from_secs(seconds).as_secs_f64())
 }
@@ -42,7 +42,8 @@ pub fn progress(progress: &Progress) -> String {
     [percent, detail, left].into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
-/// The remaining time: `2 min 10 s left`; from ten minutes on without seconds, since an estimate is not that exact.
+/// Formats the remaining time: `2 min 10 s left`. Ten minutes or more are shown without seconds, since an estimate is
+/// not that exact.
 pub fn left(seconds: u64) -> String {
     if (600..3600).contains(&seconds) {
         return format!("{} min left", seconds.div_ceil(60));
@@ -60,11 +61,11 @@ pub fn risk(risk: Risk) -> &'static str {
     }
 }
 
-/// The most lines of a diff that are shown during a run.
+/// The maximum number of diff lines shown during a run.
 const DIFF_LINES: usize = 40;
 
-/// The path of the file that a change replaces, and the diff. `None` if nothing is replaced, and for a file that holds a secret,
-/// whose change has no diff.
+/// The path of the file that a change replaces, and the diff. `None` if nothing is replaced, or if the file contains a
+/// secret, because such a change has no diff.
 fn replaced_file(change: &Change) -> Option<(&str, &str)> {
     let diff = change.diff.as_deref()?;
     // A diff of the CIB is not about a file and has no path.
@@ -72,8 +73,8 @@ fn replaced_file(change: &Change) -> Option<(&str, &str)> {
     (path.starts_with('/') && path != "/dev/null").then_some((path, diff))
 }
 
-/// For a change that replaces a file: a sentence about the old file, and the diff. `node` keeps the copy; for a file on both
-/// nodes, that is the first node.
+/// For a change that replaces a file: a sentence about the old file, and the diff. `node` is where the backup copy is
+/// stored, which is the first node for a file on both nodes.
 pub fn replaced(node: &str, change: &Change) -> Option<(String, Vec<String>)> {
     let (path, diff) = replaced_file(change)?;
     let sentence = format!(
@@ -90,8 +91,8 @@ pub fn replaced(node: &str, change: &Change) -> Option<(String, Vec<String>)> {
     Some((sentence, lines))
 }
 
-/// The same on one line, for a terminal: how much changes, and where the old file is kept. The whole diff is in `hapair plan` and
-/// in the journal.
+/// A one-line version of [`replaced`] for a terminal: how much changes, and where the old file is saved. The whole diff
+/// is in `hapair plan` and in the journal.
 pub fn replaced_in_short(node: &str, change: &Change) -> Option<String> {
     let (path, diff) = replaced_file(change)?;
     let count = |sign: char| diff.lines().skip(2).filter(|line| line.starts_with(sign)).count();
@@ -119,7 +120,7 @@ pub fn tidy(text: &str) -> String {
     harmless(text.trim_end()).replace('\n', "\\n").replace('\t', " ")
 }
 
-/// Text that is safe to show. Line breaks and tabs stay.
+/// Makes a text safe to show on a terminal. Line breaks and tabs are preserved.
 pub fn harmless(text: &str) -> String {
     let text = console::strip_ansi_codes(text);
     let kept = text.chars().filter(|character| *character != '\r');

@@ -1,10 +1,10 @@
-//! What the tests of the reporters write to.
+//! Writers for the tests of the reporters.
 #![allow(clippy::unwrap_used)]
 
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex};
 
-/// Keeps everything, also for its clones.
+/// A writer that records everything in a buffer shared by all its clones.
 #[derive(Clone, Default)]
 pub(super) struct Kept(Arc<Mutex<Vec<u8>>>);
 
@@ -13,7 +13,7 @@ impl Kept {
         self.0.lock().unwrap().clone()
     }
 
-    /// What came since the last time.
+    /// Returns and clears the bytes written since the last call.
     pub(super) fn take(&self) -> Vec<u8> {
         std::mem::take(&mut *self.0.lock().unwrap())
     }
@@ -33,7 +33,7 @@ impl Write for Kept {
     }
 }
 
-/// A reader that is gone.
+/// A writer that always fails with a broken pipe.
 pub(super) struct Closed;
 
 impl Write for Closed {

@@ -1,4 +1,5 @@
-//! Questions about the addresses that hapair is to set: instead of leases from DHCP, and on a cable between the two machines.
+//! Questions about the static addresses that hapair should configure: to replace DHCP leases, and on a cable between
+//! the two machines.
 
 use std::net::Ipv4Addr;
 
@@ -14,13 +15,14 @@ use crate::pair::facts::Facts;
 use crate::pair::facts::link::{Address, Link};
 use crate::ui::report::style::Tone;
 
-/// `yes` or `no` to the search; then `none`, or for each cable that was found a line "CARD CARD OTHERS".
+/// Draft notes for the cable search. `SEARCH` is `yes` or `no`. `CABLES` is `none`, or has one line "INTERFACE
+/// INTERFACE OTHERS" for each cable found.
 const SEARCH: &str = "@search";
 const CABLES: &str = "@cables";
-/// "CARD CARD" of the one that was chosen, or `none`.
+/// Draft note for the chosen cable: "INTERFACE INTERFACE", or `none`.
 const CABLE: &str = "@cable";
 
-/// The machines as they will be with the addresses that the answers have so far.
+/// The facts as they will be once the addresses in the draft are configured.
 pub(super) fn foreseen(draft: &Draft, facts: &[Facts; 2]) -> [Facts; 2] {
     let mut facts = facts.clone();
     for (n, facts) in facts.iter_mut().enumerate() {
@@ -36,7 +38,7 @@ pub(super) fn foreseen(draft: &Draft, facts: &[Facts; 2]) -> [Facts; 2] {
     facts
 }
 
-/// A file that names the addresses of the cluster has decided about all this.
+/// The next question about static addresses. Nothing is asked if the file already has the cluster's addresses.
 pub(super) fn addresses(known: &Known<'_>) -> Option<Question> {
     if known.draft.has("nodes[0].address") || !known.facts.iter().all(|facts| facts.setup.has_ifupdown) {
         return None;
@@ -48,7 +50,7 @@ pub(super) fn addresses(known: &Known<'_>) -> Option<Question> {
     (0..2).find_map(leased).or_else(|| cable(known)).or_else(|| bond(known))
 }
 
-/// The keys of the next item of a node's `interfaces`.
+/// Returns a function that builds the values for the next entry in a node's `interfaces`.
 fn item(known: &Known<'_>, n: usize) -> impl Fn(&str, String, Option<Ipv4Addr>) -> Values + use<> {
     let list = format!("nodes[{n}].interfaces");
     let path = format!("{list}[{}]", known.draft.count(&list));
@@ -89,7 +91,7 @@ fn instead_of_lease(known: &Known<'_>, n: usize, link: &Link) -> Option<Question
 fn other_address(known: &Known<'_>, n: usize, link: &Link, lease: Address) -> Question {
     let (item, card, gateway) = (item(known, n), link.name.clone(), link.gateway);
     let login = known.draft.get(&format!("nodes[{n}].ssh")).and_then(|ssh| net::reach(&ssh).ok());
-    // A name is likely to follow the lease.
+    // A host name probably resolves to the leased address of the default route's interface.
     let goes_through = |host: &str| host.parse().map_or(link.default_route, |own: Ipv4Addr| own == lease.address);
     let login = login.filter(|login| matches!(login, Reach::Ssh { host, .. } if goes_through(host)));
     let host_key = known.facts[n]
@@ -187,7 +189,7 @@ fn cable(known: &Known<'_>) -> Option<Question> {
     Some(question.because(why("Only the two machines use this network, so any that you have nowhere else will do.")))
 }
 
-/// Offers a second cable of the same kind as a spare for the chosen one.
+/// Offers to bond the chosen cable with a second cable of the same kind.
 fn bond(known: &Known<'_>) -> Option<Question> {
     let draft = known.draft;
     let (chosen, cables) =
@@ -213,7 +215,7 @@ fn bond(known: &Known<'_>) -> Option<Question> {
 }
 
 impl Wizard<'_> {
-    /// Looks for cables once the user has agreed. `false`: the question has to be asked again.
+    /// Searches for cables once the user has agreed. Returns `false` if the question has to be asked again.
     pub(super) fn find_cables(&mut self, facts: &[Facts; 2]) -> Result<bool> {
         let is_due = self.draft.get(SEARCH).as_deref() == Some("yes") && !self.draft.has(CABLES);
         let (true, Some(first), Some(second)) = (is_due, self.reach(MACHINES[0]), self.reach(MACHINES[1])) else {

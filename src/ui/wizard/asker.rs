@@ -19,7 +19,7 @@ impl std::error::Error for Interrupted {}
 
 /// Asks one question at a time, and shows messages in between.
 pub trait Asker {
-    /// Asks until `judge` accepts the answer. Whatever `judge` finds wrong is shown right at the question.
+    /// Asks until `judge` accepts the answer. An error from `judge` is shown next to the question.
     ///
     /// # Errors
     /// [`Interrupted`].
@@ -28,13 +28,10 @@ pub trait Asker {
     /// Prints a message that stays on the screen.
     fn say(&mut self, tone: Tone, text: &str);
 
-    /// Prints lines as they are; they stay on the screen.
+    /// Prints lines verbatim; they stay on the screen.
     fn show(&mut self, lines: &[String]);
 
-    /// Runs something that takes a while, and shows that it is running.
-    ///
-    /// # Errors
-    /// Whatever `work` returns.
+    /// Runs `work` while showing a busy indicator, and returns the result of `work`.
     fn busy(&mut self, what: &str, work: &mut dyn FnMut() -> Result<()>) -> Result<()>;
 
     /// The usable width in columns, and what the terminal can show.

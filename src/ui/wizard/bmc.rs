@@ -1,4 +1,5 @@
-//! Questions about the BMCs. The first one is asked what it speaks: IPMI gives `method: ipmi`, and Redfish alone the agent for that.
+//! Questions about the BMCs. The first BMC is probed for its protocol: IPMI selects `method: ipmi`, and a BMC with only
+//! Redfish selects the Redfish fence agent.
 
 use anyhow::Result;
 
@@ -11,23 +12,24 @@ use crate::pair::facts::Facts;
 use crate::pair::fencing::redfish;
 use crate::ui::report::style::Tone;
 
-/// The user has chosen BMCs, whatever they speak.
+/// Draft note: the user has chosen fencing by BMC, with either protocol.
 pub(super) const CHOSEN: &str = "@bmc";
 const PROBED: &str = "@bmc_probed";
 pub(super) const PART: &str = "Fencing";
 
-/// Why a key of the section `fencing` is asked for.
+/// The explanation for a key in the section `fencing`.
 pub(super) fn why(known: &Known<'_>, key: &str) -> (String, String) {
     known.step("stonith", &format!("fencing.{key}"))
 }
 
-/// The key of a node's block: the node's name, or `node1` or `node2` if the file already uses that.
+/// The path of a node's block under `fencing`: the node's name, or `node1` or `node2` if the file already uses that
+/// form.
 pub(super) fn block(known: &Known<'_>, n: usize) -> String {
     let plain = format!("fencing.node{}", n + 1);
     if known.draft.has(&plain) { plain } else { format!("fencing.{}", known.name(n)) }
 }
 
-/// Until it has been asked, it is taken for one with IPMI.
+/// Asks for the first BMC's address. IPMI is assumed until the BMC has been probed.
 pub(super) fn first_address(known: &Known<'_>) -> Question {
     let (key, text) = (format!("{}.address", block(known, 0)), format!("Address of the BMC of {}", known.name(0)));
     let id = key.clone();
@@ -37,7 +39,8 @@ pub(super) fn first_address(known: &Known<'_>) -> Question {
 }
 
 impl Wizard<'_> {
-    /// Asks the first BMC once its address is known, from the node that will use it. `false`: the answers have changed.
+    /// Probes the first BMC once its address is known, from the node that will use the BMC. Returns `false` if the
+    /// answers have changed.
     pub(super) fn probe_bmc(&mut self, facts: &[Facts; 2]) -> Result<bool> {
         let address = self.draft.get(&format!("{}.address", block(&self.known(facts), 0)));
         let is_due = self.draft.has(CHOSEN) && !self.draft.has(PROBED);
@@ -45,7 +48,7 @@ impl Wizard<'_> {
         let protocol =
             self.wait(&format!("asking the BMC {address}"), |machines| machines.probe_bmc(&peer, &address))?;
         if protocol == Protocol::Redfish {
-            // In place of the answer that has chosen IPMI.
+            // Replace the answer that selected IPMI.
             self.back();
             self.put(&redfish_question(&self.known(facts), &address))?;
             return Ok(false);
@@ -102,7 +105,7 @@ fn redfish_question(known: &Known<'_>, address: &str) -> Question {
         .because(why(known, "agent"))
 }
 
-/// The next question about a node's BMC, whose address and user have these keys.
+/// The next question about a node's BMC. `address` and `user` are the names of the keys to set.
 pub(super) fn login(known: &Known<'_>, n: usize, [address, user]: [&str; 2]) -> Option<Question> {
     let (block, name) = (block(known, n), known.name(n));
     let of = |key: &str| format!("{block}.{key}");
@@ -118,7 +121,7 @@ pub(super) fn login(known: &Known<'_>, n: usize, [address, user]: [&str; 2]) -> 
     (!known.draft.has(&of("password"))).then(|| password(known, n, of("password")))
 }
 
-/// Asks for a BMC's password: first where to keep it, then for its value.
+/// Asks where to store a BMC's password, then asks for the password.
 fn password(known: &Known<'_>, n: usize, path: String) -> Question {
     let why = why(known, "<node>.password");
     if !known.draft.has(KEEP) {

@@ -6,7 +6,8 @@ use crate::pair::facts::link::Link;
 
 const PART: &str = "Network";
 
-/// The interfaces of the first machine, each with that of the second in the same network, or else with the same name.
+/// Pairs each interface of the first machine with the second machine's interface in the same network, or else with the
+/// same name.
 fn common<'a>(known: &Known<'a>) -> Vec<[&'a Link; 2]> {
     let [first, second] = known.facts.each_ref().map(|facts| &facts.links);
     let both = |link: &'a Link| {
@@ -18,7 +19,7 @@ fn common<'a>(known: &Known<'a>) -> Vec<[&'a Link; 2]> {
     first.iter().filter_map(both).collect()
 }
 
-/// The bridges that VMs can use, each with the interface that has the first machine's address there, if any.
+/// The bridges that VMs can use, each with the interface that has the first machine's address in that network, if any.
 pub(super) fn available<'a>(known: &Known<'a>) -> Vec<(String, Option<&'a Link>)> {
     let existing = common(known).into_iter().filter(|links| links.iter().all(|link| link.kind == "bridge"));
     let mut bridges: Vec<_> = existing.map(|[link, _]| (link.name.clone(), Some(link))).collect();
@@ -48,7 +49,7 @@ pub(super) fn bridge(known: &Known<'_>) -> Option<Question> {
     let mut links = common(known);
     let is_cluster =
         |link: &Link| link.addresses.iter().any(|own| draft.get("nodes[0].address") == Some(own.address.to_string()));
-    // Without an address, a card may be a member of a bond, or have no cable.
+    // An interface without an address may be a member of a bond, or have no cable.
     links.retain(|both| {
         both.iter().all(|link| !["bridge", "wireless"].contains(&link.kind.as_str()) && !link.addresses.is_empty())
     });
@@ -81,7 +82,7 @@ pub(super) fn bridge(known: &Known<'_>) -> Option<Question> {
     };
     let mut choices: Vec<Choice> = links.iter().map(untagged).collect();
     let none = Choice::value("none for now: the VMs have no network", "@bridge", "none");
-    // Enter alone must not choose the cluster's own link, or ask for a VLAN that nobody has.
+    // The default choice must not be the cluster's own link, or a VLAN that may not exist.
     choices.insert(if choices[0].open() { choices.len() } else { 0 }, none);
     choices.push(choice(format!("{name} in a VLAN on {}", cards(likely)), likely, "vlan"));
     let text = "Which bridge should hapair create for the virtual machines?";

@@ -9,7 +9,7 @@ use crate::answers::load::{self, net, value};
 
 const PART: &str = "Virtual machines";
 
-/// It has drivers for the hardware of both hypervisors.
+/// The default cloud image, which has drivers for the virtual hardware of both hypervisors.
 const IMAGE: &str = "https://cloud.debian.org/images/cloud/trixie/latest/debian-13-generic-amd64.qcow2";
 
 /// Asks for the image of the VM with this number.
@@ -21,7 +21,7 @@ pub(super) fn image(known: &Known<'_>, n: usize) -> Question {
         .because(known.step("vms", "vms[].from"))
 }
 
-/// A file as the answers name it, unless it is said to be on this machine and isn't.
+/// Converts a typed file location to the form used in the answers. Fails for a local file that does not exist.
 pub(super) fn existing(typed: &str) -> Result<String, String> {
     let place = load::with_machine(typed);
     match place.strip_prefix("here:") {
@@ -30,7 +30,7 @@ pub(super) fn existing(typed: &str) -> Result<String, String> {
     }
 }
 
-/// What is still to be decided about the login, once the VM has its bridge.
+/// The next question about the VM's login, asked once the VM has its bridge.
 pub(super) fn login(known: &Known<'_>, n: usize, name: &str) -> Option<Question> {
     let draft = known.draft;
     let of = |key: &str| format!("vms[{n}].cloud_init.{key}");

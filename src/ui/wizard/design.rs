@@ -1,4 +1,4 @@
-//! The question for the layout, and the design that installed machines have already.
+//! The question about the storage layout, and detection of the design that installed machines already have.
 
 use anyhow::Result;
 
@@ -12,7 +12,7 @@ fn values(design: Design) -> Values {
 }
 
 impl Wizard<'_> {
-    /// The design that the machines are bound to.
+    /// The design that an existing install or the platform imposes on the machines.
     pub(super) fn find_design(&mut self) -> Result<Option<Design>> {
         let reaches: Vec<_> = MACHINES[..self.draft.machines()].iter().filter_map(|it| self.reach(it)).collect();
         self.wait("looking for an installed pair", |machines| reaches.iter().find_map(|it| machines.design(it)))
@@ -33,7 +33,7 @@ pub(super) fn rules_out_default(known: &Known<'_>, key: &str) -> bool {
     known.draft.problems().iter().any(|problem| problem.missing && problem.path == key)
 }
 
-/// How the disks of the VMs are mirrored. It can't be changed later, so it is never left to the default.
+/// Asks how the VMs' disks are mirrored. The layout can't be changed later, so it is never left to the default.
 pub(super) fn layout(known: &Known<'_>) -> Option<Question> {
     if known.draft.has(LAYOUT) {
         return None;
@@ -51,7 +51,7 @@ pub(super) fn layout(known: &Known<'_>) -> Option<Question> {
     let mut choices = vec![own, Choice::value(shared, LAYOUT, "ocfs2")];
     let mut default = choices.iter().position(Choice::open).unwrap_or_default();
     if !known.draft.has(HYPERVISOR) {
-        // The platform may have no other design, or the machines may have this one already.
+        // The platform may support no other design, or the machines may already have the tutorial's design.
         if known.installed == Some(Design::TUTORIAL) {
             default = choices.len();
         }

@@ -1,4 +1,5 @@
-//! Questions about the devices that DRBD mirrors: chosen from what was found; one that holds data must be confirmed by its serial.
+//! Questions about the devices that DRBD mirrors, chosen from the devices found. A device that contains data must be
+//! confirmed by its serial number.
 
 use super::Known;
 use super::question::{Choice, Question, Take, Values};
@@ -14,7 +15,8 @@ pub(super) fn mirrored(known: &Known<'_>) -> bool {
     known.draft.get("storage.layout").as_deref() == Some("drbd-per-vm")
 }
 
-/// The device of each node; consent where it holds something; the size where it is to be made.
+/// Asks for each node's device, for consent if the device contains data, and for the size if the device is to be
+/// created.
 pub(super) fn devices(known: &Known<'_>) -> Option<Question> {
     for n in 0..known.draft.machines() {
         let path = format!("nodes[{n}].device");
@@ -73,7 +75,7 @@ fn words(disk: &Disk) -> String {
     words
 }
 
-/// Why a device can't be used at all, if so.
+/// Why a device can't be used at all; `None` if it can be used.
 fn obstacle(disk: &Disk, size: u64, uses: &[String]) -> Option<String> {
     if let Some(first) = uses.first() {
         return Some(first.clone());
@@ -84,14 +86,14 @@ fn obstacle(disk: &Disk, size: u64, uses: &[String]) -> Option<String> {
     (size < SMALLEST).then(|| format!("too small: DRBD needs {}", bytes(SMALLEST)))
 }
 
-/// The names that stand for a disk in `erase`, the serial first.
+/// The names that identify a disk in `erase`, the serial number first.
 fn names(disk: &Disk) -> Vec<String> {
     std::iter::once(&disk.serial).filter(|serial| names_one_disk(serial)).chain(&disk.by_id).cloned().collect()
 }
 
 fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
     let (mut free, mut held, mut not) = (Vec::new(), Vec::new(), Vec::new());
-    // `is`: the device is `there`, or will be `made`.
+    // `is` is `there` for an existing device, and `made` for a device that will be created.
     let take = |device: String, is: &str| -> Values {
         vec![(format!("nodes[{n}].device"), device), (format!("@device:{n}"), is.to_owned())]
     };
@@ -168,7 +170,7 @@ fn choices(known: &Known<'_>, n: usize) -> Vec<Choice> {
     free.into_iter().chain(held).chain(not).collect()
 }
 
-/// To consent to the loss of the data on a device that was chosen here, the user types its serial.
+/// Asks for consent to erase a device that was chosen in the wizard. The user consents by typing the serial number.
 fn consent(known: &Known<'_>, n: usize) -> Option<Question> {
     let path = format!("nodes[{n}].erase");
     if known.draft.get(&format!("@device:{n}")).as_deref() != Some("there") || known.draft.has(&path) {

@@ -20,7 +20,7 @@ pub(super) const ADD_WATCHDOG: &str = "@add_watchdog";
 pub struct Draft {
     /// The text of the answers file.
     text: String,
-    /// The same text, parsed.
+    /// `text`, parsed.
     root: Option<tree::Node>,
     /// Folder of the answers file: relative paths in `file:PATH` start there.
     pub base: PathBuf,
@@ -64,13 +64,13 @@ impl Draft {
         self.at(path).is_some_and(|value| !matches!(value, tree::Value::Null))
     }
 
-    /// Whether `watchdog` is the method of fencing, or its last level.
+    /// Whether `watchdog` is the fencing method or the last fencing level.
     pub fn has_watchdog(&self) -> bool {
         let last = format!("fencing.levels[{}].method", self.count("fencing.levels").saturating_sub(1));
         ["fencing.method", &last].iter().any(|key| self.get(key).is_some_and(|it| it.eq_ignore_ascii_case("watchdog")))
     }
 
-    /// How many machines there are to ask about: one, if the second comes later.
+    /// The number of machines to ask about: one if the second node joins later.
     pub fn machines(&self) -> usize {
         if self.get("nodes[1].later").is_some_and(|it| load::value::flag(&it) == Ok(true)) { 1 } else { 2 }
     }
@@ -83,10 +83,10 @@ impl Draft {
         }
     }
 
-    /// Returns the draft with these values added. A value for `@secret:NAME` goes to a file of its own.
+    /// Returns the draft with these values added. A value for `@secret:NAME` goes to a separate file.
     ///
     /// # Errors
-    /// When the text has something else where a value has to go.
+    /// Fails if the structure of the text conflicts with a value's path.
     pub fn with(&self, values: &Values) -> Result<Self> {
         let mut draft = self.clone();
         for (path, value) in values {
@@ -107,15 +107,13 @@ impl Draft {
     }
 
     /// Runs the loader on the draft. References to secrets are not resolved, since their files may not be written yet.
-    ///
-    /// # Errors
-    /// Everything that is wrong or missing.
     pub fn load(&self) -> Result<Loaded, Problems> {
         let environment = |name: &str| std::env::var(name).ok();
         load::text(&self.text, Path::new("answers"), &self.base, &environment, Secrets::Leave)
     }
 
-    /// The same with the secrets resolved, including those that are not written to files yet: to try them at the BMCs.
+    /// Like [`Draft::load`], but resolves the secrets, including those not yet written to files, so that they can be
+    /// tested against the BMCs.
     ///
     /// # Errors
     /// As [`Draft::load`], and when a secret is missing.
@@ -139,7 +137,7 @@ impl Draft {
             !problem.missing && !known.iter().any(|old| (&old.path, &old.message) == (&problem.path, &problem.message))
         };
         let Some(problem) = next.problems().into_iter().find(is_new) else { return Ok(()) };
-        // At the question for this very key, its name would only be noise.
+        // Omit the key's name if the current question is about that key.
         Err(if values.iter().any(|(path, _)| *path == problem.path) {
             problem.message
         } else {

@@ -44,7 +44,8 @@ pub(super) fn fencing(known: &Known<'_>) -> Option<Question> {
     }
 }
 
-/// A BMC loses its power with its machine, so a pair without a second method takes typed consent.
+/// Offers a second fencing method. A BMC loses power together with its machine, so going without a second method
+/// requires typed consent.
 fn second_method(known: &Known<'_>) -> Option<Question> {
     const NOTE: &str = "@second_method";
     const RISK: &str = "If a machine loses its power, its BMC does too; its VMs then stay off until a person steps in";
@@ -85,7 +86,8 @@ fn witness(known: &Known<'_>) -> Option<Question> {
     Some(Question::text(key, PART, text, None).because(known.step("witness", key)))
 }
 
-/// Asks a new pair how soon a silent node is to be fenced, and proposes what fits its machines.
+/// For a new pair, asks how soon an unresponsive node should be fenced, and proposes the timing that suits the
+/// machines.
 pub(super) fn timing(known: &Known<'_>) -> Option<Question> {
     const KEY: &str = "timing";
     let draft = known.draft;

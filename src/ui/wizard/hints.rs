@@ -1,4 +1,4 @@
-//! The sentence below each question, by the key that it sets.
+//! The hint shown below each question, by the key that the question sets.
 
 const HINTS: &[(&str, &str)] = &[
     ("cluster", "It appears in alerts and backups, and you type it to confirm what destroys data."),
@@ -55,7 +55,7 @@ const HINTS: &[(&str, &str)] = &[
     ("vms[].prefer", "The VM runs there whenever it can, and on the other machine meanwhile."),
 ];
 
-/// `None` where the description of the key says enough.
+/// The hint for `key`; `None` if the key's own description is sufficient.
 pub(super) fn of(key: &str) -> Option<&'static str> {
     HINTS.iter().find(|(known, _)| *known == key).map(|(_, hint)| *hint)
 }

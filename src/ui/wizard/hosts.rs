@@ -13,7 +13,7 @@ use crate::pair::facts::link::Link;
 pub(super) const PART: &str = "The two machines";
 pub(super) const NETWORK: &str = "Network";
 
-/// How to log in to the nodes. Everything else is asked after they were inspected.
+/// Asks how to log in to the nodes. All other questions come after the nodes have been inspected.
 pub(super) fn reach(draft: &Draft) -> Option<Question> {
     let n = (0..draft.machines()).find(|n| !draft.has(&format!("nodes[{n}].ssh")))?;
     let (text, more) = if n == 0 {
@@ -139,7 +139,7 @@ impl Wire<'_> {
     }
 }
 
-/// All such pairs, those that carry no other traffic first.
+/// All interface pairs that share a network, with dedicated links first.
 fn wires(facts: &[Facts; 2]) -> Vec<Wire<'_>> {
     let ends = |n: usize| facts[n].links.iter().flat_map(|link| link.addresses.iter().map(move |own| (link, own)));
     let mut wires = Vec::new();
@@ -159,7 +159,7 @@ fn wires(facts: &[Facts; 2]) -> Vec<Wire<'_>> {
 pub(super) fn network(known: &Known<'_>) -> Option<Question> {
     let missing = [0, 1].map(|n| !known.draft.has(&format!("nodes[{n}].address")));
     let mut wires = if known.draft.machines() == 1 { Vec::new() } else { wires(known.facts) };
-    // The network of the login is likely that of the users too.
+    // The network used for the SSH login is probably also the users' network.
     let login = known.draft.get("nodes[0].ssh").and_then(|ssh| ssh.split(['@', ':']).nth(1)?.parse().ok());
     wires.sort_by_key(|wire| (wire.has_no_cable(), wire.is_default_route(), login == Some(wire.addresses[0])));
     let choices = |key: &str, skip: Option<Ipv4Addr>| -> Vec<Choice> {
@@ -188,7 +188,8 @@ pub(super) fn network(known: &Known<'_>) -> Option<Question> {
                 .because(known.step("messaging", "nodes[].address")),
         );
     }
-    // Only if the first link was asked for, too: a file that names the first link has already decided about the second.
+    // Ask about the second link only if the wizard also asked about the first: a file that names the first link has
+    // already decided about the second.
     if known.draft.get("@second").as_deref() != Some("ask") || known.draft.has("nodes[0].second_address") {
         return None;
     }

@@ -1,8 +1,9 @@
-//! The keys that dialoguer doesn't know: Esc to go back from a text or a password, `?` for help, a choice by its first letters. Nor does
-//! it notice that the window was resized, and it turns Ctrl-C into a signal.
+//! Adds the keys that dialoguer lacks: Esc to go back from a text or password prompt, `?` for help, and selecting a
+//! choice by its first letters. dialoguer also misses window resizes, and turns Ctrl-C into a signal.
 //!
-//! It has no hook for keys, and always reads standard input. So while it asks, standard input is a pseudo-terminal, to which the keys
-//! that it knows are passed on. Any other key ends the prompt with an Enter, and is returned with what was entered so far.
+//! dialoguer has no hook for keys, and always reads standard input. So during a prompt, standard input is a
+//! pseudo-terminal to which the keys that dialoguer knows are forwarded. Any other key ends the prompt with an Enter,
+//! and is returned together with the input so far.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -19,7 +20,7 @@ use crate::terminal;
 
 /// How often to check whether the window was resized.
 const TICK: Timespec = Timespec { tv_sec: 0, tv_nsec: 150_000_000 };
-/// Esc with nothing after it for this long is the key itself.
+/// An Esc byte with nothing after it for this long is the Esc key, not the start of an escape sequence.
 const SEQUENCE: Timespec = Timespec { tv_sec: 0, tv_nsec: 10_000_000 };
 
 /// What dialoguer is asking for.
@@ -38,11 +39,12 @@ pub(super) enum End {
     /// Ctrl-C, Ctrl-D, or the terminal was closed.
     Interrupt,
     Resize,
-    /// A key that is ours in this mode.
+    /// A key that the wizard handles itself in this mode.
     Key(char),
 }
 
-/// Runs a prompt of dialoguer in a window that had this `size` when the question was drawn. What is typed ahead stays for the next one.
+/// Runs a dialoguer prompt. `size` is the window size when the question was drawn. Type-ahead is left for the next
+/// prompt.
 pub(super) fn during<T>(
     mode: Mode,
     size: (usize, usize),
@@ -63,7 +65,7 @@ pub(super) fn during<T>(
     dup2_stdin(&slave)?;
     let (entered, end) = std::thread::scope(|scope| {
         let relay = scope.spawn(|| {
-            // Turning the echo off discards what has been typed until then.
+            // Wait until dialoguer has turned the echo off, which discards any earlier input.
             let echoes = || tcgetattr(&slave).is_ok_and(|modes| modes.local_modes.contains(LocalModes::ECHO));
             while echoes() && !done.load(Ordering::Relaxed) {
                 std::thread::sleep(Duration::from_millis(2));
@@ -88,7 +90,7 @@ fn relay(
 ) -> io::Result<End> {
     while !done.load(Ordering::Relaxed) {
         let Some(key) = key(keyboard.as_fd())? else {
-            // Nothing of a password is drawn, and asking again would lose it.
+            // Ignore a resize during a password prompt: nothing is drawn, and asking again would lose the input.
             if terminal::size() != size && mode != Mode::Password {
                 return Ok(End::Resize);
             }

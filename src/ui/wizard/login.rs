@@ -1,4 +1,4 @@
-//! From a login with a password to one that hapair can work with: a key, and root's rights without a prompt.
+//! Converts a password login into a login that hapair can use: an SSH key, and root privileges without a prompt.
 
 use anyhow::Result;
 
@@ -91,7 +91,7 @@ fn why() -> (String, String) {
     )
 }
 
-/// For an ordinary user.
+/// The question about installing the key when the login is that of an ordinary user.
 fn for_whom(user: &str, key: &str, lacks_login: bool) -> Question {
     const ID: &str = "@root_key";
     let own =
@@ -101,7 +101,7 @@ fn for_whom(user: &str, key: &str, lacks_login: bool) -> Question {
     Question::choose(ID, PART, text, choices.into_iter().flatten().collect()).because(why())
 }
 
-/// Debian's sshd takes no password for root.
+/// Asks which ordinary user can install root's key, because Debian's sshd accepts no password for root.
 fn through_whom(who: &str, key: &str) -> Question {
     const ID: &str = "@through";
     let check = |typed: &str| match net::reach(&format!("{typed}@host")) {

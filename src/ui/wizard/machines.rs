@@ -21,28 +21,28 @@ use crate::run::config::store::Replica;
 use crate::run::setup::{GlobalOptions, Setup};
 use crate::terminal;
 
-/// Who gets the user's SSH key.
+/// The account that gets the user's SSH key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Account {
-    /// The one that logs in.
+    /// The account that logs in.
     Own,
     /// Root, by su or sudo.
     Root,
 }
 
-/// How a BMC can be asked to switch the power.
+/// The power control protocol that a BMC supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
     /// IPMI over LAN, which needs far fewer packages and no certificate.
     Ipmi,
     /// Only Redfish.
     Redfish,
-    /// Neither answers.
+    /// The BMC answers neither protocol.
     Unknown,
 }
 
-/// What the wizard does with the machines. Only [`Machines::copy_key`] and [`Machines::find_cables`] change anything on them, and only after
-/// the user agreed.
+/// The wizard's operations on the machines. Only [`Machines::copy_key`] and [`Machines::find_cables`] change anything
+/// on a machine, and only after the user has agreed.
 pub trait Machines {
     /// Whether a machine's host key is known.
     ///
@@ -50,37 +50,29 @@ pub trait Machines {
     /// When the machine does not answer.
     fn meet(&mut self, reach: &Reach) -> Result<Meeting, Lost>;
 
-    /// Saves the host key that the user has compared.
-    ///
-    /// # Errors
-    /// When it can't be saved.
+    /// Saves the host key that the user has verified.
     fn accept(&mut self, reach: &Reach, key: &HostKey) -> Result<(), Lost>;
 
     /// Logs in and runs `true` as root.
-    ///
-    /// # Errors
-    /// When that is not possible.
     fn enter(&mut self, reach: &Reach) -> Result<Output, Lost>;
 
     /// Whether the user has no SSH key to copy yet, so that one has to be created.
     fn lacks_key(&self, reach: &Reach) -> bool;
 
-    /// Logs in with a password, and copies the user's SSH key to that account or to root's; creates one first if there is none.
-    ///
-    /// # Errors
-    /// When that fails.
+    /// Logs in with a password and copies the user's SSH key to the account `to`. Creates a key first if there is none.
     fn copy_key(&mut self, reach: &Reach, to: Account) -> Result<()>;
 
-    /// What the BMC at this address speaks, asked from that machine without a password.
+    /// Detects the protocol of the BMC at `address`, by probing from the machine `from` without a password.
     fn probe_bmc(&mut self, from: &Reach, address: &str) -> Protocol;
 
-    /// The fingerprint of the certificate of the Redfish BMC at `HOST[:PORT]`; `None` if that machine trusts it, or gets no answer.
+    /// The certificate fingerprint of the Redfish BMC at `HOST[:PORT]`; `None` if the machine `from` already trusts the
+    /// certificate, or gets no answer.
     fn bmc_fingerprint(&mut self, from: &Reach, address: &str) -> Option<String>;
 
-    /// The design that a machine is bound to; `None` if it is free for any.
+    /// The design that an existing install or the platform imposes on a machine; `None` if any design is possible.
     fn design(&mut self, reach: &Reach) -> Option<Design>;
 
-    /// Which of these cards reach each other.
+    /// Finds out which of these network interfaces are connected to each other.
     ///
     /// # Errors
     /// When a machine does not answer.
@@ -99,10 +91,10 @@ pub trait Machines {
     fn review(&mut self, setup: &Setup, facts: [Facts; 2]) -> Result<Review>;
 }
 
-/// Real machines: over SSH, or this one.
+/// Real machines, reached over SSH or locally.
 pub struct Real {
     places: GlobalOptions,
-    /// Holds the accepted host keys until the pair has a name, and with it a folder for them.
+    /// Stores the accepted host keys until the pair has a name, and so a state folder of its own.
     folder: tempfile::TempDir,
     open: BTreeMap<String, Arc<dyn Transport>>,
 }

@@ -11,7 +11,7 @@ pub(super) struct Side {
     pub(super) lines: Vec<String>,
 }
 
-/// A wire: what it is for, and its ends.
+/// A link between the machines: its purpose, and the labels of its ends.
 #[derive(Debug, Clone)]
 pub(super) struct Wire {
     pub(super) what: String,

@@ -16,14 +16,15 @@ use crate::ui::theme::{INDENT, Theme};
 pub(super) struct Entry {
     /// The selected index in the list.
     pub(super) at: usize,
-    /// The typed text; at a list, the first letters of a choice.
+    /// The typed text; in a list, the first letters of a choice.
     pub(super) text: String,
-    /// What is wrong with it.
+    /// The validation error for the current input.
     pub(super) wrong: Option<String>,
 }
 
-/// Asks once, in `room` rows of a window of this `size`. Returns what ended it, and how many rows dialoguer has left on the screen: it counts neither those of a
-/// text that is longer than the window, nor those that a narrower window has added.
+/// Shows the prompt once, in `room` rows of a window of this `size`. Returns what ended the prompt, and how many rows
+/// dialoguer left on the screen: dialoguer counts neither the wrapped rows of a long input, nor the rows added when the
+/// window gets narrower.
 pub(super) fn ask(
     kind: &Kind,
     entry: &mut Entry,

@@ -6,25 +6,24 @@ use std::sync::Arc;
 /// a note for the wizard itself and is never written to the file.
 pub type Values = Vec<(String, String)>;
 
-/// Turns typed text into values, or returns what is wrong with it.
+/// Turns typed text into values, or returns an error message.
 pub type Check = Arc<dyn Fn(&str) -> Result<Values, String> + Send + Sync>;
 
-/// Takes the text exactly as typed for the value of a key; the loader of answers files validates it.
+/// A check that uses the text exactly as typed as the value of `path`; the loader of answers files validates the value.
 pub(super) fn as_typed(path: &str) -> Check {
     let path = path.to_owned();
     Arc::new(move |typed: &str| Ok(vec![(path.clone(), typed.to_owned())]))
 }
 
-/// A question.
 #[derive(Clone)]
 pub struct Question {
-    /// The key in the answers file that it sets, or a note (`@...`).
+    /// The key in the answers file that the question sets, or a note (`@...`).
     pub id: String,
-    /// The heading above it.
+    /// The heading above the question.
     pub part: &'static str,
     /// The question, one line.
     pub text: String,
-    /// One sentence: why it is asked.
+    /// One sentence that explains why the question is asked.
     pub why: String,
     /// The long explanation, shown on `?`.
     pub more: String,
@@ -35,11 +34,11 @@ pub struct Question {
 /// The possible answers.
 #[derive(Clone)]
 pub enum Kind {
-    /// One of a list.
+    /// A selection from a list.
     Choose {
         /// In the order in which they are shown; at least one can be selected.
         choices: Vec<Choice>,
-        /// The index that is selected at first.
+        /// The index that is selected initially.
         default: usize,
     },
     /// A line of text.
@@ -59,18 +58,16 @@ pub enum Kind {
 /// An entry of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Choice {
-    /// The text that is shown.
     pub label: String,
-    /// What it means.
     pub take: Take,
 }
 
-/// What a choice means.
+/// The effect of selecting a choice.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Take {
-    /// These values.
+    /// The choice sets these values.
     Values(Values),
-    /// Can't be selected, for this reason. It is listed all the same, so that nobody searches for it.
+    /// The choice can't be selected, for this reason. It is listed anyway, so that nobody searches for it.
     Not(String),
 }
 
@@ -90,14 +87,14 @@ impl Choice {
         Self { label: label.into(), take: Take::Not(why.into()) }
     }
 
-    /// Whether it can be selected.
+    /// Whether the choice can be selected.
     pub fn open(&self) -> bool {
         matches!(self.take, Take::Values(_))
     }
 }
 
 impl Question {
-    /// A question whose answer becomes the value of the key `id`, as [`as_typed`].
+    /// A question whose answer becomes the value of the key `id`, unchanged (see [`as_typed`]).
     pub fn text(id: impl Into<String>, part: &'static str, text: impl Into<String>, default: Option<String>) -> Self {
         let id = id.into();
         let check = as_typed(&id);

@@ -4,12 +4,12 @@ use super::Known;
 use super::question::{Choice, Question};
 use crate::answers::Fix;
 
-/// For a new pair: the first of these repairs that a machine needs, and that has not been asked for.
+/// For a new pair: offers the first of `fixes` that a machine needs and that has not been offered yet.
 pub(super) fn offer(known: &Known<'_>, fixes: &[Fix]) -> Option<Question> {
     fixes.iter().filter(|_| known.new).find_map(|fix| question(known, *fix))
 }
 
-/// The watchdog's driver, if the method of fencing needs one.
+/// Offers to load the watchdog driver, if the fencing method needs a watchdog.
 pub(super) fn watchdog(known: &Known<'_>) -> Option<Question> {
     let is_needed = known.draft.has_watchdog() || known.draft.get("fencing.method").as_deref() == Some("sbd");
     offer(known, &[Fix::Watchdog]).filter(|_| is_needed)

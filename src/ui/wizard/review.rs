@@ -30,15 +30,14 @@ pub struct Review {
     measured: Option<u64>,
     /// Problems that prevent the install, each as a sentence.
     pub refusals: Vec<String>,
-    /// Problems that don't prevent it, but deserve attention.
+    /// Problems that don't prevent the install, but deserve attention.
     warnings: Vec<String>,
-    /// The same findings, without the advice on what to do next.
+    /// The preflight findings and warnings as sentences, without the advice on what to do next.
     pub told: Vec<String>,
 }
 
 impl Review {
-    /// Checks both machines against the whole plan; changes nothing. `pair`: the machines; read-only access is enough.
-    /// `facts`: what was found on the machines.
+    /// Checks both machines against the whole plan, without changing anything. Read-only access to `pair` is enough.
     ///
     /// # Errors
     /// When a machine can't be reached or is not supported.
@@ -155,7 +154,7 @@ impl Review {
             for (at, state) in self.looked.states(first + index, action, &self.memory) {
                 let text = match state {
                     State::Drift(change) => change.summary,
-                    // This can only be compared after an earlier step has run.
+                    // This action's state can only be determined after an earlier step has run.
                     State::Unknown(_) => action.on(at).map(|action| action.title()).unwrap_or_default(),
                     State::Satisfied | State::Refused(_) => continue,
                 };
@@ -193,7 +192,7 @@ impl Review {
         };
         texts.push(match (setup.answers.storage.initial_sync, sizes) {
             (InitialSync::Skip, _) => "First copy of the disk: none, both sides are declared equal.".to_owned(),
-            // DRBD mirrors the smaller of the two.
+            // DRBD uses the size of the smaller device.
             (InitialSync::Full, [Some(left), Some(right)]) => sync_time(left.min(right), rate),
             (InitialSync::Full, _) => "First copy of the disk: the size of the device is not known yet.".to_owned(),
         });
@@ -234,7 +233,7 @@ fn sync_time(size: u64, rate: u64) -> String {
     if rate == 0 {
         return format!("First copy of the disk: {size_words}; the speed of the link is not known before it starts.");
     }
-    // 90 %: checksums, headers and the disks themselves slow it down.
+    // Assume 90 % of the link rate: checksums, headers and the disks themselves slow the copy down.
     let seconds = size / (rate * 9 / 10).max(1);
     let time = words::seconds(seconds);
     format!("First copy of the disk: {size_words} at {} MB/s, about {time}.", rate / 1_000_000)

@@ -1,4 +1,4 @@
-//! The question for a secret, which is kept where the user has chosen for all of them.
+//! The question for a secret. The user chooses once where all secrets are stored.
 
 use std::sync::Arc;
 
@@ -6,20 +6,21 @@ use super::Known;
 use super::question::{Check, Kind, Question};
 use crate::answers::load::value;
 
-/// The note with that choice: `file`, `env` or `clear`. Without it, each secret gets a file.
+/// The draft note that records where secrets are stored: `file`, `env` or `clear`. Without the note, each secret gets a
+/// file.
 pub(super) const KEEP: &str = "@keep";
 
-/// A secret of the answers.
+/// A secret in the answers.
 pub(super) struct Secret {
     pub(super) key: String,
-    /// Its file is named `PAIR.FILE`.
+    /// Suffix of the secret's file, which is named `PAIR.FILE`.
     pub(super) file: String,
     /// The environment variable that is proposed.
     pub(super) variable: String,
 }
 
 impl Secret {
-    /// `check` gets the secret itself, also one from the environment.
+    /// Builds the question. `check` validates the secret's value, even if the value comes from the environment.
     pub(super) fn question(
         self,
         known: &Known<'_>,

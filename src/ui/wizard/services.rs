@@ -7,13 +7,13 @@ use crate::answers::load::value;
 
 const PART: &str = "Alerts and backups";
 
-/// A pair that is not installed yet is asked about alerts and backups, unless its answers file was complete.
+/// Asks about alerts and backups for a pair that is not installed yet, unless the answers file was complete.
 pub(super) fn services(known: &Known<'_>) -> Option<Question> {
     let is_due = known.new || known.is_half_written && known.installed.is_none();
     is_due.then(|| alerts(known).or_else(|| backup(known)).or_else(|| web(known).filter(|_| known.new))).flatten()
 }
 
-/// Asks about a section that the answers lack. The first choice is the default, so doing without has to be chosen.
+/// Asks about a section that the answers lack. The first choice is the default, so the user has to opt out explicitly.
 fn choose(known: &Known<'_>, note: &'static str, text: &str, choices: [(&str, &str); 3]) -> Option<Question> {
     let choices = choices.map(|(label, value)| Choice::value(label, note, value)).to_vec();
     (!known.draft.has(note.trim_start_matches('@'))).then(|| Question::choose(note, PART, text, choices))

@@ -1,9 +1,9 @@
-//! The text around a question's prompt. Pure functions, so that tests can compare it.
+//! The text around a question's prompt. Pure functions, so that tests can compare the text.
 
 use super::question::{Kind, Question};
 use crate::ui::report::style::{Style, Tone, columns};
 
-/// The lines above the prompt. `heading`: it is the first question under its heading, which is drawn too.
+/// The lines above the prompt. `heading` is true for the first question of a section, which also draws the heading.
 pub(super) fn sheet(
     question: &Question,
     wrong: Option<&str>,

@@ -1,4 +1,5 @@
-//! Asks questions on the terminal: each below the finished output, and again after help, a wrong answer or a resize.
+//! Asks questions on the terminal. Each question is drawn below the finished output, and is redrawn after help, an
+//! invalid answer or a resize.
 
 use std::io::{self, IsTerminal as _, Write as _};
 use std::time::Duration;
@@ -21,12 +22,12 @@ pub fn here() -> bool {
     io::stdin().is_terminal() && terminal::can_draw()
 }
 
-/// Turns off echo and line editing. When it is dropped, Ctrl-C is a signal again but echo stays off, since what is typed ahead of
-/// the next question may be a password. [`terminal::restore`] turns echo on again.
+/// A guard that turns off echo and line editing. When the guard is dropped, Ctrl-C is a signal again but echo stays
+/// off, since type-ahead for the next question may be a password. [`terminal::restore`] turns echo on again.
 struct Quiet;
 
 impl Quiet {
-    /// `signals`: Ctrl-C remains a signal and is not read as a key.
+    /// If `signals` is true, Ctrl-C remains a signal and is not read as a key.
     fn begin(signals: bool) -> Result<Self> {
         let now = tcgetattr(io::stdin()).context("reading the terminal's modes")?;
         let quiet = Self::modes(terminal::before(now), signals);
@@ -69,12 +70,12 @@ impl Default for Terminal {
 }
 
 impl Terminal {
-    /// On stderr: stdout is for the output of commands.
+    /// Draws on stderr, because stdout is for the output of commands.
     pub fn new() -> Self {
         Self { term: Term::stderr(), style: Style::here(), part: "", tail: Vec::new() }
     }
 
-    /// Removes so many rows above the cursor.
+    /// Erases `rows` rows above the cursor.
     fn erase(&mut self, rows: usize) -> Result<()> {
         self.write(&if rows > 0 { format!("\r\x1b[{rows}A\x1b[J") } else { "\r\x1b[J".to_owned() })
     }
@@ -106,7 +107,8 @@ impl Terminal {
         self.erase(rows(&lines, terminal::size().1))
     }
 
-    /// What Enter does at a question in its current state: the values and the text to show for them, or what is wrong.
+    /// The result of pressing Enter with the current input: the values and the text to show for them, or an error
+    /// message.
     fn taken(question: &Question, entry: &Entry) -> Result<(Values, String), String> {
         match &question.kind {
             Kind::Choose { choices, .. } => match choices.get(entry.at) {

@@ -34,7 +34,7 @@ enum Act {
     Wrong(&'static str, &'static str),
 }
 
-/// What is answered where the script says nothing: Enter, but no alerts, no backups and no witness.
+/// The answer to a question that the script does not cover: Enter, but no alerts, no backups and no witness.
 fn usual(id: &str) -> Act {
     match id {
         "@alerts" | "@backup" => Say("no "),
@@ -44,7 +44,7 @@ fn usual(id: &str) -> Act {
     }
 }
 
-/// Gives the scripted answer to the question with that id, and the usual one to all others.
+/// A scripted user, who gives the scripted answer to a question with a matching id, and the [`usual`] answer otherwise.
 struct Person {
     script: VecDeque<(&'static str, Act)>,
     asked: Vec<String>,
@@ -121,7 +121,7 @@ impl Asker for Person {
     }
 }
 
-/// Machines made of data.
+/// Fake machines.
 struct Toys {
     facts: [Facts; 2],
     strange: bool,
@@ -287,7 +287,7 @@ fn few_questions_lead_to_answers_that_the_loader_accepts() {
     let draft = run("", &mut toys, &mut person).unwrap();
     let answers = draft.load().unwrap().answers;
     assert_eq!((answers.nodes[0].name.as_str(), answers.nodes[1].name.as_str()), ("left", "right"));
-    // The network without other traffic comes first, the other one is the second link.
+    // The dedicated network is the first link; the other network is the second link.
     assert_eq!(answers.nodes[0].address.to_string(), "10.2.0.1");
     assert_eq!(answers.nodes[1].second_address.unwrap().to_string(), "10.1.0.2");
     assert_eq!((answers.nodes[0].device.as_str(), answers.storage.create), ("/dev/sda3", Create::Rest));
@@ -296,7 +296,7 @@ fn few_questions_lead_to_answers_that_the_loader_accepts() {
     assert_eq!(toys.surveys, 1);
     assert!(!draft.text().contains("geheim") && draft.text().contains("file:pair.left.password"), "{}", draft.text());
     assert_eq!(draft.files["pair.left.password"].reveal(), "geheim");
-    // Before the file is written, the BMC must be tried with the password itself, not with the file's name.
+    // Before the file is written, the BMC must be tested with the password itself, not with the file's name.
     let FencingMethod::Ipmi { nodes } = draft.resolved().unwrap().answers.fencing.method else { panic!() };
     assert_eq!(nodes[0].password.reveal(), "geheim");
     assert_eq!(answers.storage.layout, Layout::DrbdPerVm);
@@ -437,7 +437,7 @@ fn strangers_are_shown_and_the_question_stays_when_they_are_refused() {
     let draft = run("", &mut unknown, &mut person).unwrap();
     assert!(person.said.iter().any(|text| text.contains(KEY)));
     assert_eq!(draft.get("nodes[1].host_key").as_deref(), Some(KEY));
-    // Only one of several keys is shown, and only that one is trusted.
+    // Only one of several host keys is shown, and only the shown key is trusted.
     assert_eq!(unknown.kept, [KEY, KEY]);
     assert!(!person.said.iter().any(|text| text.contains("SHA256:other")), "{:?}", person.said);
     // Enter alone means no, and so does Esc.

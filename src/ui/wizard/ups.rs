@@ -8,7 +8,7 @@ use crate::answers::load::{net, value};
 
 const PART: &str = "Power";
 
-/// Only a new pair with a mirror for each VM is asked.
+/// The next question about the UPS. Only asked for a new pair with a mirror for each VM.
 pub(super) fn ups(known: &Known<'_>) -> Option<Question> {
     if !known.new || known.draft.get("storage.layout")? != "drbd-per-vm" {
         return None;
@@ -34,7 +34,8 @@ fn link(known: &Known<'_>, n: usize, is_shared: bool) -> Option<Question> {
         None => {
             let choice = |label: String, way: &str, keys: &[(&str, &str)]| {
                 let mut values = vec![(note.clone(), way.to_owned())];
-                // Both at once: a single UPS that feeds only one node would be refused.
+                // Set `feeds` of both UPSes at once, because the loader would reject a single UPS that feeds only one
+                // node.
                 let fed = (0..2).filter(|_| !is_shared && n == 0);
                 values.extend(fed.map(|node| (format!("ups[{node}].feeds"), known.name(node))));
                 values.extend(keys.iter().map(|(name, value)| (key(name), (*value).to_owned())));

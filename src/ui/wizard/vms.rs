@@ -32,7 +32,7 @@ pub(super) fn hypervisor(known: &Known<'_>) -> Option<Question> {
     }
     (!known.draft.has(KEY)).then(|| {
         if design::rules_out_default(known, KEY) {
-            // Xen comes first, and so is proposed.
+            // Move Xen to the front, which makes it the default.
             choices.rotate_right(1);
         }
         Question::choose(KEY, PART, "Which hypervisor runs the virtual machines?", choices)
@@ -80,7 +80,7 @@ fn name(known: &Known<'_>, count: usize) -> Question {
         .because(known.step("vms", "vms[].name"))
 }
 
-/// What is still to be decided about a VM.
+/// The next open question about VM number `n`.
 fn one(known: &Known<'_>, n: usize) -> Option<Question> {
     let draft = known.draft;
     let of = |key: &str| format!("vms[{n}].{key}");
@@ -138,7 +138,7 @@ fn one(known: &Known<'_>, n: usize) -> Option<Question> {
     None
 }
 
-/// What a VM starts from, and then where that is.
+/// Asks what a VM is created from, and then for the location of that source.
 fn start(known: &Known<'_>, n: usize, name: &str) -> Question {
     let of = |key: &str| format!("vms[{n}].{key}");
     let why = |key: &str| known.step("vms", &format!("vms[].{key}"));
@@ -162,7 +162,7 @@ fn start(known: &Known<'_>, n: usize, name: &str) -> Question {
             if bridges::available(known).is_empty() {
                 choices.push(Choice::not(label, "it needs a bridge"));
             } else {
-                // A rehearsal's machines reach no image on the web.
+                // A rehearsal's machines can't download images, so a cloud image is not the default there.
                 choices.insert(if known.lab { choices.len() } else { 0 }, Choice::value(label, note.as_str(), "cloud"));
             }
             Question::choose(of("image"), PART, format!("What does {name} start from?"), choices).because(why("image"))
@@ -184,7 +184,7 @@ fn start(known: &Known<'_>, n: usize, name: &str) -> Question {
             let (first, second, key) = (known.name(0), known.name(1), of("from"));
             let text = format!("Where is the image? {first}:/path, {second}:/path, or here:/path for this machine");
             let check = move |typed: &str| {
-                // A path alone is most likely one on this machine.
+                // A bare path most likely refers to this machine.
                 let place = if typed.starts_with('/') { format!("here:{typed}") } else { typed.to_owned() };
                 (form::FROM.check)(&place)?;
                 Ok(vec![(key.clone(), place)])

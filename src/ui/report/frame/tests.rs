@@ -16,7 +16,7 @@ fn frame(model: &Model, width: usize, height: usize, style: Style) -> Vec<String
     bars.lines()
 }
 
-/// A run that gets its events from a test, and its permanent output.
+/// A run that is driven by a test's events, together with its permanent output.
 struct Run {
     model: Model,
     stays: Vec<String>,

@@ -1,4 +1,4 @@
-//! The layout and the hypervisor, and what else a half-written file is asked.
+//! Tests of the questions about layout and hypervisor, and of the questions for an incomplete answers file.
 
 use super::*;
 

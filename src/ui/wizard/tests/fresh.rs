@@ -130,7 +130,7 @@ fn a_second_machine_that_comes_later_needs_only_its_name_and_address() {
     let draft = run("", &mut toys(), &mut person).unwrap();
     assert!(draft.resolved().unwrap().answers.is_single() && !draft.has("fencing") && !draft.has("nodes[1].device"));
 
-    // For the join, it asks for the rest.
+    // When the second machine joins, the wizard asks the remaining questions.
     let mut person = script(&[&[("nodes[1].ssh", Say("root@10.1.0.2"))], &IPMI]);
     let text = draft.text().replace("later: true", "later: false");
     assert_eq!(run(&text, &mut toys(), &mut person).unwrap().resolved().unwrap().answers.fencing.method.name(), "ipmi");
