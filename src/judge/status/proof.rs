@@ -28,7 +28,7 @@ pub enum State {
     Proved,
     /// Tested only with another configuration or machine.
     Void,
-    /// It is unknown whether the recorded test applies to the current configuration.
+    /// The recorded test may or may not apply to the current configuration.
     Untold,
     /// Skipped on request.
     Skipped,

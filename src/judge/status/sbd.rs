@@ -197,7 +197,7 @@ fn sbd(seen: CheckContext<'_>, at: At) -> Option<&Sbd> {
 fn messages(seen: CheckContext<'_>, found: &mut Vec<Trouble>) {
     for at in At::BOTH {
         let name = seen.names[at];
-        // It doesn't matter which node's view of the disk shows the message.
+        // The message counts if either node sees it on the disk.
         let known = || [at, at.peer()].into_iter().filter_map(|at| sbd(seen, at));
         let disks = known().flat_map(|sbd| &sbd.disks);
         let mut slots = disks.flat_map(|disk| disk.slots.iter().map(move |slot| (disk, slot)));
