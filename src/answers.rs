@@ -1,4 +1,4 @@
-//! What the user decided: validated, complete, typed. Nothing here contacts a node.
+//! The user's configuration (the answers), validated, complete and typed. Nothing in this module contacts a node.
 //!
 //! [`load`] turns an answers file into [`Answers`] and reports every problem in the file at once,
 //! each with its line and column. [`fields`] is the one table of keys: defaults, the JSON Schema
@@ -83,19 +83,18 @@ pub const MASK: &str = "********";
 pub struct Secret(zeroize::Zeroizing<String>);
 
 impl Secret {
-    /// `env:NAME` and `file:PATH` stay: they are not secret.
+    /// Replaces the secret with [`MASK`]. References (`env:NAME`, `file:PATH`) are not secret and stay unchanged.
     fn mask(&mut self) {
         if !["env:", "file:"].iter().any(|kind| self.reveal().starts_with(kind)) {
             *self = Self::new(MASK);
         }
     }
 
-    /// Wraps `text`.
     pub fn new(text: impl Into<String>) -> Self {
         Self(zeroize::Zeroizing::new(text.into()))
     }
 
-    /// The text itself, for the one place that needs it.
+    /// The clear text. Call this only where the secret is actually used.
     pub fn reveal(&self) -> &str {
         &self.0
     }
@@ -113,7 +112,7 @@ impl Serialize for Secret {
     }
 }
 
-/// Everything the user decided.
+/// The complete configuration of a pair.
 #[derive(Debug, Clone, Serialize)]
 pub struct Answers {
     /// Name of the cluster: 1 to 15 characters of `a-z0-9-`.
@@ -124,19 +123,18 @@ pub struct Answers {
     pub nodes: [NodeAnswers; 2],
     /// DRBD and the file system.
     pub storage: Storage,
-    /// What runs the virtual machines.
     pub hypervisor: Hypervisor,
     /// Where packages come from.
     pub packages: Packages,
     /// What hapair may repair on the nodes.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub fix: BTreeSet<Fix>,
-    /// How a node is switched off by its peer.
+    /// How a node is fenced by its peer.
     pub fencing: Fencing,
-    /// The third vote.
+    /// The third machine that casts the tie-breaking vote.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub witness: Option<Witness>,
-    /// How soon a silent node counts as lost.
+    /// How soon an unresponsive node is considered lost.
     #[serde(skip_serializing_if = "Timing::is_default")]
     pub timing: Timing,
     /// Cluster properties that users may want to tune.
@@ -147,45 +145,41 @@ pub struct Answers {
     /// The bridges that hapair creates.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub networks: Vec<Network>,
-    /// The virtual machines.
     pub vms: Vec<Vm>,
-    /// Who is told when the pair is not healthy.
+    /// Where alerts are sent when the pair is not healthy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub alerts: Option<Alerts>,
-    /// The backups of the VMs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backup: Option<Backup>,
-    /// What supplies the nodes in a power cut.
+    /// The UPS units that supply the nodes during a power failure.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ups: Vec<Ups>,
-    /// The page that the nodes serve.
+    /// The web interface that the nodes serve.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub web: Option<Web>,
     /// Set only in a rehearsal; an answers file can't set it.
     #[serde(skip)]
     pub lab: Option<LabProfile>,
-    /// The file leaves out the layout or the hypervisor, and was loaded as that of a new pair.
+    /// The file omits the layout or the hypervisor, and was loaded with the defaults of a new pair.
     #[serde(skip)]
     pub assumes_new_pair: bool,
 }
 
 impl Answers {
-    /// The names of the two nodes.
     pub fn names(&self) -> [&str; 2] {
         self.nodes.each_ref().map(|node| node.name.as_str())
     }
 
-    /// Whether the first node is alone, because the second comes later.
+    /// Whether the first node runs alone, because the second node joins later.
     pub fn is_single(&self) -> bool {
         self.nodes[1].later
     }
 
-    /// The VM with this name.
     pub fn vm(&self, name: &str) -> Option<&Vm> {
         self.vms.iter().find(|vm| vm.name == name)
     }
 
-    /// Puts a placeholder in the place of each secret that is not just a reference to one.
+    /// Replaces each inline secret with a placeholder. References to secrets stay unchanged.
     pub fn mask_secrets(&mut self) {
         self.secrets().into_iter().for_each(|(_, secret)| secret.mask());
     }
@@ -199,7 +193,7 @@ impl Answers {
         all
     }
 
-    /// Reasons not to carry out these answers although they are valid, each a sentence for the user.
+    /// Reasons to refuse these answers even though they are valid, each as a sentence for the user.
     pub fn refusals(&self) -> Vec<String> {
         let unsafe_ssh = self.fencing.method.uses_ssh() && !self.fencing.accept_unsafe_ssh && !self.throw_away();
         let why = "Fencing over ssh is refused: it cannot switch off a node that hangs or has lost its network, and then both \
@@ -208,11 +202,11 @@ impl Answers {
         if unsafe_ssh { vec![why.to_owned()] } else { Vec::new() }
     }
 
-    /// What these answers ask for that the platform can't do, each as a sentence. The loader reports the same when the file
-    /// names the platform.
+    /// The requested features that the platform does not support, each as a sentence. The loader already reports these
+    /// if the file names the platform.
     pub fn unsupported(&self, platform: &str) -> Vec<String> {
         let heartbeat = platform == load::HEARTBEAT;
-        // For every other platform the loader has already reported them.
+        // On every other platform, the loader has already reported id clashes.
         let (storage, method, vms) = (&self.storage, &self.fencing.method, &self.vms);
         let clashes = ids::clashes(&ids::Names { nodes: self.names(), storage, method, vms, heartbeat });
         let clashes =

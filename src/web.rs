@@ -1,4 +1,4 @@
-//! `hapair web`: the pair in a browser. It shows what `status` has judged, and its buttons run hapair's own commands.
+//! `hapair web`: the web interface. The pages show the result of `status`, and the buttons run hapair's own commands.
 
 mod api;
 mod app;
@@ -49,7 +49,7 @@ pub struct Options {
     /// The port on 127.0.0.1 [default: 8642, or any free one]
     #[arg(long)]
     pub port: Option<u16>,
-    /// Only show: refuse all operations and consoles
+    /// View only: refuse all operations and consoles
     #[arg(long)]
     pub read_only: bool,
 }
@@ -57,7 +57,7 @@ pub struct Options {
 /// Prints the address, and serves until Ctrl-C.
 ///
 /// # Errors
-/// Invalid answers (3), a port that is in use (2).
+/// Invalid answers (exit code 3), or a port that is in use (exit code 2).
 pub fn run(source: &Source, places: GlobalOptions, options: Options, cli: &clap::Command) -> Result<u8> {
     let door = Door::Address { token: crate::random::hex::<24>()?, read_only: options.read_only };
     let app = Arc::new(App::new(source, places, door, cli)?);

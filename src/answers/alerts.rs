@@ -1,4 +1,4 @@
-//! The section `alerts`: who is told when the pair is not healthy.
+//! The section `alerts`: who is notified when the pair is not healthy.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -8,44 +8,43 @@ use super::load::{form, net};
 use super::written::File;
 use super::{Answers, Image, MASK, Provisioning, Reach, Secret, VmSource};
 
-/// Where alerts go. URLs often have a token or a password in them, so all are secrets.
+/// Where alerts are sent. URLs often contain a token or a password, so all URLs are treated as secrets.
 #[derive(Debug, Clone, Serialize)]
 pub struct Alerts {
     /// The recipient of mails.
     pub mail: Option<String>,
-    /// Their sender; `None`: the recipient.
+    /// The sender of mails; `None` uses the recipient's address.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// The mail server; `None`: the nodes' own `sendmail`.
     pub smtp: Option<Secret>,
-    /// Gets each alert.
+    /// The URL that each alert is posted to.
     pub webhook: Option<Secret>,
-    /// In which form.
+    /// The payload format for `webhook`.
     #[serde(skip_serializing_if = "WebhookFormat::is_default")]
     pub format: WebhookFormat,
-    /// Is fetched after each check.
+    /// A URL that is fetched after each health check.
     pub heartbeat: Option<Secret>,
-    /// How often both copies are compared.
+    /// How often the two copies of each mirror are compared.
     pub verify: Verify,
 }
 
-/// What a webhook gets.
+/// The payload format of a webhook.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum WebhookFormat {
-    /// What the URL's host stands for.
+    /// Chosen by the host name in the URL.
     Auto,
-    /// hapair's own object.
+    /// hapair's own JSON object.
     Json,
-    /// An incoming webhook of Slack.
+    /// A Slack incoming webhook.
     Slack,
     /// An Adaptive Card, for a workflow of Microsoft Teams.
     Teams,
-    /// A webhook of Discord.
     Discord,
-    /// A topic of ntfy.
+    /// An ntfy topic.
     Ntfy,
-    /// A space of Google Chat.
+    /// A Google Chat space.
     #[serde(rename = "google-chat")]
     GoogleChat,
 }
@@ -61,14 +60,12 @@ impl WebhookFormat {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verify {
-    /// Once a month.
     Monthly,
-    /// Not at all.
     Never,
 }
 
 impl Reader<'_> {
-    /// `None` if there is no such section, or it has a problem.
+    /// Reads `alerts`. Returns `None` if the section is absent or invalid.
     pub(super) fn alerts(&mut self, file: &Section<'_>) -> Option<Alerts> {
         file.entry("alerts")?;
         let section = self.section(file, "alerts");
@@ -96,7 +93,7 @@ impl Reader<'_> {
     fn url(&mut self, section: &Section<'_>, key: &str, scheme: &str) -> Option<Secret> {
         let (entry, path) = (section.entry(key)?, section.path_of(key));
         let url = self.secret(entry, &path)?;
-        // A reference that was not looked up is checked when it is.
+        // An unresolved `env:` or `file:` reference passes here, and is validated once it is resolved.
         let starts = [format!("{scheme}://"), format!("{scheme}s://"), "env:".to_owned(), "file:".to_owned()];
         let text = url.reveal();
         if !starts.iter().any(|start| text.starts_with(start)) || (text.contains("://") && text.contains(' ')) {
@@ -131,8 +128,8 @@ impl Alerts {
 }
 
 impl Answers {
-    /// The answers with which the node of this index checks the pair's health: without the passwords of fencing and backups, the files beside the
-    /// answers, and whatever changes while it makes no difference to that.
+    /// The answers that the node with this index uses for health checks. They omit the fencing and backup passwords,
+    /// the files next to the answers file, and any setting that can change without affecting the health check.
     #[must_use]
     pub fn for_monitoring(&self, index: usize) -> Self {
         let mut answers = Self { networks: Vec::new(), ups: Vec::new(), ..self.clone() };
@@ -145,7 +142,7 @@ impl Answers {
             (node.ssh, node.host_key, node.erase) = (if number == index { Reach::Local } else { peer }, None, None);
             (node.initial_ssh, node.login_user) = (None, None);
         }
-        // Its state is read from the nodes.
+        // The witness's state is read from the nodes, so its login is not needed.
         if let Some(witness) = &mut answers.witness {
             let ssh = Reach::Ssh { user: "root".to_owned(), host: witness.address.clone(), port: None };
             (witness.ssh, witness.host_key) = (ssh, None);

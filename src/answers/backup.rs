@@ -1,4 +1,4 @@
-//! The section `backup`: where the VMs are saved, when, and for how long.
+//! The section `backup`: where and when the VMs are backed up, and how long the backups are kept.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -11,26 +11,25 @@ use super::{Destination, Image, Provisioning, Secret, TextFile, Vm, VmSource};
 /// The backups of all VMs.
 #[derive(Debug, Clone, Serialize)]
 pub struct Backup {
-    /// Where restic keeps them.
+    /// The primary restic repository.
     #[serde(flatten)]
     pub destination: Destination,
-    /// A second repository, which gets a copy of each.
+    /// A second repository, which receives a copy of each backup.
     pub copy: Option<Destination>,
-    /// How often.
     pub schedule: Schedule,
     /// Hour and minute, by the nodes' clock.
     pub at: (u16, u16),
-    /// How many are kept, for each word of [`Backup::KEEP`].
+    /// How many backups are kept, for each rule in [`Backup::KEEP`].
     pub keep: [u16; 4],
     /// Whether a guest agent freezes the guest's file systems.
     pub freeze: bool,
     /// How often the repository is checked, and each VM's latest backup is booted.
     pub verify: TestSchedule,
-    /// The most memory that one job may take, in MiB.
+    /// The memory limit of one job, in MiB.
     pub memory_mib: u64,
-    /// The answers set no limit, so it grows with the storage.
+    /// The answers set no memory limit, so the limit scales with the size of the storage.
     pub memory_grows: bool,
-    /// Whether the nodes get libguestfs.
+    /// Whether libguestfs is installed on the nodes.
     pub files: bool,
 }
 
@@ -61,9 +60,7 @@ impl TestSchedule {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Schedule {
-    /// Every hour.
     Hourly,
-    /// Every day.
     Daily,
     /// On Sundays.
     Weekly,
@@ -84,7 +81,7 @@ impl Schedule {
 }
 
 impl Reader<'_> {
-    /// `None` if there is no such section, or it has a problem.
+    /// Reads `backup`. Returns `None` if the section is absent or invalid.
     pub(super) fn backup(&mut self, file: &Section<'_>) -> Option<Backup> {
         file.entry("backup")?;
         let section = self.section(file, "backup");
@@ -124,10 +121,10 @@ impl Reader<'_> {
 }
 
 impl Backup {
-    /// The keys of `keep`, which restic's options have too.
+    /// The keys of `keep`, named like restic's `--keep-*` options.
     pub const KEEP: [&str; 4] = ["last", "daily", "weekly", "monthly"];
 
-    /// `02:00`.
+    /// The start time, formatted as `02:00`.
     pub fn time_of_day(&self) -> String {
         format!("{:02}:{:02}", self.at.0, self.at.1)
     }
@@ -161,7 +158,8 @@ impl Backup {
 }
 
 impl Vm {
-    /// What a restore needs of it: without what its disks were once filled from, and without their sizes, which only the disks know.
+    /// The VM's settings as a restore needs them: without the disks' original images, and without the disk sizes, which
+    /// are only reliable on the disks themselves.
     #[must_use]
     pub fn for_restore(&self) -> Self {
         let mut vm = self.clone();
@@ -177,7 +175,7 @@ impl Vm {
         vm
     }
 
-    /// The file beside the answers that it has, if any: its definition, or its user data.
+    /// The VM's file next to the answers file, if any: its definition or its cloud-init user data.
     pub fn own_file(&self) -> Option<&TextFile> {
         self.definition().or_else(|| self.provisioning.cloud_init.as_ref()?.user_data.as_ref())
     }

@@ -1,4 +1,4 @@
-//! The list `bonds`: cards that hapair joins, so that one cable may fail.
+//! The list `bonds`: network interfaces that hapair bonds, so that one cable may fail.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -13,26 +13,24 @@ const MEMBERS: [&str; 2] = ["members", "second_members"];
 /// A bond on both nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Bond {
-    /// Its name.
     pub name: String,
-    /// Its cards on each node, at least two. It takes the place of the first.
+    /// The member interfaces on each node, at least two. The bond takes over the configuration of the first member.
     pub members: [Vec<String>; 2],
-    /// How it uses them.
     pub mode: BondMode,
 }
 
-/// How a bond uses its cards.
+/// How a bond uses its member interfaces.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BondMode {
-    /// The first, and another while that has no link.
+    /// Uses the first member, and another member while the first has no link.
     ActiveBackup,
-    /// All, as agreed with the switch.
+    /// Uses all members, as negotiated with the switch.
     Lacp,
 }
 
 impl BondMode {
-    /// Its name in the kernel and in the network managers.
+    /// The mode's name in the kernel and in the network managers.
     pub fn kernel_name(self) -> &'static str {
         if self == Self::Lacp { "802.3ad" } else { "active-backup" }
     }
@@ -74,7 +72,8 @@ impl Reader<'_> {
     }
 }
 
-/// Names that are used twice, or for the wrong layer: path and message.
+/// Finds interface names that are used twice, or that name a bond member where the bond is needed or vice versa.
+/// Returns the key path and message of each.
 pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     let mut found = std::collections::BTreeMap::new();
     for (node, own) in answers.nodes.iter().enumerate() {

@@ -20,7 +20,7 @@ pub struct Cib {
 }
 
 impl Cib {
-    /// Whether a VM goes back to the node that it prefers, which has the score 100.
+    /// Whether a VM fails back to its preferred node. The preference has the score 100.
     pub fn fails_back(&self) -> bool {
         self.stickiness.parse::<i64>().is_ok_and(|score| score < 100)
     }

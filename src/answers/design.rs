@@ -1,8 +1,8 @@
-//! The design of a pair: its layout and its hypervisor, and what an answers file means that leaves them out.
+//! The design of a pair (its storage layout and hypervisor), and the defaults for an answers file that omits them.
 //!
-//! The rule holds for each of the two keys separately. A key that the file names counts. A key that it leaves out means what the pair
-//! has, so that no default ever changes an installed pair. Only a new pair gets [`Design::RECOMMENDED`], or [`Design::TUTORIAL`] on
-//! Ubuntu 7.10.
+//! Each of the two keys is resolved separately. A value in the file always applies. An omitted key takes the installed
+//! pair's value, so that no default ever changes an installed pair. Only a new pair gets [`Design::RECOMMENDED`], or
+//! [`Design::TUTORIAL`] on Ubuntu 7.10.
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -18,18 +18,16 @@ pub const HYPERVISOR: &str = "hypervisor.kind";
 /// How a pair mirrors its disks, and what runs its VMs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Design {
-    /// How the disks are mirrored.
     pub layout: Layout,
-    /// What runs the VMs.
     pub hypervisor: HypervisorKind,
 }
 
 impl Design {
-    /// What a new pair gets. The table of fields has the same defaults.
+    /// The default for a new pair. The table of fields has matching defaults.
     pub const RECOMMENDED: Self = Self { layout: Layout::DrbdPerVm, hypervisor: HypervisorKind::Kvm };
 
-    /// Xen on OCFS2. It was the default up to release 0.3.0, which noted the design nowhere. So it is also the design of every
-    /// record, revision and state folder that names none.
+    /// Xen on OCFS2. Releases up to 0.3.0 defaulted to this design and did not record it, so it also applies to every
+    /// record, revision and state folder that names no design.
     pub const TUTORIAL: Self = Self { layout: Layout::Ocfs2, hypervisor: HypervisorKind::Xen };
 
     /// Every design that an answers file can select.
@@ -40,7 +38,7 @@ impl Design {
         Self::RECOMMENDED,
     ];
 
-    /// The design that a record or a revision names with these words. A word that is absent means that of [`Design::TUTORIAL`].
+    /// Parses the design stored in a record or a revision. A missing value falls back to [`Design::TUTORIAL`].
     pub fn stored(layout: Option<&str>, hypervisor: Option<&str>) -> Self {
         fn parse<T: DeserializeOwned>(word: Option<&str>) -> Option<T> {
             serde_json::from_value(word?.to_ascii_lowercase().into()).ok()
@@ -51,13 +49,13 @@ impl Design {
         }
     }
 
-    /// The words for the layout and for the hypervisor, as an answers file has them.
+    /// The layout and the hypervisor, spelled as in an answers file.
     pub fn words(self) -> [String; 2] {
         let words = [serde_json::json!(self.layout), serde_json::json!(self.hypervisor)];
         words.map(|word| word.as_str().unwrap_or_default().to_owned())
     }
 
-    /// Whether a text of answers names both keys, and so means the same for every pair.
+    /// Whether the text of an answers file sets both keys, so that its meaning does not depend on the installed pair.
     pub fn is_named_in(text: &str) -> bool {
         let settings = Settings::of(text, &Named::new());
         [LAYOUT, HYPERVISOR].iter().all(|key| settings.get(key).is_some())

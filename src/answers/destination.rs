@@ -1,4 +1,4 @@
-//! A repository for the backups with what opens it: the first keys of `backup`, and those of `backup.copy`.
+//! A backup repository and its credentials: the keys that `backup` and `backup.copy` have in common.
 
 use anyhow::Result;
 use serde::Serialize;
@@ -9,25 +9,25 @@ use super::load::repository::{self, Repository};
 use super::load::{net, value};
 use super::written::File;
 
-/// Where backups go.
+/// A backup repository and its credentials.
 #[derive(Debug, Clone, Serialize)]
 pub struct Destination {
-    /// Its name, as restic takes it.
+    /// The location, in restic's syntax.
     pub repository: Repository,
-    /// What they are encrypted with.
+    /// The password that encrypts the backups.
     pub password: Secret,
-    /// Fingerprint of the SFTP server's host key; `None`: the nodes know it already.
+    /// Fingerprint of the SFTP server's host key; `None` if the nodes already know the key.
     pub host_key: Option<String>,
     /// Access key and secret key for S3.
     pub s3_keys: Option<(Secret, Secret)>,
     /// `USER:PASSWORD` for a REST server.
     pub login: Option<Secret>,
-    /// The nodes remove nothing from it.
+    /// The nodes never remove anything from the repository.
     pub append_only: bool,
 }
 
 impl Reader<'_> {
-    /// `usual_password` is taken if the section has none.
+    /// Reads a repository's keys. `usual_password` is the fallback if the section has no password.
     pub(super) fn destination(
         &mut self,
         section: &Section<'_>,
@@ -45,7 +45,7 @@ impl Reader<'_> {
         let is_s3 = matches!(repository, Some(Repository::S3(_)));
         let s3_keys = is_s3.then(|| secret("access_key").zip(secret("secret_key"))).flatten();
         let login = section.has("login").then(|| secret("login")).flatten();
-        // A reference that was not looked up has a colon too.
+        // An unresolved `env:` or `file:` reference also contains a colon, so it passes.
         if login.as_ref().is_some_and(|login| !login.reveal().contains(':') && login.reveal() != super::MASK) {
             self.problem(section.place("login"), section.path_of("login"), "has no password; write USER:PASSWORD");
         }
@@ -75,7 +75,7 @@ impl Reader<'_> {
         })
     }
 
-    /// `backup.copy`, beside the first repository, if that is valid.
+    /// Reads `backup.copy` and checks it against the primary repository `first`, which is `None` if invalid.
     pub(super) fn copy_destination(
         &mut self,
         backup: &Section<'_>,

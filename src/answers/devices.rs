@@ -1,4 +1,4 @@
-//! The keys of a VM that choose its virtual hardware under KVM, and the places of its disks and network cards.
+//! The keys of a VM that select its virtual hardware under KVM, and the slots of its disks and network interfaces.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -8,42 +8,43 @@ use super::load::{form, value};
 use super::written::File;
 use super::{Answers, Disk, HypervisorKind, NodeAnswers, Origin, Vm};
 
-/// The PCI Express ports of a guest. A running guest can only get a device where one is free, and each takes a part of its I/O addresses.
+/// The number of PCI Express ports of a guest. Hot-plugging a device needs a free port, and each port uses part of the
+/// guest's I/O address space.
 pub const PCI_PORTS: u16 = 12;
 
-/// How a guest sees its disks.
+/// The bus on which a guest sees its disks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum DiskBus {
-    /// The fastest.
+    /// The fastest bus.
     #[default]
     Virtio,
     /// For a guest without virtio drivers.
     Sata,
 }
 
-/// The model of a guest's network cards.
+/// The model of a guest's network interfaces.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum NicModel {
-    /// The fastest.
+    /// The fastest model.
     #[default]
     Virtio,
-    /// Intel's 82540EM, which old systems know.
+    /// Intel's 82540EM, for which old systems have drivers.
     E1000,
     /// Intel's 82574L.
     E1000e,
 }
 
 impl DiskBus {
-    /// As libvirt and the answers write it.
+    /// The bus's name in libvirt and in the answers file.
     pub fn word(self) -> &'static str {
         if self == Self::Sata { "sata" } else { "virtio" }
     }
 }
 
 impl NicModel {
-    /// As libvirt and the answers write it.
+    /// The model's name in libvirt and in the answers file.
     pub fn word(self) -> &'static str {
         match self {
             Self::Virtio => "virtio",
@@ -56,16 +57,16 @@ impl NicModel {
 /// The keys `disk_bus`, `nic_model`, `cd` and `cd_sha256`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Devices {
-    /// Of all its disks.
+    /// Applies to all disks of the VM.
     #[serde(skip_serializing_if = "is_default")]
     pub disk_bus: DiskBus,
-    /// Of all its cards.
+    /// Applies to all network interfaces of the VM.
     #[serde(skip_serializing_if = "is_default")]
     pub nic_model: NicModel,
-    /// What is in its CD drive.
+    /// The image in the VM's CD drive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cd: Option<Origin>,
-    /// Tells apart CDs that came from the same path. It means nothing without `cd`.
+    /// Distinguishes CD images that came from the same path. Ignored without `cd`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cd_sha256: Option<String>,
 }
@@ -85,7 +86,7 @@ impl Devices {
 }
 
 impl Vm {
-    /// Its disks, each with the number of its volume, from 0. A disk keeps that when others are removed.
+    /// The VM's disks, each with its zero-based volume number. A disk keeps its number when other disks are removed.
     pub fn numbered_disks(&self) -> impl Iterator<Item = (u32, &Disk)> {
         self.disks().iter().scan(0, |number, disk| {
             *number = disk.number.unwrap_or(*number + 1);
@@ -93,7 +94,7 @@ impl Vm {
         })
     }
 
-    /// The PCI bus of each network card. libvirt gives the lowest free ones to those that name none.
+    /// The PCI bus of each network interface. libvirt assigns the lowest free buses to interfaces that specify none.
     pub fn pci_buses(&self) -> Vec<u16> {
         let cards = self.interfaces();
         let mut free = (1..u16::MAX).filter(|bus| cards.iter().all(|card| card.pci_bus != Some(*bus)));
@@ -121,7 +122,7 @@ impl Reader<'_> {
     }
 }
 
-/// What these keys can't be combined with: the path of the key, and why.
+/// Finds invalid combinations of the device keys. Returns the key path and message of each.
 pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for (index, vm) in answers.vms.iter().enumerate() {

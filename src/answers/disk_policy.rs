@@ -9,26 +9,25 @@ use super::load::read::{Reader, Section};
 use super::written::{self, File};
 use super::{Answers, HypervisorKind, Layout, Schedule};
 
-/// How the pair treats a VM's disks.
+/// The I/O limits and the snapshot schedule of a VM's disks.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct DiskPolicy {
-    /// Bytes per second for all of them together.
+    /// Limit in bytes per second, for all disks of the VM together.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disk_rate: Option<u64>,
-    /// The same in requests.
+    /// Limit in I/O operations per second, for all disks of the VM together.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disk_iops: Option<u64>,
-    /// `None`: only by hand.
+    /// `None` if snapshots are only taken manually.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub snapshots: Option<SnapshotSchedule>,
 }
 
-/// When snapshots are taken, and how many stay.
+/// When snapshots are taken, and how many are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotSchedule {
-    /// How often.
     pub every: Schedule,
-    /// So many of the latest are kept.
+    /// How many of the latest snapshots are kept.
     pub keep: usize,
 }
 
@@ -55,7 +54,7 @@ impl Reader<'_> {
     }
 }
 
-/// What this pair can't do of that: path and message.
+/// Finds disk policies that the pair's design does not support. Returns the key path and message of each.
 pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     let (is_shared, is_xen) = (answers.storage.layout == Layout::Ocfs2, answers.hypervisor.kind == HypervisorKind::Xen);
     let mut found = Vec::new();

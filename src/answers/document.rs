@@ -1,5 +1,5 @@
-//! The answers as their author wrote them, together with the secrets and small files that they name. Unlike a file, this is complete
-//! on any machine.
+//! The answers as their author wrote them, bundled with the secrets and small files that they refer to. Unlike an
+//! answers file, a document is self-contained on any machine.
 
 mod redact;
 
@@ -13,12 +13,12 @@ use super::load::{self, secret::ENV};
 use super::settings::{Change, Named, Setting, Settings};
 use super::{MASK, Secret, edit, tree};
 
-/// A text of answers, and what it names.
+/// The text of an answers file, and the content of what it refers to.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Document {
-    /// With its comments, and with the secrets that are written in it.
+    /// The text, including comments and inline secrets.
     pub text: String,
-    /// Lacks what could not be read.
+    /// The content of each referenced file and variable. References that could not be read are missing.
     pub named: Named,
 }
 
@@ -28,7 +28,7 @@ impl std::fmt::Debug for Document {
     }
 }
 
-/// What a name stands for on this machine; `base` is the folder of the answers file.
+/// Resolves a reference (`env:NAME` or a path) on this machine; `base` is the folder of the answers file.
 pub fn read_named(name: &str, base: &Path) -> Option<Secret> {
     match name.strip_prefix(ENV) {
         Some(variable) => std::env::var(variable).ok().map(Secret::new),
@@ -37,27 +37,26 @@ pub fn read_named(name: &str, base: &Path) -> Option<Secret> {
 }
 
 impl Document {
-    /// The text with whatever `find` returns for each name in it.
+    /// Bundles the text with the result of `find` for each reference in the text.
     pub fn new(text: &str, find: impl Fn(&str) -> Option<Secret>) -> Self {
         let settings = Settings::of(text, &Named::new());
         let names = settings.iter().filter_map(|setting| setting.name());
         Self { text: text.to_owned(), named: names.filter_map(|name| Some((name.to_owned(), find(name)?))).collect() }
     }
 
-    /// Its keys and values.
     pub fn settings(&self) -> Settings {
         Settings::of(&self.text, &self.named)
     }
 
-    /// The text with a mask in place of each secret, for its owner to edit. Others get [`Document::redacted`].
+    /// The text with each secret masked, for its owner to edit. Show other people [`Document::redacted`] instead.
     pub fn masked(&self) -> String {
         let settings = self.settings();
         let places = places(&self.text, settings.iter().filter(|setting| setting.is_secret));
-        // Without quotes it would be an alias.
+        // Without quotes, YAML would parse the mask as an alias.
         splice(&self.text, places.into_iter().map(|(_, range)| (range, format!("'{MASK}'"))).collect())
     }
 
-    /// The text with other values for some of its keys. Anchors stay.
+    /// The text with new values for the given keys. YAML anchors are preserved.
     pub fn with_values(&self, values: &BTreeMap<String, String>) -> String {
         let settings = self.settings();
         let changed = settings.iter().filter(|it| values.get(&it.key).is_some_and(|new| *new != it.written));
@@ -65,7 +64,7 @@ impl Document {
         splice(&self.text, words.collect())
     }
 
-    /// An edited copy of [`Document::masked`], with the secrets back where the masks are left.
+    /// Restores the secrets in an edited copy of [`Document::masked`], wherever a mask remains.
     ///
     /// # Errors
     /// When a mask has moved to a key that had no secret.
@@ -86,11 +85,8 @@ impl Document {
         Ok(splice(edited, secrets))
     }
 
-    /// The same with the logins of `own`, which are a matter of the machine that hapair runs on. A host key that the pair knows stays: the
-    /// node may have been replaced.
-    ///
-    /// # Errors
-    /// When the text can't be edited.
+    /// A copy of the document with the logins of `own`, because logins depend on the machine that hapair runs on. Host
+    /// keys that the pair has stored are kept, because the node may have been replaced.
     pub fn with_logins(&self, own: &Settings) -> Result<Self> {
         let (theirs, mut text) = (self.settings(), self.text.clone());
         let address = |settings: &Settings| settings.get("witness.address").map(|it| it.written.clone());
@@ -103,7 +99,7 @@ impl Document {
                 text = edit::set(&text, &login.path, &login.written)?;
             }
         }
-        // It gets a key to root, which is of no use to who logs in as somebody else.
+        // `login_user` installs an SSH key for root, which is useless to someone who logs in as another user.
         for node in ["nodes[0]", "nodes[1]"] {
             let user = format!("{node}.login_user");
             let is_another = own.get(&format!("{node}.ssh")).is_some_and(|it| !it.written.starts_with("root@"));
@@ -114,7 +110,8 @@ impl Document {
         Ok(Self { text, named: self.named.clone() })
     }
 
-    /// The same with the changes that `own` has made, and those of them that can't be made here.
+    /// Applies the changes that `own` has made to a copy of the document. Also returns the changes that could not be
+    /// applied.
     pub fn with_changes<'a>(&self, own: &Self, changes: Vec<Change<'a>>) -> (Self, Vec<Change<'a>>) {
         let (mut merged, mut left) = (self.clone(), Vec::new());
         let wanted = own.settings();
@@ -132,7 +129,8 @@ impl Document {
     }
 }
 
-/// The keys of these settings, with the characters that hold their values. That of an alias is after its anchor.
+/// The key of each setting, with the character range of its value. For an alias, the range is the value after the
+/// anchor.
 fn places<'a>(text: &str, settings: impl Iterator<Item = &'a Setting>) -> Vec<(&'a str, Range<usize>)> {
     let (root, chars): (_, Vec<char>) = (tree::parse(text).root, text.chars().collect());
     let place = |setting: &'a Setting| {
@@ -147,7 +145,7 @@ fn places<'a>(text: &str, settings: impl Iterator<Item = &'a Setting>) -> Vec<(&
     settings.filter_map(place).collect()
 }
 
-/// The text with other words in these places.
+/// Replaces the given character ranges of the text.
 fn splice(text: &str, mut words: Vec<(Range<usize>, String)>) -> String {
     words.sort_by_key(|(range, _)| range.start);
     words.dedup_by_key(|(range, _)| range.start);

@@ -1,7 +1,7 @@
-//! Edits values in the text of an answers file and leaves everything else as it is: order, comments, style.
+//! Edits values in the text of an answers file and preserves everything else: order, comments, style.
 //!
-//! The wizard fills in this file, so a half-written one keeps what its author wrote. After every change the text
-//! is parsed again: a value that can't be read back from where it was written is an error, not a surprise.
+//! The wizard uses this module to fill in the file, so a half-written file keeps what its author wrote. After every
+//! change the text is parsed again, and it is an error if the value can't be read back from where it was written.
 
 use std::ops::Range;
 
@@ -17,7 +17,7 @@ enum Part {
     Item(usize),
 }
 
-/// Splits `nodes[0].ssh`.
+/// Splits a path such as `nodes[0].ssh` into its parts.
 fn parts(path: &str) -> Vec<Part> {
     let mut parts = Vec::new();
     for word in path.split('.') {
@@ -151,7 +151,7 @@ pub fn remove_key(source: &str, path: &str) -> Result<String> {
     }
 }
 
-/// Edits a text with the line ends of Windows, and gives new lines the same.
+/// Edits a text with CRLF line endings, and gives new lines CRLF endings too.
 fn with_crlf(source: &str, edit: impl FnOnce(&str) -> Result<String>) -> Result<String> {
     let lines: Vec<&str> = source.split('\n').map(|line| line.trim_end_matches('\r')).collect();
     Ok(edit(&lines.join("\n"))?.replace('\n', "\r\n"))
@@ -190,7 +190,8 @@ fn write(source: &str, path: &str, value: &str) -> Result<String> {
                         below(&chars, end(&chars, node), &block(rest, value, column))
                     });
                 };
-                // `~`, `null` and `[]` make way for what goes there: a list that grows on one line would soon be too long to read.
+                // Remove `~`, `null` and `[]` and write a block instead: a list that grows on one line would soon be
+                // unreadable.
                 let empty =
                     matches!(&entry.value.value, Value::List(items) if items.is_empty() && !flow && rest.len() > 1);
                 let null = matches!(entry.value.value, Value::Null);
@@ -305,7 +306,7 @@ pub(super) fn in_single_quotes(value: &str) -> String {
     format!("'{}'", value.replace('\'', "''"))
 }
 
-/// The text with another one in place of a range.
+/// Replaces a character range of the text.
 fn splice(chars: &[char], range: Range<usize>, text: &str) -> String {
     let (before, after) = (&chars[..range.start], &chars[range.end..]);
     before.iter().copied().chain(text.chars()).chain(after.iter().copied()).collect()
@@ -341,7 +342,8 @@ fn into_flow(chars: &[char], node: &Node, text: &str) -> String {
     let after = end(chars, last_value).min(at);
     let comma = code(chars, after..at).find(|at| chars[*at] == ',');
     if comma.is_some() && chars[after..at].contains(&'\n') {
-        // An item on each line; a comment stays with its own.
+        // The collection has one item per line. Insert below the last item, so that a trailing comment stays with its
+        // item.
         let line = &chars[line_start(chars, last_value.at.start)..];
         let indent = " ".repeat(line.iter().take_while(|c| **c == ' ').count());
         return below(chars, comma.unwrap_or(after), &[format!("{indent}{text},")]);
@@ -356,7 +358,7 @@ fn into_flow(chars: &[char], node: &Node, text: &str) -> String {
 /// Columns after which `{...}` and `[...]` continue on a new line.
 const LONGEST_LINE: usize = 160;
 
-/// The positions between values that hold neither white space nor a comment.
+/// The positions in a range between values that are neither white space nor part of a comment.
 fn code(chars: &[char], range: Range<usize>) -> impl Iterator<Item = usize> {
     let mut comment = false;
     range.filter(move |at| {
@@ -372,7 +374,7 @@ pub(super) fn end(chars: &[char], node: &Node) -> usize {
         Value::Map(entries) => entries.iter().map(|entry| entry.at.end.max(end(chars, &entry.value))).max(),
         _ => None,
     };
-    // The parser's ranges of blocks extend to the next token.
+    // The parser's range of a block extends to the next token, so the real end is computed here.
     let close = chars.get(node.at.start).and_then(|c| match c {
         '{' => Some('}'),
         '[' => Some(']'),
@@ -387,7 +389,7 @@ pub(super) fn end(chars: &[char], node: &Node) -> usize {
         _ => node.at.end.min(chars.len()),
     };
     let text = &chars[node.at.start.min(own)..own];
-    // The range of a quoted text includes the comment after it.
+    // The parser's range of a quoted scalar includes the comment after it.
     if let (Value::Scalar(_), Some(quote @ ('\'' | '"'))) = (&node.value, text.first()) {
         return node.at.start + quoted(text, *quote);
     }

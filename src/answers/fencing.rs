@@ -1,4 +1,4 @@
-//! How a lost node is switched off.
+//! The section `fencing`: how a lost node is powered off.
 
 mod agent;
 mod bmc;
@@ -15,7 +15,7 @@ pub(crate) use agent::{limits, no_secret};
 pub use bmc::Bmc;
 pub(super) use read::BELONGS;
 
-/// How a node is switched off by its peer.
+/// How a node is fenced by its peer.
 #[derive(Debug, Clone, Serialize)]
 pub struct Fencing {
     /// The method with its settings.
@@ -25,21 +25,21 @@ pub struct Fencing {
     /// The user accepts the kernel's software watchdog.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub accept_unsafe_softdog: bool,
-    /// Skip the proof. Only the command line can set it, not an answers file.
+    /// Skip the fencing test. Only the command line can set this, not an answers file.
     #[serde(skip)]
     pub skip_proof: bool,
-    /// Remove the devices and levels of an earlier method once those of this one run. Only `hapair witness` sets it.
+    /// Remove the devices and levels of the previous method once the new method's devices run. Only `hapair witness`
+    /// sets this.
     #[serde(skip)]
     pub replace: bool,
 }
 
-/// A fencing method.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FencingMethod {
     /// A BMC for each node.
     Ipmi {
-        /// In the order of the nodes.
+        /// The BMCs, in node order.
         nodes: Box<[Bmc; 2]>,
     },
     /// Watchdog and a small shared disk.
@@ -49,21 +49,22 @@ pub enum FencingMethod {
         /// The watchdog device.
         watchdog: String,
     },
-    /// A node that has lost quorum is reset by its watchdog (SBD without a disk). Alone, or as the last of several levels.
+    /// A node that has lost quorum is reset by its watchdog (diskless SBD). Valid alone, or as the last of several
+    /// levels.
     Watchdog {
         /// The watchdog device.
         watchdog: String,
     },
     /// Any installed fence agent.
     Agent {
-        /// Its name, such as `fence_apc_snmp`.
+        /// The agent's name, such as `fence_apc_snmp`.
         name: String,
         /// Parameters for each node; values may be secret.
         nodes: Box<[Vec<(String, Secret)>; 2]>,
     },
     /// Several methods in order.
     Levels {
-        /// In the order in which they are tried.
+        /// The methods, in the order in which they are tried.
         methods: Vec<FencingMethod>,
     },
     /// The tutorial's `external/ssh`.
@@ -126,7 +127,7 @@ impl FencingMethod {
         self
     }
 
-    /// Each secret that the devices get, with a description.
+    /// Each secret that is passed to the fencing devices, with a description.
     pub fn secrets(&mut self) -> Vec<(String, &mut Secret)> {
         match self {
             FencingMethod::Ipmi { nodes } => {
@@ -153,7 +154,7 @@ impl FencingMethod {
         }
     }
 
-    /// The methods that it consists of: itself, or those of its levels, which can't be nested.
+    /// The individual methods: the method of each level (levels can't be nested), or just `self`.
     pub fn single(&self) -> &[FencingMethod] {
         match self {
             FencingMethod::Levels { methods } => methods,
@@ -161,7 +162,7 @@ impl FencingMethod {
         }
     }
 
-    /// Its name in the answers file.
+    /// The method's name in the answers file.
     pub fn name(&self) -> &'static str {
         match self {
             FencingMethod::Ipmi { .. } => "ipmi",
@@ -192,8 +193,9 @@ impl FencingMethod {
         })
     }
 
-    /// Whether every device is a BMC, which loses power together with its machine: then a node without power can't be fenced.
-    /// The level `manual` does not count as a device: nobody confirms within OCFS2's two and a half minutes.
+    /// Whether every fencing device is a BMC. A BMC loses power together with its machine, so a node without power
+    /// can't be fenced. The level `manual` does not count as a device, because nobody confirms within OCFS2's two and a
+    /// half minutes.
     pub fn goes_with_the_power(&self) -> bool {
         const ON_BOARD: [&str; 10] = [
             "fence_ipmilan",
@@ -219,7 +221,7 @@ impl FencingMethod {
         }
     }
 
-    /// Whether Pacemaker uses a plugin of cluster-glue for it (`external/...`).
+    /// Whether Pacemaker uses a cluster-glue plugin (`external/...`) for this method.
     pub fn uses_plugins(&self) -> bool {
         let plugin = |method: &FencingMethod| {
             matches!(method, FencingMethod::Ipmi { .. } | FencingMethod::Sbd { .. } | FencingMethod::Ssh)
@@ -227,12 +229,12 @@ impl FencingMethod {
         self.single().iter().any(plugin)
     }
 
-    /// Whether it uses a watchdog and a shared disk; never true for levels.
+    /// Whether the method is SBD with a shared disk; never true for levels.
     pub fn uses_sbd(&self) -> bool {
         matches!(self, FencingMethod::Sbd { .. })
     }
 
-    /// The device of the method `watchdog`, if that is the method or its last level.
+    /// The watchdog device, if `watchdog` is the only method or the last level.
     pub fn watchdog(&self) -> Option<&str> {
         match self.single().last()? {
             FencingMethod::Watchdog { watchdog } => Some(watchdog),
@@ -245,7 +247,8 @@ impl FencingMethod {
         self.uses_sbd() || self.watchdog().is_some()
     }
 
-    /// Seconds that this level gets if the last one is the watchdog. An agent switches off and on again, which takes longer than a reset.
+    /// The timeout of this level, in seconds, when the last level is the watchdog. An agent powers the node off and on
+    /// again, which takes longer than a reset.
     pub fn seconds_before_watchdog(&self) -> u64 {
         match self {
             FencingMethod::Ipmi { .. } => 8,
@@ -254,13 +257,14 @@ impl FencingMethod {
         }
     }
 
-    /// Whether `node` can fence with a device that runs on the nodes `running`. The device has to run on `node` itself, except
-    /// with SBD, where either node will do, since each writes to the shared disk itself (sbd(8)), or only has to wait.
+    /// Whether `node` can fence with a device that runs on the nodes `running`. The device has to run on `node` itself,
+    /// except with SBD. With SBD either node will do, since each node writes to the shared disk itself (sbd(8)) or,
+    /// without a disk, only has to wait.
     pub fn usable(&self, running: &[String], node: &str) -> bool {
         running.iter().any(|at| at == node || self.needs_watchdog())
     }
 
-    /// Whether it is the tutorial's `external/ssh`; never true for levels.
+    /// Whether the method is the tutorial's `external/ssh`; never true for levels.
     pub fn uses_ssh(&self) -> bool {
         matches!(self, FencingMethod::Ssh)
     }
@@ -271,8 +275,8 @@ impl FencingMethod {
     }
 }
 
-/// Warning for each pair whose fencing [goes with the power](FencingMethod::goes_with_the_power).
+/// The warning for a pair whose fencing [relies only on BMCs](FencingMethod::goes_with_the_power).
 pub const GOES_WITH_THE_POWER: &str = "fencing relies on the machines' own BMCs alone: a node that loses its power together with its BMC can't be \
                                        fenced, so its VMs stay off and those of the other node freeze";
-/// What helps against it.
+/// The remedy for [`GOES_WITH_THE_POWER`].
 pub const ANOTHER_WAY: &str = "a second fencing method that does not lose its power with the node: `hapair witness add` sets up a witness and the nodes' watchdogs. With OCFS2: two power supplies on two circuits, or `method: levels` with a switched power strip after the BMC";

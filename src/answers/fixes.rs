@@ -1,4 +1,4 @@
-//! The list `fix`: what hapair may repair on the nodes, instead of warning of it.
+//! The list `fix`: what hapair may repair on the nodes, instead of only warning about it.
 
 use std::collections::BTreeSet;
 
@@ -7,25 +7,23 @@ use serde::{Deserialize, Serialize};
 use super::load::form;
 use super::load::read::{Reader, Section};
 
-/// One repair.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Fix {
-    /// Debian's own package sources take the place of the installer's DVD.
+    /// Replace the installer's DVD with Debian's package sources.
     Sources,
-    /// An NTP client runs.
+    /// Set up an NTP client.
     Clock,
-    /// The machine can't suspend.
+    /// Prevent the machine from suspending.
     Sleep,
-    /// The driver of its watchdog is loaded.
+    /// Load the watchdog driver.
     Watchdog,
 }
 
 impl Fix {
-    /// All of them.
     pub const ALL: [Self; 4] = [Self::Sources, Self::Clock, Self::Sleep, Self::Watchdog];
 
-    /// As in the answers.
+    /// The fix's name in the answers file.
     pub fn name(self) -> &'static str {
         match self {
             Self::Sources => "sources",

@@ -1,4 +1,4 @@
-//! The key `check` of a VM: how the nodes tell that its guest works.
+//! The key `check` of a VM: the health check that the nodes run against the guest.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -7,14 +7,14 @@ use super::load::read::{Reader, Section};
 use super::load::{form, net, value};
 use super::written::File;
 
-/// What a guest has to answer.
+/// A guest's health check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GuestCheck {
     /// `agent`, or HOST:PORT.
     pub target: String,
-    /// Seconds for which it may be silent.
+    /// Seconds for which the guest may be unresponsive.
     pub timeout: u64,
-    /// What happens then.
+    /// What happens when the timeout expires.
     pub on_hang: OnHang,
 }
 
@@ -22,9 +22,9 @@ pub struct GuestCheck {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum OnHang {
-    /// It is a problem in `status`.
+    /// Report the hang as a problem in `status`.
     Report,
-    /// Its power is cut too, and the cluster starts it again.
+    /// Report the hang and force the guest off; the cluster then restarts it.
     Restart,
 }
 

@@ -1,4 +1,4 @@
-//! What runs the virtual machines.
+//! The section `hypervisor`.
 
 use anyhow::Result;
 use serde::{Deserialize, Serialize};
@@ -7,13 +7,10 @@ use super::load::read::{Reader, Section};
 use super::load::{form, size};
 use super::written::{self, File};
 
-/// Kind of hypervisor.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum HypervisorKind {
-    /// Xen.
     Xen,
-    /// KVM.
     Kvm,
     /// Only for a rehearsal whose machines can't run a hypervisor; an answers file can't select it.
     StandIn,
@@ -36,12 +33,12 @@ impl Accelerator {
     }
 }
 
-/// What runs the virtual machines.
+/// The hypervisor and its settings.
 #[derive(Debug, Clone, Serialize)]
 pub struct Hypervisor {
-    /// Xen or KVM.
     pub kind: HypervisorKind,
-    /// Only for [`HypervisorKind::Kvm`]. The default is left out, so that the hashes of stored answers stay the same.
+    /// Only for [`HypervisorKind::Kvm`]. The default is not serialized, so that the hashes of stored answers don't
+    /// change.
     #[serde(skip_serializing_if = "Accelerator::is_default")]
     pub accelerator: Accelerator,
     /// Memory of dom0, in MiB.
@@ -49,7 +46,8 @@ pub struct Hypervisor {
 }
 
 impl Hypervisor {
-    /// Adds the section to an answers file. A file can't select the stand-in, so it names Xen, which `--lab` replaces again.
+    /// Adds the section to an answers file. A file can't select the stand-in, so Xen is written instead; `--lab`
+    /// replaces it again.
     pub(super) fn write(&self, file: &mut File) -> Result<()> {
         let kind = if self.kind == HypervisorKind::StandIn { HypervisorKind::Xen } else { self.kind };
         file.keyword("hypervisor.kind", kind)?;

@@ -1,8 +1,8 @@
-//! Ids in the cluster's configuration (the CIB). No two objects may share one, and a VM's name is also the id of its resource.
+//! Ids in the cluster's configuration (the CIB). Ids must be unique, and a VM's name is also the id of its resource.
 //!
-//! A VM's parameters, operations and constraints have ids too, and so have hapair's own objects. An object that is loaded under
-//! an id in use replaces the one that had it: a VM with the name of a fencing device would remove the fencing.
-//! The ids are those of `templates/cib/` and of the tools that add objects to the CIB.
+//! A VM's parameters, operations and constraints have ids too, and so do hapair's own objects. Loading an object under
+//! an id that is in use replaces the existing object: a VM named like a fencing device would remove the fencing. The
+//! ids listed here come from `templates/cib/` and from the tools that add objects to the CIB.
 
 use std::collections::HashMap;
 
@@ -15,35 +15,32 @@ const OPERATIONS: [&str; 7] = ["start", "stop", "monitor", "promote", "demote", 
 /// What the ids of a pair are derived from.
 #[derive(Debug, Clone, Copy)]
 pub struct Names<'a> {
-    /// The nodes.
     pub nodes: [&'a str; 2],
     /// DRBD, and what mounts the file system.
     pub storage: &'a Storage,
-    /// How nodes are switched off.
     pub method: &'a FencingMethod,
-    /// The virtual machines.
     pub vms: &'a [Vm],
-    /// The cluster is Heartbeat 2's.
+    /// Whether the cluster runs Heartbeat 2.
     pub heartbeat: bool,
 }
 
 /// Two objects with the same id.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Clash {
-    /// Index of the VM in the list; `None` if the name of the DRBD resource is to blame.
+    /// Index of the VM that causes the clash; `None` if the name of the DRBD resource causes it.
     pub vm: Option<usize>,
     /// What is wrong, and what to do.
     pub message: String,
 }
 
 impl Clash {
-    /// The key in the answers file whose value is to blame.
+    /// The key in the answers file whose value causes the clash.
     pub(super) fn path(&self) -> String {
         self.vm.map_or_else(|| "storage.resource".to_owned(), |vm| format!("vms[{vm}].name"))
     }
 }
 
-/// The ids of one owner.
+/// The ids that belong to one VM, or to the pair itself.
 #[derive(Default)]
 struct Ids(Vec<String>);
 
@@ -161,7 +158,7 @@ impl Ids {
     }
 }
 
-/// The pair's own objects.
+/// The ids of the pair's own objects.
 fn of_pair(names: &Names<'_>) -> Vec<String> {
     const PROPERTIES: [&str; 16] = [
         "stonith-enabled",
@@ -215,7 +212,7 @@ fn of_pair(names: &Names<'_>) -> Vec<String> {
     if names.storage.start == Start::Cluster {
         ids.storage(&names.storage.resource);
     }
-    // What `hapair drill` runs temporarily.
+    // The temporary resource and constraints of `hapair drill`.
     ids.resource("hapair-drill", &["dir", "per_second", "acks"]);
     ids.add(["hapair-drill-after-fs", "hapair-drill-with-fs"]);
     ids.0
@@ -241,7 +238,8 @@ fn of_vm(names: &Names<'_>, vm: &Vm) -> Vec<String> {
         ids.add([format!("{name}-stop-meta"), format!("{name}-stop-reserve")]);
     }
     if names.storage.layout == Layout::DrbdPerVm {
-        // What DRBD adds while the other copy is outdated (templates/drbd/vm-fence-peer.tera).
+        // The list includes the constraint that DRBD adds while the peer's copy is outdated
+        // (templates/drbd/vm-fence-peer.tera).
         ids.add([format!("{name}-params-minor"), format!("{name}-params-checksum")]);
         ids.add([format!("drbd-fence-by-handler-{name}")]);
     }
@@ -252,15 +250,15 @@ fn of_vm(names: &Names<'_>, vm: &Vm) -> Vec<String> {
     if prefers {
         ids.add([format!("loc-{name}")]);
     }
-    // While a node is being replaced.
+    // Exists while a node is being replaced.
     ids.add([format!("hapair-joining-{name}")]);
-    // What crm_resource creates when the VM is moved by hand.
+    // The constraints that crm_resource creates when the VM is moved manually.
     ids.add([format!("cli-prefer-{name}")]);
     ids.add(names.nodes.map(|node| format!("cli-ban-{name}-on-{node}")));
     ids.0
 }
 
-/// The ids of the pair's own objects, and those of each VM.
+/// The ids of the pair's own objects, and the ids of each VM.
 pub fn all(names: &Names<'_>) -> (Vec<String>, Vec<Vec<String>>) {
     (of_pair(names), names.vms.iter().map(|vm| of_vm(names, vm)).collect())
 }
@@ -308,7 +306,7 @@ mod tests {
     use super::*;
     use crate::answers::{Create, InitialSync, SyncRate, VmSource};
 
-    /// Each VM with whether it prefers a node.
+    /// `vms` contains each VM's name and whether the VM prefers a node.
     fn clash(vms: &[(&str, bool)], method: &FencingMethod, resource: &str) -> Vec<(Option<usize>, String)> {
         let storage = Storage {
             create: Create::No,

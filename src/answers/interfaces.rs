@@ -1,4 +1,4 @@
-//! A node's list `interfaces`: the static addresses that hapair gives its network cards.
+//! A node's list `interfaces`: the static addresses that hapair assigns to the node's network interfaces.
 
 use std::net::Ipv4Addr;
 
@@ -9,21 +9,20 @@ use super::load::net;
 use super::load::read::{Reader, Section};
 use super::written::File;
 
-/// The address of one network card.
+/// The static address of one network interface.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct StaticAddress {
-    /// The card's name on its node.
+    /// The interface's name on its node.
     pub interface: String,
-    /// The address.
     pub address: Ipv4Addr,
-    /// The prefix length of its network.
+    /// The network's prefix length.
     pub prefix: u8,
     /// The default gateway.
     pub gateway: Option<Ipv4Addr>,
 }
 
 impl StaticAddress {
-    /// `192.0.2.10/24`.
+    /// The address in CIDR notation: `192.0.2.10/24`.
     pub fn cidr(&self) -> String {
         format!("{}/{}", self.address, self.prefix)
     }
@@ -36,7 +35,7 @@ impl StaticAddress {
 }
 
 impl Reader<'_> {
-    /// `taken`: the addresses of the other node's list.
+    /// Reads a node's `interfaces`. `taken` contains the other node's addresses.
     pub(super) fn static_addresses(&mut self, node: &Section<'_>, taken: &[StaticAddress]) -> Vec<StaticAddress> {
         let mut all: Vec<StaticAddress> = Vec::new();
         for section in &self.sections(node, "interfaces").unwrap_or_default() {

@@ -1,11 +1,11 @@
-//! Everything that is different on the throw-away machines of a rehearsal. It all follows from [`Answers::lab`], and a run with that
-//! set refuses any node that lacks [`MARKER`].
+//! The settings that differ on the throw-away machines of a rehearsal. They all depend on [`Answers::lab`], and a run
+//! with that field set refuses any node that lacks [`MARKER`].
 
 use serde::{Deserialize, Serialize};
 
 use super::{Accelerator, Answers, HypervisorKind};
 
-/// The file that tells a rehearsal's machine from a real server.
+/// The file that distinguishes a rehearsal's machine from a real server.
 pub const MARKER: &str = "/etc/hapair-lab";
 
 /// Seconds that pass on an emulated machine in each second of the host.
@@ -15,7 +15,7 @@ pub const EMULATED_CLOCK_RATE: f64 = 0.4;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum LabProfile {
-    /// Nothing: a small service stands in for each VM.
+    /// No hypervisor: a small service stands in for each VM.
     StandIn,
     /// libvirt with emulated guests, on User-Mode Linux machines.
     Uml,
@@ -28,7 +28,7 @@ pub enum LabProfile {
 }
 
 impl Answers {
-    /// Adapts to these machines of a rehearsal.
+    /// Adapts the answers to the given kind of rehearsal machines.
     pub fn rehearse_on(&mut self, machines: LabProfile) {
         self.lab = Some(machines);
         (self.hypervisor.kind, self.hypervisor.accelerator) = match machines {
@@ -38,8 +38,8 @@ impl Answers {
         };
     }
 
-    /// Whether the machines hold no data, so that fencing by SSH, a software watchdog, a BMC login with more rights than needed and a
-    /// cluster link that also has the default route are good enough.
+    /// Whether the machines are disposable and contain no data. If so, hapair accepts fencing by SSH, a software
+    /// watchdog, a BMC login with more rights than needed, and a cluster link that also carries the default route.
     pub fn throw_away(&self) -> bool {
         self.lab.is_some()
     }
@@ -72,9 +72,9 @@ impl Answers {
         if self.lab == Some(LabProfile::Uml) { 6 } else { self.pace() }
     }
 
-    /// Head start of one node when both try to switch each other off, in seconds.
-    /// It has to cover an election, the start of a fence agent and the switching itself. On a rehearsal's machines
-    /// processes start so slowly that this can take ten seconds, and then both nodes are switched off.
+    /// The fencing delay, in seconds, that lets one node win when both try to fence each other. The delay has to cover
+    /// an election, the start of a fence agent and the power-off itself. On a rehearsal's machines processes start so
+    /// slowly that this can take ten seconds, which would leave both nodes powered off.
     pub fn fencing_delay(&self) -> u64 {
         match self.lab {
             None => 10,
@@ -83,7 +83,7 @@ impl Answers {
         }
     }
 
-    /// Seconds that a node may take to accept a login. An emulated one may need half a minute.
+    /// Seconds that a node may take to accept a login. An emulated node may need half a minute.
     pub fn connect_timeout(&self) -> u64 {
         if self.throw_away() { 45 } else { 15 }
     }

@@ -37,7 +37,7 @@ pub(crate) use build::{HEARTBEAT, unsupported};
 /// What to do with secrets that are given as `env:NAME` or `file:PATH`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Secrets {
-    /// Read them now; a missing one is a problem.
+    /// Resolve the references at once; a missing secret is a problem.
     Resolve,
     /// Keep `env:NAME` itself as the secret, for commands that need no nodes, such as `render`.
     Leave,
@@ -46,9 +46,8 @@ pub enum Secrets {
 /// Answers, and warnings about them.
 #[derive(Debug, Clone)]
 pub struct Loaded {
-    /// The answers.
     pub answers: Answers,
-    /// Each with its position: `answers.yaml:3:1: ...`.
+    /// Each warning starts with its position: `answers.yaml:3:1: ...`.
     pub warnings: Vec<String>,
     /// Paths of the secrets that come from the environment (`env:NAME`).
     pub from_environment: Vec<String>,
@@ -57,9 +56,9 @@ pub struct Loaded {
 /// Why a file could not be loaded.
 #[derive(Debug)]
 pub enum LoadError {
-    /// It could not be read.
+    /// The file could not be read.
     Io(PathBuf, io::Error),
-    /// It was read, but its content is wrong.
+    /// The file's content is invalid.
     Problems(Problems),
 }
 
@@ -79,13 +78,14 @@ impl fmt::Display for LoadError {
 // No source: the message already includes the system's error text.
 impl std::error::Error for LoadError {}
 
-/// Loads a file for a new pair; secrets that it refers to come from the environment and from files relative to it.
+/// Loads a file for a new pair. Referenced secrets are read from the environment and from paths relative to the file.
 pub fn file(path: &Path, secrets: Secrets) -> Result<Loaded, LoadError> {
     let (source, is_open) = read(path)?;
     named(&source, path, secrets, &BTreeMap::new(), is_open, None)
 }
 
-/// The text of a file, and whether other users can read it. It is read once, so it may be a pipe.
+/// Returns the text of a file, and whether other users can read the file. The file is read only once, so it may be a
+/// pipe.
 pub fn read(path: &Path) -> Result<(String, bool), LoadError> {
     let io = |error| LoadError::Io(path.to_owned(), error);
     let file = File::open(path).map_err(io)?;
@@ -102,8 +102,9 @@ pub fn read(path: &Path) -> Result<(String, bool), LoadError> {
     Ok((source.into_owned(), open))
 }
 
-/// Loads a text as if it were the file `path`. What it names comes from `kept`, by `PATH` or `env:NAME`, before it is looked for on this
-/// machine. `is_open`: other users can read the text. `installed`: the design of the pair, unless it is a new one.
+/// Loads a text as if it were the file `path`. References (`PATH` or `env:NAME`) are looked up in `kept` first, then on
+/// this machine. `is_open` means that other users can read the text. `installed` is the pair's design, or `None` for a
+/// new pair.
 pub fn named(
     source: &str,
     path: &Path,
@@ -117,7 +118,8 @@ pub fn named(
     load(source, path, references, is_open, installed).map_err(LoadError::Problems)
 }
 
-/// The same for a text from a node, which must not get at this machine's files and variables. Only `typed` are looked for here.
+/// Like [`named`], for a text that comes from a node. Such a text must not access this machine's files and variables,
+/// so only the references in `typed` are resolved locally.
 pub fn stored(
     source: &str,
     path: &Path,
@@ -131,7 +133,7 @@ pub fn stored(
         .map_err(LoadError::Problems)
 }
 
-/// Loads a text. `name` is its name in messages, `base` the folder to which `file:PATH` is relative.
+/// Loads a text. `name` is the file name shown in messages, and `base` is the folder to which `file:PATH` is relative.
 pub fn text(
     source: &str,
     name: &Path,
@@ -142,10 +144,11 @@ pub fn text(
     load(source, name, References { secrets, env, base, kept: &BTreeMap::new(), typed: None }, false, None)
 }
 
-/// Loads a text with its secrets. Those in `kept`, by the PATH of `file:PATH`, have not been written to a file yet.
+/// Loads a text and resolves its secrets. `kept` contains the secrets that have not been written to a file yet, keyed
+/// by the PATH of `file:PATH`.
 ///
 /// # Errors
-/// Everything that is wrong, including missing secrets.
+/// All problems in the text, including missing secrets.
 pub fn unwritten(source: &str, name: &Path, base: &Path, kept: &BTreeMap<String, Secret>) -> Result<Loaded, Problems> {
     load(
         source,
@@ -156,18 +159,16 @@ pub fn unwritten(source: &str, name: &Path, base: &Path, kept: &BTreeMap<String,
     )
 }
 
-/// A text of at most 64 KiB, without the line breaks at its end. `path` may begin with `~`, or be relative to `base`.
-///
-/// # Errors
-/// Why it can't be read.
+/// Reads a text file of at most 64 KiB, without its trailing line breaks. `path` may begin with `~`, or be relative to
+/// `base`.
 pub fn small_text(path: &str, base: &Path) -> Result<String, String> {
     References { secrets: Secrets::Resolve, env: &environment, base, kept: &BTreeMap::new(), typed: None }.file(path)
 }
 
-/// The public SSH keys in a file, at least one.
+/// Reads the public SSH keys in a file, which must contain at least one.
 ///
 /// # Errors
-/// The file's name, and what it has instead.
+/// A message with the file's name and what the file contains instead of a key.
 pub fn public_keys(path: &str) -> Result<Vec<String>, String> {
     let text = small_text(path, Path::new(".")).map_err(|why| format!("{path}: {why}"))?;
     let mut lines: Vec<(usize, &str)> =
@@ -179,7 +180,8 @@ pub fn public_keys(path: &str) -> Result<Vec<String>, String> {
     lines.into_iter().map(key).collect()
 }
 
-/// A file as the answers name it. A path without a machine is one on this machine.
+/// Converts a path typed by the user to the answers' `MACHINE:/path` form. A path without a machine refers to this
+/// machine.
 pub fn with_machine(typed: &str) -> String {
     let names_one =
         typed.split_once(':').is_some_and(|(machine, _)| !machine.contains('/') && !Path::new(typed).exists());
@@ -219,7 +221,7 @@ fn binary(path: &Path, bytes: &[u8], valid: usize) -> Problems {
     }
 }
 
-/// `open`: other users can read the text.
+/// `open` means that other users can read the text.
 fn load(
     source: &str,
     name: &Path,
@@ -249,7 +251,7 @@ fn load(
         if !slips.is_empty() {
             let mended = mend::parse(source, &slips).unwrap_or_default();
             reader = new();
-            // If it still can't be parsed, the slips are the cause, and they are reported.
+            // If the repaired text still can't be parsed, the typos are the cause, and only they are reported.
             if mended.root.is_some() {
                 reader.tree(&mended);
             }

@@ -13,19 +13,18 @@ const LONGEST_NAME: usize = 15;
 /// A bridge on both nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Network {
-    /// Its name.
     pub bridge: String,
-    /// The network card or bond that leads to the outside.
+    /// The network interface or bond that connects the bridge to the outside.
     pub interface: String,
-    /// The same on the second node, if it has another name there.
+    /// The interface's name on the second node, if it differs there.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub second_interface: Option<String>,
-    /// The tag that its frames have there.
+    /// The VLAN tag of the bridge's traffic on the interface.
     pub vlan: Option<u16>,
 }
 
 impl Network {
-    /// As each of the two nodes has it.
+    /// The network for each of the two nodes, with that node's interface name.
     pub fn on_nodes(&self) -> [Self; 2] {
         [&self.interface, self.second_interface.as_ref().unwrap_or(&self.interface)].map(|name| Self {
             interface: name.clone(),
@@ -83,7 +82,7 @@ impl Reader<'_> {
     }
 }
 
-/// The key that is wrong, and why.
+/// Checks a network against the earlier ones. Returns the offending key and a message.
 fn conflict<'a>(new: &'a Network, earlier: impl Iterator<Item = &'a Network>) -> Option<(&'static str, String)> {
     let (bridge, port) = (value::quote(&new.bridge), new.port());
     if port.len() > LONGEST_NAME {

@@ -11,29 +11,30 @@ use super::load::{net, value};
 use super::written::File;
 use super::{Answers, Create, Layout, StaticAddress};
 
-/// The device of a node with a `volume_group`: the logical volume `hapair` there, under a name at which LVM looks for a group in it.
+/// The backing device of a node with a `volume_group`: the logical volume `hapair` in that group, mapped under a name
+/// that LVM scans for a nested volume group.
 pub const MAPPED_DEVICE: &str = "/dev/mapper/hapair_pv";
 
-/// One node.
 #[derive(Debug, Clone, Serialize)]
 pub struct NodeAnswers {
     /// Host name as `uname -n` will print it: lower case, no dot, no underscore.
     pub name: String,
-    /// How to reach it.
+    /// How to log in to the node.
     pub ssh: Reach,
-    /// How to reach it while it does not have the address of `ssh`.
+    /// How to log in until the node has the address in `ssh`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub initial_ssh: Option<Reach>,
-    /// The ordinary user through whom root gets the key.
+    /// The ordinary user through whom hapair installs the SSH key for root.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub login_user: Option<String>,
-    /// `SHA256:...` of its SSH host key. If given, an unknown key with this fingerprint is accepted.
+    /// The `SHA256:...` fingerprint of the node's SSH host key. If given, an unknown key with this fingerprint is
+    /// accepted.
     pub host_key: Option<String>,
     /// Address for DRBD, OCFS2 and the first cluster link.
     pub address: Ipv4Addr,
     /// Address for the second cluster link.
     pub second_address: Option<Ipv4Addr>,
-    /// The addresses that hapair gives it.
+    /// The static addresses that hapair assigns to the node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub interfaces: Vec<StaticAddress>,
     /// The user's volume group, in which hapair creates the backing device.
@@ -41,9 +42,10 @@ pub struct NodeAnswers {
     pub volume_group: Option<String>,
     /// This node's backing device, `storage.device` unless the node has its own.
     pub device: String,
-    /// Serial or by-id name: consent to destroy what the device holds.
+    /// The disk's serial number or by-id name, as consent to destroy the data on the device.
     pub erase: Option<String>,
-    /// It has not joined yet, so nothing may touch it or its BMC. Until then it counts as having the first node's device.
+    /// The node has not joined yet, so nothing may access the node or its BMC. Until it joins, it is assumed to have
+    /// the first node's device.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub later: bool,
 }
@@ -66,7 +68,7 @@ pub enum Reach {
 }
 
 impl std::fmt::Display for Reach {
-    /// As written in the answers file.
+    /// Formats the login as in the answers file.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Reach::Local => f.write_str("local"),
@@ -99,7 +101,7 @@ impl NodeAnswers {
     }
 }
 
-/// What these keys can't be combined with: the path of the key, and why.
+/// Finds invalid combinations of the nodes' keys. Returns the key path and message of each.
 pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for (index, node) in answers.nodes.iter().enumerate() {
@@ -127,7 +129,7 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     found
 }
 
-/// What could be read of a node.
+/// The keys of a node that could be read.
 #[derive(Default)]
 struct Draft {
     name: Option<Got<String>>,
@@ -180,7 +182,7 @@ impl Reader<'_> {
             if nodes.len() != 2 {
                 let message = format!("lists {}, but a pair has exactly two nodes", nodes.len());
                 self.problem(file.place("nodes"), "nodes", message);
-                // The wizard can ask for the missing ones.
+                // The wizard can ask for the missing nodes.
                 if let (0 | 1, Some(problem)) = (nodes.len(), self.problems.last_mut()) {
                     problem.missing = true;
                 }
@@ -247,13 +249,14 @@ impl Reader<'_> {
         }
     }
 
-    /// The index of a node. The nodes have their own names, and always `node1` and `node2`.
+    /// The index of the node with this name. `node1` and `node2` are always accepted as aliases.
     pub(super) fn node_named(&self, name: &str) -> Option<usize> {
         let own = self.names.iter().position(|own| own.as_deref() == Some(name));
         own.or_else(|| ["node1", "node2"].iter().position(|usual| *usual == name))
     }
 
-    /// What must differ between the two nodes.
+    /// Checks the two nodes against each other: names, logins and addresses must differ, and each link's ends must
+    /// match.
     fn compare(&mut self, [one, two]: &[Draft; 2]) {
         if let (Some(a), Some(b)) = (&one.name, &two.name)
             && a.value == b.value

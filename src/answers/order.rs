@@ -1,4 +1,5 @@
-//! The keys `after` and `priority` of a VM: in which order the cluster starts the VMs, and in reverse shuts them down.
+//! The keys `after` and `priority` of a VM: the order in which the cluster starts the VMs. Shutdown uses the reverse
+//! order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,13 +11,13 @@ use super::load::read::{Got, Reader, Section};
 use super::load::value;
 use super::written::File;
 
-/// A VM's place among the others.
+/// A VM's position in the start order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct StartOrder {
-    /// The VMs that it needs.
+    /// The VMs that must start before this VM.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub after: Vec<String>,
-    /// Higher ones start first.
+    /// VMs with a higher priority start first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub priority: Option<u16>,
 }
@@ -30,10 +31,10 @@ impl StartOrder {
     }
 }
 
-/// For each VM, those that it names in `after`.
+/// Maps each VM to the VMs listed in its `after`.
 type Needs<'a> = BTreeMap<&'a str, Vec<&'a str>>;
 
-/// All that a VM needs, directly or not, each with the VM that has named it.
+/// The direct and indirect dependencies of a VM, each mapped to the VM that lists it in `after`.
 fn needed<'a>(needs: &Needs<'a>, vm: &'a str) -> BTreeMap<&'a str, &'a str> {
     let (mut found, mut open) = (BTreeMap::new(), vec![vm]);
     while let Some(then) = open.pop() {
@@ -47,8 +48,8 @@ fn needed<'a>(needs: &Needs<'a>, vm: &'a str) -> BTreeMap<&'a str, &'a str> {
     found
 }
 
-/// Pairs of groups: all of the first start before any of the second. Indirect needs are spelled out, because the cluster's chain breaks
-/// at a VM that keeps running.
+/// Pairs of groups: all VMs of the first group start before any VM of the second. Indirect dependencies are listed
+/// explicitly, because the cluster's chain of ordering constraints breaks at a VM that keeps running.
 pub fn start_orders(vms: &[Vm]) -> Vec<[Vec<&str>; 2]> {
     let needs: Needs<'_> =
         vms.iter().map(|vm| (vm.name.as_str(), vm.order.after.iter().map(String::as_str).collect())).collect();
@@ -56,7 +57,7 @@ pub fn start_orders(vms: &[Vm]) -> Vec<[Vec<&str>; 2]> {
     let mut orders = Vec::new();
     for vm in vms {
         let first: Vec<&str> = needed(&needs, &vm.name).into_keys().collect();
-        // What an urgent VM needs is as urgent, or the two keys would contradict each other.
+        // A VM's dependencies inherit its priority. Otherwise `after` and `priority` could contradict each other.
         for name in first.iter().copied().chain([vm.name.as_str()]) {
             let priority = priorities.entry(name).or_default();
             *priority = vm.order.priority.unwrap_or_default().max(*priority);
@@ -72,7 +73,7 @@ pub fn start_orders(vms: &[Vm]) -> Vec<[Vec<&str>; 2]> {
 }
 
 impl Reader<'_> {
-    /// The order of each VM, whose names are given as far as they are valid.
+    /// Reads the start order of each VM. `names` contains the VMs' names, or `None` where a name is invalid.
     pub(super) fn start_orders(&mut self, sections: &[Section<'_>], names: &[Option<String>]) -> Vec<StartOrder> {
         let named: Vec<Vec<Got<String>>> =
             sections.iter().map(|section| self.texts(section, "after", value::vm_name)).collect();

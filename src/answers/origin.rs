@@ -1,4 +1,4 @@
-//! Where a disk image or a CD comes from: a file on one of three machines, or a download.
+//! Where a disk image or a CD comes from: a file on a node or on the machine that runs hapair, or a download.
 
 use std::path::PathBuf;
 
@@ -9,23 +9,22 @@ use super::NodeAnswers;
 use super::load::read::{Got, Reader, Section};
 use super::load::{form, value};
 
-/// A file on one of three machines.
+/// A file on a node or on the machine that runs hapair.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Origin {
-    /// Where it is.
     pub machine: Machine,
-    /// Its absolute path there.
+    /// The file's absolute path on that machine.
     pub path: String,
-    /// Which file in it, if it is an OVA with several disks.
+    /// The disk's file name inside the archive, if the file is an OVA with several disks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub member: Option<String>,
-    /// How it is read, if the answers say so.
+    /// The disk format, if the answers specify one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub format: Option<DiskFormat>,
-    /// The files that it names are read too.
+    /// Also read the files that the image refers to, such as a backing file.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub other_files: bool,
-    /// Where it has to be fetched from first.
+    /// Set if the file has to be downloaded first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub download: Option<Download>,
 }
@@ -34,14 +33,14 @@ pub struct Origin {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum DiskFormat {
-    /// As it is, whatever it contains.
+    /// Copied unchanged, whatever the file contains.
     Raw,
-    /// Its signature decides.
+    /// The format is detected from the file's signature.
     Auto,
 }
 
 impl DiskFormat {
-    /// As the answers have it.
+    /// The format's name in the answers file.
     pub fn word(self) -> &'static str {
         match self {
             Self::Raw => "raw",
@@ -55,7 +54,7 @@ impl DiskFormat {
 pub struct Download {
     /// Begins with `http://` or `https://`.
     pub url: String,
-    /// Its checksum, in lower case.
+    /// The expected checksum, in lower case.
     pub sha256: Option<String>,
 }
 
@@ -63,16 +62,14 @@ pub struct Download {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Machine {
-    /// The first node.
     First,
-    /// The second node.
     Second,
     /// The machine where hapair runs.
     Here,
 }
 
 impl Origin {
-    /// With the machine in front: `node1:/srv/web.img`.
+    /// The origin as written in the answers: a URL, or `node1:/srv/web.img`.
     pub fn written(&self, nodes: &[NodeAnswers; 2]) -> String {
         let machine = match (self.machine, &self.download) {
             (_, Some(download)) => return download.url.clone(),
@@ -100,7 +97,7 @@ impl Reader<'_> {
         Some(Origin { machine, path: path.clone(), member: None, format: None, other_files: false, download: None })
     }
 
-    /// The key `from` of a disk, and those that go with it.
+    /// Reads a disk's key `from` and the related keys.
     pub(super) fn image_origin(&mut self, section: &Section<'_>) -> Option<Origin> {
         let from = self.read(section, "from", value::image_source)?;
         let (sha256, member) = (self.read(section, "sha256", value::sha256), self.take(section, "member", value::line));
@@ -135,7 +132,7 @@ impl Reader<'_> {
         Some(Origin { machine: Machine::Here, path, member, format, other_files: false, download: Some(download) })
     }
 
-    /// Where a download is kept.
+    /// The path at which a download is cached.
     fn cached(&self, download: &Download) -> PathBuf {
         let folder = |name: &str| (self.references.env)(name).map(PathBuf::from).filter(|path| path.is_absolute());
         let cache = folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")));

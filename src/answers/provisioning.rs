@@ -1,4 +1,5 @@
-//! How a VM gets its system: from an installer's CD, or from a cloud image that cloud-init sets up. And the TPM that some systems want.
+//! How a VM gets its operating system: from an installer CD, or from a cloud image that cloud-init sets up. Also covers
+//! the TPM that some systems require.
 
 use std::collections::HashMap;
 use std::net::Ipv4Addr;
@@ -12,29 +13,28 @@ use super::user_data;
 use super::written::File;
 use super::{Answers, HypervisorKind, Image, Layout, NodeAnswers, Origin, Reach, TextFile, Vm};
 
-/// The drives of a KVM guest. Xen emulates two beside two disks.
+/// The maximum number of CD drives of a KVM guest. Xen emulates at most two CD drives and two disks.
 const MOST_CDS: usize = 4;
 
-/// From this prefix length on, the gateway may be outside the network: providers hand out extra addresses that way.
+/// With a prefix this long or longer, the gateway may be outside the network: providers assign extra addresses that
+/// way.
 const ROUTED_PREFIX: u8 = 28;
 
-/// Users that the common cloud images have for their system. cloud-init leaves them without a shell.
+/// System users that exist in the common cloud images. cloud-init leaves these users without a shell.
 const SYSTEM_USERS: [&str; 12] =
     ["backup", "bin", "daemon", "games", "list", "lp", "mail", "man", "news", "nobody", "proxy", "www-data"];
 
 /// The keys `os`, `iso`, `tpm` and `cloud_init` of a VM.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Provisioning {
-    /// The kind of system that its hardware is made for.
+    /// The operating system that the virtual hardware is tailored to.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub os: Option<Os>,
-    /// Its CDs, the installer first.
+    /// The VM's CDs, the installer first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub iso: Vec<Origin>,
-    /// Whether it has a TPM.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub tpm: bool,
-    /// What cloud-init is told.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cloud_init: Option<CloudInit>,
 }
@@ -45,7 +45,6 @@ pub struct Provisioning {
 pub enum Os {
     /// Linux, or any other system with virtio drivers.
     Linux,
-    /// Windows.
     Windows,
 }
 
@@ -54,17 +53,17 @@ pub enum Os {
 pub struct CloudInit {
     /// The user who may log in and use sudo.
     pub user: String,
-    /// Public keys for that.
+    /// The user's public SSH keys.
     pub ssh_keys: Vec<String>,
-    /// Address and prefix length of the first card; `None`: DHCP.
+    /// Address and prefix length of the first network interface; `None` means DHCP.
     pub address: Option<(Ipv4Addr, u8)>,
     /// The default route.
     pub gateway: Option<Ipv4Addr>,
-    /// The name server; `None`: the gateway.
+    /// The name server; `None` uses the gateway.
     pub dns: Option<Ipv4Addr>,
     /// The user's own `user-data`.
     pub user_data: Option<TextFile>,
-    /// By this cloud-init tells a first boot; `None`: the VM's UUID.
+    /// The id by which cloud-init recognises a first boot; `None` uses the VM's UUID.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instance_id: Option<String>,
 }
@@ -180,7 +179,7 @@ impl Reader<'_> {
     }
 }
 
-/// What these keys can't be combined with: the path of the key, and why.
+/// Finds invalid combinations of the provisioning keys. Returns the key path and message of each.
 pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     let mut owners: HashMap<String, String> = HashMap::new();
     for node in &answers.nodes {
@@ -227,7 +226,7 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     found
 }
 
-/// What will probably not work as it is meant: the path of the key, and why.
+/// Finds settings that will probably not work as intended. Returns the key path and message of each.
 pub(super) fn warnings(answers: &Answers) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for (index, vm) in answers.vms.iter().enumerate() {

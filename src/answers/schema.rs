@@ -11,8 +11,8 @@ use super::vms;
 
 /// The JSON Schema (2020-12) of the answers file, for editors.
 ///
-/// It checks less than loading does: each key, the form of its value, and which keys need or exclude each other, but it
-/// never compares two values.
+/// The schema checks less than the loader: the keys, the format of each value, and which keys require or exclude each
+/// other. The schema never compares two values.
 pub fn schema() -> Value {
     let mut schema = object("");
     schema["$schema"] = json!("https://json-schema.org/draft/2020-12/schema");

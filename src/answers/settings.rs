@@ -1,4 +1,5 @@
-//! The keys and values of a text of answers, to compare two versions whatever their layout and comments.
+//! Flattens the text of an answers file into keys and values, so that two versions can be compared regardless of
+//! formatting and comments.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -7,30 +8,30 @@ use super::load::{report, secret::ENV};
 use super::tree::{self, Node, Value};
 use super::{MASK, Secret, edit};
 
-/// The lists whose items are told apart by a key, since their positions shift.
+/// The lists whose items are identified by a key instead of by position, since positions shift.
 const NAMED_BY: [(&str, &str); 3] = [("vms", "name"), ("bonds", "name"), ("networks", "bridge")];
 
-/// The contents of what answers name, by `PATH` or `env:NAME`.
+/// The content of each file and variable that the answers refer to, keyed by `PATH` or `env:NAME`.
 pub type Named = BTreeMap<String, Secret>;
 
 /// One key with its value.
 #[derive(Clone)]
 pub struct Setting {
-    /// The same in every version: `vms[web].memory`.
+    /// The key, which is stable across versions: `vms[web].memory`.
     pub key: String,
-    /// Where it is in this text: `vms[2].memory`.
+    /// The key's position in this text: `vms[2].memory`.
     pub path: String,
-    /// As it is written, without quotes.
+    /// The value as written, without quotes.
     pub written: String,
-    /// It says how one workstation reaches a machine, and nothing about the pair.
+    /// The setting describes how one workstation logs in to a machine, and is not a property of the pair.
     pub is_login: bool,
     pub(super) is_secret: bool,
-    /// The content of what it names.
+    /// The content of the file or variable that the value refers to.
     content: Option<Secret>,
 }
 
 impl Setting {
-    /// The file or the variable that it names: `PATH` or `env:NAME`.
+    /// The file or variable that the value refers to: `PATH` or `env:NAME`.
     pub fn name(&self) -> Option<&str> {
         if self.key.starts_with("vms[") {
             return [".definition", ".user_data"].iter().any(|end| self.key.ends_with(end)).then_some(&self.written);
@@ -38,17 +39,19 @@ impl Setting {
         self.written.strip_prefix("file:").or(self.written.starts_with(ENV).then_some(&self.written))
     }
 
-    /// What has to be written for it to name this file or variable.
+    /// The value that makes this setting refer to the given file or variable.
     pub fn naming(&self, file: &str) -> String {
         if self.key.starts_with("vms[") || file.starts_with(ENV) { file.to_owned() } else { format!("file:{file}") }
     }
 
-    /// Where a password is kept makes no difference to the pair.
+    /// The effective value: the referenced content if known, because the location of a password is irrelevant to the
+    /// pair.
     pub fn value(&self) -> &str {
         self.content.as_ref().map_or(&self.written, Secret::reveal)
     }
 
-    /// Whether it is or names a password, a key or a URL with a token. The other parameters of a fence agent are only masked like one.
+    /// Whether the value is, or refers to, a password, a key or a URL with a token. A fence agent's other parameters
+    /// are masked like credentials, but don't count as credentials.
     pub fn is_credential(&self) -> bool {
         let last = self.key.rsplit('.').next().unwrap_or_default();
         let is_plain =
@@ -56,7 +59,7 @@ impl Setting {
         !is_plain && (self.is_secret || self.name().is_some())
     }
 
-    /// The query of its URL, which may be a signature.
+    /// The query string of the value's URL, which may be a signature.
     pub(super) fn query(&self) -> Option<&str> {
         Some(self.written.split_once("://")?.1.split_once('?')?.1)
     }
@@ -70,7 +73,7 @@ impl Setting {
     }
 }
 
-/// All settings of a text, in its order.
+/// All settings of a text, in the order in which they appear.
 #[derive(Clone, Default)]
 pub struct Settings {
     all: Vec<Setting>,
@@ -80,20 +83,20 @@ pub struct Settings {
 /// A key that differs between two versions.
 #[derive(Clone, Copy)]
 pub struct Change<'a> {
-    /// As [`Setting::key`].
+    /// See [`Setting::key`].
     pub key: &'a str,
-    /// `None` if it is added.
+    /// `None` if the key was added.
     pub old: Option<&'a Setting>,
-    /// `None` if it is removed.
+    /// `None` if the key was removed.
     pub new: Option<&'a Setting>,
 }
 
 impl Settings {
-    /// Empty for a text that is no YAML.
+    /// Extracts the settings of a text. The result is empty if the text is not YAML.
     pub fn of(text: &str, named: &Named) -> Self {
         let Some(root) = tree::parse(text).root else { return Self::default() };
         let secrets: BTreeSet<usize> = report::secret_places(&root).iter().map(|at| at.start).collect();
-        // Without `address`, the witness's login also says where the nodes reach it.
+        // Without `address`, the witness's login also determines where the nodes reach the witness.
         let has_address = edit::at(&root, "witness.address").is_some();
         let mut all = Vec::new();
         leaves(&root, "", "", &mut |key, path, node, written| {
@@ -111,17 +114,16 @@ impl Settings {
         Self { by_key: all.iter().enumerate().map(|(index, it)| (it.key.clone(), index)).collect(), all }
     }
 
-    /// In the order of the text.
     pub fn iter(&self) -> impl Iterator<Item = &Setting> {
         self.all.iter()
     }
 
-    /// By [`Setting::key`].
+    /// Looks up a setting by [`Setting::key`].
     pub fn get(&self, key: &str) -> Option<&Setting> {
         self.by_key.get(key).map(|index| &self.all[*index])
     }
 
-    /// Whether both have the same value for a key, or neither has it.
+    /// Whether `self` and `other` have the same value for a key, or both lack the key.
     pub fn agrees(&self, other: &Self, key: &str) -> bool {
         self.get(key).map(Setting::value) == other.get(key).map(Setting::value)
     }
@@ -133,7 +135,7 @@ impl Settings {
         differing.map(|it| Change { key: &it.key, old: self.get(&it.key), new: next.get(&it.key) }).collect()
     }
 
-    /// Whether it has this section, VM or network; see [`Change::part`].
+    /// Whether the settings contain this section, VM or network; see [`Change::part`].
     pub fn has_part(&self, wanted: &str) -> bool {
         self.path_of_part(wanted).is_some()
     }
@@ -179,7 +181,8 @@ fn leaves(node: &Node, key: &str, path: &str, found: &mut dyn FnMut(&str, &str, 
 }
 
 impl Change<'_> {
-    /// Another text with this change, if it can be made there. `wanted` are all settings of the version that has it.
+    /// Applies this change to another text, or returns `None` if that is not possible. `wanted` contains all settings
+    /// of the version that the change comes from.
     pub(super) fn apply(&self, text: &str, wanted: &Settings) -> Option<String> {
         let (there, own) = (Settings::of(text, &Named::new()), part(self.key));
         let Some(new) = self.new else {
@@ -204,13 +207,13 @@ impl Change<'_> {
         edit::set(text, &format!("{place}{}", &self.key[own.len()..]), &new.written).ok()
     }
 
-    /// The section, VM or network that it is in.
+    /// The section, VM or network that the changed key belongs to.
     pub fn part(&self) -> &str {
         part(self.key)
     }
 }
 
-/// Without secrets.
+/// Formats the change with secrets masked.
 impl fmt::Display for Change<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let key = self.key;

@@ -2,7 +2,7 @@
 
 /// The word in `known` that `word` is most likely a misspelling of.
 pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    // A typo is in a short word, and computing the distance takes quadratic time.
+    // Keys are short, and computing the distance takes quadratic time.
     if word.chars().count() > 40 {
         return None;
     }

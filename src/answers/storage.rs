@@ -11,7 +11,7 @@ use super::written::{self, File};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Create {
-    /// Never create it: it must exist.
+    /// Never create the partition; it must already exist.
     No,
     /// All free space after the last partition.
     Rest,
@@ -30,7 +30,8 @@ pub enum Layout {
 }
 
 impl Layout {
-    /// What `initial_sync` is when the answers do not set it: a new thin volume reads as zeros on both sides.
+    /// The default of `initial_sync`. `drbd-per-vm` can skip the sync, because a new thin volume reads as zeros on both
+    /// nodes.
     pub fn initial_sync(self) -> InitialSync {
         match self {
             Layout::Ocfs2 => InitialSync::Full,
@@ -72,7 +73,7 @@ pub enum Start {
 /// DRBD and the file system.
 #[derive(Debug, Clone, Serialize)]
 pub struct Storage {
-    /// Whether to create a missing partition, and how large.
+    /// Whether to create a missing partition, and its size.
     pub create: Create,
     /// One device with OCFS2, or a device for each VM.
     pub layout: Layout,
@@ -80,11 +81,8 @@ pub struct Storage {
     pub resource: String,
     /// DRBD's TCP port.
     pub port: u16,
-    /// Mount point.
     pub mount: String,
-    /// Full copy or skip.
     pub initial_sync: InitialSync,
-    /// Rate of the resynchronisation.
     pub sync_rate: SyncRate,
     /// What promotes DRBD and mounts the file system after a reboot.
     pub start: Start,

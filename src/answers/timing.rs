@@ -1,16 +1,17 @@
-//! The key `timing`: how long a silent node is waited for. docs/takeover.md explains the values.
+//! The key `timing`: how long the cluster waits for an unresponsive node. docs/takeover.md explains the values.
 
 use serde::{Deserialize, Serialize};
 
 use super::{Answers, FencingMethod, Vm};
 
-/// Seconds for which SBD's watchdog may go unfed. It must exceed the quorum device's `sync_timeout`, or SBD resets the node. So that no
-/// change of `timing` can ever get in between the two, neither depends on it.
+/// The timeout of SBD's watchdog, in seconds. It must exceed the quorum device's `sync_timeout`, or SBD resets the
+/// node. Neither value depends on `timing`, so that a change of `timing` can never break that rule.
 const WATCHDOG: u64 = 15;
-/// Seconds after which a node without quorum is certain to be down: the quorum device's 10, SBD's own 4, the watchdog's, and a margin.
+/// Seconds after which a node without quorum is certain to be down: 10 for the quorum device, 4 for SBD itself, the
+/// watchdog timeout, and a margin.
 const SELF_FENCED: u64 = 35;
 
-/// How soon a silent node counts as lost.
+/// How soon an unresponsive node is considered lost.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Timing {
@@ -22,7 +23,7 @@ pub enum Timing {
 }
 
 impl Timing {
-    /// Seconds after which a silent node is declared lost.
+    /// Seconds after which an unresponsive node is declared lost.
     pub fn lost_after(self, two_links: bool) -> u64 {
         let (token, consensus) = self.token_and_consensus(two_links);
         token + consensus
@@ -45,26 +46,27 @@ impl Timing {
 /// The timeouts that follow from the answers, in seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Timeouts {
-    /// `timing: fast`.
+    /// Whether the answers set `timing: fast`.
     pub fast: bool,
-    /// Corosync's token.
+    /// Corosync's `token` timeout.
     pub token: u64,
-    /// Corosync's consensus.
+    /// Corosync's `consensus` timeout.
     pub consensus: u64,
-    /// Of SBD's watchdog, without a shared disk.
+    /// The watchdog timeout of diskless SBD.
     pub watchdog: u64,
-    /// Until a node that has lost quorum counts as reset by its watchdog.
+    /// The time after which a node that has lost quorum is assumed to have been reset by its watchdog.
     pub self_fenced: u64,
     /// Uptime before which Pacemaker does not start: a node must not be back before its own fencing has been reported.
     pub boot_wait: u64,
 }
 
 impl Answers {
-    /// Seconds in which all VMs can leave a node, or be shut down or started one after the other. For each: its time to shut down, a
-    /// minute, and its memory twice over half a gigabit. In steps of 20 minutes, Pacemaker's own limit, so that it rarely changes.
+    /// The time in seconds for all VMs to leave a node, or to be shut down or started one after the other. Each VM
+    /// contributes its shutdown timeout, one minute, and the time to transfer its memory twice at 0.5 Gbit/s. The sum
+    /// is rounded up to a multiple of 20 minutes, Pacemaker's own limit, so that it rarely changes.
     pub fn evacuation_time(&self) -> u64 {
         const MIB_PER_SECOND: u64 = 60;
-        /// For a VM with the user's own configuration.
+        /// The memory assumed for a VM with a user-supplied configuration.
         const UNKNOWN_MIB: u64 = 8 << 10;
         let of_vm = |vm: &Vm| {
             let transfer = 2 * vm.memory_mib().unwrap_or(UNKNOWN_MIB) / MIB_PER_SECOND;
@@ -73,7 +75,6 @@ impl Answers {
         (self.vms.iter().map(of_vm).sum::<u64>() * self.pace()).max(1).next_multiple_of(1200)
     }
 
-    /// The timeouts of this pair.
     pub fn timeouts(&self) -> Timeouts {
         let (pace, fast) = (self.pace(), self.timing == Timing::Fast);
         let two_links = self.nodes.iter().all(|node| node.second_address.is_some());

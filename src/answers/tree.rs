@@ -8,23 +8,24 @@ use std::collections::HashMap;
 
 use saphyr::{LoadableYamlNode, MarkedYaml, Scalar, YamlData};
 
-/// Larger than any answers file, and small enough to read without concern.
+/// The maximum file size: larger than any answers file, and small enough to read safely.
 pub const LIMIT: usize = 1024 * 1024;
 
 /// Block nesting takes at least one column per level, and the parser allows 255 levels of brackets, so
 /// this limits the recursion depth of the destructors and hashes of the parser's tree. The longest SSH key fits.
 const LONGEST_LINE: usize = 3000;
 
-/// Many times what that depth needs; only the used part takes memory.
+/// The parser's stack size: many times what the deepest nesting needs. Only the part in use takes memory.
 const STACK: usize = 64 * 1024 * 1024;
 
-/// Deeper than any answers file. Callers read the tree recursively, on stacks of any size.
+/// The nesting limit: deeper than any answers file. Callers walk the tree recursively, on stacks of any size.
 const DEEPEST: usize = 32;
 
-/// The parser copies what an alias refers to. Even if each alias copied the whole file, the total stays below this.
+/// The parser copies the target of each alias. A file is refused if its aliases could copy more bytes than this,
+/// assuming that each alias copies the whole file.
 const MOST_COPIED: usize = 64 * LIMIT;
 
-/// After this many duplicate keys, reading on is pointless.
+/// Parsing stops after this many duplicate keys.
 const MOST_DUPLICATES: u32 = 20;
 
 /// A position in the text: line and column from 1, and the range in characters.
@@ -34,7 +35,7 @@ pub struct At {
     pub line: usize,
     /// Column in characters, from 1.
     pub column: usize,
-    /// First character.
+    /// The offset of the first character.
     pub start: usize,
     /// The position after the last character.
     pub end: usize,
@@ -64,43 +65,39 @@ pub struct Style {
     pub anchored: bool,
 }
 
-/// A value.
+/// A YAML value with its position.
 #[derive(Debug, Clone)]
 pub struct Node {
-    /// Its position.
     pub at: At,
     /// For an alias (`*name`) of a scalar: the position of the anchor's value.
     pub origin: Option<At>,
-    /// How it was typed.
     pub style: Style,
-    /// What it is.
     pub value: Value,
 }
 
-/// Values are equal if their content is, wherever they are and however they were typed.
+/// Nodes are equal if their content is equal, regardless of position and style.
 impl PartialEq for Node {
     fn eq(&self, other: &Self) -> bool {
         self.value == other.value
     }
 }
 
-/// What a value is.
+/// The content of a YAML node.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Value {
     /// Nothing, or `~` or `null`.
     Null,
     /// A text as the user typed it, without its quotes.
     Scalar(String),
-    /// A list.
     List(Vec<Node>),
     /// A mapping, in the order of the file.
     Map(Vec<Entry>),
-    /// Something that has no meaning here and is reported as a flaw, such as a value with a tag (`!secret`).
+    /// An unsupported construct that is reported as a flaw, such as a value with a tag (`!secret`).
     Flawed,
 }
 
 impl Value {
-    /// In words, for "found a list".
+    /// Describes the value for messages such as "found a list".
     pub fn describe(&self) -> &'static str {
         match self {
             Value::Null => "nothing",
@@ -119,9 +116,8 @@ pub struct Entry {
     pub key: String,
     /// Position of the key.
     pub at: At,
-    /// Its value.
     pub value: Node,
-    /// The same key appears earlier in this mapping: ignore this one.
+    /// The key appears earlier in this mapping, so this entry must be ignored.
     pub duplicate: bool,
 }
 
@@ -131,10 +127,9 @@ impl PartialEq for Entry {
     }
 }
 
-/// Something that makes the text invalid or unclean YAML.
+/// A YAML syntax error, or a YAML construct that answers files don't support.
 #[derive(Debug, Clone)]
 pub struct Flaw {
-    /// Where.
     pub at: At,
     /// What is wrong, and what to do.
     pub message: String,
@@ -151,7 +146,7 @@ impl Flaw {
 pub struct Tree {
     /// The document; `None` if it could not be parsed or is empty.
     pub root: Option<Node>,
-    /// Everything that is wrong with it as YAML.
+    /// All YAML-level problems in the text.
     pub flaws: Vec<Flaw>,
 }
 
@@ -172,8 +167,8 @@ pub fn parse(source: &str) -> Tree {
     Tree { root: None, flaws: vec![flaw] }
 }
 
-/// The text with spaces instead of the tabs between a key and its value or before a comment: YAML allows both there, but the
-/// parser only spaces. No character moves.
+/// Replaces the tabs between a key and its value, or before a comment, with spaces: YAML allows tabs there, but the
+/// parser does not. All character positions stay the same.
 fn spaced(source: &str) -> Cow<'_, str> {
     if !source.contains('\t') {
         return Cow::Borrowed(source);
@@ -243,7 +238,7 @@ fn parse_readable(source: &str) -> Tree {
     }
 }
 
-/// Problems that are better reported before the YAML parser stumbles over them.
+/// Finds problems that must be reported before the text reaches the YAML parser.
 fn unreadable(source: &str) -> Option<Flaw> {
     if source.len() > LIMIT {
         let message =
@@ -298,7 +293,7 @@ fn explain(info: &str, source: &str, at: At) -> Flaw {
         ("quoted scalar", "the quote that opens here is never closed; add the closing quote"),
         ("unknown anchor", "this alias (`*name`) has no anchor (`&name`) before it; write the value itself"),
         ("',' or", "a `[` or `{` before this position is not closed; add the closing bracket"),
-        // The character may be the first of a secret.
+        // The message must not quote the character, which may be the first character of a secret.
         (
             "unexpected character",
             "a YAML value can't begin with this character; put the value in single quotes ('...')",

@@ -1,4 +1,4 @@
-//! The list `ups`: what keeps the nodes running in a power cut, and how NUT reads it.
+//! The list `ups`: the UPS units that supply the nodes during a power failure, and how NUT monitors them.
 
 use std::collections::BTreeMap;
 
@@ -11,21 +11,19 @@ use super::load::{net, value};
 use super::written::File;
 use super::{Answers, Layout, NodeAnswers, Secret, Vm, start_orders};
 
-/// NUT's driver for a UPS with a network card.
+/// NUT's driver for a UPS with a network management card.
 pub const SNMP_DRIVER: &str = "snmp-ups";
-/// Seconds on top of the guests' own, to notice a low battery and to power a node off.
+/// Seconds added to the guests' shutdown time, to notice a low battery and to power a node off.
 const RESERVE: u64 = 120;
 
-/// One UPS.
 #[derive(Debug, Clone, Serialize)]
 pub struct Ups {
-    /// The index of the node that it supplies; `None`: both.
+    /// The index of the node that the UPS supplies; `None` if it supplies both nodes.
     pub feeds: Option<usize>,
-    /// How it is read.
     pub link: UpsLink,
 }
 
-/// How a UPS is read.
+/// How the state of a UPS is read.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum UpsLink {
@@ -33,20 +31,21 @@ pub enum UpsLink {
     Server {
         /// NAME@HOST, or NAME@HOST:PORT.
         address: String,
-        /// For the login that makes the server wait for the pair.
+        /// The user for the login that makes the server wait for the pair.
         user: Option<String>,
-        /// Of that user.
+        /// The password of `user`.
         password: Option<Secret>,
     },
     /// By a driver on the nodes.
     Driver {
-        /// Its name in NUT.
+        /// The driver's name in NUT.
         name: String,
         /// `port` in ups.conf(5).
         port: String,
-        /// The index of the node that has its data cable; `None`: each node reads it over the network.
+        /// The index of the node that the data cable is attached to; `None` if each node reads the UPS over the
+        /// network.
         cable: Option<usize>,
-        /// For SNMP.
+        /// The SNMP community.
         community: Option<Secret>,
         /// More lines for ups.conf.
         options: Vec<String>,
@@ -54,7 +53,7 @@ pub enum UpsLink {
 }
 
 impl Ups {
-    /// The index of the node without which it can't be read.
+    /// The index of the node that the data cable is attached to. The UPS can't be read without that node.
     pub fn cable(&self) -> Option<usize> {
         if let UpsLink::Driver { cable, .. } = self.link { cable } else { None }
     }
@@ -64,7 +63,7 @@ impl Ups {
         if let UpsLink::Server { address, .. } = &self.link { Some(address) } else { None }
     }
 
-    /// Its section in ups.conf.
+    /// The name of the UPS's section in ups.conf.
     pub fn name(&self) -> String {
         self.feeds.map_or_else(|| "ups".to_owned(), |node| format!("ups{}", node + 1))
     }
@@ -97,7 +96,7 @@ impl Ups {
     }
 }
 
-/// The name and the value of an item of `options`. As in ups.conf, the value may be in quotes, which are not part of it.
+/// Splits an item of `options` into name and value. As in ups.conf, quotes around the value are removed.
 pub fn driver_option(option: &str) -> (&str, Option<String>) {
     let Some((name, value)) = option.split_once('=') else { return (option.trim(), None) };
     let value = value.trim();
@@ -112,17 +111,17 @@ pub fn driver_option(option: &str) -> (&str, Option<String>) {
 }
 
 impl Answers {
-    /// The UPS that supplies the node of this index.
+    /// The UPS that supplies the node with this index.
     pub fn ups_of(&self, node: usize) -> Option<&Ups> {
         self.ups.iter().find(|ups| ups.feeds.is_none_or(|fed| fed == node))
     }
 
-    /// Seconds of battery that the guests need to shut down in their order, if each takes all of its time.
+    /// Seconds of battery that the guests need to shut down in order, if each guest uses its full timeout.
     pub fn shutdown_time(&self) -> u64 {
         let timeout = |vm: &Vm| vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT);
         let own: BTreeMap<&str, u64> = self.vms.iter().map(|vm| (vm.name.as_str(), timeout(vm))).collect();
         let (orders, mut off_after) = (start_orders(&self.vms), own.clone());
-        // No chain is longer than the list.
+        // No dependency chain is longer than the number of VMs, so this many rounds are enough.
         for _ in 0..own.len() {
             let before = off_after.clone();
             for [last, first] in &orders {

@@ -1,10 +1,11 @@
-//! User data, as cloud-init reads it. That ignores a file which it does not recognise, and says so only inside the guest.
+//! Validates user data the way cloud-init reads it. cloud-init ignores a file that it does not recognise, and reports
+//! that only inside the guest.
 
 use std::collections::BTreeMap;
 
 use serde::de::IgnoredAny;
 
-/// The forms that are not looked into. White space before them, and their case, don't count.
+/// Headers of the user data formats that are accepted without inspection. Leading white space and case are ignored.
 const OTHER_FORMS: [&str; 8] = [
     "#cloud-config-archive",
     "#cloud-config-jsonp",
@@ -16,7 +17,8 @@ const OTHER_FORMS: [&str; 8] = [
     "mime-version:",
 ];
 
-/// The keys of a cloud-config; none for another form. An error completes a sentence about the file.
+/// The top-level keys of a cloud-config; empty for any other format. An error message is meant to follow the file's
+/// name.
 pub(super) fn keys(text: &str) -> Result<Vec<String>, String> {
     let first = text.trim_start().lines().next().unwrap_or_default().to_lowercase();
     if text.starts_with("#!") || OTHER_FORMS.iter().any(|start| first.starts_with(start)) {
@@ -27,7 +29,7 @@ pub(super) fn keys(text: &str) -> Result<Vec<String>, String> {
             "would be ignored by cloud-init; its first line has to be #cloud-config, or #! for a script".to_owned()
         );
     }
-    // The parser takes quadratic time for nested ones.
+    // The parser takes quadratic time for nested brackets.
     if text.matches(['[', '{']).count() > 4000 {
         return Err("has more than 4000 opening brackets; put large files into it with `encoding: b64`".to_owned());
     }
@@ -35,7 +37,7 @@ pub(super) fn keys(text: &str) -> Result<Vec<String>, String> {
     if let Err(error) = serde_yaml::from_str::<IgnoredAny>(text) {
         return Err(format!("is not YAML, in line {}", error.location().map_or(1, |at| at.line())));
     }
-    // A key may stand twice; the last one counts.
+    // A key may appear twice; the last occurrence wins.
     #[expect(clippy::zero_sized_map_values, reason = "a set would be read from a list")]
     let keys: Option<BTreeMap<String, IgnoredAny>> = serde_yaml::from_str(text)
         .map_err(|_| "would be ignored by cloud-init; a cloud-config has keys, such as `packages:`".to_owned())?;

@@ -1,4 +1,4 @@
-//! The section `web`: the page that both nodes serve.
+//! The section `web`: the web interface that both nodes serve.
 
 use std::net::Ipv4Addr;
 
@@ -9,21 +9,21 @@ use super::load::read::{Reader, Section};
 use super::load::{net, value};
 use super::written::File;
 
-/// How it is reached.
+/// The network and TLS settings of the web interface.
 #[derive(Debug, Clone, Serialize)]
 pub struct Web {
-    /// For HTTPS, on all IPv4 addresses.
+    /// The HTTPS port, on all IPv4 addresses.
     pub port: u16,
-    /// Its path on each node; `None`: each node makes its own.
+    /// The path of the certificate on each node; with `None` each node generates its own.
     pub certificate: Option<String>,
-    /// The path of its key.
+    /// The path of the certificate's private key.
     pub key: Option<String>,
     /// Reverse proxies, whose `X-Forwarded-For` names the client.
     pub proxies: Vec<Ipv4Addr>,
 }
 
 impl Reader<'_> {
-    /// `None` if there is no such section, or it has a problem.
+    /// Reads `web`. Returns `None` if the section is absent or invalid.
     pub(super) fn web(&mut self, file: &Section<'_>) -> Option<Web> {
         file.entry("web")?;
         let section = self.section(file, "web");

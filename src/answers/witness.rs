@@ -1,4 +1,4 @@
-//! The section `witness`: a third machine whose vote decides which node may go on.
+//! The section `witness`: a third machine whose vote decides which node keeps running.
 
 use anyhow::Result;
 use serde::Serialize;
@@ -11,16 +11,16 @@ use super::{Answers, FencingMethod, Layout, Reach};
 /// The machine that runs corosync-qnetd.
 #[derive(Debug, Clone, Serialize)]
 pub struct Witness {
-    /// How hapair reaches it.
+    /// How hapair logs in to the witness.
     pub ssh: Reach,
-    /// `SHA256:...` of its SSH host key.
+    /// The `SHA256:...` fingerprint of the witness's SSH host key.
     pub host_key: Option<String>,
-    /// How the nodes reach it.
+    /// The address at which the nodes reach the witness.
     pub address: String,
 }
 
 impl Reader<'_> {
-    /// `None` if there is no such section, or it has a problem.
+    /// Reads `witness`. Returns `None` if the section is absent or invalid.
     pub(super) fn witness(&mut self, file: &Section<'_>) -> Option<Witness> {
         file.entry("witness")?;
         let section = self.section(file, "witness");
@@ -43,11 +43,13 @@ impl Witness {
     }
 }
 
-/// The one conflict that a further answer ends, so the wizard goes on to ask for it.
+/// The message for a missing witness. This is the only conflict that one more answer resolves, so the wizard asks for
+/// the witness.
 pub(super) const NEEDED: &str = "a watchdog without a shared disk needs `witness`: a node resets itself when it has lost quorum, and of two \
                                  nodes both would; add a witness, or choose another method";
 
-/// What `witness` and a watchdog can't be combined with: path and message. `has_section`: there is a `witness`, valid or not.
+/// Finds invalid combinations with `witness` or a watchdog. Returns the key path and message of each. `has_section`
+/// means that the file has a section `witness`, valid or not.
 pub(super) fn conflicts(answers: &Answers, has_section: bool) -> Vec<(String, String)> {
     let mut found = Vec::new();
     let mut refuse = |path: &str, message: String| found.push((path.to_owned(), message));

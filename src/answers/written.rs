@@ -1,4 +1,4 @@
-//! Writes an answers file for answers that did not come from one, such as those for a rehearsal's machines.
+//! Generates an answers file for answers that were not loaded from a file, such as the answers of a rehearsal.
 
 use std::collections::HashMap;
 
@@ -7,12 +7,9 @@ use serde::Serialize;
 
 use super::{Answers, NodeAnswers, Vm, edit};
 
-/// An answers file with the content of `answers`. Its secrets are in clear text, so only its owner may have access to the file.
+/// The text of an answers file for `answers`. Secrets are in clear text, so only the owner may have access to the file.
 ///
-/// It leaves out a hypervisor that an answers file can't select.
-///
-/// # Errors
-/// When a value can't be written; no answers are known to cause this.
+/// A hypervisor that an answers file can't select is not preserved.
 pub fn text(answers: &Answers) -> Result<String> {
     let Answers {
         cluster,
@@ -81,7 +78,7 @@ pub fn text(answers: &Answers) -> Result<String> {
     Ok(lines(&entries).into_iter().map(|line| line + "\n").collect())
 }
 
-/// The YAML for paths and their values, in the order in which the keys first come.
+/// The YAML lines for paths and their values, with the keys in order of first appearance.
 fn lines(entries: &[(&str, &str)]) -> Vec<String> {
     let (mut groups, mut places) = (Vec::<(&str, Vec<(&str, &str)>)>::new(), HashMap::new());
     for (path, value) in entries {
@@ -106,16 +103,13 @@ fn lines(entries: &[(&str, &str)]) -> Vec<String> {
 }
 
 /// The keys of a VM with their values, as `hapair vm add` would set them.
-///
-/// # Errors
-/// As [`text`].
 pub fn vm_keys(vm: &Vm, nodes: &[NodeAnswers; 2]) -> Result<Vec<(String, String)>> {
     let mut file = File::default();
     vm.write(&mut file, "", nodes)?;
     Ok(file.0.into_iter().map(|(path, value)| (path.trim_start_matches('.').to_owned(), value)).collect())
 }
 
-/// The paths and values so far.
+/// An answers file under construction, as paths and values.
 #[derive(Default)]
 pub(super) struct File(Vec<(String, String)>);
 
@@ -130,7 +124,7 @@ impl File {
         value.map_or(Ok(()), |value| self.set(path, value))
     }
 
-    /// One of several values, under the same name as in JSON.
+    /// Sets an enum value, using its name in JSON.
     pub(super) fn keyword(&mut self, path: &str, value: impl Serialize) -> Result<()> {
         let name = serde_json::to_value(value)?;
         self.set(path, name.as_str().with_context(|| format!("`{path}` is {name}, not a single word"))?)

@@ -20,7 +20,7 @@ fn endpoint(id: &str, summary: &str, status: &str, schema: &Value) -> Value {
     json!({"operationId": id, "summary": summary, "responses": {status: success, "4XX": refusal}})
 }
 
-/// With all of these fields.
+/// The schema of an object in which all of these properties are required.
 fn object(properties: &Value) -> Value {
     let names: Vec<_> = properties.as_object().into_iter().flat_map(|all| all.keys()).collect();
     json!({"type": "object", "required": names, "properties": properties})

@@ -1,4 +1,4 @@
-//! What all requests share.
+//! The state that all requests share.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,15 +21,16 @@ use crate::run::audit::Topic;
 use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
 
-/// Not in `templates/`: every command would parse them, and they would count as part of a plan.
+/// The HTML templates. They are not in `templates/`, because there every command would parse them and they would count
+/// as part of a plan.
 static PAGES: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/src/web/html");
 
 /// How many previews, runs and consoles may be open at once. Each has its own connections to the nodes.
 const SLOTS: usize = 16;
 
-/// How somebody gets in.
+/// How users are authenticated.
 pub(super) enum Door {
-    /// By knowing the first part of every path.
+    /// By a secret token, which is the first segment of every path.
     Address {
         token: String,
         read_only: bool,
@@ -44,7 +45,8 @@ pub(super) struct App {
     pub(super) forms: Vec<Form>,
     /// The options with which a command finds this pair.
     pub(super) pair_options: Vec<String>,
-    /// The second are the administrators', so that no operator can use those up.
+    /// One pool for non-administrators and one for administrators, so that operators can't exhaust the administrators'
+    /// slots.
     slots: [Arc<Semaphore>; 2],
     tera: Tera,
 }
@@ -60,7 +62,8 @@ impl App {
             door,
             pair_options: places.options(source),
             poller: Arc::new(Poller::new(source, places, is_service)?),
-            // After a restart, a program must not take another job for its own.
+            // Job ids start at the current time, so that after a restart an API client can't mistake another job for
+            // its own.
             runs: Runs::after(if is_service { jiff::Timestamp::now().as_millisecond().try_into()? } else { 0 }),
             forms: Form::all(cli),
             slots: [(); 2].map(|()| Arc::new(Semaphore::new(SLOTS))),
@@ -68,7 +71,7 @@ impl App {
         })
     }
 
-    /// How every path begins.
+    /// The prefix of every URL path.
     pub(super) fn root(&self) -> String {
         if let Door::Address { token, .. } = &self.door { format!("/{token}/") } else { "/".to_owned() }
     }
@@ -80,7 +83,7 @@ impl App {
         Ok(Answer::new(StatusCode::OK, "text/html; charset=utf-8", page))
     }
 
-    /// Gives the consoles, whose connections are closed, a moment to end their processes.
+    /// Waits briefly for the processes of the consoles to end. Their connections must already be closed.
     pub(super) fn await_consoles(&self) {
         let began = Instant::now();
         while self.slots[1].available_permits() + self.runs.unfinished().len() < SLOTS && began.elapsed().as_secs() < 2
@@ -90,7 +93,7 @@ impl App {
     }
 }
 
-/// One request of somebody who has got in.
+/// One authenticated request.
 pub(super) struct Visit<'a> {
     pub(super) app: &'a App,
     pub(super) person: Person,
@@ -98,19 +101,19 @@ pub(super) struct Visit<'a> {
 }
 
 impl Visit<'_> {
-    /// The permission to start a process that talks to the nodes.
+    /// Acquires a permit to start a process that talks to the nodes.
     pub(super) fn slot(&self) -> Reply<OwnedSemaphorePermit> {
         let busy = || format!("{SLOTS} previews, runs and consoles are open already: close one, or wait");
         let slots = &self.app.slots[usize::from(self.person.is_administrator())];
         Arc::clone(slots).try_acquire_owned().map_err(|_| Refusal(StatusCode::TOO_MANY_REQUESTS, busy()))
     }
 
-    /// `anna (from 192.0.2.7)`; `None` for whoever has started `hapair web`.
+    /// The author for the audit log, such as `anna (from 192.0.2.7)`; `None` for the user of `hapair web`.
     pub(super) fn author(&self) -> Option<String> {
         self.person.name.as_ref().map(|name| audit::author(name, self.client))
     }
 
-    /// Adds a line to the History.
+    /// Adds an entry to the audit log, which the History page shows.
     pub(super) fn audit(&self, topic: Topic, what: &str) {
         self.person.name.iter().for_each(|name| audit::write(name, self.client, topic, what));
     }

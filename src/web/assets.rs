@@ -13,7 +13,7 @@ static OWN: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/src/web/assets");
 
 const NOVNC: &str = "novnc/core/rfb.js";
 const XTERM: &str = "nodejs/xterm/lib/xterm.js";
-/// In Debian 13, and in Debian 12.
+/// The style sheet's path in Debian 13 and in Debian 12.
 const XTERM_STYLES: [&str; 2] = ["nodejs/xterm/css/xterm.css", "javascript/xterm/xterm.css"];
 
 type Asset = Reply<([(HeaderName, &'static str); 1], Vec<u8>)>;
@@ -39,7 +39,7 @@ fn folder_with(file: &str) -> Option<PathBuf> {
     home.into_iter().chain(std::env::split_paths(&shared)).find(|folder| folder.join(file).is_file())
 }
 
-/// For each console the package that it lacks, or null.
+/// For each kind of console, the name of the package that is missing, or null.
 pub(super) fn missing() -> Value {
     let package = |file: &str, name: &'static str| folder_with(file).is_none().then_some(name);
     json!({"serial": package(XTERM, "node-xterm"), "screen": package(NOVNC, "novnc")})

@@ -1,4 +1,4 @@
-//! What the page writes to the audit log, and the limits that keep anybody from filling the node's disk with it.
+//! The web interface's audit log entries, and the rate limits that keep anybody from filling the node's disk with them.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -9,17 +9,17 @@ use axum::http::StatusCode;
 use super::call::{Client, Refusal, Reply};
 use crate::run::audit::{Entry, Topic};
 
-/// The limits below count within this time.
+/// The time window of the limits below.
 const HOUR: Duration = Duration::from_secs(3600);
-/// Entries of one sort that are written out; the rest is counted.
+/// How many entries of one kind are written per hour; further entries are only counted.
 const MOST_ENTRIES: u32 = 20;
-/// Runs of one operator. Each run has an entry of its own, so further ones are refused.
+/// How many runs one operator may start per hour. Every run is logged, so further runs are refused.
 const MOST_RUNS: u32 = 600;
 
 /// What has happened in the current hour.
 #[derive(Default)]
 struct Tally {
-    /// By user, topic, and the sentence that sums up the entries of one sort.
+    /// Counts by user, topic, and the sentence that summarises the entries of one kind.
     entries: BTreeMap<(String, Topic, String), u32>,
     runs: BTreeMap<String, u32>,
 }
@@ -29,7 +29,7 @@ fn tally() -> MutexGuard<'static, Tally> {
     TALLY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// `anna (from 192.0.2.7)`
+/// Formats an author as `anna (from 192.0.2.7)`.
 pub(super) fn author(name: &str, client: &Client) -> String {
     client.address.map_or_else(|| name.to_owned(), |address| format!("{name} (from {address})"))
 }
@@ -55,8 +55,9 @@ pub(super) fn sum_up_hourly() {
 }
 
 impl Tally {
-    /// The sender chooses the text and the address of a failure freely, so all failures of a user are of one sort. A success is only
-    /// counted with those that repeat it exactly, so no flood can hide a login from a new address or a console of another VM.
+    /// Counts an entry, and returns it if it is within the limit. A client controls the text and the address of a
+    /// failure, so all failures of a user count as one kind. A success is only grouped with exact repeats, so that no
+    /// flood can hide a login from a new address or a console of another VM.
     fn admit(&mut self, name: &str, author: &str, topic: Topic, what: &str) -> Option<Entry> {
         let text = format!("{author} {what:.300}");
         let sort = match topic {

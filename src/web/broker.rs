@@ -1,4 +1,4 @@
-//! Answers the front: finds out who asks, whether their role allows it, and only then does it.
+//! The broker handles the front end's requests: it authenticates the client, checks the role, and only then acts.
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::net::Shutdown;
@@ -17,10 +17,10 @@ use crate::run::audit::Topic;
 use crate::run::ticker;
 
 const LONGEST_CALL: u64 = 256 << 10;
-/// How soon a console or an upload notices that its user was locked out.
+/// How often a console or an upload checks whether its user has been locked out.
 const RECHECK: Duration = Duration::from_millis(500);
 
-/// One connection, to its end.
+/// Serves one connection until it ends.
 pub(super) fn serve(app: &App, stream: &UnixStream) {
     let answer = read(stream).and_then(|(client, request)| admit(app, &client, request, stream));
     if let Some(answer) = answer.unwrap_or_else(|Refusal(status, why)| Some(Answer::text(status, why))) {
@@ -35,7 +35,7 @@ fn read(stream: &UnixStream) -> Reply<(Client, Request)> {
     Ok(serde_json::from_str(&line)?)
 }
 
-/// `None` if it has been answered.
+/// Authorizes and handles a request. Returns `None` if the response has already been sent.
 fn admit(app: &App, client: &Client, mut request: Request, stream: &UnixStream) -> Reply<Option<Answer>> {
     let identify = || match &app.door {
         Door::Address { read_only, .. } => Ok(Person::with_address(*read_only)),

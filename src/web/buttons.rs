@@ -1,20 +1,20 @@
-//! The operations that have a button. What their forms ask for comes from the command line's own definitions.
+//! The operations that have a button. The fields of their forms come from the command line's definitions.
 
 pub(super) struct Button {
     pub(super) id: &'static str,
-    /// The label of the button that runs it.
+    /// The label of the button that runs the operation.
     pub(super) verb: &'static str,
     /// The words after `hapair`, with the flags that are always set.
     pub(super) command: &'static str,
-    /// The first arguments, which come from the page. The first is the VM or the node.
+    /// The leading arguments, which the page supplies. The first is the VM or the node.
     pub(super) given: &'static [&'static str],
-    /// The fields that are not folded away; all, if this is empty.
+    /// The fields that are shown without expanding the form, separated by spaces. If empty, all fields are shown.
     pub(super) usual: &'static str,
-    /// What another button is for.
+    /// Options that the form omits, for example because another button covers them.
     pub(super) left_out: &'static str,
 }
 
-/// For one VM or node.
+/// A button that acts on one VM or node.
 const fn of_one(id: &'static str, verb: &'static str, command: &'static str) -> Button {
     Button { id, verb, command, given: &["name"], usual: "", left_out: "" }
 }

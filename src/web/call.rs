@@ -1,6 +1,7 @@
-//! What the front, which reads HTTP, asks of the broker, which has the power. Each is one line of JSON on a connection of its own.
+//! The protocol between the front end, which parses HTTP, and the privileged broker. Each request is one line of JSON
+//! on its own connection.
 //!
-//! On a node they are two processes, and the broker trusts nothing that the front says but the client's address.
+//! On a node these are two processes, and the broker trusts nothing from the front end except the client's address.
 
 use std::os::unix::net::UnixStream;
 
@@ -12,13 +13,13 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 
 use super::forms::Values;
 
-/// Everything that can be asked.
+/// A request to the broker.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Request {
     LoginPage,
     Login(Values),
     Logout,
-    /// Something that another site has made a browser send.
+    /// A cross-site request: another site has made a browser send it.
     Forged,
     Overview(Values),
     Vm(String, Values),
@@ -27,10 +28,11 @@ pub(super) enum Request {
     Report,
     Run(usize),
     Operation(Stage, String, Values),
-    /// After the answer, the connection carries the console.
+    /// After the response, the connection carries the console's data.
     Console(Console, String),
     Uploads,
-    /// The name and the size. After the answer 100 the connection carries the file, and then a second answer.
+    /// The file's name and size. After a response with status 100 the connection carries the file, then a second
+    /// response.
     Upload(String, u64),
     RemoveUpload(String),
     Status,
@@ -39,7 +41,7 @@ pub(super) enum Request {
     OpenApi,
 }
 
-/// The first three are those of a button, the others those of the API.
+/// The stage of an operation. `Form`, `Preview` and `Run` belong to a button; `DryRun` and `Job` belong to the API.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) enum Stage {
     Form,
@@ -55,13 +57,13 @@ pub(super) enum Console {
     Screen,
 }
 
-/// Who asks.
+/// The address and credentials of the client that sent a request.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Client {
     pub(super) address: Option<std::net::IpAddr>,
     pub(super) cookie: Option<String>,
     pub(super) token: Option<String>,
-    /// Lets xterm.js add its style sheets; new for each response.
+    /// The CSP nonce that lets xterm.js add its style sheets; new for each response.
     pub(super) nonce: String,
 }
 
@@ -72,7 +74,7 @@ pub(super) struct Answer {
     pub(super) body: String,
 }
 
-/// A request that gets an error status, with plain text that says why.
+/// An error response: the status, and the reason as plain text.
 #[derive(Debug)]
 pub(super) struct Refusal(pub(super) StatusCode, pub(super) String);
 

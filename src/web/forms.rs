@@ -12,7 +12,8 @@ pub(super) type Values = BTreeMap<String, String>;
 
 const CONFIRM: (&str, Kind, bool) = ("confirm", Kind::Option, false);
 
-/// The server sets these, or asks for them in the preview. A check is only waived on the command line.
+/// Options that never become form fields. The server sets them, or asks for them in the preview. A preflight check can
+/// only be skipped on the command line.
 const NO_FIELDS: [&str; 5] = ["answers", "format", "dry-run", "confirm", "ignore"];
 
 #[derive(Debug, Serialize)]
@@ -45,9 +46,9 @@ pub(super) struct Field {
 enum Kind {
     /// Passed by position.
     Argument,
-    /// `--name VALUE`, unless it is empty.
+    /// `--name VALUE`; omitted if the value is empty.
     Option,
-    /// `--name=VALUE`, the same.
+    /// `--name=VALUE`; omitted if the value is empty.
     Joined,
     /// `--name`.
     Flag,
@@ -84,7 +85,7 @@ impl Field {
 }
 
 impl Form {
-    /// Those of all buttons.
+    /// The forms of all buttons.
     pub(super) fn all(cli: &Command) -> Vec<Self> {
         BUTTONS.iter().filter_map(|button| Self::of(button, cli)).collect()
     }
@@ -108,7 +109,7 @@ impl Form {
         Some(Self { id: button.id, verb: button.verb, about, command: words, given: button.given, fields })
     }
 
-    /// `Move: web`
+    /// The form's title, such as `Move: web`.
     pub(super) fn title(&self, values: &Values) -> String {
         values.get("name").map_or_else(|| self.verb.to_owned(), |name| format!("{}: {name}", self.verb))
     }
@@ -141,7 +142,7 @@ impl Form {
         json!({"type": "object", "properties": properties, "required": required, "additionalProperties": false})
     }
 
-    /// The values of the API, each of which is JSON, as a form would have them.
+    /// Converts the JSON values of an API request to the strings that a form would send.
     pub(super) fn typed(&self, given: &Values) -> Result<Values, String> {
         let one = |(name, text): (&String, &String)| {
             let field = self.fields.iter().find(|field| field.name == *name);
@@ -167,7 +168,7 @@ impl Form {
         given.iter().map(one).collect()
     }
 
-    /// The words after `hapair`. Whether the values make sense is for that command to say.
+    /// The command line arguments after `hapair`. The command itself validates the values.
     pub(super) fn arguments(&self, values: &Values) -> Result<Vec<String>, String> {
         let all: Vec<_> = self.parts().chain([CONFIRM]).collect();
         if let Some(name) = values.keys().find(|name| !all.iter().any(|(known, ..)| known == name)) {
@@ -176,7 +177,7 @@ impl Form {
         let mut words: Vec<String> = self.command.iter().map(|word| (*word).to_owned()).collect();
         for (name, kind, is_required) in all {
             let value = values.get(name).map_or("", |value| value.trim());
-            // It would be taken for an option.
+            // A value with a leading hyphen would be parsed as an option.
             if value.starts_with('-') || value.contains(char::is_control) {
                 return Err(format!("{name}: a value can't begin with a hyphen, or contain control characters"));
             }
@@ -192,7 +193,8 @@ impl Form {
         Ok(words)
     }
 
-    /// The other way: the values with which this form is that command line, without the options that find the pair.
+    /// The inverse of [`Self::arguments`]: the form values that produce the command line `line`, which must not contain
+    /// the options that locate the pair.
     pub(super) fn values(&self, line: &str) -> Option<Values> {
         let mut words = line.strip_prefix("hapair ")?.strip_prefix(&self.command.join(" "))?.split(' ');
         words.next().filter(|rest| rest.is_empty())?;

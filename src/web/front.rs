@@ -1,4 +1,4 @@
-//! How the part that reads HTTP reaches the broker.
+//! How the front end, which parses HTTP, reaches the broker.
 
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
@@ -11,16 +11,16 @@ use super::app::App;
 use super::broker;
 use super::call::{Answer, Client, Connection, Refusal, Reply, Request};
 
-/// Where the front's broker is.
+/// Where the front end's broker runs.
 #[derive(Clone)]
 pub(super) enum Front {
     /// In this process: `hapair web`.
     Own(Arc<App>),
-    /// Behind this socket.
+    /// In another process, behind this socket.
     OnNode(PathBuf),
 }
 
-/// One request's way to the broker.
+/// Sends one client's request to the broker.
 #[derive(Clone)]
 pub(super) struct Caller {
     pub(super) front: Front,

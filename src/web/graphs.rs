@@ -1,4 +1,4 @@
-//! The histories of a VM or a node as lines for SVG.
+//! Draws the usage history of a VM or a node as SVG paths.
 
 use std::fmt::Write as _;
 
@@ -9,15 +9,15 @@ use crate::node::{At, Pair};
 use crate::pair::metrics::history::{History, SPANS, series};
 use crate::pair::metrics::real;
 
-/// Of a graph's `viewBox`; its width is the number of slots.
+/// The height of a graph's `viewBox`. The width is the number of time slots.
 const HEIGHT: f64 = 100.0;
 
 struct Graph {
     title: &'static str,
-    /// The place of each value in a slot, and its name.
+    /// For each line, the index of its value in a time slot, and its name.
     lines: &'static [(usize, &'static str)],
     words: fn(f64) -> String,
-    /// The top is never lower, so that a guest without work shows no mountains.
+    /// The minimum of the graph's top value, so that an idle guest's noise does not look like peaks.
     least: f64,
 }
 
@@ -30,15 +30,15 @@ const OF_A_MACHINE: &[Graph] = &[
 
 const OF_A_POOL: &[Graph] = &[Graph { title: "Pool", lines: &[(0, "used"), (1, "size")], words: size, least: 1.0 }];
 
-/// Whose graphs.
+/// The VM or node that the graphs describe.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Subject {
     Vm(String),
-    /// The first or the second.
+    /// The node's index.
     Node(usize),
 }
 
-/// For each span its graphs. A node that does not answer leaves gaps.
+/// The graphs for each time span. A node that does not respond leaves gaps.
 pub(super) fn read(pair: &Pair, subject: &Subject) -> Value {
     let of = |at: At, name: &str| {
         pair.at(at).exec(&History::read(name)).map(|it| History::parse(&it.text())).unwrap_or_default()
@@ -76,7 +76,7 @@ impl Graph {
     }
 }
 
-/// Lifts the pen where no node has a sample.
+/// The SVG path of one line, with gaps where no node has a sample.
 fn path(slots: &[Option<[f64; 6]>], place: usize, top: f64) -> String {
     let (mut text, mut is_down) = (String::new(), false);
     for (left, slot) in (0..).map(real).zip(slots) {

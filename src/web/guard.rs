@@ -1,7 +1,7 @@
-//! What every request has to pass, and the headers of every response.
+//! The checks that every request has to pass, and the security headers of every response.
 //!
-//! The token of `hapair web` is the first part of the path. Unlike a cookie it is not sent to other ports of the same machine, and unlike a header it is
-//! also sent for scripts, links and WebSockets.
+//! The token of `hapair web` is the first segment of the path. Unlike a cookie, the path is not sent to other ports of
+//! the same machine. Unlike a header, it is also sent for scripts, links and WebSockets.
 
 use axum::extract::{Request, State};
 use axum::http::header::{self, HeaderName};
@@ -32,7 +32,7 @@ pub(super) async fn check(State(front): State<Front>, mut request: Request, next
             if refusal.1.starts_with(FORGED) {
                 caller.ask(call::Request::Forged).await?;
             }
-            // Or a stranger could hold all of the server's connections.
+            // Close the connection, or an unauthenticated client could occupy all of the server's connections.
             ([(header::CONNECTION, "close")], refusal).into_response()
         }
     };
@@ -58,7 +58,8 @@ fn value<'a>(request: &'a Request, name: &str) -> Option<&'a str> {
     request.headers().get(name).map(|value| value.to_str().unwrap_or_default())
 }
 
-/// Other programs of the same domain, and a reverse proxy, add cookies and credentials of their own, which must not matter.
+/// Extracts the client's address and credentials. Other applications on the same domain, and a reverse proxy, add their
+/// own cookies and credentials, which must be ignored.
 fn client(request: &Request, nonce: String) -> Client {
     let cookie = request.headers().get_all(header::COOKIE).iter().find_map(|line| {
         let line = String::from_utf8_lossy(line.as_bytes());
@@ -79,7 +80,8 @@ fn admit(Caller { front, client }: &Caller, request: &Request) -> Reply<()> {
         return Err(Refusal(StatusCode::URI_TOO_LONG, "This address is too long.".to_owned()));
     }
     let acts = ![Method::GET, Method::HEAD].contains(request.method()) || value(request, "upgrade").is_some();
-    // Browsers name the origin of all such requests. A program has no cookie that another site could make use of.
+    // Browsers send `Origin` with every request that changes state. An API client needs no `Origin`, because it has no
+    // cookie that another site could exploit.
     let (mut scheme, mut needs_origin) = ("https://", acts && client.cookie.is_some());
     if let Front::Own(app) = front
         && let Door::Address { token, read_only } = &app.door
@@ -96,7 +98,8 @@ fn admit(Caller { front, client }: &Caller, request: &Request) -> Reply<()> {
         (scheme, needs_origin) = ("http://", acts);
     }
     let Some(origin) = value(request, "origin") else { return if needs_origin { forbid(FORGED) } else { Ok(()) } };
-    // Another site can't make a browser send this header, so it may come from anybody. Each proxy of a chain appends a name.
+    // Another site can't make a browser send `X-Forwarded-Host`, so the header is accepted from any client. Each proxy
+    // of a chain appends a name.
     let forwarded = value(request, "x-forwarded-host").and_then(|hosts| hosts.split(',').next());
     let is_origin = |host: &str| {
         let host = host.trim();
@@ -114,7 +117,8 @@ fn admit(Caller { front, client }: &Caller, request: &Request) -> Reply<()> {
     }
 }
 
-/// With any port, since `ssh -L` may use another one. What matters is that no name in somebody else's DNS leads here.
+/// Whether `host` is a loopback name. Any port is allowed, since `ssh -L` may use a different one. The check keeps
+/// names in somebody else's DNS from reaching this server (DNS rebinding).
 fn is_loopback(host: &str) -> bool {
     let name = host.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(host, |(name, _)| name);
     ["127.0.0.1", "localhost", "[::1]"].contains(&name)

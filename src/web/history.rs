@@ -45,7 +45,7 @@ pub(super) fn read(setup: &Setup) -> Result<Value> {
     )
 }
 
-/// The latest first. Of earlier ones the journal has only pieces.
+/// The most recent runs, latest first. The journal contains only fragments of earlier runs.
 fn runs(lines: &[Line]) -> Vec<PastRun> {
     let mut runs: Vec<PastRun> = Vec::new();
     for line in lines {
@@ -64,7 +64,8 @@ fn runs(lines: &[Line]) -> Vec<PastRun> {
                 run.result = Grade::Good.with(format!("done in {}", duration(*seconds)));
             }
             Event::DrillDone { .. } => run.result = Grade::Bad.with("failed"),
-            // A later run that was refused before it started has no first line.
+            // Only an unfinished run can fail: a later run that was refused before it started has no `RunStarted`
+            // event.
             Event::Failed(failure) if run.result.grade == Grade::Warning => {
                 run.result = Grade::Bad.with(format!("failed: {}", failure.what));
             }

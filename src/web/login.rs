@@ -1,4 +1,5 @@
-//! Who is logged in on this node. Each request is compared with the list of users anew, so a lock-out needs no message.
+//! The login sessions on this node. Each request is checked against the current list of users, so a lock-out takes
+//! effect without any notification.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -18,22 +19,23 @@ use crate::pair::users::{Role, User, Users, secrets};
 use crate::run::audit::Topic;
 use crate::{random, time};
 
-/// With that prefix, a browser takes it from no other host, and not over HTTP.
+/// With the `__Host-` prefix, a browser accepts the cookie only from this host and only over HTTPS.
 pub(super) const COOKIE: &str = "__Host-hapair=";
 const LIFETIME: Duration = Duration::from_secs(12 * 3600);
-/// In the History, for a name that no user has: it may be a password in the wrong field.
+/// Logged in place of an unknown user name, which may be a password typed into the wrong field.
 const STRANGER: &str = "somebody";
 
 pub(super) struct Logins {
     peer: Peer,
-    /// By the digest of the cookie: the user's name, when its entry was changed, and when the login began.
+    /// Sessions by the digest of their cookie: the user's name, when the user's entry was changed, and when the login
+    /// started.
     open: Mutex<BTreeMap<String, (String, i64, Instant)>>,
     attempts: Mutex<Attempts>,
 }
 
 struct Attempts {
     by_address: Throttle,
-    /// Short, so that a stranger can't keep a user out for long.
+    /// Has a short maximum delay, so that an attacker can't keep a user out for long.
     by_name: Throttle,
 }
 
@@ -41,8 +43,8 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A node that has booted without its peer may have missed a lock-out. Until its list is confirmed, it admits nobody who could change
-/// anything. Returns why this user has to wait.
+/// A node that has booted without its peer may have missed a lock-out. Until its user list is confirmed, the node
+/// admits only viewers. Returns the reason if this user has to wait.
 fn awaits_confirmation(user: &User) -> Option<&'static str> {
     (user.role != Role::Viewer && !user_file::is_confirmed()).then_some(
         "This node has not reached its peer since it booted, so it may have missed a lock-out, and admits only viewers. \
@@ -50,7 +52,7 @@ fn awaits_confirmation(user: &User) -> Option<&'static str> {
     )
 }
 
-/// The page then goes to the address in the text.
+/// A response that sets the session cookie. The page then navigates to the path in the response body.
 fn with_cookie(value: &str, seconds: u64) -> Answer {
     let cookie = format!("{COOKIE}{value}; Path=/; Max-Age={seconds}; Secure; HttpOnly; SameSite=Strict");
     Answer::text(StatusCode::ACCEPTED, "/").with(&SET_COOKIE, &cookie)
@@ -65,7 +67,8 @@ impl Logins {
     pub(super) fn begin(&self, client: &Client, values: &Values) -> Reply {
         let field = |name: &str| values.get(name).map_or("", String::as_str);
         let (name, address) = (format!("{:.40}", field("name").trim().to_lowercase()), author("", client));
-        // One at a time: each takes memory, and guesses that are sent together must not all pass the throttle.
+        // Handle one login at a time: hashing a password takes memory, and concurrent guesses must not all pass the
+        // throttle.
         let (mut attempts, now) = (locked(&self.attempts), Instant::now());
         let wait = attempts.by_address.wait(&address, now).max(attempts.by_name.wait(&name, now));
         if !wait.is_zero() {

@@ -1,4 +1,5 @@
-//! The three stages of a button: its form, the preview, and the run. The last two are the command itself, in a process of its own.
+//! The three stages of a button: the form, the preview and the run. The preview and the run execute the hapair command
+//! in a child process.
 
 use std::sync::Arc;
 
@@ -82,7 +83,8 @@ fn start(visit: &Visit<'_>, form: &Form, values: &Values) -> Reply<Run> {
     let variables = audited.iter().flat_map(|run| [(AUTHOR, run.author.clone()), (RUN_ID, run.id.clone())]).collect();
     let (poller, process) = (Arc::clone(&visit.app.poller), child::start(&words, variables)?);
     Ok(visit.app.runs.follow(Run::new(form.title(values), line, &visit.person), process, move |code| {
-        // The process records nothing if it is refused or has nothing to do, and no result if it is killed.
+        // Log the result here, because the process records nothing if it is refused or has nothing to do, and no result
+        // if it is killed.
         if let Some(run) = audited {
             Entry::Run(audit::Run { exit_code: code.try_into().ok(), ..run }).write_here();
         }

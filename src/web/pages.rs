@@ -1,4 +1,5 @@
-//! The pages. Each is made from the poller's last result; the browser fetches it again and again, and applies what has changed.
+//! The HTML pages. Each is rendered from the poller's latest result; the browser fetches the page repeatedly and
+//! applies the differences.
 
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_DISPOSITION;
@@ -14,10 +15,10 @@ use crate::command::report;
 use crate::command::vm::label;
 use crate::node::quote;
 
-/// From this age on, in seconds, the page warns that its data may no longer be true.
+/// The age in seconds from which the page warns that its data may be out of date.
 const STALE: u64 = 30;
 
-/// Of the table of VMs. The last four are the figures of a VM's `usage`.
+/// The columns of the VM table. The last four are the figures of a VM's `usage`.
 const COLUMNS: [&str; 7] = ["Name", "State", "Node", "Processor", "Memory", "Disks", "Network"];
 
 /// The values that every page has. `pair` is null until the nodes have answered for the first time.
@@ -116,7 +117,7 @@ pub(super) fn history(visit: &Visit<'_>) -> Reply {
     app.render("history.html", page)
 }
 
-/// A download.
+/// Serves the support report as a download.
 pub(super) fn report(visit: &Visit<'_>) -> Reply {
     let (setup, _slot) = (visit.app.poller.latest().setup, visit.slot()?);
     let file = format!("attachment; filename=\"{}\"", report::file_name(&setup));

@@ -1,4 +1,4 @@
-//! Asks the nodes in the background. All tabs get the last result, so no request waits for a node.
+//! Polls the nodes in the background. All browser tabs get the latest result, so no request waits for a node.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
@@ -18,17 +18,17 @@ use crate::judge::timeline::Event;
 use crate::run::config::Source;
 use crate::run::setup::{GlobalOptions, Purpose, Setup};
 
-/// From the start of one look to the start of the next, unless the nodes take longer.
+/// The time from the start of one query to the start of the next, unless the nodes take longer.
 const INTERVAL: Duration = Duration::from_secs(2);
-/// After a look, slow nodes rest three times as long as it took, up to this.
+/// The maximum pause between queries. After a slow query, the poller pauses three times as long as the query took.
 const LONGEST_REST: Duration = Duration::from_secs(15);
-/// Between two reads of a [`Detail`].
+/// The time between two reads of a [`Detail`].
 const DETAIL_INTERVAL: Duration = Duration::from_secs(60);
-/// More than the pages that anybody has open.
+/// The size limit of the detail cache; more than the number of pages that are ever open at once.
 const MOST_DETAILS: usize = 200;
-/// On the History page, of each person's activities of one kind, and of the cluster's events.
+/// The limit on the History page for each person's activities of one kind, and for the cluster's events.
 const MOST_EVENTS: usize = 300;
-/// A node's own page asks nothing once nobody has looked for this long.
+/// The web service on a node stops polling once nobody has viewed a page for this long.
 const UNWATCHED: Duration = Duration::from_secs(20);
 const TICK: Duration = Duration::from_millis(200);
 
@@ -37,18 +37,18 @@ pub(super) struct Poller {
     places: GlobalOptions,
     may_sleep: bool,
     latest: Mutex<Latest>,
-    /// Somebody looks.
+    /// Notified when somebody views a page.
     news: Condvar,
     details: Mutex<BTreeMap<Detail, Kept>>,
 }
 
-/// What is only read while a page shows it.
+/// Data that is only read while a page shows it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Detail {
-    /// As `vm list` has it.
+    /// The output of `vm list`.
     Listing,
     Graphs(Subject),
-    /// As `events` has them, the latest first.
+    /// The output of `events`, latest first.
     Events,
 }
 
@@ -62,11 +62,11 @@ struct Kept {
 #[derive(Clone)]
 pub(super) struct Latest {
     pub(super) setup: Arc<Setup>,
-    /// Why the answers can't be read any more; `setup` is then the last one that could.
+    /// Set if reloading the answers has failed; `setup` is then the last version that could be loaded.
     pub(super) answers_error: Option<String>,
-    /// An [`Overview`], and when it was made; `None` before the first.
+    /// An [`Overview`], and when it was made; `None` until the first query has finished.
     pub(super) overview: Option<(Arc<Value>, Instant)>,
-    /// The same as the JSON of `status`.
+    /// The result behind `overview`, in the JSON format of `status`.
     status: Arc<Value>,
     watched: Option<Instant>,
     is_outdated: bool,
@@ -103,14 +103,14 @@ impl Poller {
         self.lock().clone()
     }
 
-    /// The same for a page that shows it.
+    /// Like [`Self::latest`], but also records that a page is being viewed, which keeps the poller running.
     pub(super) fn watch(&self) -> Latest {
         self.lock().watched = Some(Instant::now());
         self.news.notify_all();
         self.latest()
     }
 
-    /// Waits for the first result.
+    /// The status as JSON. Waits for the first result if there is none yet.
     pub(super) fn status(&self) -> Value {
         loop {
             let latest = self.watch();
@@ -129,7 +129,7 @@ impl Poller {
         drop(self.news.wait_while(self.lock(), |latest| self.is_unwatched(latest)));
     }
 
-    /// The last result, or null; and has it read if that is old.
+    /// Returns the cached detail, or null, and schedules a refresh if the cached value is old.
     pub(super) fn detail(&self, detail: Detail) -> Arc<Value> {
         let mut all = self.details();
         if all.len() > MOST_DETAILS {
@@ -140,7 +140,7 @@ impl Poller {
         Arc::clone(&kept.value)
     }
 
-    /// After a run: has the nodes asked again at once.
+    /// Makes the poller query the nodes again at once. Called after a run.
     pub(super) fn refresh(&self) {
         self.lock().is_outdated = true;
         self.details().values_mut().for_each(|kept| kept.read = None);
@@ -157,11 +157,11 @@ impl Poller {
     fn poll_health(&self) {
         let mut setup = self.latest().setup;
         let read_file = || self.source.file().map(|file| std::fs::read(file).ok());
-        // The text of the file, and the last revision that a node has reported.
+        // `loaded` contains the file's text and the latest revision reported by a node, as of the last load.
         let (mut monitor, mut loaded, mut revision) = (Monitor::new(Arc::clone(&setup)), None, None);
         loop {
             if self.is_unwatched(&self.latest()) {
-                // That closes its connections.
+                // Replacing the monitor closes its connections.
                 (monitor, self.lock().overview) = (Monitor::new(Arc::clone(&setup)), None);
                 self.await_watcher();
             }
@@ -169,7 +169,7 @@ impl Poller {
             let now = Some((read_file(), revision.clone()));
             if now != loaded {
                 loaded = now;
-                // A node that is down must not hold up the first look.
+                // A node that is down must not delay the first query.
                 let result = load(
                     &self.source,
                     &self.places,
@@ -180,7 +180,7 @@ impl Poller {
                     (monitor, setup) = (Monitor::new(Arc::clone(&new)), new);
                 }
             }
-            // The other node's report is as old as it was.
+            // Keep the previous timestamp, because the surviving node's report has not been refreshed.
             let on_loss = |status: ClusterStatus| {
                 let looked = self.latest().overview.map_or(began, |(_, looked)| looked);
                 self.publish(&setup, status, looked);
@@ -247,8 +247,8 @@ impl Detail {
     }
 }
 
-/// The lines of the latest events, the latest first. The limit counts for each person and activity, so that nobody can push another
-/// person's lines off the page, nor their own changes with anything harmless.
+/// The lines of the latest events, latest first. The limit applies to each person and activity separately, so that
+/// nobody can push another person's lines off the page, or hide their own changes behind harmless activity.
 fn latest<'a>(events: impl DoubleEndedIterator<Item = &'a Event>) -> Vec<[String; 2]> {
     let mut counts = BTreeMap::new();
     let has_room = |event: &&'a Event| {
@@ -259,7 +259,7 @@ fn latest<'a>(events: impl DoubleEndedIterator<Item = &'a Event>) -> Vec<[String
     events.rev().filter(has_room).map(events::describe).collect()
 }
 
-/// Looking at a pair needs no secrets.
+/// Loads the answers without resolving secrets, which monitoring does not need.
 fn load(source: &Source, places: &GlobalOptions, purpose: Purpose) -> Result<Arc<Setup>> {
     Ok(Arc::new(Setup::open(source, places.clone(), Secrets::Leave, purpose)?))
 }

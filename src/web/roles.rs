@@ -1,4 +1,4 @@
-//! What each role may do. Whatever is not listed here is refused, so a new button or option is the administrators' alone.
+//! What each role may do. Anything not listed here is refused, so a new button or option is limited to administrators.
 
 use axum::http::StatusCode;
 
@@ -8,7 +8,8 @@ use crate::pair::users::{Role, User};
 pub(super) const READ_ONLY: &str = "This page was started with --read-only.";
 pub(super) const FORGED: &str = "This request does not come from hapair's own page.";
 
-/// An operator's operations, each with the fields beside the VM's name and the consent. None takes a path, a bridge or a definition.
+/// The operations that an operator may run, each with the fields allowed besides the VM's name and the confirmation.
+/// None of these operations takes a path, a bridge or a definition.
 const OF_OPERATORS: &[(&str, &[&str])] = &[
     ("vm-start", &[]),
     ("vm-stop", &[]),
@@ -23,7 +24,7 @@ const OF_OPERATORS: &[(&str, &[&str])] = &[
 
 #[derive(PartialEq, Eq)]
 pub(super) struct Person {
-    /// `None` for whoever has the address of `hapair web`.
+    /// `None` for a user of `hapair web`, who is authenticated by the token in the URL.
     pub(super) name: Option<String>,
     pub(super) user: User,
 }

@@ -1,4 +1,4 @@
-//! Turns each HTTP request into one for the broker, which alone decides who may have it.
+//! Translates each HTTP request into a request to the broker, which makes all authorization decisions.
 
 use axum::body::{Body, Bytes};
 use axum::extract::{DefaultBodyLimit, Form, Path, WebSocketUpgrade};
@@ -14,7 +14,7 @@ use super::forms::Values;
 use super::front::{Caller, Front};
 use super::{assets, guard, websocket};
 
-/// The largest request body but that of an upload, in bytes.
+/// The size limit of a request body, in bytes. Uploads are exempt.
 const BODY_LIMIT: usize = 16 << 10;
 
 type Via = Extension<Caller>;
@@ -76,7 +76,7 @@ pub(super) fn router(front: Front) -> Router {
         .layer(middleware::from_fn_with_state(front, guard::check))
 }
 
-/// Each value stays in JSON: only the broker knows which type it has to have.
+/// Forwards an API operation. Each value stays JSON-encoded, because only the broker knows the expected types.
 async fn operation(caller: Caller, stage: Stage, id: String, body: Bytes) -> Reply {
     let fields: serde_json::Map<_, _> =
         serde_json::from_slice(&body).map_err(|why| Refusal::invalid(format!("The body is no JSON object: {why}")))?;
@@ -91,7 +91,7 @@ async fn upload(via: Via, Path(name): Path<String>, headers: HeaderMap, mut body
     if answer.status != StatusCode::CONTINUE {
         return Ok(answer);
     }
-    // Whichever side has given up, the broker's answer says what became of the file.
+    // If either side aborts, the broker's response reports what happened to the file.
     while let Some(Ok(frame)) = body.frame().await {
         if connection.write_all(&frame.into_data().unwrap_or_default()).await.is_err() {
             break;

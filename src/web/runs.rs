@@ -1,4 +1,4 @@
-//! The commands that were started from the page, with their output. They belong to no tab.
+//! The commands that were started from the web interface, with their output. A run is independent of any browser tab.
 
 use std::collections::VecDeque;
 use std::io::{self, BufRead as _, BufReader, PipeReader, Write};
@@ -15,23 +15,23 @@ use crate::ui::report::words;
 
 /// How many finished runs are kept; the journal has the rest.
 const KEPT: usize = 50;
-/// How many lines of each.
+/// How many lines of output are kept for each run.
 const LINES: usize = 1000;
 
 #[derive(Debug, Clone, Default, Serialize)]
 pub(super) struct Run {
     pub(super) id: usize,
-    /// Who has started it, if people log in here.
+    /// The user who started the run; `None` under `hapair web`, which has no logins.
     user: Option<String>,
-    /// By this, `status` knows it.
+    /// The process id, by which `status` identifies the run.
     pub(super) process: u32,
     title: String,
     pub(super) command: String,
     output: VecDeque<String>,
-    /// What it is doing now.
+    /// What the run is currently doing.
     activity: String,
     percent: Option<f64>,
-    /// `None` while it runs.
+    /// `None` until the run has ended.
     exit_code: Option<i32>,
 }
 
@@ -43,13 +43,13 @@ impl Run {
         Self { title, command, user: person.name.clone(), ..Self::default() }
     }
 
-    /// Its output may show files of the nodes.
+    /// Whether this person may see the run. Access is restricted because the output may show files of the nodes.
     fn is_for(&self, person: &Person) -> bool {
         person.is_administrator() || self.user == person.name
     }
 }
 
-/// With the number before the first.
+/// The runs, and the id that precedes the first run's id.
 pub(super) struct Runs(Mutex<Vec<Shared>>, usize);
 
 impl Runs {
@@ -57,7 +57,7 @@ impl Runs {
         Self(Mutex::default(), number)
     }
 
-    /// Numbers a run that has been started, and collects its output. `then` is called at its end, with the exit code.
+    /// Assigns an id to a started run, and collects its output. `then` is called with the exit code when the run ends.
     pub(super) fn follow(
         &self,
         run: Run,
@@ -85,7 +85,7 @@ impl Runs {
             .ok_or_else(|| Refusal::not_found("This run is no longer kept, or not yours; see the history."))
     }
 
-    /// Those that this person may see: the latest first, without their output.
+    /// The runs that this person may see, latest first, without their output.
     pub(super) fn all(&self, person: &Person) -> Vec<Run> {
         let brief = |run: &Shared| Run { output: VecDeque::new(), ..run.lock().clone() };
         self.lock().iter().rev().map(brief).filter(|run| run.is_for(person)).collect()
@@ -113,7 +113,7 @@ impl Shared {
         self.lock().exit_code.is_none()
     }
 
-    /// Turns the events into the lines that a log would have. What is no event is a message from stderr.
+    /// Converts the run's events into log lines. A line that is not an event is a message from stderr.
     fn follow(mut self, output: PipeReader) {
         let mut plain = Plain::to(Box::new(self.clone()));
         for line in BufReader::new(output).split(b'\n').map_while(Result::ok) {
@@ -138,7 +138,7 @@ impl Shared {
     }
 }
 
-/// Takes whole lines.
+/// Each write must consist of whole lines.
 impl Write for Shared {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let output = &mut self.lock().output;

@@ -1,4 +1,5 @@
-//! Accepts connections. Any user of this machine can open them, so they are limited in number and in how long they may say nothing.
+//! Accepts connections. Any user of this machine can connect, so the number of connections and their idle time are
+//! limited.
 
 use std::os::fd::{AsFd, OwnedFd};
 use std::sync::Arc;
@@ -12,14 +13,15 @@ use hyper_util::service::TowerToHyperService;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::sync::Semaphore;
 
-/// Far below the usual limit of 1024 open files, of which the connections to the nodes need some.
+/// Far below the usual limit of 1024 open files, because the connections to the nodes need some too.
 const MOST_CONNECTIONS: usize = 100;
 
-/// Also between two requests; a page makes two a second.
+/// The timeout for request headers, which also limits the idle time between requests. A page sends two requests a
+/// second.
 const HEADERS_WITHIN: Duration = Duration::from_secs(5);
 
-/// A refusal may come before the whole body. If the socket were closed at once, nginx would fail to send the rest, and answer with
-/// 502 instead of the cause.
+/// How long a finished connection stays open. A request may be refused before its whole body has arrived. If the socket
+/// were closed at once, nginx would fail to send the rest, and respond with 502 instead of the real error.
 const LINGER: Timespec = Timespec { tv_sec: 2, tv_nsec: 0 };
 
 /// Never returns.
@@ -42,7 +44,8 @@ pub(super) async fn serve(mut listener: impl Listener<Io: AsFd>, router: Router)
     }
 }
 
-/// Until the client closes it. Reads nothing, since a console may have taken the connection over.
+/// Waits until the client closes the socket, or [`LINGER`] expires. Reads nothing, since a console may have taken the
+/// connection over.
 fn linger(socket: &OwnedFd) {
     let _ = poll(&mut [PollFd::new(socket, PollFlags::RDHUP)], Some(&LINGER));
 }

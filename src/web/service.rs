@@ -1,4 +1,5 @@
-//! The page that a node always serves. nginx does TLS, an unprivileged front reads the requests, and a broker has root's power.
+//! The web service that always runs on a node. nginx terminates TLS, an unprivileged front end parses the requests, and
+//! a broker runs as root.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt as _;
@@ -17,7 +18,7 @@ use crate::command::print_json;
 use crate::run::config::Source;
 use crate::run::setup::GlobalOptions;
 
-/// Which part to be.
+/// The part of the web service to run.
 #[derive(Debug, clap::Subcommand)]
 pub enum Part {
     /// Read the requests that nginx passes on
@@ -27,21 +28,18 @@ pub enum Part {
         /// Where the broker listens
         broker: PathBuf,
     },
-    /// Check who asks, and do it
+    /// Authorize and execute the requests
     Broker {
         /// Where to listen
         socket: PathBuf,
         /// The peer's address on the second link
         second_address: Option<std::net::IpAddr>,
     },
-    /// Add the users on standard input to this node's, and print them all
+    /// Merge the users on standard input into this node's list, and print the result
     Exchange,
 }
 
-/// Returns only after an exchange.
-///
-/// # Errors
-/// When it can't start.
+/// Runs one part of the service. Only [`Part::Exchange`] returns on success.
 pub fn run(part: &Part, places: GlobalOptions, cli: &clap::Command) -> Result<()> {
     match part {
         Part::Front { socket, broker } => {
@@ -63,7 +61,8 @@ pub fn run(part: &Part, places: GlobalOptions, cli: &clap::Command) -> Result<()
             uploads::tidy()?;
             Poller::start(&app.poller);
             std::thread::spawn(audit::sum_up_hourly);
-            // Before the first request, which must not be judged by an old list while the peer is there to ask.
+            // Sync the users before the first request, which must not be checked against an old list while the peer is
+            // reachable.
             peer.follow();
             listen(socket)?.incoming().try_for_each(|stream| {
                 let (app, stream) = (Arc::clone(&app), stream?);
@@ -78,7 +77,7 @@ pub fn run(part: &Part, places: GlobalOptions, cli: &clap::Command) -> Result<()
     }
 }
 
-/// Its folder decides who gets there.
+/// Listens on a world-writable socket. The permissions of the socket's folder control access.
 fn listen(socket: &Path) -> Result<UnixListener> {
     let _ = fs::remove_file(socket);
     let listener = UnixListener::bind(socket).with_context(|| format!("listening on {}", socket.display()))?;

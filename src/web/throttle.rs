@@ -1,4 +1,4 @@
-//! Slows guessing down: from the third failure on, each one doubles the wait.
+//! Slows down password guessing: from the third failure on, each failure doubles the wait.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -8,7 +8,7 @@ const MOST_KEYS: usize = 10_000;
 
 pub(super) struct Throttle {
     longest: Duration,
-    /// How many, and when the last was.
+    /// For each key, the number of failures and the time of the last failure.
     failures: BTreeMap<String, (u32, Instant)>,
 }
 

@@ -16,9 +16,9 @@ use crate::run::audit::Topic;
 
 const FOLDER: &str = "/var/lib/hapair-uploads";
 const LARGEST: u64 = 256 << 30;
-/// What the node keeps free for its own work.
+/// The disk space in bytes that uploads must leave free for the node itself.
 const RESERVE: u64 = 1 << 30;
-/// For the API's description.
+/// The pattern of a valid file name, for the OpenAPI description.
 pub(super) const NAME: &str = "^[A-Za-z0-9][A-Za-z0-9._+-]{0,127}$";
 
 fn path(name: &str) -> Reply<PathBuf> {
@@ -31,7 +31,7 @@ fn path(name: &str) -> Reply<PathBuf> {
     Ok(Path::new(FOLDER).join(name))
 }
 
-/// `path` is what a form takes.
+/// Describes an upload as JSON. `path` is the value to enter in a form.
 fn entry(app: &App, name: &str, size: u64) -> Value {
     let setup = app.poller.latest().setup;
     let node = setup.local().map_or("", |at| setup.answers.names()[at]);
@@ -46,7 +46,7 @@ pub(super) fn list(app: &App) -> Vec<Value> {
     files.iter().filter(|(name, _)| path(name).is_ok()).map(|(name, size)| entry(app, name, *size)).collect()
 }
 
-/// At the start: deletes the parts that a power cut has left.
+/// Deletes partial uploads left by a power failure. Called at startup.
 pub(super) fn tidy() -> io::Result<()> {
     fs::create_dir_all(FOLDER)?;
     let mut parts = fs::read_dir(FOLDER)?.flatten().filter(|it| it.file_name().to_string_lossy().starts_with(".tmp"));
@@ -69,7 +69,7 @@ pub(super) fn receive(visit: &Visit<'_>, name: &str, size: u64, stream: &UnixStr
         _ => {}
     }
     let mut file = tempfile::NamedTempFile::new_in(FOLDER)?;
-    // So that the next upload finds this room taken. Not every file system can do it.
+    // Reserve the space, so that a concurrent upload sees it as used. Not every file system supports this.
     let _ = fallocate(&file, FallocateFlags::KEEP_SIZE, 0, size);
     Answer::text(StatusCode::CONTINUE, "").send(stream)?;
     match io::copy(&mut stream.take(size), &mut file) {

@@ -1,7 +1,8 @@
-//! This node's list of users, and how it follows its peer's.
+//! This node's list of users, and its synchronization with the peer's list.
 //!
-//! The nodes exchange their lists whether or not anybody uses the page: when the broker starts, and whenever this node has a change that
-//! the peer has not acknowledged. So a node that was off fetches what it has missed, and one that was cut off is sent it.
+//! The nodes exchange their lists whether or not anybody uses the page: when the broker starts, and whenever this node
+//! has a change that the peer has not acknowledged. So a node that was off fetches the changes that it missed, and a
+//! node that was disconnected receives them from its peer.
 
 use std::fs::{self, File};
 use std::net::IpAddr;
@@ -17,9 +18,9 @@ use crate::node::process::Process;
 use crate::pair::users::{CONFIRMED, EXCHANGE, FILE, Users};
 use crate::run::atomic;
 
-/// Between two looks at the file, and between two attempts to reach the peer.
+/// The interval between checks of the file, and between attempts to reach the peer.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
-/// Without a change here, in case the peer has one that its own broker can't send.
+/// The interval between exchanges without a local change, in case the peer has a change that its own broker can't send.
 const ASKED_EVERY: Duration = Duration::from_secs(60);
 
 pub(super) fn read() -> Result<Users> {
@@ -47,12 +48,12 @@ pub(super) fn merge(other: &[u8]) -> Result<Users> {
     update(|own| own.merge(other))
 }
 
-/// Whether, since this node has booted, its peer or root has vouched for the list. Until then it may lack a lock-out.
+/// Whether the peer or root has confirmed the list since this node booted. An unconfirmed list may lack a lock-out.
 pub(super) fn is_confirmed() -> bool {
     Path::new(CONFIRMED).exists()
 }
 
-/// The other node, as the keeper of the second list.
+/// The other node, which stores the second copy of the list.
 #[derive(Clone, Copy)]
 pub(super) struct Peer {
     pub(super) second_address: Option<IpAddr>,
@@ -80,7 +81,8 @@ impl Peer {
     pub(super) fn use_code(self, name: &str, period: u64) -> Result<bool> {
         let login = crate::random::hex::<8>()?;
         let mut is_unused = false;
-        // Each node stores its login before it asks the other. So of two logins at the same moment, at least one sees the other.
+        // Each node stores its login before it asks the other node. So of two simultaneous logins, at least one sees
+        // the other.
         update(|users| is_unused = users.used_codes.add(name, period, &login))?;
         if is_unused {
             self.exchange()?;
@@ -105,7 +107,7 @@ impl Peer {
         Ok(Some(shared))
     }
 
-    /// Over the first link that works.
+    /// Sends the list to the peer over the first cluster link that works.
     fn ask(self, peer: &str, list: &[u8]) -> Option<Output> {
         let over = |host: String| {
             let options =

@@ -15,7 +15,7 @@ use super::front::Caller;
 
 /// The largest message from the browser, in bytes.
 const MESSAGE_LIMIT: usize = 64 << 10;
-/// What a close frame has room for.
+/// The maximum length of the reason in a close frame, in bytes.
 const REASON_LIMIT: usize = 123;
 /// Pings also keep a reverse proxy from closing a quiet console, which most do after a minute.
 const PING_EVERY: Duration = Duration::from_secs(15);
@@ -32,15 +32,16 @@ pub(super) async fn open(caller: Caller, request: Request, upgrade: WebSocketUpg
     }))
 }
 
-/// Copies both ways until one side ends, or the browser has vanished: it has not answered [`MISSED_PINGS`] pings, or takes no data
-/// for as long. Otherwise a laptop that falls asleep would keep a guest's only serial console from everybody else.
+/// Copies data in both directions until one side closes or the browser is gone, meaning that it has missed
+/// [`MISSED_PINGS`] pings or accepted no data for that long. Otherwise a suspended laptop would block a guest's only
+/// serial console for everybody else.
 async fn relay(socket: &mut WebSocket, connection: Connection, ping_every: Duration) {
     let (mut reader, mut writer) = tokio::io::split(connection);
     let (mut buffer, mut unwritten) = (vec![0; MESSAGE_LIMIT], Vec::new());
     let (mut pings, mut unanswered) = (interval_at(Instant::now() + ping_every, ping_every), 0);
     pings.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
-        // A guest that echoes takes no more input until its output is read, so neither direction may wait for the other.
+        // A guest that echoes accepts no more input until its output is read, so neither direction may block the other.
         let outgoing = tokio::select! {
             read = reader.read(&mut buffer) => match read {
                 Ok(count @ 1..) => Message::binary(buffer[..count].to_vec()),

@@ -1,4 +1,5 @@
-//! Answers for other eyes. Besides the secret keys, a comment or the query of a URL may hold a secret.
+//! Redacts answers so that other people may see them. Besides the secret keys, a comment or a URL's query string may
+//! contain a secret.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,7 @@ impl Document {
         self.hide(|_| true)
     }
 
-    /// The same answers without comments, and without the secrets that `current` no longer has.
+    /// A copy of the document without comments, and without the secrets that `current` does not use.
     #[must_use]
     pub fn without_replaced_secrets(&self, current: &Self) -> Self {
         let (own, current) = (self.settings(), current.settings());
@@ -25,7 +26,8 @@ impl Document {
         Self { text: self.hide(is_replaced), named }
     }
 
-    /// What some other program's message must not quote: each secret, and the password, path and query in it.
+    /// The strings to remove from other programs' messages: each secret, and any password, path and query string inside
+    /// it.
     pub fn secret_words(&self) -> Vec<String> {
         let (settings, mut words) = (self.settings(), Vec::new());
         for setting in settings.iter() {

@@ -8,8 +8,8 @@ use crate::answers::tree::Value;
 /// Parameters of a fencing device that hapair sets itself: each device fences one node, and one device has a delay.
 const OURS: [&str; 2] = ["pcmk_host_list", "pcmk_delay_base"];
 
-/// Whether a fence agent's parameter is certainly not a secret; any that is not listed here may be one. The names are those
-/// of the options that fence agents share (`fencing.py` of the package fence-agents).
+/// Whether a fence agent's parameter is known not to be a secret; any parameter not listed here may be a secret. The
+/// list contains the options that fence agents share (`fencing.py` of the package fence-agents).
 pub(crate) fn no_secret(parameter: &str) -> bool {
     const NAMES: [&str; 36] = [
         "auth",
@@ -52,15 +52,16 @@ pub(crate) fn no_secret(parameter: &str) -> bool {
     NAMES.contains(&parameter) || parameter.starts_with("pcmk_")
 }
 
-/// The timeouts that a fence agent needs when Pacemaker runs it. Without them it has none, and waits forever for a machine that
-/// it has switched off to come on again: the fencing fails although the node is off, and the other node stops too.
+/// The timeout parameters that a fence agent needs when Pacemaker runs it. Without them the agent has no timeouts, and
+/// waits forever for a machine that it has powered off to come back on. The fencing then fails although the node is
+/// off, and the other node stops too.
 pub(crate) fn limits(agent: &str) -> &'static [(&'static str, &'static str)] {
     /// Agents that don't use the library with these parameters (`fencing.py`).
     const OTHERS: [&str; 4] = ["fence_kdump", "fence_sanlock", "fence_virt", "fence_xvm"];
     if OTHERS.contains(&agent) {
         return &[];
     }
-    // With its timeouts enabled, it would otherwise give up on a slow login after 5 s.
+    // With timeouts enabled, the agent's default would abort a slow login after 5 s.
     &[("disable_timeout", "false"), ("login_timeout", "30"), ("shell_timeout", "30")]
 }
 

@@ -14,9 +14,7 @@ use crate::answers::written::File;
 pub struct Bmc {
     /// Address or host name of the BMC.
     pub address: String,
-    /// User name.
     pub user: String,
-    /// Password.
     pub password: Secret,
     /// Privilege level to request, `OPERATOR` or `ADMINISTRATOR`; `None`: ipmitool's default.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -24,7 +22,7 @@ pub struct Bmc {
 }
 
 impl Bmc {
-    /// What steps and templates see of it, with its password.
+    /// The BMC's variables for steps and templates, including the password in clear text.
     pub fn variables(&self) -> Value {
         json!({
             "address": self.address,
@@ -34,7 +32,7 @@ impl Bmc {
         })
     }
 
-    /// Adds it to an answers file, at `path`.
+    /// Adds the BMC to an answers file, at `path`.
     pub(super) fn write(&self, file: &mut File, path: &str) -> Result<()> {
         let at = |key: &str| format!("{path}.{key}");
         file.set(&at("address"), &self.address)?;
@@ -48,7 +46,7 @@ impl Reader<'_> {
     pub(super) fn bmc(&mut self, node: &Section<'_>, others: &mut Vec<String>) -> Option<Bmc> {
         self.known_only(node, &["address", "user", "password", "privilege"]);
         let address = self.needed(node, "address", net::host);
-        // Also while the rest is still missing, so that the wizard can report it immediately.
+        // Validate the address even while other keys are missing, so that the wizard can report a problem immediately.
         if let Some(address) = &address {
             self.bmc_address(address, others);
             others.push(address.value.clone());
@@ -60,7 +58,8 @@ impl Reader<'_> {
         Some(Bmc { address: address?.value, user: user?.value, password: password?, privilege })
     }
 
-    /// A BMC has its own address: with the node's address, the node would be asked to switch itself off.
+    /// Checks that a BMC has an address of its own. With the node's address, the node would be asked to power itself
+    /// off.
     fn bmc_address(&mut self, got: &Got<String>, others: &[String]) {
         if others.iter().any(|other| other.eq_ignore_ascii_case(&got.value)) {
             self.refuse(got, "is also the address of the other node's BMC; each node has its own");

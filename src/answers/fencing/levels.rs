@@ -1,4 +1,4 @@
-//! Adds the watchdogs to the section `fencing` of a text, and takes them out again.
+//! Adds the watchdog level to the section `fencing` in the text of an answers file, and removes it again.
 
 use anyhow::Result;
 
@@ -23,7 +23,7 @@ fn levels(text: &str) -> Vec<String> {
     }
 }
 
-/// Each value below a node, with its path.
+/// Each scalar below a YAML node, with its path.
 fn values(node: &Node, path: &str) -> Vec<(String, String)> {
     match &node.value {
         Value::Scalar(text) => vec![(path.to_owned(), text.clone())],
@@ -32,10 +32,8 @@ fn values(node: &Node, path: &str) -> Vec<(String, String)> {
     }
 }
 
-/// The text with the level `watchdog` after its devices, in place of a level `manual`. Other methods stay as they are.
-///
-/// # Errors
-/// When the text can't be edited.
+/// Adds the level `watchdog` after the `ipmi` and `agent` levels, replacing a level `manual`. With any other method the
+/// text is unchanged.
 pub(crate) fn with_watchdog(text: &str) -> Result<String> {
     let mut levels = levels(text);
     let mut text = text.to_owned();
@@ -50,7 +48,7 @@ pub(crate) fn with_watchdog(text: &str) -> Result<String> {
         for (path, value) in moved.iter().flat_map(|it| values(&it.value, &format!("fencing.levels[0].{}", it.key))) {
             text = edit::set(&text, &path, &value)?;
         }
-        // From the end, since an alias follows its anchor.
+        // Remove in reverse order, because an alias must be removed before its anchor.
         for entry in moved.iter().rev().filter(|entry| entry.key != "method") {
             text = edit::remove_key(&text, &format!("fencing.{}", entry.key))?;
         }
@@ -59,18 +57,12 @@ pub(crate) fn with_watchdog(text: &str) -> Result<String> {
     edit::set(&text, &format!("fencing.levels[{}].method", levels.len()), "watchdog")
 }
 
-/// The text with another device for the watchdog, which is the last level or the only method.
-///
-/// # Errors
-/// When the text can't be edited.
+/// Sets the device of the watchdog, which must be the last level or the only method.
 pub(crate) fn with_device(text: &str, device: &str) -> Result<String> {
     edit::set(text, &format!("{}.watchdog", levels(text).pop().unwrap_or_default()), device)
 }
 
-/// The text without a level `watchdog` that follows other levels.
-///
-/// # Errors
-/// When the text can't be edited.
+/// Removes the level `watchdog` if it follows other levels.
 pub(crate) fn without_watchdog(text: &str) -> Result<String> {
     match levels(text).as_slice() {
         [_, .., last] if method_at(text, last).as_deref() == Some("watchdog") => edit::remove(text, last),

@@ -15,9 +15,9 @@ pub(in crate::answers) const BELONGS: &[(&str, &str)] =
 /// Where a method is used.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Place {
-    /// It is `fencing` itself.
+    /// Directly in the section `fencing`.
     Top,
-    /// One of the levels.
+    /// A level other than the last of several.
     Level,
     /// The last of several levels.
     Last,
@@ -50,7 +50,8 @@ fn misplaced(method: &str, place: Place) -> Option<&'static str> {
 }
 
 impl Reader<'_> {
-    /// A single node fences nobody. Its method is one without devices, so that nothing can reach the BMC of a machine that is still in use.
+    /// Reads `fencing`. A single node fences nobody, so it gets a method without devices. That way nothing can reach
+    /// the BMC of a machine that is still in use.
     pub(in crate::answers) fn fencing(&mut self, file: &Section<'_>) -> Option<Fencing> {
         if !self.is_single {
             return self.fencing_section(file);
@@ -145,7 +146,7 @@ impl Reader<'_> {
             };
             self.problem(entry.at, section.path_of(&entry.key), message);
         }
-        // While a node's name is unknown, any key may be its block.
+        // While a node's name is unknown, any key may be that node's block.
         let [Some(first), Some(second)] = self.names.clone() else { return };
         known.extend([first.as_str(), &second]);
         for entry in section.entries {
@@ -164,7 +165,7 @@ impl Reader<'_> {
                 .filter(|entry| !entry.duplicate && self.block_of(&entry.key) == Some(n))
                 .collect();
             let Some(first) = found.first() else {
-                // While the node's name is unknown, its block can't be told from other keys.
+                // While the node's name is unknown, its block can't be distinguished from other keys.
                 if let Some(name) = self.names[n].clone() {
                     self.missing(section, &name, "a block, named after the node, with what switches this node off");
                 }

@@ -2,35 +2,32 @@
 
 use crate::answers::load::form::{self, Form};
 
-/// One key.
+/// The description of one key of the answers file.
 #[derive(Debug)]
 pub struct Field {
-    /// Its path, such as `nodes[].ssh`.
+    /// The key's path, such as `nodes[].ssh`.
     pub path: &'static str,
-    /// What its value looks like.
     pub kind: Kind,
-    /// Whether it must be given.
     pub need: Need,
     /// The value must not be shown.
     pub secret: bool,
-    /// One sentence: what it is for.
+    /// The key's description for the user.
     pub doc: &'static str,
 }
 
 /// Whether a key must be given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Need {
-    /// Always.
     Required,
-    /// Under this condition.
+    /// Required under this condition.
     When(&'static str),
-    /// No; this is the default.
+    /// Optional, with this default.
     Default(&'static str),
-    /// No, and there is no default.
+    /// Optional, without a default.
     Optional,
 }
 
-/// What a value looks like.
+/// The type of a key's value.
 #[derive(Debug, Clone, Copy)]
 pub enum Kind {
     /// A mapping.
@@ -44,7 +41,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// In words, for "expected ..., found a list".
+    /// Describes the type for messages such as "expected ..., found a list".
     pub fn expects(&self) -> String {
         match self {
             Kind::Section => "a mapping (keys with values)".to_owned(),

@@ -1,4 +1,4 @@
-//! Finds fields by their path, their key, or a misspelling of it.
+//! Finds fields by their path or their key.
 
 use super::{Field, all};
 

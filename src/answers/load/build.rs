@@ -25,7 +25,7 @@ pub(crate) fn unsupported(
             let message = format!("{} does not work with Heartbeat 2 of ubuntu-7.10; use ipmi or ssh", method.name());
             found.push(("fencing", "method", message));
         }
-        // Its XML parser (lib/crm/common/xml.c of 2007) uses the text between the quotes unchanged.
+        // Heartbeat 2's XML parser (lib/crm/common/xml.c of 2007) does not unescape the text between quotes.
         let foreign = |text: &str| text.contains(['"', '\\', '&', '<', '>']);
         if matches!(method, FencingMethod::Ipmi { nodes } if nodes.iter().any(|bmc| foreign(bmc.password.reveal()) || foreign(&bmc.user)))
         {
@@ -38,7 +38,7 @@ pub(crate) fn unsupported(
 }
 
 impl Reader<'_> {
-    /// Reads the whole file. Returns `None` only together with a problem.
+    /// Reads the whole file. Returns `None` only if a problem has been recorded.
     pub(super) fn answers(&mut self, root: &Node) -> Option<Answers> {
         let file = self.mapping(root, root.at, String::new(), String::new());
         let cluster = self.take(&file, "cluster", value::cluster);

@@ -1,4 +1,4 @@
-//! What a file means that leaves out its layout or its hypervisor. [`crate::answers::design`] has the rule.
+//! Handles an answers file that omits its layout or its hypervisor. [`crate::answers::design`] describes the rule.
 
 use super::read::Reader;
 use crate::answers::design::{Design, HYPERVISOR, LAYOUT};
@@ -6,13 +6,14 @@ use crate::answers::tree::{At, Node, Value};
 use crate::answers::{Problem, Vm, edit};
 
 impl Reader<'_> {
-    /// What the keys mean that the file leaves out; `None` for the defaults of a new pair.
+    /// The design that omitted keys fall back to; `None` means the defaults of a new pair.
     pub(in crate::answers) fn implied_design(&self) -> Option<Design> {
         self.installed.or(self.legacy.then_some(Design::TUTORIAL))
     }
 
-    /// Refuses a file for a new pair that leaves the design to the defaults, but was evidently written for OCFS2 or for Xen. Its keys
-    /// would otherwise be ignored, and the layout can't be changed afterwards. Returns whether a default of a new pair is used.
+    /// Refuses a file for a new pair that leaves the design to the defaults, but was evidently written for OCFS2 or for
+    /// Xen. The OCFS2 or Xen keys would otherwise be ignored, and the layout can't be changed afterwards. Returns
+    /// whether a default of a new pair is used.
     pub(super) fn check_default_design(&mut self, root: &Node, vms: &[Vm]) -> bool {
         if self.implied_design().is_some() {
             return false;
@@ -47,7 +48,7 @@ impl Reader<'_> {
             );
             self.ask_for(at, HYPERVISOR, &why);
         } else if let Some((at, key)) = first_of(configs).filter(|_| omits_hypervisor) {
-            // That file is on a node, and can't be read here.
+            // The `config` file is on a node, so its format can't be detected here.
             let why = format!(
                 "`{key}` is written for one hypervisor. Under `hypervisor`, add `kind: xen` for an xl file, or `kind: kvm` for a libvirt domain"
             );

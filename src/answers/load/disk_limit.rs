@@ -1,4 +1,4 @@
-//! The limits of a VM's disks, and of the number of their snapshots.
+//! Parses a VM's disk I/O limits and the number of snapshots to keep.
 
 use super::{size, value};
 use crate::answers::SyncRate;

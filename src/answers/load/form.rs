@@ -1,29 +1,29 @@
-//! The forms of single values: a description, a JSON Schema, and a function that checks them.
+//! The formats of scalar values. Each has a description, a JSON Schema shape and a validation function.
 
 use super::{disk_limit, nut};
 use super::{net, release, repository, size, value};
 
-/// The form of a single value.
+/// The format of a scalar value.
 #[derive(Debug)]
 pub struct Form {
-    /// Description, with its article.
+    /// Describes the expected value, including the article: "a cluster name".
     pub expects: &'static str,
     /// For the JSON Schema, which is less strict than `check`.
     pub shape: Shape,
-    /// Returns what is wrong with a text, and what to do.
+    /// Validates a text. The error says what is wrong and what to do.
     pub check: fn(&str) -> Result<(), String>,
 }
 
-/// What a JSON Schema can express of a form.
+/// The part of a format that a JSON Schema can express.
 #[derive(Debug)]
 pub enum Shape {
     /// Any text.
     Any,
     /// A text that this regular expression matches.
     Pattern(&'static str),
-    /// One of these, in upper or lower case.
+    /// One of these words, case-insensitive.
     OneOf(&'static [&'static str]),
-    /// One of these, or another name for one, which this regular expression matches.
+    /// One of the listed names, or an alias that matches the regular expression.
     Named(fn() -> &'static [&'static str], fn() -> String),
     /// A whole number in a range.
     Integer(i64, i64),
@@ -36,7 +36,7 @@ pub enum Shape {
 use Shape::{Any, Flag, Integer, Named, OneOf, Pattern, Score};
 
 impl Form {
-    /// The word that was typed, in upper or lower case, of those that the form lists.
+    /// Matches the text, case-insensitively, against the words that the format allows.
     pub(crate) fn choice(&self, text: &str) -> Result<&'static str, String> {
         value::choice(text, if let OneOf(words) = self.shape { words } else { &[] })
     }

@@ -1,9 +1,9 @@
-//! Parses a text after correcting its slips; every position still refers to the text as typed.
+//! Parses a text after correcting its typos. Every position in the result still refers to the text as typed.
 
 use super::slip::{Edit, Slip};
 use crate::answers::tree::{self, At, Node, Tree, Value};
 
-/// The tree of what was meant. `None` if one of the slips can't be corrected.
+/// Parses the corrected text. Returns `None` if one of the typos can't be corrected.
 pub(super) fn parse(source: &str, slips: &[Slip]) -> Option<Tree> {
     let edits: Option<Vec<&Edit>> = slips.iter().map(|slip| slip.edit.as_ref()).collect();
     let typed: Vec<char> = source.chars().collect();
@@ -21,7 +21,7 @@ pub(super) fn parse(source: &str, slips: &[Slip]) -> Option<Tree> {
 fn mended(typed: &[char], edits: &[&Edit]) -> (String, Vec<usize>) {
     let (mut text, mut origins, mut done) = (String::new(), Vec::new(), 0);
     for Edit { range, text: correct } in edits {
-        // A slip inside another is corrected together with it.
+        // A typo inside another typo is corrected together with the outer one.
         if range.start < done {
             continue;
         }

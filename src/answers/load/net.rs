@@ -116,7 +116,7 @@ pub(crate) fn host_key(text: &str) -> Result<String, String> {
     if digest.len() == 43 && all(digest, "+/") {
         return Ok(text.to_owned());
     }
-    // A whole line of ssh-keygen's output.
+    // The user may have pasted a whole line of ssh-keygen's output.
     let word = text.split_whitespace().find(|word| *word != text && host_key(word).is_ok());
     if let Some(word) = word {
         return Err(format!("{} contains more than the fingerprint; write {}", quote(text), quote(word)));
@@ -194,7 +194,7 @@ pub(crate) fn port(text: &str) -> Result<u16, String> {
     Err(format!("{} is the port of {user}; use another, such as 7788", quote(text)))
 }
 
-/// Whether an address is in the network of another one with that prefix length.
+/// Whether `address` is in the network `own`/`prefix`.
 pub(crate) fn is_within(address: Ipv4Addr, (own, prefix): (Ipv4Addr, u8)) -> bool {
     (u32::from(own) ^ u32::from(address)).leading_zeros() >= prefix.into()
 }
@@ -206,7 +206,7 @@ pub(crate) fn interface(text: &str) -> Result<String, String> {
     Err(format!("{} is not a network card or a bond; write a name that `ip link` shows, such as eno1", quote(text)))
 }
 
-/// Without a dot, which ifupdown takes for a VLAN.
+/// Validates the name of a new bridge. Dots are refused, because ifupdown treats a name with a dot as a VLAN.
 pub(crate) fn new_bridge(text: &str) -> Result<String, String> {
     let plain = |name: &String| !name.contains('.') && !name.eq_ignore_ascii_case("none");
     interface(text).ok().filter(plain).ok_or_else(|| {

@@ -1,4 +1,4 @@
-//! Values that go into the files of NUT.
+//! Validates the values that are written to NUT's configuration files.
 
 use super::value;
 use crate::answers::{driver_option, spelling};
@@ -27,7 +27,7 @@ pub(in crate::answers) fn driver(text: &str) -> Result<&'static str, String> {
     })
 }
 
-/// Whether the driver takes `auto` as its port.
+/// Whether the driver accepts `auto` as its port.
 pub(in crate::answers) fn finds_its_port(driver: &str) -> bool {
     driver.contains("usb") || ["nutdrv_qx", "dummy-ups"].contains(&driver)
 }

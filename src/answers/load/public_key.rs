@@ -1,4 +1,4 @@
-//! A line of a `.pub` file. No error quotes it: it may be a private key.
+//! Validates a line of a `.pub` file. Errors never quote the line, because it may be a private key.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,7 +11,7 @@ fn fields_of_type(word: &str) -> Option<usize> {
     TYPES.iter().find(|(start, _)| word.starts_with(start)).map(|(_, count)| *count)
 }
 
-/// Each has its length before it. `None` if the last one is incomplete.
+/// Splits a decoded key into its length-prefixed fields. Returns `None` if the last field is incomplete.
 fn fields(mut key: &[u8]) -> Option<Vec<&[u8]>> {
     let mut found = Vec::new();
     while !key.is_empty() {
@@ -35,7 +35,7 @@ pub(crate) fn is_whole(kind: &str, key: &[u8]) -> bool {
 pub(crate) fn parse(text: &str) -> Result<String, String> {
     let line = text.trim().replace('\t', " ");
     let words: Vec<&str> = line.split_whitespace().collect();
-    // Where two files were joined, the type is the end of a longer word.
+    // If two files were concatenated without a line break, the second key's type is the end of a longer word.
     let begins_key =
         |pair: &&[&str]| TYPES.iter().any(|(kind, _)| pair[0].contains(kind)) && pair[1].starts_with("AAAA");
     let later_keys = words.windows(2).skip(1).filter(begins_key).count();

@@ -13,7 +13,7 @@ use crate::answers::fields::{self, Field, Form, Kind, Need};
 use crate::answers::tree::{At, Entry, Node, Style, Tree, Value};
 use crate::answers::{Answers, Secret};
 
-/// After so many problems no more unknown keys are reported: each costs a look at all other keys.
+/// After this many problems, unknown keys are not reported any more, because each is compared with all known keys.
 const MOST_UNKNOWN: usize = 100;
 
 /// A value with its position, for checks that compare values.
@@ -32,7 +32,7 @@ pub(in crate::answers) struct Section<'t> {
     /// Where a missing key is reported.
     pub(in crate::answers) at: At,
     pub(in crate::answers) entries: &'t [Entry],
-    /// It is not a mapping, which is already reported.
+    /// The value is not a mapping. That problem has already been reported.
     pub(in crate::answers) broken: bool,
 }
 
@@ -50,13 +50,14 @@ impl<'t> Section<'t> {
         self.entry(key).map_or(self.at, |entry| entry.at)
     }
 
-    /// What the table of fields says about a key of this section.
+    /// Looks up a key of this section in the table of fields.
     pub(in crate::answers) fn field(&self, key: &str) -> &'static Field {
         let path = fields::join(&self.pattern, key);
         fields::find(&path).unwrap_or_else(|| panic!("{path} is not in the table of fields"))
     }
 
-    /// Whether a key follows an unquoted secret in clear text, and may be part of it: `{ password: one, two: three }`.
+    /// Whether a key follows an unquoted clear-text secret, and so may be part of the secret: `{ password: one, two:
+    /// three }`.
     pub(in crate::answers) fn follows_secret(&self, entry: &Entry) -> bool {
         let before = self.entries.iter().take_while(|other| other.at.start < entry.at.start);
         before.filter(|other| other.at.line == entry.at.line).any(|other| {
@@ -84,7 +85,7 @@ pub(in crate::answers) struct Reader<'a> {
     pub(in crate::answers) legacy: bool,
     /// The design of the pair that the answers are for; `None` for a new pair.
     pub(in crate::answers) installed: Option<Design>,
-    /// The second node comes later.
+    /// The second node joins later.
     pub(in crate::answers) is_single: bool,
     /// The nodes' names, as far as they are known.
     pub(in crate::answers) names: [Option<String>; 2],
@@ -93,7 +94,7 @@ pub(in crate::answers) struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Reads a whole file. Returns `None` only together with a problem.
+    /// Reads a whole file. Returns `None` only if a problem has been recorded.
     pub(in crate::answers) fn tree(&mut self, tree: &Tree) -> Option<Answers> {
         for flaw in &tree.flaws {
             self.problem(flaw.at, "", flaw.message.as_str());
@@ -120,7 +121,7 @@ impl Reader<'_> {
         });
     }
 
-    /// Reports a value that has the right form and is wrong all the same.
+    /// Reports a value that is well-formed but not acceptable.
     pub(in crate::answers) fn refuse<T>(&mut self, got: &Got<T>, message: impl Into<String>) {
         self.problem(got.at, got.path.as_str(), message);
     }
@@ -144,7 +145,7 @@ impl Reader<'_> {
         });
     }
 
-    /// The entry at `key`, which is reported if it is missing.
+    /// The entry at `key`. Reports a problem if the entry is missing.
     pub(in crate::answers) fn required<'t>(&mut self, section: &Section<'t>, key: &str) -> Option<&'t Entry> {
         let entry = section.entry(key);
         if entry.is_none() {
@@ -153,7 +154,7 @@ impl Reader<'_> {
         entry
     }
 
-    /// The mapping at `key` of `parent`; an absent or empty one has no entries.
+    /// The mapping at `key` of `parent`. An absent or empty mapping has no entries.
     pub(in crate::answers) fn section<'t>(&mut self, parent: &Section<'t>, key: &str) -> Section<'t> {
         let (path, pattern) = (parent.path_of(key), fields::join(&parent.pattern, key));
         match parent.entry(key) {
@@ -162,7 +163,8 @@ impl Reader<'_> {
         }
     }
 
-    /// A value as a mapping; its unknown keys are reported, except those of `fencing`, which depend on the method.
+    /// Reads a value as a mapping and reports its unknown keys. The keys of `fencing` are not checked here, because
+    /// they depend on the method.
     pub(in crate::answers) fn mapping<'t>(
         &mut self,
         node: &'t Node,
@@ -189,14 +191,14 @@ impl Reader<'_> {
     }
 
     fn wrong(&mut self, at: At, path: &str, kind: &Kind, found: &Value) {
-        // Already reported as a problem of its own.
+        // A flawed value has already been reported.
         if !matches!(found, Value::Flawed) {
             let message = format!("expected {}, found {}", kind.expects(), found.describe());
             self.problem(at, path, message);
         }
     }
 
-    /// The items of the list at `key`; `None` if it is not a list, which is then reported.
+    /// The items of the list at `key`. Reports a problem and returns `None` if the value is not a list.
     pub(in crate::answers) fn list<'t>(&mut self, section: &Section<'t>, key: &str) -> Option<&'t [Node]> {
         let entry = section.entry(key)?;
         match &entry.value.value {
@@ -216,7 +218,7 @@ impl Reader<'_> {
         Some(items.map(|(n, item)| self.mapping(item, item.at, format!("{path}[{n}]"), pattern.clone())).collect())
     }
 
-    /// Reports every other key of a section.
+    /// Reports every key of a section that is not in `known`.
     pub(in crate::answers) fn known_only(&mut self, section: &Section<'_>, known: &[&str]) {
         for entry in section.entries.iter().filter(|entry| !known.contains(&entry.key.as_str())) {
             self.unknown(section, entry, known);
@@ -224,7 +226,7 @@ impl Reader<'_> {
     }
 
     pub(in crate::answers) fn unknown(&mut self, section: &Section<'_>, entry: &Entry, known: &[&str]) {
-        // An empty key stands for one that is not a single word, which is already reported.
+        // An empty key is the placeholder for a key that is not a single word, which has already been reported.
         if entry.key.is_empty() || entry.duplicate || self.problems.len() >= MOST_UNKNOWN {
             return;
         }
@@ -314,7 +316,7 @@ impl Reader<'_> {
         self.read(section, key, parse)
     }
 
-    /// One of the words of `form`, which is also the value's name in JSON.
+    /// Reads one of the words of `form`, and converts it to the `T` that has this name in JSON.
     pub(in crate::answers) fn one_of<T: DeserializeOwned>(
         &mut self,
         section: &Section<'_>,
@@ -369,7 +371,7 @@ impl Reader<'_> {
     }
 }
 
-/// Why a secret in clear text may not be what its author meant. Quotes nothing of the secret.
+/// A warning if YAML may read a clear-text secret differently than its author meant. Never quotes the secret.
 fn doubt(text: &str, style: Style) -> Option<&'static str> {
     const QUOTES: [char; 14] = ['“', '”', '„', '‟', '‘', '’', '‚', '‛', '«', '»', '‹', '›', '「', '」'];
     if style.comment {

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::value::{any_case, quote};
 
-/// Each platform is one file; its title is the name that people use.
+/// One file for each platform. The `title` in a file is the release name that people use.
 static FILES: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/steps/platform");
 
 static RELEASES: LazyLock<Vec<Release>> = LazyLock::new(|| {
@@ -49,7 +49,7 @@ fn after<'a>(text: &'a str, word: &str) -> Option<&'a str> {
 }
 
 impl Release {
-    /// From a title like `Debian 12 (bookworm)`.
+    /// Parses a title like `Debian 12 (bookworm)`.
     fn from_platform(named: &Named) -> Option<Self> {
         let title = named.title.to_lowercase();
         let (release, code) = title.strip_suffix(')')?.split_once(" (")?;
@@ -59,7 +59,8 @@ impl Release {
         Some(Self { platform: named.id.clone(), words: [maker, more, version, support, code].map(str::to_owned) })
     }
 
-    /// Whether `text` is the code name, alone or after the distributor, or distributor and version, with or without the rest.
+    /// Whether `text` names this release: by its code name, optionally after the distributor, or by distributor and
+    /// version, optionally followed by the remaining words.
     fn is(&self, text: &str) -> bool {
         let [maker, more, version, support, code] = self.words.each_ref().map(String::as_str);
         let Some(rest) = after(text, maker) else { return after(text, code) == Some("") };
@@ -80,7 +81,7 @@ impl Release {
         rest.is_empty() || after(rest, code) == Some("")
     }
 
-    /// The same as a regular expression.
+    /// A regular expression that accepts the same names as [`Release::is`].
     fn pattern(&self) -> String {
         let between = "[ _()-]*";
         let word = |word: &str| any_case(word) + between;

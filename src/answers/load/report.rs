@@ -1,4 +1,4 @@
-//! What is wrong with an answers file, shown with the line that it is on and without its secrets.
+//! Formats the problems of an answers file, each with its source line and with secrets masked.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -7,14 +7,14 @@ use super::value::masked;
 use crate::answers::tree::{At, Node, Value};
 use crate::answers::{MASK, fields};
 
-/// Replaces each character of a secret in [`Problems::source`]; a run of these is shown as `********`,
-/// so that not even the length is revealed.
+/// Replaces each character of a secret in [`Problems::source`]. A run of these characters is shown as `********`, so
+/// that not even the secret's length is revealed.
 const HIDDEN: char = '\u{2022}';
 
 /// How many characters of a long line are shown.
 const WIDTH: usize = 100;
 
-/// One thing that is wrong.
+/// One problem in an answers file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     /// Line, from 1.
@@ -39,12 +39,12 @@ impl fmt::Display for Problem {
     }
 }
 
-/// Everything that is wrong with one file.
+/// All problems in one file.
 #[derive(Debug, Clone)]
 pub struct Problems {
     /// The file, as given by the user.
     pub file: PathBuf,
-    /// Its text with every secret made unreadable, so that it is safe to print and to log.
+    /// The file's text with every secret masked, so that it is safe to print and to log.
     pub source: String,
     /// Every problem, in the order of the file.
     pub list: Vec<Problem>,
@@ -126,7 +126,7 @@ fn picture(line: &str, column: usize) -> (String, usize) {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Hidden {
     at: At,
-    /// Also hide the rest of its line, which may contain more of the secret than YAML sees.
+    /// Also hide the rest of the line, which may contain more of the secret than YAML parsed as the value.
     rest: bool,
 }
 
@@ -152,7 +152,7 @@ pub(super) fn hide(source: &str, ranges: &[Hidden]) -> String {
     chars.into_iter().collect()
 }
 
-/// Where the secrets of a valid document are.
+/// The positions of the secrets in a valid document.
 pub(in crate::answers) fn secret_places(root: &Node) -> Vec<At> {
     let mut found = Vec::new();
     secrets(root, "", &mut found);
@@ -181,7 +181,8 @@ pub(super) fn secrets(node: &Node, pattern: &str, found: &mut Vec<Hidden>) {
                 secrets(item, &pattern, found);
             }
         }
-        // A URL with a password is refused, and the message would show it. One under an unknown key may be a webhook.
+        // A URL with a password is refused, and the error would show the password. A URL under an unknown key may be a
+        // secret webhook.
         Value::Scalar(text)
             if text.contains("://") && (text.contains('@') || fields::find(pattern).is_none())
                 || masked(text) != *text =>
@@ -192,7 +193,7 @@ pub(super) fn secrets(node: &Node, pattern: &str, found: &mut Vec<Hidden>) {
     }
 }
 
-/// An unknown key may be a misspelt secret one, and a fence agent may give its secrets any name.
+/// An unknown key may be a misspelling of a secret key, and a fence agent may give its secrets any name.
 fn may_be_secret(key: &str, pattern: &str) -> bool {
     pattern == "fencing.<node>" || suggests_secret(key)
 }
@@ -221,8 +222,8 @@ fn leaves(node: &Node, told: bool, found: &mut Vec<Hidden>) {
     }
 }
 
-/// In a text that can't be parsed, no key marks a secret, so each line is hidden from the
-/// first word that is not certainly harmless.
+/// Masks a text that can't be parsed. Secrets can't be identified by their keys there, so each line is hidden from the
+/// first word that might be sensitive.
 pub(super) fn hide_unparsed(source: &str) -> String {
     let mut text = String::with_capacity(source.len());
     for line in source.split_inclusive(['\n', '\r']) {
@@ -234,7 +235,7 @@ pub(super) fn hide_unparsed(source: &str) -> String {
     text
 }
 
-/// How many bytes of a line can be shown: all, if every key in it is in the table and not secret.
+/// How many bytes of a line are safe to show. The whole line is safe if all its keys are known and not secret.
 fn harmless(line: &str) -> usize {
     let code = line.trim_end();
     let lower = code.to_ascii_lowercase();

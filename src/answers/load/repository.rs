@@ -6,36 +6,33 @@ use super::net;
 use super::value::{all, decimal, quote};
 use crate::answers::Reach;
 
-/// A repository of restic, with its name as restic takes it.
+/// The location of a restic repository, in restic's syntax.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Repository {
     /// A folder that both nodes have mounted.
     Folder(String),
     /// A folder on an SSH server.
     Sftp {
-        /// The whole name.
+        /// The complete location.
         text: String,
-        /// The user there.
         user: String,
-        /// The server.
         host: String,
-        /// Its port.
         port: u16,
     },
-    /// A bucket.
+    /// An S3 bucket.
     S3(String),
     /// A server of restic's REST protocol.
     Rest(String),
 }
 
 impl Repository {
-    /// As it was written.
+    /// The location as written in the answers.
     pub fn text(&self) -> &str {
         let (Self::Folder(text) | Self::Sftp { text, .. } | Self::S3(text) | Self::Rest(text)) = self;
         text
     }
 
-    /// A warning, if its folder begins with what was probably meant as a port.
+    /// A warning if an SFTP folder begins with what was probably meant as a port.
     pub(crate) fn doubt(&self) -> Option<String> {
         let (_, folder) = self.text().strip_prefix("sftp:").filter(|it| !it.starts_with("//"))?.split_once(':')?;
         let port = decimal(folder.split('/').next()?, 1, u16::MAX)?;

@@ -12,7 +12,7 @@ use super::{Secrets, others_can_read};
 use crate::answers::Secret;
 use crate::encoding;
 
-/// No password is longer, and a wrong path may well lead to a disk image.
+/// The size limit of a secret's file. No password is longer, and a wrong path could point to a disk image.
 const LIMIT: u64 = 64 * 1024;
 
 /// Prefix of a secret from the environment.
@@ -23,21 +23,24 @@ pub(super) fn is_reference(text: &str) -> bool {
     text.starts_with(ENV) || text.starts_with("file:")
 }
 
-/// Where `env:NAME` and `file:PATH` lead.
+/// The context for resolving `env:NAME` and `file:PATH`.
 #[derive(Clone, Copy)]
 pub(in crate::answers) struct References<'a> {
     pub(in crate::answers) secrets: Secrets,
     pub(in crate::answers) env: &'a dyn Fn(&str) -> Option<String>,
     /// The folder of the answers file.
     pub(in crate::answers) base: &'a Path,
-    /// What is not to be looked for on this machine, by `PATH` or `env:NAME`: files that have not been written yet, or the pair's copies.
+    /// Values, keyed by `PATH` or `env:NAME`, that are used instead of reading from this machine: files that have not
+    /// been written yet, or the copies stored on the pair.
     pub(in crate::answers) kept: &'a BTreeMap<String, Secret>,
-    /// The text has come from a node, and only these names in it from this user: no other is looked for on this machine.
+    /// Set if the text comes from a node. Lists the references that this user typed; no other reference is resolved on
+    /// this machine.
     pub(in crate::answers) typed: Option<&'a [&'a str]>,
 }
 
 impl References<'_> {
-    /// The secret that `text` is or refers to, and a warning. No message quotes `text` unless it is a reference.
+    /// Resolves `text`, which is a secret or a reference, and may also return a warning. No message quotes `text`
+    /// unless it is a reference.
     pub(super) fn secret(&self, text: &str) -> Result<(Secret, Option<String>), String> {
         let mut warning = None;
         let secret = if let Some(name) = text.strip_prefix(ENV) {
@@ -79,12 +82,12 @@ impl References<'_> {
         Ok((Secret::new(secret.as_str()), warning))
     }
 
-    /// The text of a file beside the answers file that holds no secret of the pair.
+    /// Reads a file next to the answers file that contains no secret of the pair.
     pub(in crate::answers) fn file(&self, path: &str) -> Result<String, String> {
         self.read(path).map(|(text, _)| text.to_string())
     }
 
-    /// `None` if the name may be looked for on this machine.
+    /// Looks up a reference in `kept`. `Ok(None)` means that the reference may be resolved on this machine.
     fn find_kept(&self, name: &str) -> Result<Option<&str>, String> {
         let kept = self.kept.get(name).map(Secret::reveal);
         let is_lacking = |typed: &[&str]| kept.map_or(!typed.contains(&name), str::is_empty);

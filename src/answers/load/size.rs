@@ -14,7 +14,8 @@ pub(crate) const HIGHEST_RATE_OF_8_0: u64 = 700_000 * 1024;
 
 const EXAMPLE: &str = "write a number followed by K, M, G or T, such as 512M or 8G";
 
-/// The number, its fraction in hundredths, and the bytes of the unit. `None` if the text has another form.
+/// Splits a size into its whole number, its fraction in hundredths, and the unit in bytes. `None` if the text is
+/// malformed.
 fn parts(text: &str) -> Option<(u64, u64, u64)> {
     let letters = text.find(|c: char| c != '.' && !c.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(letters);
@@ -25,7 +26,7 @@ fn parts(text: &str) -> Option<(u64, u64, u64)> {
         return None;
     }
     let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
-    // Three digits after the point may be meant as thousands.
+    // Three digits after the point are refused, because the point may be meant as a thousands separator.
     if whole.is_empty() || !(1..=2).contains(&fraction.len()) {
         return None;
     }

@@ -1,7 +1,8 @@
-//! Finds what YAML reads differently from what the author meant, in a file that can't be loaded. Each such slip is reported at
-//! its position and corrected in a copy, so that everything else that is wrong is reported in the same run.
+//! Finds typos ("slips") in a file that can't be loaded: places that YAML reads differently from what the author meant.
+//! Each typo is reported at its position and corrected in a copy, so that all other problems are reported in the same
+//! run.
 //!
-//! This works line by line and knows what an answers file looks like. A file without problems never gets here.
+//! The scanner works line by line and relies on the structure of an answers file. It never runs on a valid file.
 
 use std::ops::Range;
 
@@ -17,26 +18,26 @@ pub(crate) struct Edit {
     pub(crate) text: String,
 }
 
-/// One slip.
+/// One typo.
 #[derive(Debug, Clone)]
 pub(crate) struct Slip {
-    /// What is reported.
+    /// The problem to report.
     pub(crate) flaw: Flaw,
     /// The correction; `None` if it can't be guessed.
     pub(crate) edit: Option<Edit>,
 }
 
-/// After this many slips, reading on is pointless.
+/// The scan stops after this many typos.
 const MOST: usize = 20;
 
-/// More bytes, and longer lines, than any answers file has: a larger file is something else.
+/// Limits on file size and line length that no answers file reaches. A larger file is not scanned.
 const LARGEST: usize = 64 * 1024;
 const LONGEST_LINE: usize = 1000;
 
 /// Characters with a special meaning in YAML at the start of a value.
 const INDICATORS: &str = "!&*|>%@`";
 
-/// These too, but in a value that is not a secret they may well be intended.
+/// More characters with a special meaning at the start of a value. Outside a secret they are probably intended.
 const STRUCTURE: &str = ",[]{}#?-:";
 
 const QUOTES: &str = "“”„‟‘’‚‛«»‹›";
@@ -47,7 +48,7 @@ pub(crate) fn invisible(c: char) -> bool {
         | '\u{205f}'..='\u{2064}' | '\u{2066}'..='\u{2069}' | '\u{3000}' | '\u{feff}')
 }
 
-/// All slips in a text, in order.
+/// All typos in a text, in order.
 pub(crate) fn find(source: &str) -> Vec<Slip> {
     if source.len() > LARGEST || source.split(['\n', '\r']).any(|line| line.len() > LONGEST_LINE) {
         return Vec::new();
@@ -81,9 +82,9 @@ struct Scan<'a> {
     line: usize,
     start: usize,
     end: usize,
-    /// The next character.
+    /// The position of the next character.
     at: usize,
-    /// Open brackets.
+    /// The number of open brackets.
     depth: usize,
     slips: Vec<Slip>,
 }
@@ -106,7 +107,7 @@ impl Scan<'_> {
         self.slips.push(Slip { flaw: Flaw { at, message: message.into() }, edit });
     }
 
-    /// Reports a slip that is corrected by replacing `range` with `text`.
+    /// Reports a typo that is corrected by replacing `range` with `text`.
     fn correct(&mut self, at: usize, message: impl Into<String>, range: Range<usize>, text: impl Into<String>) {
         self.slip(at, message, Some(Edit { range, text: text.into() }));
     }
@@ -119,7 +120,7 @@ impl Scan<'_> {
         self.correct(self.at, message, self.at..end, in_single_quotes(value));
     }
 
-    /// Advances to the next character that is not a space; characters that only look like one are reported.
+    /// Advances to the next character that is not a space, and reports characters that only look like a space.
     fn space(&mut self) {
         while let Some(c) = self.peek().filter(|c| matches!(c, ' ' | '\t') || invisible(*c)) {
             if invisible(c) {
@@ -208,7 +209,7 @@ impl Scan<'_> {
         self.key(at).filter(|(key, end)| known(key) && self.char(*end) == Some(':'))
     }
 
-    /// Scans a key and its value. Returns false if nothing after it on this line matters.
+    /// Scans a key and its value. Returns false if the rest of the line needs no scanning.
     fn pair(&mut self) -> bool {
         let Some((key, end)) = self.key(self.at) else { return false };
         let from = self.at;
@@ -235,7 +236,7 @@ impl Scan<'_> {
         self.value(&key)
     }
 
-    /// Scans the value that begins here. Returns false if nothing after it on this line matters.
+    /// Scans the value at the current position. Returns false if the rest of the line needs no scanning.
     fn value(&mut self, key: &str) -> bool {
         let secret = secret(key);
         let Some(first) = self.peek() else { return false };
@@ -343,7 +344,7 @@ impl Scan<'_> {
         count("}]").saturating_sub(count("{["))
     }
 
-    /// Whether `|` or `>` really begins a block scalar: the next line that is not empty is part of it.
+    /// Whether `|` or `>` really begins a block scalar, which requires the next non-empty line to be indented further.
     fn text_follows(&self, sign: &str) -> bool {
         let indent = self.chars[self.start..].iter().take_while(|c| **c == ' ').count();
         let after: String = self.chars[self.end..].iter().collect();
@@ -352,7 +353,7 @@ impl Scan<'_> {
             && next.len() - next.trim_start_matches(' ').len() > indent
     }
 
-    /// Whether an anchor has an alias in the file, or an alias an anchor.
+    /// Whether an anchor has a matching alias in the file, or an alias has a matching anchor.
     fn anchored(&self, text: &str) -> bool {
         let name: String = text[1..].chars().take_while(|c| !c.is_whitespace()).collect();
         let other: Vec<char> = if text.starts_with('*') { "&" } else { "*" }.chars().chain(name.chars()).collect();

@@ -58,7 +58,7 @@ pub(in crate::answers) fn all(text: &str, others: &str) -> bool {
     text.chars().all(|c| c.is_ascii_alphanumeric() || others.contains(c))
 }
 
-/// The choice that was typed, in upper or lower case.
+/// Matches the text against the choices, case-insensitively.
 pub(crate) fn choice<'c>(text: &str, choices: &[&'c str]) -> Result<&'c str, String> {
     if let Some(found) = choices.iter().find(|choice| choice.eq_ignore_ascii_case(text)) {
         return Ok(found);
@@ -84,7 +84,7 @@ pub(crate) fn cluster(text: &str) -> Result<String, String> {
     ))
 }
 
-/// Whether a path is absolute and has no other spelling.
+/// Whether a path is absolute and normalised: no empty, `.` or `..` components.
 fn normalised(text: &str, others: &str) -> bool {
     text.starts_with('/')
         && all(text, others)
@@ -249,7 +249,7 @@ pub(crate) fn image(text: &str) -> Result<Image, String> {
     }
 }
 
-/// The machine, as it is named, and the path of a file there.
+/// Splits `MACHINE:/path` into the machine's name and the path.
 pub(crate) fn from(text: &str) -> Result<(String, String), String> {
     let wrong =
         || format!("{} does not say where the file is; write NODE:/path, or here:/path for this machine", quote(text));
@@ -265,7 +265,7 @@ pub(crate) fn is_url(text: &str) -> bool {
     ["http://", "https://"].iter().any(|scheme| text.starts_with(scheme))
 }
 
-/// As [`from`], or a URL.
+/// Like [`from`], but also accepts a URL.
 pub(crate) fn image_source(text: &str) -> Result<String, String> {
     let Some((_, rest)) = text.split_once("://").filter(|_| is_url(text)) else {
         return from(text).map(|_| text.to_owned());
@@ -311,7 +311,7 @@ pub(crate) fn user(text: &str) -> Result<String, String> {
 }
 
 pub(crate) fn vm_name(text: &str) -> Result<String, String> {
-    // The name is also an id in the cluster's XML, and those begin with a letter.
+    // The name is also an id in the cluster's XML, and XML ids begin with a letter.
     let right = text.len() <= 63
         && all(text, "._-")
         && text.starts_with(|c: char| c.is_ascii_alphabetic())
@@ -339,7 +339,7 @@ pub(crate) fn bridge(text: &str) -> Result<Option<String>, String> {
     ))
 }
 
-/// Normalised to lower case with colons.
+/// Validates a MAC address, and normalises it to lower case with colons.
 pub(crate) fn mac(text: &str) -> Result<String, String> {
     let octets: Option<Vec<u8>> = text
         .split([':', '-'])
@@ -406,7 +406,7 @@ pub(crate) fn privilege(text: &str) -> Result<String, String> {
     }
 }
 
-/// A score from `least` to `most`; without a limit, INFINITY is allowed on that side.
+/// Validates a score from `least` to `most`. A side without a limit allows INFINITY.
 fn score(text: &str, least: Option<i32>, most: Option<i32>) -> Option<String> {
     let word = text.to_ascii_uppercase();
     match word.as_str() {

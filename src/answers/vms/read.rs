@@ -8,7 +8,7 @@ use crate::answers::load::read::{Got, Reader, Section};
 use crate::answers::load::{form, net, size, value};
 use crate::answers::tree::Value;
 
-/// More can't be named after a letter.
+/// The limit on disks per VM. More disks can't each be named with a letter.
 const MOST_DISKS: usize = 16;
 
 impl Reader<'_> {
@@ -49,7 +49,7 @@ impl Reader<'_> {
         vms.into_iter().zip(orders).map(|(vm, order)| Some(Vm { order, ..vm? })).collect()
     }
 
-    /// Two network cards with the same address take each other's packets.
+    /// Refuses a duplicate MAC address: two interfaces with the same address would receive each other's packets.
     fn one_mac(&mut self, section: &Section<'_>, macs: &mut HashMap<String, String>) {
         let Some(entry) = section.entry("mac") else { return };
         // An invalid address is reported where the VM is read.
@@ -171,7 +171,7 @@ impl Reader<'_> {
         disks.into_iter().collect()
     }
 
-    /// A disk, whose size is at `key`.
+    /// Reads a disk whose size is at `key`.
     fn disk(&mut self, section: &Section<'_>, key: &str) -> Option<Disk> {
         let bytes = self.take(section, key, size::disk);
         if !section.has("from") {
@@ -210,7 +210,7 @@ impl Reader<'_> {
         interfaces.into_iter().collect()
     }
 
-    /// The only network card, if there is one.
+    /// Reads the VM's single network interface, if it has one.
     fn interface(&mut self, section: &Section<'_>) -> Option<Vec<Interface>> {
         let bridge = self.take(section, "bridge", value::bridge);
         let mac = self.read(section, "mac", value::mac);
