@@ -1,4 +1,4 @@
-//! The commands of the command line, one per file.
+//! The CLI commands, one per module.
 
 pub mod alerts;
 pub mod alone;
@@ -53,34 +53,24 @@ use std::io::Write as _;
 
 use crate::ui::report::words::{harmless, harmless_json};
 
-/// Prints a command's output to stdout, for people. Control characters in text from a node can't move the cursor.
-///
-/// # Errors
-/// As [`print_exactly`].
+/// Prints a command's human-readable output to stdout. Control characters are neutralised, so that text from a node
+/// can't move the cursor.
 pub fn print(text: &str) -> anyhow::Result<()> {
     print_exactly(&harmless(text))
 }
 
 /// Like [`print()`], for JSON.
-///
-/// # Errors
-/// As [`print_exactly`].
 pub fn print_json(text: &str) -> anyhow::Result<()> {
     print_exactly(&harmless_json(text))
 }
 
-/// Like [`print()`], for a script, in which every character counts: it is changed only when it is shown on a terminal.
-///
-/// # Errors
-/// As [`print_exactly`].
+/// Like [`print()`], for a script. A script must be reproduced exactly, so control characters are neutralised only when
+/// stdout is a terminal.
 pub fn print_script(text: &str) -> anyhow::Result<()> {
     if std::io::IsTerminal::is_terminal(&std::io::stdout()) { print(text) } else { print_exactly(text) }
 }
 
-/// Writes to stdout. A reader that has gone away (`| head`) is not an error.
-///
-/// # Errors
-/// When stdout can't be written for another reason.
+/// Writes to stdout. A closed pipe (`| head`) is not an error.
 fn print_exactly(text: &str) -> anyhow::Result<()> {
     let mut stdout = std::io::stdout().lock();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
@@ -89,12 +79,13 @@ fn print_exactly(text: &str) -> anyhow::Result<()> {
     }
 }
 
-/// Prints a message for the user to stderr. A closed stderr is no reason to stop.
+/// Prints a message for the user to stderr. Write errors are ignored.
 pub fn say(text: &str) {
     let _ = writeln!(std::io::stderr(), "{}", harmless(text));
 }
 
-/// The command line as it was typed, for the user to repeat; `--answers` is added for a file that no option has named.
+/// Returns the command line as it was typed, for the user to repeat. Appends `--answers` if the answers file was found
+/// without that option.
 pub fn typed(source: &crate::run::config::Source) -> String {
     let mut words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     if source.file().is_some() && !words.iter().any(|word| word == "--answers" || word.starts_with("--answers=")) {

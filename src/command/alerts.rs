@@ -1,8 +1,9 @@
-//! `hapair alerts`: the check that a timer runs on each node, and a test of the way to the administrator.
+//! `hapair alerts`: the check that a timer runs on each node, and a test of alert delivery.
 //!
-//! The first node reports. The second does so only while the first can't: it is unreachable, or has not completed a check lately. Both
-//! keep a record of what has been reported, so that one cause makes one message whoever sends it. They take turns, or each
-//! would overwrite what the other has recorded meanwhile.
+//! The first node sends the alerts. The second node sends them only while the first is unreachable or has not completed
+//! a check recently. Both nodes store a record of what has been reported, so that one cause produces one message
+//! whichever node sends it. The nodes take turns through a lock, so that neither overwrites the other's update of the
+//! record.
 
 mod chat;
 mod deliver;
@@ -32,32 +33,33 @@ use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
 const TURN: &str = include_str!("alerts/turn.sh");
-/// The one in memory counts, since it can be written on a full disk too. The other one outlasts a boot.
+/// The paths of the record. The copy in `/run` takes precedence, because it can be written even when the disk is full.
+/// The copy on disk survives a reboot.
 const RECORDS: [&str; 2] = ["/run/hapair/alerts-record", "/var/lib/hapair/alerts"];
 const READ: &str = r#"cat "$1" 2>/dev/null || cat "$2""#;
 const WRITE: &str = r#"keep() { cat >"$1.$$" && mv -f "$1.$$" "$1" || rm -f "$1.$$"; }
 mkdir -p "${1%/*}" && keep "$1" && keep "$2" <"$1""#;
-/// After this many seconds without a check of the first node, the second takes over.
+/// The second node starts sending alerts when the first node has not completed a check for this many seconds.
 const OVERDUE: i64 = 150;
-/// Seconds that a trouble must last before it is reported, if it may pass by itself.
+/// Seconds that a possibly transient problem must last before it is reported.
 const LASTING: i64 = 120;
 
 /// What has been reported.
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 struct Record {
-    /// When it was written, in seconds since 1970.
+    /// When the record was written, in Unix seconds.
     written: i64,
-    /// When the first node last got everything delivered.
+    /// When the first node last completed a check without delivery errors, in Unix seconds.
     first_node_worked: i64,
-    /// By channel, so that one that is down does not make the other repeat itself.
+    /// Tracked per channel, so that a failing channel does not cause repeated messages on the other channel.
     reported: BTreeMap<Channel, Vec<Problem>>,
-    /// The problems that may pass by themselves, each with the time at which it was first seen.
+    /// The possibly transient problems, each with the time at which it was first seen.
     passing: Vec<(Problem, i64)>,
 }
 
 impl Record {
-    /// The causes that somebody has to hear of.
+    /// Returns the root causes that need an alert: those that are neither planned nor too recent. Updates `passing`.
     fn due<'a>(&mut self, status: &'a ClusterStatus, locks: &[Held], now: i64) -> Vec<&'a Trouble> {
         let before = std::mem::take(&mut self.passing);
         let unplanned = status.causes().filter(|trouble| !planned::is_planned(status, locks, trouble));
@@ -88,10 +90,7 @@ fn this_node(setup: &Setup) -> Result<At, WrongUsage> {
     setup.local().ok_or_else(|| WrongUsage("this runs on the nodes; from here, use `hapair alerts test`".to_owned()))
 }
 
-/// Makes each node send a test message. Returns the exit code.
-///
-/// # Errors
-/// Answers without `alerts` (4).
+/// Makes each node send a test message. Returns the exit code. Fails with exit code 4 if the answers have no `alerts`.
 pub fn test(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
     let runner = Runner::begin(setup, "alerts test", options)?;
@@ -100,10 +99,7 @@ pub fn test(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     runner.execute(&session, operation.without(session.absent))
 }
 
-/// On a node: sends the test message.
-///
-/// # Errors
-/// What could not be delivered.
+/// Runs on a node: sends the test message. The error lists the deliveries that failed.
 pub fn send(setup: &Setup) -> Result<()> {
     let (alerts, at, cluster) = (configured(setup)?, this_node(setup)?, &setup.answers.cluster);
     let name = &setup.answers.nodes[at].name;
@@ -116,10 +112,8 @@ pub fn send(setup: &Setup) -> Result<()> {
     fail_with(&sent.chain(beat).filter_map(Result::err).collect::<Vec<_>>())
 }
 
-/// On a node: reports what has changed since the last check.
-///
-/// # Errors
-/// What could not be delivered; the next check tries that again.
+/// Runs on a node: reports what has changed since the last check. The error lists the deliveries that failed, which the
+/// next check retries.
 pub fn check(setup: &Setup) -> Result<()> {
     let (alerts, at) = (configured(setup)?, this_node(setup)?);
     let (pair, now) = (setup.connect_even_one(true)?, jiff::Timestamp::now().as_second());
@@ -129,7 +123,7 @@ pub fn check(setup: &Setup) -> Result<()> {
         return Ok(());
     }
     let turn = |how: &str| Cmd::write_sh(TURN, [&pair.at(at).name, how]);
-    // Whoever can't reach the other node is on its own.
+    // A node that can't reach its peer proceeds without the lock.
     let takes_turns = reachable == [true; 2];
     if takes_turns && pair.at(At::First).exec(&turn(&OVERDUE.to_string())).is_ok_and(|output| output.code == 1) {
         return Ok(());
@@ -148,7 +142,7 @@ pub fn check(setup: &Setup) -> Result<()> {
             Err(why) => errors.push(why),
         }
     }
-    // No heartbeat while alerts get lost: its absence is then the only alarm.
+    // Skip the heartbeat while alerts can't be delivered: the missing heartbeat is then the only alarm.
     if errors.is_empty() {
         errors.extend(alerts.heartbeat.as_ref().and_then(|url| deliver::heartbeat(url).err()));
     }
@@ -157,9 +151,9 @@ pub fn check(setup: &Setup) -> Result<()> {
         record.first_node_worked = now;
     }
     let write = Cmd::write_sh(WRITE, RECORDS).stdin(serde_json::to_vec(&record)?);
-    // A node that misses this gets the next one.
+    // A node that misses this update gets the record at the next check.
     At::both(|at| reachable[at].then(|| pair.at(at).exec(&write)));
-    // If this fails, the turn runs out by itself.
+    // If the release fails, the lock expires by itself.
     let _ = takes_turns.then(|| pair.at(At::First).exec(&turn("end")));
     fail_with(&errors)
 }
@@ -168,7 +162,7 @@ fn latest(records: [Option<Record>; 2]) -> Record {
     records.into_iter().flatten().max_by_key(|record| record.written).unwrap_or_default()
 }
 
-/// `None` if the node can't be reached.
+/// Reads a node's record. Returns `None` if the node can't be reached.
 fn read(pair: &Pair, at: At) -> Option<Record> {
     let output = pair.at(at).exec(&Cmd::read_sh(READ, RECORDS).timeout(Duration::from_secs(15))).ok()?;
     Some(serde_json::from_slice(&output.stdout).unwrap_or_default())
@@ -181,7 +175,8 @@ fn fail_with(errors: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// The message about what differs from the `reported` problems, if that is news, and the problems that count as reported after it.
+/// Compares the current problems with the `reported` ones. Returns the message to send, if any, and the problems that
+/// count as reported afterwards.
 fn changes(
     cluster: &str,
     from: &str,
@@ -191,21 +186,22 @@ fn changes(
 ) -> (Option<Message>, Vec<Problem>) {
     let all: Vec<Problem> = status.troubles.iter().map(Problem::of).collect();
     let causes: Vec<_> = due.iter().filter(|it| !Problem::of(it).is_among(reported)).collect();
-    // A problem that has become the consequence of another one is not over.
+    // A problem that has become the consequence of another problem is not resolved.
     let (resolved, mut current): (Vec<Problem>, Vec<Problem>) =
         reported.iter().cloned().partition(|it| it.has_ended(&all));
     let new: Vec<Problem> = causes.iter().map(|it| Problem::of(it)).collect();
     if new.is_empty() {
-        // That one problem has ended is no news while another lasts. If it returns, that is.
+        // Don't announce the end of one problem while another persists, but forget it, so that a recurrence is
+        // reported.
         if resolved.is_empty() || !current.is_empty() {
             return (None, current);
         }
-        // Something is still under way, so the good news has to wait.
+        // Some unreported problems remain, so the "healthy again" message has to wait.
         if !all.is_empty() {
             return (None, reported.to_vec());
         }
     }
-    // A VM that a command has stopped for a moment is no outage.
+    // A VM that a command has stopped briefly is not an outage.
     let mut excused = status.clone();
     excused.excuse_passing_states();
     let (subject, mut text) = match excused.outage() {
@@ -276,7 +272,7 @@ mod tests {
         assert_eq!(run(Cmd::read_sh(READ, [path("next-boot/record"), path("record")])), "old");
     }
 
-    /// The subject of the message after each of these states, which are a minute apart.
+    /// Returns the subject of the message sent after each state. The states are a minute apart.
     fn subjects(states: &[&str]) -> Vec<String> {
         let mut record = Record::default();
         let check = |(minute, state): (i64, &&str)| {
@@ -317,7 +313,7 @@ mod tests {
         assert_eq!(sent(&[unclean, off, "offline", "offline", ""]), "!---!");
         assert_eq!(sent(&[off, "offline", "offline", "offline"]), "!--!");
         assert_eq!(sent(&["unfenced dead offline", "unfenced offline", "unfenced offline", "unfenced"]), "!---");
-        // These are no such stages.
+        // These problems are not stages of a repair, so they are reported at once.
         assert_eq!(sent(&["", "offline"]), "-!");
         assert_eq!(sent(&["dead", unclean]), "!!");
         assert_eq!(sent(&["standby", off]), "!!");

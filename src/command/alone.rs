@@ -16,7 +16,7 @@ use crate::run::failure::{Failure, unanswered, unreachable};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 
-/// The node that has not answered this command, on a pair whose layout lets the other node work alone.
+/// Returns the node that has not responded to this command, if the storage layout lets the other node work alone.
 fn silent(setup: &Setup) -> Option<At> {
     let is_possible = setup.answers.storage.layout == Layout::DrbdPerVm && !setup.answers.is_single();
     setup.config.as_ref()?.silent().filter(|_| is_possible)
@@ -31,10 +31,10 @@ fn view_of(pair: &Pair, at: At) -> Option<ClusterView> {
     cluster_view(&pair.at(at).exec(&Cmd::read(CRM_MON)).ok()?).ok()
 }
 
-/// Connections for daily work. They leave out a node that does not answer and that the cluster knows to be off.
+/// Connects for daily work, leaving out an unresponsive node that the cluster knows to be off.
 ///
 /// # Errors
-/// A [`Failure`] with exit code 5 when a node does not answer, and its peer may not work alone.
+/// A [`Failure`] with exit code 5 if a node does not respond and its peer may not work alone.
 pub(super) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
     let Some(lost) = silent(setup) else { return setup.connect(may_write) };
     let pair = setup.connect_without(lost, may_write)?;
@@ -62,10 +62,10 @@ pub(super) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
     }
 }
 
-/// Connections for an install. It does without a node only for a change to [`SECTIONS`], or to finish such a change.
+/// Connects for an install. An install can run without a node only to change [`SECTIONS`], or to finish such a change.
 ///
 /// # Errors
-/// A [`Failure`] with exit code 5 when a node does not answer, and the install needs it.
+/// A [`Failure`] with exit code 5 if the install needs a node that does not respond.
 pub(super) fn connect_to_install(setup: &Setup, may_write: bool) -> Result<Pair> {
     let (Some(lost), Some(config)) = (silent(setup), &setup.config) else { return setup.connect(may_write) };
     let pair = connect(setup, may_write)?;
@@ -82,10 +82,10 @@ pub(super) fn connect_to_install(setup: &Setup, may_write: bool) -> Result<Pair>
     if has_work { Ok(pair) } else { setup.connect(may_write) }
 }
 
-/// Adds to the survey what it would have learnt from the node that is down.
+/// Completes the survey with the facts that would have come from the node that is down.
 pub(super) fn recall_peer(session: &mut Session<'_>) -> Result<()> {
     let Some(survivor) = session.lost().map(At::peer) else { return Ok(()) };
-    // This guest has the processor that the last install has found on both nodes.
+    // This guest definition contains the CPU model that the last install found to be common to both nodes.
     let read = Cmd::read(["cat", "/etc/hapair/move-proof.xml"]);
     let [definition, _] = session.pair.read_one([&read, &read]).map_err(unanswered(&session.pair))?;
     let survey = &mut session.survey;
@@ -98,13 +98,14 @@ pub(super) fn recall_peer(session: &mut Session<'_>) -> Result<()> {
     Ok(())
 }
 
-/// On a node: whether the cluster knows that its peer is off.
+/// Runs on a node: whether the cluster knows that the node's peer is off.
 pub(super) fn is_peer_off() -> bool {
     let view = cluster_view(&Process::new(CRM_MON).output());
     view.is_ok_and(|view| view.nodes.iter().any(|node| is_off(&view, &node.name)))
 }
 
-/// On a node: whether its peer is ready to catch up. A replacement catches up as a part of its own install.
+/// Runs on a node: whether the node's peer is ready to catch up. Returns false during a node replacement, because the
+/// new node catches up as part of its own install.
 pub fn is_peer_back() -> bool {
     let is_replaced = std::fs::read_dir("/var/lib/hapair").is_ok_and(|mut files| {
         files.any(|file| file.is_ok_and(|it| it.file_name().as_encoded_bytes().starts_with(b"replacing-")))

@@ -1,4 +1,4 @@
-//! Which answers a command uses, and edits of their text.
+//! Locates the answers that a command uses, and edits their text.
 
 use std::fmt::Display;
 use std::os::unix::fs::MetadataExt as _;
@@ -12,17 +12,18 @@ use crate::exit::WrongUsage;
 use crate::run::atomic;
 use crate::run::config::{Source, store};
 
-/// Names the file if no option does.
+/// The environment variable that names the answers file when no option does.
 pub const VARIABLE: &str = "HAPAIR_ANSWERS";
 
-/// The name that the wizard suggests, and the last one that is tried.
+/// The default file name. The wizard suggests it, and it is the last file that commands look for.
 pub const USUAL: &str = "hapair.yaml";
 
-/// Where a command finds its pair: by an option, in the file that [`VARIABLE`] names, in [`USUAL`] in the current folder, or on this
-/// machine if it is a node. `told` is called with a file that no option has named.
+/// Locates the answers. In order of precedence: an option, the file that [`VARIABLE`] names, [`USUAL`] in the current
+/// folder, and this machine's stored configuration if it is a node. `told` is called with a notice when a file is used
+/// that no option named.
 ///
 /// # Errors
-/// When there is none of them; the message mentions the wizard.
+/// If none of these sources exists. The message mentions the wizard.
 pub fn find(
     given: Option<PathBuf>,
     hosts: &[String],
@@ -57,7 +58,8 @@ pub fn find(
     )))
 }
 
-/// Whoever writes the answers chooses the hosts, and the files that are sent to them. A link has an owner of its own.
+/// Refuses a file whose owner is not trusted, because the answers' author chooses the hosts and the files that are sent
+/// to them. For a symlink, the owners of both the link and its target are checked.
 fn require_owner(path: &Path, trusted: &[u32]) -> Result<(), WrongUsage> {
     let mut owners = [path.symlink_metadata(), path.metadata()].into_iter().flatten().map(|it| it.uid());
     let Some(owner) = owners.find(|owner| !trusted.contains(owner)) else { return Ok(()) };
@@ -67,28 +69,20 @@ fn require_owner(path: &Path, trusted: &[u32]) -> Result<(), WrongUsage> {
     )))
 }
 
-/// Writes a file atomically, with mode 0600. It is on disk when this returns.
-///
-/// # Errors
-/// When it can't be written; the message names it.
+/// Writes a file atomically, with mode 0600, and syncs it to disk.
 pub fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     atomic::write(path, bytes, 0o600).with_context(|| format!("writing {}", path.display()))
 }
 
-/// The text with the size of a VM's disk set to this.
-///
-/// # Errors
-/// When the text is not a valid answers file.
+/// Returns the answers text with the size of a VM's disk set to `bytes`. Fails if the text is not a valid answers file.
 pub fn with_disk(text: &str, vm: usize, disk: usize, bytes: u64) -> Result<String> {
     let listed = edit::find(text, &format!("vms[{vm}].disks")).is_some();
     let key = if listed { format!("disks[{disk}].size") } else { "disk".to_owned() };
     with_vm(text, vm, &[(&key, size(bytes))])
 }
 
-/// The text with these keys of a VM set to new values. That of `after` is a list with commas, or `none`.
-///
-/// # Errors
-/// When the text is not a valid answers file.
+/// Returns the answers text with the given keys of a VM set to new values. The value of `after` is a comma-separated
+/// list, or `none`. Fails if the text is not a valid answers file.
 pub fn with_vm(text: &str, number: usize, keys: &[(impl Display, String)]) -> Result<String> {
     keys.iter().try_fold(text.to_owned(), |text, (key, value)| match format!("vms[{number}].{key}") {
         path if key.to_string() == "after" => with_list(text, &path, value),

@@ -1,4 +1,4 @@
-//! `hapair` on a terminal, and `hapair ask`: the wizard, a final review before the first change, the install.
+//! `hapair` on a terminal, and `hapair ask`: runs the wizard, a final review before the first change, and the install.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -27,19 +27,20 @@ use crate::ui::wizard::terminal::{Terminal, here};
 /// What to do with the answers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Then {
-    /// Only save them.
+    /// Only save the answers.
     Save,
     /// Show what will be done, ask for confirmation, install.
     Install {
-        /// Checks of the preflight to ignore.
+        /// The preflight checks to ignore.
         ignore: Vec<String>,
     },
 }
 
-/// Asks on this terminal. `file` may contain some of the answers already; they are saved there.
+/// Runs the wizard on this terminal. `file` may already contain some answers, and the completed answers are saved
+/// there.
 ///
 /// # Errors
-/// When the file can't be read or written, is wrong, or names a machine that can't be reached.
+/// If the file can't be read or written, is invalid, or names a machine that can't be reached.
 pub fn run(file: Option<&Path>, places: &GlobalOptions, then: &Then) -> Result<u8> {
     let draft = begin(file)?;
     if !here() {
@@ -63,13 +64,13 @@ pub fn run(file: Option<&Path>, places: &GlobalOptions, then: &Then) -> Result<u
     }
 }
 
-/// The answers given so far. An invalid value is an error here, not a question.
+/// Loads the answers given so far. An invalid value is an error; the wizard does not ask for it again.
 fn begin(file: Option<&Path>) -> Result<Draft> {
     let Some(path) = file else { return Ok(Draft::new("", PathBuf::from("."))) };
     let text = match std::fs::read(path) {
         Ok(bytes) => match encoding::decode(&bytes) {
             Ok(text) => text.into_owned(),
-            // The loader reports the position.
+            // The loader's error reports the position of the invalid bytes.
             Err(_) => return load::file(path, Secrets::Leave).map(|_| Draft::default()).map_err(Into::into),
         },
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
@@ -87,7 +88,7 @@ fn begin(file: Option<&Path>) -> Result<Draft> {
     Ok(draft)
 }
 
-/// The list of answers that are missing.
+/// Formats the error message that lists the missing answers.
 fn missing(draft: &Draft, file: Option<&Path>) -> String {
     let draft = if draft.text().trim().is_empty() { Draft::new("{}", draft.base.clone()) } else { draft.clone() };
     let mut text = "hapair: there is no terminal to ask on, and answers are missing:\n".to_owned();
@@ -101,10 +102,10 @@ fn missing(draft: &Draft, file: Option<&Path>) -> String {
     text
 }
 
-/// The wizard with any asker and any machines.
+/// Runs the wizard with the given user interface and machines.
 ///
 /// # Errors
-/// As [`run`]; [`crate::ui::wizard::asker::Interrupted`].
+/// As [`run`], and [`crate::ui::wizard::asker::Interrupted`] if the user cancels.
 pub fn wizard(
     asker: &mut dyn Asker,
     machines: &mut dyn Machines,
@@ -168,7 +169,7 @@ pub fn wizard(
     }
 }
 
-/// Saves the answers, and says how to install with them.
+/// Saves the answers, and prints the command that installs with them.
 fn only_save(wizard: &mut Wizard<'_>, file: &Path, places: &GlobalOptions) -> Result<u8> {
     save(&wizard.draft, file)?;
     wizard.asker().say(Tone::Good, &format!("The answers are in {}, readable by you only.", file.display()));
@@ -176,7 +177,7 @@ fn only_save(wizard: &mut Wizard<'_>, file: &Path, places: &GlobalOptions) -> Re
     Ok(exit::DONE)
 }
 
-/// The last question before the first change. `free`: nothing prevents the install.
+/// The last question before the first change. `free` is true if nothing prevents the install.
 fn final_question(free: bool) -> Question {
     let (text, first, why, what) = if free {
         (
@@ -209,7 +210,7 @@ fn final_question(free: bool) -> Question {
 /// Asks where to save the answers.
 fn file_question(draft: &Draft) -> Question {
     let cluster = draft.get("cluster").unwrap_or_default();
-    // Prefer the name that the other commands look for. A second pair in the same folder gets its own.
+    // Prefer the name that the other commands look for. A second pair in the same folder gets a file named after it.
     let own = (1..100).map(|n| if n == 1 { format!("{cluster}.yaml") } else { format!("{cluster}-{n}.yaml") });
     let default = std::iter::once(USUAL.to_owned()).chain(own).find(|name| !Path::new(name).exists());
     let check: Check = Arc::new(|typed: &str| {
@@ -237,7 +238,7 @@ fn file_question(draft: &Draft) -> Question {
     ))
 }
 
-/// Writes the answers, and the secrets that have their own files, readable by the user only.
+/// Writes the answers and the secret files that they refer to, readable by the user only.
 fn save(draft: &Draft, file: &Path) -> Result<()> {
     let folder = atomic::folder(file);
     let mut text = draft.text().to_owned();
@@ -260,7 +261,7 @@ fn save(draft: &Draft, file: &Path) -> Result<()> {
     write(file, text.as_bytes())
 }
 
-/// Installs, like `hapair install --answers FILE`. `told`: warnings that the user has already seen.
+/// Installs, like `hapair install --answers FILE`. `told` contains the warnings that the user has already seen.
 fn go(file: &Path, places: &GlobalOptions, ignore: &[String], told: Vec<String>, cancel: &Cancel) -> Result<u8> {
     // The install needs an ordinary terminal, like any other command.
     terminal::restore();

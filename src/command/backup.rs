@@ -47,7 +47,7 @@ fn not_installed(node: &str) -> Failure {
     refused(Some(node), "the backups are not set up there".to_owned(), "run hapair install")
 }
 
-/// The last job for a VM on each node that answers.
+/// Returns the last job for a VM on each reachable node.
 fn jobs(pair: &Pair, vm: &str) -> [Option<Job>; 2] {
     At::both(|at| Job::parse(&pair.at(at).exec(&Job::read(vm)).ok()?.text()))
 }
@@ -70,7 +70,7 @@ fn describe(saved: &Saved) -> String {
 /// Prints the backups in the repository, or those of one VM.
 ///
 /// # Errors
-/// A repository that can't be read (1), answers without `backup` (4), no node that answers (5).
+/// Exit code 1 if the repository can't be read, 4 if the answers have no `backup`, 5 if no node responds.
 pub fn list(setup: &Setup, vm: Option<&str>, which: Which, format: Format) -> Result<u8> {
     configured(setup)?;
     let pair = setup.connect_what_answers()?;
@@ -105,10 +105,11 @@ pub fn list(setup: &Setup, vm: Option<&str>, which: Which, format: Format) -> Re
     Ok(exit::DONE)
 }
 
-/// Backs up these VMs, or all. Returns the exit code.
+/// Backs up the named VMs, or all VMs if `names` is empty. Returns the exit code.
 ///
 /// # Errors
-/// An unknown VM (2), one that can't be backed up now (4), no node that answers (5), a held lock (7).
+/// Exit code 2 for an unknown VM, 4 if a VM can't be backed up at the moment, 5 if no node responds, 7 if the lock is
+/// held.
 pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
     let answers = &setup.answers;
@@ -134,7 +135,7 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
     let mut plan = Plan { steps: Vec::new(), hash: run_id() };
     for (number, vm) in (1..).zip(vms.iter().map(|vm| vm.name.as_str())) {
         let (at, token, is_idle) = reader(&session.pair, vm)?;
-        // By the turn of a later one, the timer may have started a job.
+        // By the time that a later VM is backed up, the timer may have started a job for it.
         let is_new = is_idle && number == 1;
         let variables = json!({"vm": vm, "node": answers.names()[at], "token": token, "is_new": is_new});
         let mut steps = Operation::load(setup, &Invocation::new("backup-run", variables))?.plan.steps;
@@ -159,7 +160,8 @@ pub fn run(setup: &Setup, names: &[String], options: &Options<'_>) -> Result<u8>
     runner.execute(&session, operation)
 }
 
-/// The node that backs up a VM now, the token of that job, and whether it runs no job for the VM.
+/// Chooses the node that backs up a VM. Returns the node, the job's token, and whether the node is idle (runs no job
+/// for the VM).
 fn reader(pair: &Pair, vm: &str) -> Result<(At, String, bool), Failure> {
     const UNKNOWN: i32 = 3;
     let script =

@@ -1,4 +1,4 @@
-//! `hapair check`: only the preflight. It reports at once everything that would make an install refuse, and changes nothing.
+//! `hapair check`: runs only the preflight. Reports everything that would make an install refuse, and changes nothing.
 
 use std::fmt::Write as _;
 
@@ -17,10 +17,7 @@ use crate::run::failure::{Failure, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 
-/// Prints the findings and returns the exit code.
-///
-/// # Errors
-/// When a node can't be reached.
+/// Prints the findings and returns the exit code. Fails if a node can't be reached.
 pub fn run(setup: &Setup) -> Result<u8> {
     let pair = setup.connect(false)?;
     let checked = on(setup, &pair)?;
@@ -31,7 +28,6 @@ pub fn run(setup: &Setup) -> Result<u8> {
 /// What `hapair check` found.
 #[derive(Debug, Clone)]
 pub struct Checked {
-    /// Facts about the nodes.
     pub facts: [Facts; 2],
     /// Findings, errors first.
     pub findings: Vec<Finding>,
@@ -41,10 +37,7 @@ pub struct Checked {
     pub wire: Wire,
 }
 
-/// Checks a pair, without changing the nodes.
-///
-/// # Errors
-/// When a node can't be reached.
+/// Checks a pair without changing the nodes. Fails if a node can't be reached.
 pub fn on(setup: &Setup, pair: &Pair) -> Result<Checked> {
     let (facts, records) = setup.read(pair, Depth::Whole)?;
     let platforms = setup.platforms(&facts);
@@ -68,8 +61,8 @@ pub fn on(setup: &Setup, pair: &Pair) -> Result<Checked> {
     Ok(Checked { facts, findings, ignored, wire })
 }
 
-/// Adds what the steps refuse, unless it is already reported: the preflight describes some of it in its own words, and several
-/// steps check the same device.
+/// Adds the steps' refusals to `findings`, without duplicates: the preflight finds some of the same problems, and
+/// several steps check the same device.
 fn steps(session: &Session<'_>, plan: &Plan, findings: &mut Vec<Finding>) -> Result<(), Failure> {
     // The text of each finding, without the name of its step.
     let mut told: Vec<String> = findings.iter().map(|finding| finding.what.clone()).collect();

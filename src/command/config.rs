@@ -1,4 +1,4 @@
-//! `hapair config`: the answers that the pair keeps, and their history.
+//! `hapair config`: the answers that the pair stores, and their history.
 
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -26,12 +26,12 @@ use crate::ui::report::Format;
 use crate::ui::report::style::Style;
 use crate::ui::theme::Theme;
 
-/// All revisions, of which there is at least one.
+/// Reads all revisions. Fails if there are none.
 fn revisions(setup: &Setup) -> Result<Store> {
     let store = setup.read_store(true)?;
     store.conflict().iter().for_each(|it| say(&format!("warning: {}", it.to_string().trim_end())));
     if store.history().is_empty() {
-        // Reports a node that does not answer.
+        // If the history is empty because a node does not respond, report that instead.
         setup.connect(false)?;
         let what = "the pair keeps no configuration yet".to_owned();
         return Err(refused(None, what, &format!("it gets it from: {}", setup.command("install"))).into());
@@ -39,10 +39,10 @@ fn revisions(setup: &Setup) -> Result<Store> {
     Ok(store)
 }
 
-/// Prints the answers of a revision, or of the last one.
+/// Prints the answers of a revision, by default the latest.
 ///
 /// # Errors
-/// No such revision (2), a pair without a configuration (4), no node that answers (5).
+/// Exit code 2 if the revision does not exist, 4 if the pair stores no configuration, 5 if no node responds.
 pub fn show(setup: &Setup, number: Option<u64>, with_secrets: bool, format: Format) -> Result<u8> {
     let store = revisions(setup)?;
     let found = store.history().iter().rfind(|it| number.is_none_or(|number| it.number() == number));
@@ -59,10 +59,7 @@ pub fn show(setup: &Setup, number: Option<u64>, with_secrets: bool, format: Form
     Ok(exit::DONE)
 }
 
-/// Prints each revision with what it has changed, oldest first.
-///
-/// # Errors
-/// As [`show`].
+/// Prints each revision with its changes, oldest first. Fails like [`show`].
 pub fn history(setup: &Setup, format: Format) -> Result<u8> {
     let store = revisions(setup)?;
     let (mut text, mut rows, mut before) = (String::new(), Vec::new(), None::<(&Revision, Settings)>);
@@ -109,7 +106,7 @@ pub fn history(setup: &Setup, format: Format) -> Result<u8> {
 /// Removes the secrets that are no longer in use from both nodes.
 ///
 /// # Errors
-/// As [`show`], and if the nodes disagree (4) or either does not answer (5).
+/// As [`show`]; also exit code 4 if the nodes disagree, and 5 if either node does not respond.
 pub fn forget_secrets(setup: &Setup, dry_run: bool) -> Result<u8> {
     let pair = setup.connect(!dry_run)?;
     let (store, lost) = Store::read(&pair, &setup.answers.cluster, true);
@@ -133,10 +130,11 @@ pub fn forget_secrets(setup: &Setup, dry_run: bool) -> Result<u8> {
     Ok(exit::DONE)
 }
 
-/// Writes the pair's answers to a file. One that exists keeps its logins, and as many of its own changes as it can.
+/// Writes the pair's answers to a file. An existing file keeps its logins, and as many of its local changes as
+/// possible.
 ///
 /// # Errors
-/// As [`show`]; a file that is something else (2), or can't be written (1).
+/// As [`show`]; also exit code 2 if the file exists but is not this pair's answers file, and 1 if it can't be written.
 pub fn export(setup: &Setup, path: &Path, dry_run: bool) -> Result<u8> {
     let store = revisions(setup)?;
     let head = store.history().last().context("there is no revision")?;
@@ -199,7 +197,8 @@ pub fn export(setup: &Setup, path: &Path, dry_run: bool) -> Result<u8> {
     Ok(exit::DONE)
 }
 
-/// The logins for a new file: those that work from here. On a node they stay as they are, since the file is for some other machine.
+/// Returns the SSH logins for a new file: those that work from this machine. On a node, the stored logins are left
+/// unchanged, since the file is meant for another machine.
 fn logins(setup: &Setup, stored: &Document) -> Settings {
     let ([first, second], is_node) = (&setup.answers.nodes, setup.local().is_some());
     let text = json!({"nodes": [{"ssh": first.ssh.to_string()}, {"ssh": second.ssh.to_string()}]}).to_string();
@@ -215,7 +214,7 @@ fn list(head: &str, changes: &[Change<'_>]) {
 /// Lets the user edit the answers, and installs them. Returns the exit code.
 ///
 /// # Errors
-/// Answers that are invalid (3); otherwise as [`install::run`].
+/// Exit code 3 if the answers are invalid; otherwise as [`install::run`].
 pub fn edit(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     setup.text()?;
     let old = &setup.config()?.document;

@@ -1,4 +1,4 @@
-//! Consent to what can't simply be reversed: the cluster's name, given as an option or typed.
+//! Confirmation of changes that are hard to reverse. The user gives the cluster's name, as an option or at a prompt.
 
 use anyhow::{Context as _, Result};
 use console::Term;
@@ -8,11 +8,8 @@ use crate::exit::WrongUsage;
 use crate::ui::report::style::Style;
 use crate::ui::theme::Theme;
 
-/// Whether an install may go on without the proof of the fencing. The option has already asked for that; on a terminal the user
-/// is asked again and has to type the cluster's name a second time. Without a terminal, the option alone decides.
-///
-/// # Errors
-/// When the terminal can't be read.
+/// Whether an install may continue without proving the fencing, as `--skip-fencing-proof` requests. On a terminal, the
+/// user must confirm by typing the cluster's name a second time. Without a terminal, the option is enough.
 pub fn without_proof(cluster: &str) -> Result<bool> {
     if !std::io::IsTerminal::is_terminal(&std::io::stdin()) {
         return Ok(true);
@@ -24,23 +21,19 @@ pub fn without_proof(cluster: &str) -> Result<bool> {
     by_name("this cluster", cluster, None, None, "Type the cluster's name again to go on without the proof")
 }
 
-/// Refuses an option for a VM that can't give consent, before the nodes are surveyed.
-///
-/// # Errors
-/// When it is neither of these names.
+/// Rejects a `--confirm` value that names neither the VM nor the cluster. Called before the nodes are surveyed.
 pub fn check_for_vm(confirm: Option<&str>, vm: &str, cluster: &str) -> Result<(), WrongUsage> {
-    // A checksum after the VM's name accepts files of the node, and can be checked only once the definition has been read.
+    // A checksum after the VM's name accepts the VM's use of host files. It can be checked only once the definition has
+    // been read.
     let name = |word: &&str| word.split_once(':').map_or(*word, |(name, _checksum)| name).to_owned();
     confirm.filter(|word| ![vm, cluster].contains(&name(word).as_str())).map_or(Ok(()), |word| {
         Err(WrongUsage(format!("--confirm {word}: the name of the VM is {vm}, and the name of this cluster is {cluster}; nothing was changed")))
     })
 }
 
-/// Whether the user consents to something by the `name` of what `whose` describes: `confirm` if it was given as an option; on a terminal
-/// it is typed. The `other` name does too. `question` names the consequences. A refusal is reported on stderr.
-///
-/// # Errors
-/// When the terminal can't be read.
+/// Whether the user confirms by giving `name` or `other`, through `confirm` (the option's value) or else at a prompt.
+/// `whose` describes what has the name, such as "this cluster". `question` states the consequences. A refusal is
+/// reported on stderr.
 pub fn by_name(whose: &str, name: &str, other: Option<&str>, confirm: Option<&str>, question: &str) -> Result<bool> {
     if let Some(word) = confirm {
         if word == name || Some(word) == other {

@@ -1,5 +1,6 @@
-//! `hapair crash-check`, on a node with OCFS2: notes the guests that have ended unasked for `hapair status`, and moves one that keeps
-//! doing so to the peer. A timer runs it. With a mirror per VM, hapair's own agent does both.
+//! `hapair crash-check`, run by a timer on a node with OCFS2: records guests that have stopped unexpectedly for `hapair
+//! status`, and moves a guest that keeps crashing to the peer. With a mirror per VM, hapair's own resource agent does
+//! both.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -22,21 +23,18 @@ use crate::run::cancel::Cancel;
 use crate::run::setup::Setup;
 
 const RECORD: &str = "/run/hapair/crash-check";
-/// The guest may still be starting, or another command may hold the lock.
+/// How long a move is retried: the guest may still be starting, or another command may hold the lock.
 const RETRY_FOR: SignedDuration = SignedDuration::from_mins(10);
 
-/// What the last check has left for this one.
+/// The state that is carried over from one check to the next.
 #[derive(Debug, Serialize, Deserialize)]
 struct Record {
     read_until: Timestamp,
-    /// The VMs that are to leave, each with the time of its last crash.
+    /// The VMs that should move to the peer, each with the time of its last crash.
     leaving: BTreeMap<String, Timestamp>,
 }
 
-/// One check. `open` reads the pair's answers, which are needed only after a crash.
-///
-/// # Errors
-/// When the answers can't be read, or a note can't be written.
+/// Runs one check. `open` reads the pair's answers, which are needed only after a crash.
 pub fn run(open: impl FnOnce() -> Result<Setup>) -> Result<()> {
     let (node, now) = (Local::new(), Timestamp::now());
     let earlier = fs::read(RECORD).ok().and_then(|text| serde_json::from_slice(&text).ok());
@@ -45,13 +43,13 @@ pub fn run(open: impl FnOnce() -> Result<Setup>) -> Result<()> {
     let mut crashes = journal::crashes(&node.exec(&journal::read_since(since))?);
     crashes.retain(|(time, _)| since < *time && *time <= now);
     record.leaving.retain(|_, time| now.duration_since(*time) < RETRY_FOR);
-    // At once, so that no crash counts twice.
+    // Save immediately, so that no crash is counted twice.
     record.save()?;
     if crashes.is_empty() && record.leaving.is_empty() {
         return Ok(());
     }
     let setup = open()?;
-    // An installer may power off when it is done.
+    // Ignore VMs with an ISO attached: an installer may power off when it is done.
     crashes.retain(|(_, name)| setup.answers.vm(name).is_some_and(|vm| vm.provisioning.iso.is_empty()));
     for (time, vm) in crashes {
         if note(Path::new("/"), &vm, time.as_second())? {
@@ -63,7 +61,7 @@ pub fn run(open: impl FnOnce() -> Result<Setup>) -> Result<()> {
     record.leaving.retain(|vm, _| {
         say(&format!("{vm} keeps crashing here, so {name} is tried"));
         let options = Options::new(&cancel, format!("hapair vm move {vm} {name}"));
-        // A move that has begun is not repeated: each one that fails restarts the guest.
+        // A move that has started is not retried, because each failed move restarts the guest.
         let moved = crate::run::audit::during(&["vm", "move", vm, name], || {
             super::vm::run(&setup, vm, &VmOperation::Move(peer), &options)
         });
@@ -79,9 +77,9 @@ impl Record {
     }
 }
 
-/// Adds a crash to the VM's note (docs/node-record.md). Returns whether it is the peer's turn.
+/// Adds a crash to the VM's note (docs/node-record.md). Returns whether the VM should move to the peer.
 fn note(root: &Path, vm: &str, time: i64) -> Result<bool> {
-    // A drill or `vm stop --force` has killed it.
+    // A drill or `vm stop --force` killed the guest, so this is not a crash.
     if fs::remove_file(root.join(format!("run/hapair/killed-{vm}"))).is_ok() {
         return Ok(false);
     }

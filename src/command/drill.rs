@@ -33,7 +33,7 @@ use crate::run::outcome::{Outcome, Part, Verdict};
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
 
-/// What to do, and how to show it.
+/// The options of a drill.
 pub struct Options<'a> {
     /// Run only these parts; all if empty.
     pub only: &'a [Part],
@@ -43,24 +43,22 @@ pub struct Options<'a> {
     pub run: operation::Options<'a>,
     /// What kind of machines these are, if they are not the user's own.
     pub ground: Option<String>,
-    /// Who works on the machines directly.
+    /// Injects the faults that need direct access to the machines.
     pub hand: &'a RefCell<dyn FaultInjector + 'a>,
 }
 
-/// Runs it and returns the exit code: 0 if every requested part has passed.
+/// Runs the drill and returns the exit code: 0 if every requested part has passed.
 ///
 /// # Errors
-/// What ended it before the first event: a held lock (7), a node that can't be reached (5), a pair that is not healthy (4).
+/// Only for failures before the first event: exit code 7 if the lock is held, 5 if a node can't be reached, 4 if the
+/// pair is not healthy.
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     check_report_path(options.report.as_deref())?;
     check_observer(setup)?;
     on(setup, &|| setup.connect(!options.run.dry_run), options)
 }
 
-/// The same, over the connections that `connect` makes.
-///
-/// # Errors
-/// As [`run`].
+/// Like [`run`], over the connections that `connect` makes.
 pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::begin(setup, "drill", &options.run)?;
     let (session, _) = runner.survey_on(connect()?)?;
@@ -75,10 +73,11 @@ pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'
     let parts = asked(options.only, mirrored);
     let counter = mirrored.then(|| Counter::new(setup, survey)).transpose()?;
     let mirrors = counter.as_ref().map_or_else(|| vec![Mirror::shared(&setup.answers)], |own| own.mirrors.clone());
-    // What could not be done before may be possible now.
+    // Retry the parts that were skipped earlier: they may be possible by now.
     kept.outcomes.retain(|outcome| parts.contains(&outcome.part) && !matches!(outcome.verdict, Verdict::Skipped(_)));
     let status = ClusterStatus::look(&setup.answers, pair);
-    // An unfinished part is undone before the pair is judged; until then, the answers say what the pair can do.
+    // An unfinished part must be undone before the pair's health can be evaluated. Until then, the capabilities are
+    // derived from the answers.
     let capabilities = if kept.running.is_none() {
         check_healthy(setup, pair, &status)?;
         Capabilities::new(&setup.answers, &status)
@@ -147,7 +146,8 @@ pub fn on(setup: &Setup, connect: &dyn Fn() -> Result<Pair>, options: &Options<'
     finish(setup, options, log, ended, &kept, &parts, began)
 }
 
-/// Undoes what an earlier drill left, runs all parts and removes the counter. After Ctrl-C, undoes as much as possible.
+/// Undoes what an earlier drill left, runs all parts and removes the counter guest. After Ctrl-C, undoes as much as
+/// possible.
 fn work(drill: &mut Drill<'_>, parts: &[Part], kept: &mut Unfinished, harms: bool) -> Result<(), Stop> {
     match undo_earlier(drill, kept).and_then(|()| drill.all(parts, kept)) {
         Ok(()) if !harms => Ok(()),
@@ -159,7 +159,7 @@ fn work(drill: &mut Drill<'_>, parts: &[Part], kept: &mut Unfinished, harms: boo
                     kept.keep(&drill.setup.state)?;
                 }
                 Ok(()) => {}
-                // Report why it ended; the next run undoes the rest.
+                // The original error is returned below. The next run undoes the rest.
                 Err(Stop::Failed(failure)) => (drill.emit)(&Event::Note {
                     text: format!(
                         "not everything could be undone; run the same command again to finish that first: {failure}"
@@ -172,7 +172,7 @@ fn work(drill: &mut Drill<'_>, parts: &[Part], kept: &mut Unfinished, harms: boo
     }
 }
 
-/// Undoes what an earlier drill left. Only then can the pair be checked as for a new drill.
+/// Undoes what an earlier drill left, and then runs the health check that had to be postponed.
 fn undo_earlier(drill: &mut Drill<'_>, kept: &mut Unfinished) -> Result<(), Stop> {
     if kept.running.is_none() {
         return Ok(());
@@ -181,7 +181,7 @@ fn undo_earlier(drill: &mut Drill<'_>, kept: &mut Unfinished) -> Result<(), Stop
     Ok(check_healthy(drill.setup, drill.pair, &ClusterStatus::look(&drill.setup.answers, drill.pair))?)
 }
 
-/// Reports the end of a drill that began at this time, and returns the exit code.
+/// Reports the end of a drill, and returns the exit code.
 fn finish(
     setup: &Setup,
     options: &Options<'_>,
@@ -220,7 +220,7 @@ fn finish(
     Ok(code.unwrap_or(if passed { exit::DONE } else { exit::STEP_FAILED }))
 }
 
-/// Checks that the report can be written before any harm is done for it.
+/// Checks that the report can be written, before the drill disrupts anything.
 fn check_report_path(report: Option<&Path>) -> Result<()> {
     let Some(path) = report else { return Ok(()) };
     if path.is_dir() || tempfile::tempfile_in(atomic::folder(path)).is_err() {
@@ -269,7 +269,7 @@ fn check_healthy(setup: &Setup, pair: &Pair, status: &ClusterStatus) -> Result<(
     Ok(())
 }
 
-/// What will be done, shown before the user is asked to consent.
+/// Describes what the drill will do. Shown before the user is asked to confirm.
 fn announcement(
     setup: &Setup,
     status: &ClusterStatus,

@@ -14,13 +14,15 @@ use crate::run::failure::{refused, unreachable};
 use crate::run::setup::Setup;
 use crate::ui::report::{Format, words};
 
-/// Resources that come and go.
+/// Temporary cluster resources that are not VMs.
 const NO_VMS: [&str; 3] = ["watchdog", "stonith-ssh", DRILL_COUNTER];
 
-/// Prints the events of the last `days`; with `vm`, without those of the other VMs. One node is enough.
+/// Prints the events of the last `days` days. With `vm`, leaves out the events of other VMs. One reachable node is
+/// enough.
 ///
 /// # Errors
-/// A VM that neither the pair nor the journals know (2), a node without systemd's journal (4), neither node answers (5).
+/// Exit code 2 if neither the pair nor the journals know the VM, 4 if a node has no systemd journal, 5 if neither node
+/// responds.
 pub fn run(setup: &Setup, vm: Option<&str>, days: u16, format: Format) -> Result<()> {
     let (answers, (mut events, away)) = (&setup.answers, query(setup, days)?);
     if let Some(name) = vm {
@@ -47,10 +49,8 @@ fn days_ago(days: u16) -> Timestamp {
     Timestamp::now() - SignedDuration::from_hours(24 * i64::from(days))
 }
 
-/// All events of the journals and at least so many `days` of the audit logs, oldest first; and the node that can't be reached.
-///
-/// # Errors
-/// As [`run`].
+/// Returns all events in the journals and at least `days` days of the audit logs, oldest first, and the name of the
+/// unreachable node, if any. Fails like [`run`].
 pub fn query(setup: &Setup, days: u16) -> Result<(Vec<Event>, Vec<&str>)> {
     let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
     let reads = [journal::reads(days_ago(days.saturating_add(1))), vec![("cluster", Cmd::read(CRM_MON))]].concat();
@@ -58,7 +58,7 @@ pub fn query(setup: &Setup, days: u16) -> Result<(Vec<Event>, Vec<&str>)> {
     let mut away = Vec::new();
     for (node, reply) in answers.names().into_iter().zip(&replies) {
         match reply {
-            // Without a matching line, journalctl ends with 1 too.
+            // journalctl also exits with 1 when no line matches.
             Ok(outputs)
                 if outputs["lines"].ok() || outputs["lines"].code == 1 && outputs["lines"].stderr.is_empty() => {}
             Ok(outputs) => {
@@ -72,14 +72,14 @@ pub fn query(setup: &Setup, days: u16) -> Result<(Vec<Event>, Vec<&str>)> {
     let view = replies.iter().flatten().find_map(|outputs| cluster_view(&outputs["cluster"]).ok());
     let others: Vec<&str> =
         view.iter().flat_map(|it| &it.resources).filter(|it| !it.is_vm()).map(|it| it.id.as_str()).collect();
-    // A VM that was removed since is still one.
+    // Decide by exclusion, so that a VM that has since been removed still counts as a VM.
     let is_other = |id: &str| others.contains(&id) || id.starts_with("fence-") || NO_VMS.contains(&id);
     let is_vm = |id: &str| answers.vm(id).is_some() || view.is_some() && !is_other(id);
     let events = timeline::events(answers.names(), replies.each_ref().map(|it| it.as_ref().ok()), is_vm);
     Ok((events, away))
 }
 
-/// Its time and its sentence.
+/// Formats an event as its time and its description.
 pub fn describe(event: &Event) -> [String; 2] {
     let time = crate::time::show(event.time);
     let outage = event.outage.map(|Outage { cause, seconds }| {

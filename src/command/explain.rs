@@ -1,5 +1,5 @@
-//! `hapair explain ID`: what a step changes on which node and in which files, how long it takes, how to undo it, and why; with
-//! the values of a pair.
+//! `hapair explain ID`: what a step changes on which node and in which files, how long it takes, how to undo it, and
+//! why it is needed. The page uses the values of a specific pair.
 
 mod operation;
 
@@ -19,10 +19,8 @@ use crate::plan::step::Target;
 use crate::plan::undo;
 use crate::run::setup::Setup;
 
-/// The page about a step or an operation. Contacts no node.
-///
-/// # Errors
-/// When there is no such step, or the answers can't be carried out.
+/// Renders the page about a step or an operation, without contacting a node. Fails if `id` is unknown or no plan can be
+/// made from the answers.
 pub fn page(mut setup: Setup, id: &str) -> Result<String> {
     if let Err(unknown) = known(&setup.catalog, id) {
         let library = Library::load(setup.places.steps_dir.as_deref())?;
@@ -31,7 +29,7 @@ pub fn page(mut setup: Setup, id: &str) -> Result<String> {
         }
         return operation::page(&setup, &library, id);
     }
-    // Rendering the other steps would be most of the work. All that matters of them is whether an undo also stops the cluster.
+    // Rendering the other steps would be most of the work. They only matter for whether an undo also stops the cluster.
     for other in setup.catalog.steps.iter_mut().filter(|step| step.id != id) {
         other.actions.retain(|entry| entry.is("ring"));
     }
@@ -117,7 +115,7 @@ fn titles(actions: &[PlannedAction], names: &[String; 2]) -> Vec<String> {
     lines
 }
 
-/// The files that are written; with the node's name if only one node has them.
+/// Lists the files that are written, with the node's name if only one node has the file.
 fn files(actions: &[PlannedAction], names: &[String; 2]) -> Vec<String> {
     let [first, second] = At::BOTH
         .map(|at| actions.iter().filter_map(|action| action.on(at)).flat_map(paths).collect::<BTreeSet<String>>());
@@ -129,7 +127,7 @@ fn files(actions: &[PlannedAction], names: &[String; 2]) -> Vec<String> {
     first.union(&second).map(on).collect()
 }
 
-/// The files that an action writes, including those of which only a part is hapair's.
+/// Returns the files that an action writes, including files that hapair manages only in part.
 fn paths(action: &Action) -> Vec<String> {
     let whole = action.files().into_iter().map(|file| file.path);
     let others = match action {
@@ -179,7 +177,7 @@ mod tests {
         for name in Library::load(None).expect("operations").names() {
             let page = page(setup(), name).expect(name);
             assert!(page.contains("Usage: hapair ") && !page.contains("{{"), "{page}");
-            // A battery does not wait, and a way back has to be open.
+            // UPS operations can't wait, and a rollback must always be possible.
             let is_never_refused = name.starts_with("ups-") || name == "readdress-untry";
             assert!(page.contains("Refused if") || is_never_refused, "{page}");
         }

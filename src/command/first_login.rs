@@ -1,9 +1,9 @@
-//! What to type to get into a new VM.
+//! Instructions for logging in to a new VM.
 
 use crate::answers::{HypervisorKind, Os, Vm};
 use crate::run::setup::Setup;
 
-/// For a VM from a cloud image or with an installer.
+/// Returns the instructions for a VM made from a cloud image or with an installer, and `None` for other VMs.
 pub(super) fn advice(setup: &Setup, vm: &Vm) -> Option<String> {
     let (name, own) = (&vm.name, &vm.provisioning);
     if !own.iso.is_empty() {

@@ -1,7 +1,7 @@
-//! Revokes the SSH keys of machines that a node once was.
+//! Revokes the SSH keys of a node's former machines.
 //!
-//! A key in root's `authorized_keys` counts as a node's if its comment is `root@NODE`, or if hapair has added the line. Such a key that
-//! the node no longer has is on a machine or a disk that has left the pair.
+//! A key in root's `authorized_keys` belongs to a node if its comment is `root@NODE`, or if hapair added the line. If
+//! the node no longer has such a key, the key is on a machine or a disk that has left the pair.
 
 use std::collections::BTreeSet;
 
@@ -18,10 +18,10 @@ use crate::run::setup::Setup;
 const AUTHORIZED: &str = "/root/.ssh/authorized_keys";
 const SCRIPT: &str = include_str!("former_keys.sh");
 
-/// Removes the former keys of a node from its peer and from the witness. A witness that does not answer is left out, with a warning.
+/// Removes a node's former keys from its peer and from the witness. An unreachable witness is skipped with a warning.
 ///
 /// # Errors
-/// A node that does not answer (5), a file that can't be read or written (1).
+/// Exit code 5 if a node does not respond, 1 if a file can't be read or written.
 pub(super) fn revoke(setup: &Setup, at: At) -> Result<()> {
     let pair = setup.connect(true)?;
     let (own, peer, first) = (pair.at(at), pair.at(at.peer()), pair.at(At::First));
@@ -33,7 +33,8 @@ pub(super) fn revoke(setup: &Setup, at: At) -> Result<()> {
     let written = output(peer, &content(&format!("/var/lib/hapair/written/{}", backup_name(AUTHORIZED))))?;
     let held = output(own, &Cmd::read_sh(&format!("{SCRIPT}\nheld /root/.ssh"), [""; 0]))?;
     let former = former_keys(&on_peer, &written, &own.name, &held);
-    // The witness first: only the peer's file tells whose key has another comment.
+    // Clean the witness first: a key with a different comment can be attributed to the node only through the peer's
+    // file.
     if setup.answers.witness.is_some() {
         match exec(first, &content(AUTHORIZED).on_witness())? {
             lost if lost.code == UNREACHED => say(&format!(
@@ -70,8 +71,9 @@ fn output(node: &Node, cmd: &Cmd) -> Result<String> {
     Ok(output.text())
 }
 
-/// The keys of `node` in `authorized` that are not in `held`, each in Base64. `written` has the checksum of each version of the file that
-/// hapair has written. Each of those ended with the key that hapair added, which tells the keys of releases that kept any comment.
+/// Returns the Base64 keys of `node` that are in `authorized` but not in `held`. `written` contains the checksum of
+/// each version of the file that hapair has written. Each such version ended with the key that hapair added, which
+/// identifies keys added by releases that preserved the key's original comment.
 fn former_keys<'a>(authorized: &'a str, written: &str, node: &str, held: &str) -> BTreeSet<&'a str> {
     let (comment, mut so_far) = (format!("root@{node}"), Sha256::new());
     let lines = authorized.split_inclusive('\n').filter(|line| {
@@ -80,7 +82,7 @@ fn former_keys<'a>(authorized: &'a str, written: &str, node: &str, held: &str) -
         let is_its = line.split_whitespace().next_back() == Some(&comment) || written.lines().any(|it| it == sum);
         is_its && !line.trim_start().starts_with('#')
     });
-    // Every key begins with the length of its type's name, in four bytes.
+    // A key starts with the four-byte length of its type name, which is "AAAA" in Base64.
     let keys = lines.filter_map(|line| line.split_whitespace().find(|word| word.starts_with("AAAA")));
     keys.filter(|key| !held.split_whitespace().any(|word| word == *key)).collect()
 }

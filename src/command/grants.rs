@@ -1,4 +1,4 @@
-//! An operator's rights are for one VM, and not for whichever VM has that name later.
+//! Ties an operator's rights to one VM, so that they do not pass to a later VM with the same name.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +10,9 @@ use crate::pair::users::{Role, User};
 use crate::run::config::Config;
 use crate::run::setup::Setup;
 
-/// Before the pair stores answers in which VMs come or go: takes every name that does not stay from its operators, and returns a note for
-/// each operator. A node that is down gets the change with the list of users, before it admits anyone but viewers.
+/// Revokes operators' rights for the names of all VMs that `next` adds or removes, and returns a message per affected
+/// operator. Called before the pair stores the new answers. A node that is down receives the change with the user list,
+/// before it admits anyone but viewers.
 pub(super) fn withdraw(next: &Setup, pair: &Pair) -> Result<Vec<String>> {
     let Some(head) = next.config.as_ref().and_then(Config::head) else { return Ok(Vec::new()) };
     let stored = head.document().settings();

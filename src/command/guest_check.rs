@@ -1,5 +1,5 @@
-//! `hapair guest-check`, on a node: asks its guests whether they work, and notes for `hapair status` those that have been silent for
-//! too long. A timer runs it. It needs neither the answers nor the other node.
+//! `hapair guest-check`, run by a timer on each node: probes the node's guests, and records those that have been
+//! unresponsive for too long for `hapair status`. The check needs neither the answers nor the other node.
 
 #[cfg(test)]
 mod tests;
@@ -21,31 +21,33 @@ use crate::pair::{cluster, drbd, health};
 
 const VIRSH: [&str; 4] = ["virsh", "-q", "-c", "qemu:///system"];
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
-/// The VMs' agent leaves this much of a start's time.
+/// The part of a VM's start timeout that the resource agent leaves for this wait.
 const LONGEST_WAIT: Duration = Duration::from_secs(120);
 
-/// What earlier checks have seen of one run of a guest. Times are seconds of the node's uptime, which nobody can set.
+/// What earlier checks have seen of one run of a guest. Times are seconds of the node's uptime, which is unaffected by
+/// clock changes.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Record {
-    /// Which run, and which check.
+    /// Identifies the guest's run and the check's target.
     subject: String,
     silent_since: u64,
-    /// When it was last seen with a frozen disk, which is not its fault.
+    /// When the guest was last seen with suspended disk I/O, which is not the guest's fault.
     excused_at: u64,
     has_answered: bool,
 }
 
 struct Host<'a> {
     node: &'a dyn Transport,
-    /// Where /proc and /run are.
+    /// The folder that contains `proc` and `run`.
     root: &'a Path,
     is_xen: bool,
 }
 
-/// Checks all guests that run here. With `awaited`, waits instead until that one answers, if another VM comes after it.
+/// Checks all guests that run on this node. With `awaited`, instead waits until that guest responds, provided that
+/// another VM starts after it.
 ///
 /// # Errors
-/// Without the table, or if a result can't be noted or a guest can't be switched off.
+/// If the table of checks is missing, a result can't be recorded, or a guest can't be powered off.
 pub fn run(awaited: Option<&str>) -> Result<()> {
     let text = fs::read(TABLE).with_context(|| format!("reading {TABLE}, which a node has if a VM has a `check`"))?;
     let table: Table =
@@ -62,7 +64,7 @@ pub fn run(awaited: Option<&str>) -> Result<()> {
 }
 
 impl Host<'_> {
-    /// Side by side, since each silent guest takes its time.
+    /// Checks the guests in parallel, since each unresponsive guest takes until its timeout.
     fn check_all(&self, guests: &[Guest]) -> Result<()> {
         fs::create_dir_all(self.root.join("run/hapair")).context("creating /run/hapair")?;
         std::thread::scope(|scope| {
@@ -76,7 +78,7 @@ impl Host<'_> {
     fn check(&self, guest: &Guest) -> Result<()> {
         let (record_path, hung_path) = (self.note("check", guest), self.note("hung", guest));
         let Some(instance) = self.instance(&guest.vm) else {
-            // Mostly neither is there.
+            // Usually neither file exists.
             let _ = [record_path, hung_path].map(fs::remove_file);
             return Ok(());
         };
@@ -99,11 +101,11 @@ impl Host<'_> {
             return Ok(());
         }
         fs::write(hung_path, format!("{silence}\n"))?;
-        // If it has never answered, the check may be wrong, and a restart would not help.
+        // If the guest has never responded, the check may be misconfigured, and a restart would not help.
         let is_to_blame = record.has_answered
             && now.saturating_sub(record.excused_at) >= guest.check.timeout
             && !self.has_disk(guest, |disk| disk.is_busy);
-        // While the cluster was asked, the guest may have been moved or started anew.
+        // The guest may have been migrated or restarted while the cluster was queried.
         let is_same = || self.instance(&guest.vm).as_ref() == Some(&instance);
         if guest.check.on_hang == OnHang::Restart && is_to_blame && self.would_be_restarted(&guest.vm) && is_same() {
             say(&format!("{} has not answered for {silence} s ({}): cutting its power", guest.vm, guest.check.target));
@@ -128,7 +130,8 @@ impl Host<'_> {
         self.read("proc/uptime").and_then(|text| text.split('.').next()?.parse().ok()).context("reading /proc/uptime")
     }
 
-    /// What tells this run of a guest from others; `None` if it does not run here, or is paused.
+    /// Returns an id that distinguishes this run of a guest from others, or `None` if the guest is paused or does not
+    /// run on this node.
     fn instance(&self, vm: &str) -> Option<String> {
         if self.is_xen {
             let list = self.succeeds(&Cmd::read(["xl", "list", vm]))?.text();
@@ -137,7 +140,7 @@ impl Host<'_> {
             };
             return (!state.contains('p')).then(|| id.to_owned());
         }
-        // Not through libvirt, which may itself be waiting for this guest.
+        // Read libvirt's state files directly, because libvirt itself may be blocked on this guest.
         self.read(&format!("run/libvirt/qemu/{vm}.xml")).filter(|xml| xml.contains("<domstatus state='running'"))?;
         Some(self.read(&format!("run/libvirt/qemu/{vm}.pid"))?.trim().to_owned())
     }
@@ -157,7 +160,8 @@ impl Host<'_> {
         devices.iter().any(|device| device.minor.is_some_and(|it| it % drbd::VOLUMES == guest.minor) && test(device))
     }
 
-    /// A guest that the cluster leaves alone would stay off, and one that it stops or moves is not to be disturbed.
+    /// Whether the cluster would restart the guest after a power-off. An unmanaged guest would stay off, and a guest
+    /// that is being stopped or migrated must not be disturbed.
     fn would_be_restarted(&self, vm: &str) -> bool {
         let view = self.succeeds(&Cmd::read(cluster::CRM_MON)).and_then(|output| health::cluster_view(&output).ok());
         let resource = view.iter().flat_map(|view| &view.resources).find(|resource| resource.id == vm);

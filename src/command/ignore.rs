@@ -2,10 +2,8 @@
 
 use crate::exit::WrongUsage;
 
-/// `ignore` may name the command's own `checks`, and those of the preflight, so that a script can pass the same options to every command.
-///
-/// # Errors
-/// When a name is not that of such a check.
+/// Checks that each name in `ignore` is one of the command's own `checks` or a preflight check. Preflight checks are
+/// accepted so that a script can pass the same options to every command.
 pub fn may_ignore_live(ignore: &[String], checks: &[&str]) -> Result<(), WrongUsage> {
     let unknown = |name: &&String| !checks.contains(&name.as_str()) && may_ignore(std::slice::from_ref(*name)).is_err();
     ignore.iter().find(unknown).map_or(Ok(()), |name| {
@@ -14,9 +12,6 @@ pub fn may_ignore_live(ignore: &[String], checks: &[&str]) -> Result<(), WrongUs
 }
 
 /// Accepts only names of preflight checks that can be ignored.
-///
-/// # Errors
-/// When a name is not that of such a check.
 pub fn may_ignore(names: &[String]) -> anyhow::Result<()> {
     crate::judge::preflight::checks::may_ignore(names).map_err(|why| WrongUsage(why).into())
 }

@@ -36,11 +36,10 @@ pub enum Extent {
     CatchUp,
 }
 
-/// What to run, and how to show it.
+/// The options of an install run.
 pub struct Run<'a> {
-    /// Which nodes it needs, and how much it does.
     pub extent: Extent,
-    /// `install`, `step drbd-sync`.
+    /// The command's name, such as `install` or `step drbd-sync`.
     pub command: String,
     /// Ids of the steps; all if `None`.
     pub steps: Option<Vec<String>>,
@@ -48,16 +47,16 @@ pub struct Run<'a> {
     pub with_needs: bool,
     /// When run on one of the nodes: continue automatically after its reboot.
     pub continue_after_reboot: bool,
-    /// The pair keeps the answers.
+    /// Whether the answers are stored on the pair.
     pub stores: bool,
-    /// [`super::join`] has started it.
+    /// Whether [`super::join`] started this run.
     pub is_part_of_join: bool,
     /// The options of every operation.
     pub options: Options<'a>,
 }
 
 impl<'a> Run<'a> {
-    /// All steps, as part of this command.
+    /// A run of all steps, as part of `command`.
     pub fn whole(command: &str, options: Options<'a>) -> Self {
         Self {
             extent: Extent::Pair,
@@ -72,10 +71,8 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Adds to the answers the sizes of disks that they leave to their images, since these may be deleted afterwards; then runs it.
-///
-/// # Errors
-/// An image that can't be used; otherwise as [`run`].
+/// Like [`run`], but first writes the sizes that disks take from their images into the answers, since the images may be
+/// deleted afterwards. Also fails if an image can't be used.
 pub fn run_with_images(setup: Setup, how: &Run<'_>) -> Result<u8> {
     if !how.options.dry_run {
         measure::download_images(setup.answers.vms.iter().flat_map(Vm::disks).filter(|disk| disk.bytes == 0))?;
@@ -85,7 +82,7 @@ pub fn run_with_images(setup: Setup, how: &Run<'_>) -> Result<u8> {
     ended.map_or_else(|| run(&setup, how), Ok)
 }
 
-/// The setup with the sizes of all images in the text of its answers.
+/// Returns the setup with the sizes of all images written into the text of its answers.
 pub(super) fn with_sizes(mut setup: Setup) -> Result<Setup> {
     let measured = setup.measure()?;
     if measured.is_empty() {
@@ -98,10 +95,10 @@ pub(super) fn with_sizes(mut setup: Setup) -> Result<Setup> {
     Ok(Setup { warnings: setup.warnings, told: setup.told, ..next })
 }
 
-/// Runs it.
+/// Runs the install, and returns the exit code.
 ///
 /// # Errors
-/// What ended it before the first event: a held lock (7), a journal that can't be read.
+/// Only for failures before the first event: the lock is held (exit code 7), or the journal can't be read.
 pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
     let may_prepare = run.steps.is_none() && !run.options.dry_run && run.extent != Extent::CatchUp;
     match attempt(setup, run, may_prepare)? {
@@ -114,13 +111,15 @@ pub fn run(setup: &Setup, run: &Run<'_>) -> Result<u8> {
     }
 }
 
-/// The links between the nodes and their package sources can only be tested once they are there. So machines that need the first steps
-/// for that get these in a run of their own, and are then surveyed anew.
+/// The outcome of one attempt at an install.
+///
+/// The links between the nodes and their package sources can be tested only once they exist. Machines that need the
+/// first steps for this get those steps in a separate pass (`Prepared`), and are then surveyed again.
 enum Pass {
     Prepared,
     /// A node has run the commands that it had missed, so the survey is out of date.
     Replayed,
-    /// Nothing was done: the second node has to join one that has begun alone.
+    /// Nothing was done: the second node has to join a node that was installed alone.
     Joins,
     Ended(u8),
 }
@@ -139,7 +138,7 @@ fn attempt(setup: &Setup, run: &Run<'_>, may_prepare: bool) -> Result<Pass> {
         Err(error) => error,
     };
     let mut failure = error.downcast::<Failure>()?;
-    // The engine shows its own failures; those from before it started have no step.
+    // The engine reports its own failures. Failures from before the engine started have no step.
     if failure.step.is_none() {
         failure.resume.get_or_insert_with(|| run.options.retry.as_ref().unwrap_or(&run.options.resume).clone());
         log.say(&Event::Failed(failure.clone()))?;
@@ -153,7 +152,7 @@ fn prepare(session: &Session<'_>, runner: &Runner<'_>, whole: &Plan) -> Result<P
     plan.steps.retain(|step| ["prepare", "addresses"].contains(&step.step.id.as_str()) && step.skipped.is_none());
     let mut operation = Operation::new(plan, Some("The machines are prepared; the install goes on.".to_owned()));
     operation.preflight = Some(Box::new(|| {
-        // Its warnings come with the second run.
+        // The second pass reports the preflight's warnings.
         check(session, false, &whole.packages(), &|_| Ok(()))?;
         runner.refuse(session, whole)
     }));
@@ -197,7 +196,7 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     };
     let new: Vec<&Vm> = setup.answers.vms.iter().filter(|vm| !survey.found.defined.contains(&vm.name)).collect();
     let downloads = plan.step("vms").is_some() && !run.options.dry_run;
-    // An install that is continued may have defined its VMs already.
+    // A resumed install may already have defined its VMs.
     let history = runner.history()?;
     let is_continued = journal::is_first_install_unfinished(&history);
     let program = plan.only(|action| matches!(action.any(), Some(Action::OwnProgram(_))));
@@ -211,7 +210,8 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
         for text in settled.into_iter().chain(taken).chain(notes(setup, survey, &history)) {
             warn(text)?;
         }
-        // Nobody is there to give `--ignore`, and the node that is ahead has passed the checks for these changes.
+        // A catch-up runs unattended, so nobody can pass `--ignore`. The node that is ahead has already passed the
+        // checks for these changes.
         if run.extent != Extent::CatchUp {
             check(&session, single || is_daily, &packages, &warn)?;
         }
@@ -243,7 +243,8 @@ fn go(setup: &Setup, run: &Run<'_>, runner: &Runner<'_>, may_prepare: bool) -> R
     runner.execute(&session, operation).map(Pass::Ended)
 }
 
-/// Runs the commands that a node has missed, if it is back and there are any. Returns what the attempt comes to, unless it goes on.
+/// Runs the commands that a returning node has missed, if any. Returns the attempt's outcome, or `None` if the attempt
+/// continues.
 fn replay(session: &Session<'_>, run: &Run<'_>, runner: &Runner<'_>) -> Result<Option<Pass>> {
     let Some(ahead) = session.ahead.filter(|_| session.absent.is_none()) else {
         return Ok((run.extent == Extent::CatchUp).then_some(Pass::Ended(exit::DONE)));
@@ -256,7 +257,7 @@ fn replay(session: &Session<'_>, run: &Run<'_>, runner: &Runner<'_>) -> Result<O
     Ok(Some(if code == exit::DONE && !run.options.dry_run { Pass::Replayed } else { Pass::Ended(code) }))
 }
 
-/// The steps that end what this install finishes.
+/// Returns the final steps that complete a pending address change or catch-up.
 fn last_steps(session: &Session<'_>, is_daily: bool) -> Vec<PlannedStep> {
     let has_new_addresses = session.survey.records.iter().any(|record| record.unfinished.contains_key(ADDRESSES));
     let addresses = (has_new_addresses && !is_daily).then(readdress::last_step);
@@ -264,7 +265,8 @@ fn last_steps(session: &Session<'_>, is_daily: bool) -> Vec<PlannedStep> {
     addresses.into_iter().chain(caught_up).collect()
 }
 
-/// What is missing on the nodes where this build of hapair does not run. `program` is the part of the plan that copies it.
+/// Returns a warning for each node on which this build of hapair does not run. `program` is the part of the plan that
+/// copies the binary.
 fn without_program(session: &Session<'_>, program: &Plan) -> Vec<String> {
     let Some(action) = program.steps.first().and_then(|step| step.actions.first()?.any()) else { return Vec::new() };
     let lacks = At::both(|at| {
@@ -283,20 +285,20 @@ fn without_program(session: &Session<'_>, program: &Plan) -> Vec<String> {
     lacks.into_iter().flatten().collect()
 }
 
-/// Saves the records of the nodes after a run: if a node loses its record, the state folder still has it.
+/// Saves the nodes' records to the state folder after a run, in case a node loses its record.
 fn learn(session: &Session<'_>) -> Result<()> {
     let (setup, mut install) = (session.setup, session.install.clone());
     let read = record::read(&setup.answers.storage.resource);
-    // If a node does not answer now, the next run reads its record.
+    // If a node does not respond, the next run reads its record.
     install.learn(&At::both(|at| session.pair.at(at).exec(&read).as_ref().map(record::parse).unwrap_or_default()));
     install.keep(&setup.state)
 }
 
-/// The preflight. Warnings and ignored findings are reported, and so end up in the journal; errors refuse the run. `part`: not the
-/// whole install.
+/// Runs the preflight. Warnings and ignored findings are reported, and so end up in the journal. Errors refuse the run.
+/// `part` is true if only a part of the install runs.
 ///
 /// # Errors
-/// A [`Failure`]: a refusal (4), a node that can't be queried (5).
+/// A [`Failure`] with exit code 4 for a refusal, or 5 if a node can't be queried.
 pub(super) fn check(
     session: &Session<'_>,
     part: bool,
@@ -372,7 +374,8 @@ fn notes(setup: &Setup, survey: &Survey, lines: &[journal::Line]) -> Vec<String>
     notes
 }
 
-/// The steps to run. A single step also gets the steps that it needs and that are not done, or is refused if these may not run.
+/// Returns the steps to run. A single step is extended by its unfinished prerequisites, or refused if `with_needs` is
+/// not set.
 fn steps(session: &Session<'_>, run: &Run<'_>, plan: &Plan) -> Result<Option<Vec<String>>> {
     let Some(ids) = &run.steps else { return Ok(None) };
     let mut wanted = ids.clone();
@@ -386,7 +389,8 @@ fn steps(session: &Session<'_>, run: &Run<'_>, plan: &Plan) -> Result<Option<Vec
     Ok(Some(wanted))
 }
 
-/// What was built, and what to do next. What was done is shown above it. `messaging`: the platform's.
+/// Returns the closing lines: what was built, and what to do next. `messaging` is the platform's cluster messaging
+/// layer.
 fn summary(setup: &Setup, messaging: &str, changed: usize, single: bool) -> Vec<String> {
     if changed == 0 {
         return vec![NOTHING_TO_DO.to_owned()];
@@ -467,7 +471,7 @@ mod tests {
             lines.iter().any(|line| line.starts_with("The answers are in tests/examples/tutorial.yaml:")),
             "{lines:#?}"
         );
-        // The recommended layout has one too.
+        // The recommended layout has a drill too.
         let mut own = load("tutorial.yaml");
         own.answers.storage.layout = Layout::DrbdPerVm;
         assert!(summary(&own, "corosync", 3, false).iter().any(|line| line.contains("hapair drill")));

@@ -5,7 +5,8 @@ use crate::plan::action::Action;
 use crate::plan::action::backup_job::BackupJob;
 use crate::plan::{Plan, PlannedAction};
 
-/// Gives the results of a plan's jobs after it has run: for each its VM, the first word, the rest, and how much it has read.
+/// Returns a closure that collects the results of a plan's jobs after the plan has run. Each result consists of the VM,
+/// the first word of the job's report, the rest of the report, and the number of bytes read.
 pub(super) fn results(plan: &Plan) -> impl FnOnce() -> Vec<(String, String, String, Option<u64>)> + use<> {
     let actions = plan.steps.iter().flat_map(|step| &step.actions).flat_map(PlannedAction::each);
     let jobs: Vec<BackupJob> = actions

@@ -1,4 +1,5 @@
-//! What an install does when the second node joins one that has begun alone: it proves the fencing last, since the VMs have to move for it.
+//! The install of a second node that joins a node that was installed alone. The fencing is proved last, since the VMs
+//! have to migrate for the proof.
 
 use anyhow::{Result, ensure};
 
@@ -14,7 +15,7 @@ use crate::run::failure::refused;
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
-/// Runs all steps of an install; the flag says that the join is still under way.
+/// Runs all steps of an install. The flag is true while the join is still in progress.
 type Install<'a> = &'a dyn Fn(&Setup, &Options<'_>, bool) -> Result<u8>;
 
 /// Returns the exit code.
@@ -44,7 +45,7 @@ pub(super) fn run(setup: &Setup, command: &str, options: &Options<'_>, install: 
         if code != exit::DONE || options.dry_run {
             return Ok(code);
         }
-        // For the limits that follow from what the proofs have measured.
+        // Install again, to apply the limits that are derived from the proofs' measurements.
         install(setup, options, false)
     })
 }

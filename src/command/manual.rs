@@ -1,8 +1,8 @@
-//! A plan in the form of a manual: the commands that install a new pair, step by step, with what the reader has to wait for and
-//! to decide. `plan --format sh` and docs/walk-through.md are generated from this.
+//! A plan in the form of a manual: the commands that install a new pair, step by step, with what the reader has to wait
+//! for and to decide. `plan --format sh` and docs/walk-through.md are generated from this.
 //!
-//! Nothing is duplicated here: the commands, the check before them and the wait after them come from the action itself. What only
-//! a node can tell at that point ([`Told`]) is read from it there.
+//! The commands, the check before them and the wait after them all come from the action itself, so nothing is
+//! duplicated here. Values that are known only at run time ([`Told`]) are read from the node at that point.
 
 pub mod shell;
 
@@ -14,16 +14,14 @@ use crate::plan::action::{Order, Scope, Told};
 use crate::plan::step::Target;
 use crate::plan::{PlannedAction, PlannedStep};
 
-/// On which nodes.
+/// The nodes that an item applies to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Who {
-    /// The same on both.
     Both,
-    /// On one.
     One(At),
 }
 
-/// One thing to do.
+/// The instruction of an item.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum What {
     /// Run a command.
@@ -34,41 +32,36 @@ pub enum What {
     Wait {
         /// What to wait for, in words.
         what: String,
-        /// The line.
+        /// The shell condition.
         shell: String,
         /// The limit in seconds.
         limit: u64,
     },
-    /// Show the output of this read, for the reader to judge.
+    /// Show the output of this query, for the reader to evaluate.
     Look(Cmd),
     /// The question that the reader has to answer, in words.
     Decide(String),
 }
 
-/// One thing to do, and where.
+/// An instruction and the nodes that it applies to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Item {
-    /// On which nodes.
     pub who: Who,
-    /// What.
     pub what: What,
 }
 
-/// An action of a step: its title and what to do. Empty for actions in which hapair only reads.
+/// An action of a step: its title and its instructions. Has no items if hapair only reads during the action.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Part {
-    /// One line for people.
+    /// A one-line description.
     pub title: String,
-    /// In order.
     pub items: Vec<Item>,
-    /// Placeholders in them for what the nodes tell at that point.
+    /// The placeholders in `items` for values that are read from the nodes at run time.
     pub told: Vec<Told>,
 }
 
-/// What a step does on a new pair, in order.
-///
-/// # Errors
-/// When an action can't name its commands without querying a node.
+/// Returns what a step does on a new pair, in order. Fails if an action can't list its commands without querying a
+/// node.
 pub fn parts(step: &PlannedStep) -> Result<Vec<(&PlannedAction, Part)>> {
     let mut parts = Vec::new();
     match step.step.on {
@@ -94,10 +87,7 @@ pub fn parts(step: &PlannedStep) -> Result<Vec<(&PlannedAction, Part)>> {
     Ok(parts.into_iter().filter(|(_, part)| !part.items.is_empty()).collect())
 }
 
-/// What an action does on these nodes.
-///
-/// # Errors
-/// As [`parts`].
+/// Returns what an action does on the given nodes. Fails like [`parts`].
 pub fn part(action: &PlannedAction, nodes: &[At]) -> Result<Part> {
     let mut part = Part { title: String::new(), items: Vec::new(), told: Vec::new() };
     for (at, instance) in action.each().filter(|(at, _)| action.is_pair() || nodes.contains(at)) {
@@ -121,7 +111,7 @@ pub fn part(action: &PlannedAction, nodes: &[At]) -> Result<Part> {
     Ok(part)
 }
 
-/// A command of an action, with the check that may make it unnecessary.
+/// Turns an action's write command into an item, with the check that may make the command unnecessary.
 pub fn ordered(action: &Action, order: Order) -> Item {
     let what = match action {
         Action::Command(command) => What::Unless(script(&command.unless), order.cmd),
@@ -130,8 +120,9 @@ pub fn ordered(action: &Action, order: Order) -> Item {
     Item { who: Who::One(order.at), what }
 }
 
-/// The wait after an action's commands. Actions that are complete when their commands return need none, nobody cuts the link
-/// by hand, and a pair that is built by hand has no cluster yet when it is checked for a standby.
+/// Returns the wait that follows an action's commands. There is none for actions that are complete when their commands
+/// return, for the link cut (nobody cuts the link by hand), and for the standby check (a pair built by hand has no
+/// cluster yet at that point).
 pub fn waited(action: &Action, at: At) -> Option<Item> {
     if matches!(
         action,
@@ -154,7 +145,8 @@ fn script(words: &[String]) -> String {
     }
 }
 
-/// Merges identical items for the two nodes into one for both: if the lists of both nodes are the same, or item by item.
+/// Merges identical items of the two nodes into items for both: the whole lists if they are equal, and otherwise
+/// adjacent items.
 fn joined(items: Vec<Item>) -> Vec<Item> {
     let of = |at: At| -> Vec<&What> {
         items.iter().filter(|item| item.who == Who::One(at)).map(|item| &item.what).collect()

@@ -1,4 +1,4 @@
-//! `hapair node`: planned work on one node. This has the preconditions; the steps are in `steps/operations`.
+//! `hapair node`: planned work on one node. This module checks the preconditions; the steps are in `steps/operations`.
 
 use anyhow::Result;
 use serde_json::json;
@@ -17,7 +17,7 @@ use crate::run::failure::{Failure, refused, unreachable};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
-/// The precondition that each VM can move while it runs.
+/// The precondition that each VM can be live-migrated.
 pub const LIVE_MIGRATION: &str = "live-migration";
 pub(super) const MEMORY_SHORT: &str = "memory-short";
 const RESYNC: &str = "resync";
@@ -30,18 +30,19 @@ const SEE_STATUS: &str = "`hapair status` says what to do";
 /// What to do with a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NodeOperation {
-    /// Move its VMs away, and keep it in standby.
+    /// Migrate the node's VMs away, and keep the node in standby.
     Drain,
     /// End the standby, and wait for the resync.
     Resume,
-    /// Drain, reboot and resume it.
+    /// Drain, reboot and resume the node.
     Reboot,
 }
 
-/// Runs it, and returns the exit code.
+/// Runs the operation, and returns the exit code.
 ///
 /// # Errors
-/// An unknown node (2), a state in which it is not safe (4), a needed node that does not answer (5), a held lock (7).
+/// Exit code 2 for an unknown node, 4 if the operation is unsafe in the current state, 5 if a required node does not
+/// respond, 7 if the lock is held.
 pub fn run(setup: &Setup, name: &str, request: NodeOperation, options: &Options<'_>) -> Result<u8> {
     let at = node_named(&setup.answers, name)?;
     let (verb, needs) = match request {
@@ -62,8 +63,8 @@ pub fn run(setup: &Setup, name: &str, request: NodeOperation, options: &Options<
     runner.execute(&session, Operation { preview: ignored, ..Operation::load(setup, &invocation)? })
 }
 
-/// Checks the preconditions of a request. Returns the invocation of `file` with the variables for its steps, and the warnings: what
-/// `--ignore` has waived, and what a restart would end.
+/// Checks the preconditions of a request. Returns the invocation of `file` with the variables for its steps, and the
+/// warnings: the findings that `--ignore` has waived, and the jobs that a reboot would abort.
 pub(super) fn prepare(
     setup: &Setup,
     status: &ClusterStatus,
@@ -96,7 +97,7 @@ pub(super) fn prepare(
         "node": name,
         "peer": peer,
         "vms": vms.join(" "),
-        // Only hapair's own agent can move a guest without the cluster.
+        // Only hapair's own resource agent can migrate a guest without the cluster.
         "movable": if setup.answers.storage.layout == Layout::DrbdPerVm { vms.join(" ") } else { String::new() },
         "evacuation": setup.answers.evacuation_time(),
         "resync": minors.is_some(),
@@ -107,7 +108,7 @@ pub(super) fn prepare(
     Ok((Invocation::new(file, variables), (!checks.ignored.is_empty()).then(|| checks.ignored.join("\n"))))
 }
 
-/// Whether DRBD goes on running on a node in standby.
+/// Whether DRBD keeps running on a node in standby.
 pub(super) fn mirrors_in_standby(answers: &Answers) -> bool {
     answers.storage.layout == Layout::DrbdPerVm || answers.storage.start == Start::Script
 }
@@ -123,12 +124,13 @@ struct Preconditions<'a> {
     at: At,
     name: &'a str,
     peer: &'a str,
-    /// What `--ignore` has waived.
+    /// Warnings about the findings that `--ignore` has waived.
     ignored: Vec<String>,
 }
 
 impl<'a> Preconditions<'a> {
-    /// Refuses with all findings of a check at once, unless it is ignored. `cost` says what ignoring it means.
+    /// Refuses with all findings of a check, unless the check is ignored. `cost` describes the consequence of ignoring
+    /// it.
     fn require(&mut self, check: &str, findings: &[String], cost: &str) -> Result<(), Failure> {
         if !findings.is_empty() && !self.setup.ignores(check) {
             return Err(refused(None, findings.join("\n  "), &format!("{SEE_STATUS}; with --ignore {check}, {cost}")));
@@ -152,7 +154,7 @@ impl<'a> Preconditions<'a> {
         }
     }
 
-    /// The pair's own mirrors.
+    /// Returns the mirrors that hapair manages: the shared mirror and those of VMs.
     fn mirrors(&self) -> impl Iterator<Item = &'a Mirror> + use<'a> {
         self.status.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty())
     }
@@ -171,7 +173,7 @@ impl<'a> Preconditions<'a> {
         }
         for mirror in self.mirrors() {
             let disk = mirror.on(at.peer()).map_or(DiskState::NotUp, Replica::disk);
-            // A copy that has lost its peer goes on calling itself UpToDate.
+            // A replica that has lost its peer still reports itself as UpToDate.
             let left_behind = |copy: &Replica| copy.devices().any(|it| it.role == Role::Primary && !it.connected());
             let is_cut_off = mirror.on(at).is_some_and(left_behind);
             if is_cut_off || disk != DiskState::UpToDate {
@@ -198,7 +200,8 @@ impl<'a> Preconditions<'a> {
         Ok(here().filter(|vm| vm.bound.is_none()).map(|vm| vm.name.as_str()).collect())
     }
 
-    /// The minor numbers of the DRBD devices to wait for; `None` if there is nothing to copy from, or the user does not want to wait.
+    /// Returns the minor numbers of the DRBD devices to wait for, or `None` if there is no resync source or the user
+    /// does not want to wait.
     fn resync(&mut self) -> Result<Option<Vec<String>>, Failure> {
         let source = self.at.peer();
         let stopped = !mirrors_in_standby(&self.setup.answers)

@@ -1,4 +1,5 @@
-//! A change to a pair as a value, and the one way to run it: lock, journal, preview, consent, engine, and the edit of the answers.
+//! Represents a change to a pair as a value, and runs all such changes in the same way: lock, journal, preview,
+//! consent, engine, and the update of the answers.
 
 mod dry_run;
 pub(super) mod hand_over;
@@ -42,22 +43,21 @@ pub struct Options<'a> {
     pub dry_run: bool,
     /// The name that gives consent without a prompt.
     pub confirm: Option<String>,
-    /// The one VM that is worked on. Its name gives consent wherever the cluster's would.
+    /// The VM that the operation works on. The VM's name is accepted as confirmation wherever the cluster's name is.
     pub vm: Option<String>,
-    /// Output format.
     pub format: Format,
-    /// Ctrl-C.
+    /// Signals Ctrl-C.
     pub cancel: &'a Cancel,
     /// The command that continues an interrupted run.
     pub resume: String,
-    /// The command to repeat instead while nothing has been changed, if that is another one.
+    /// The command to suggest instead of `resume` while nothing has been changed yet, if the two differ.
     pub retry: Option<String>,
     /// The sequence that this run is a stage of.
     pub sequence: Option<&'a Sequence>,
 }
 
 impl<'a> Options<'a> {
-    /// For a real run, which asks for consent and shows text.
+    /// The options for a real run that prompts for consent and prints text.
     pub fn new(cancel: &'a Cancel, resume: String) -> Self {
         Self {
             dry_run: false,
@@ -78,12 +78,13 @@ type Summary<'a> = Box<dyn FnOnce(usize) -> Result<Vec<String>> + 'a>;
 /// A change whose preconditions hold, ready to be shown or run.
 pub(super) struct Operation<'a> {
     pub(super) plan: Plan,
-    /// An action may be needed only because of an earlier one, so a dry run can't leave out those that are satisfied now.
+    /// Whether an action may be needed only because of an earlier action. If so, a dry run can't omit the actions that
+    /// are currently satisfied.
     pub(super) sequential: bool,
-    /// What the user has to know beforehand.
+    /// Text that is shown before the run and before any prompt.
     pub(super) preview: Option<String>,
     pub(super) consent: Option<Consent<'a>>,
-    /// Checks whose findings belong into the journal of the run.
+    /// Checks whose findings belong in the run's journal.
     pub(super) preflight: Option<Hook<'a>>,
     pub(super) edit: Option<Edit<'a>>,
     /// The command that lets the run continue by itself after a reboot of this machine.
@@ -95,24 +96,24 @@ pub(super) struct Operation<'a> {
 /// A name that the user has to type.
 pub(super) struct Consent<'a> {
     pub(super) name: &'a str,
-    /// What has this name: `this cluster`.
+    /// What the name belongs to, such as "this cluster".
     pub(super) whose: &'static str,
     pub(super) question: String,
     /// Checks the preconditions again after a prompt, which may have been open for a long time, and returns the plan to run.
     pub(super) replan: Option<Box<dyn FnOnce() -> Result<Plan> + 'a>>,
 }
 
-/// The answers that the pair is to keep, and their file if they have one.
+/// The new answers, and when to store them on the pair and in their file, if they have one.
 #[derive(Clone, Copy)]
 pub(super) enum Edit<'a> {
     /// Before the first change, so that `install` can finish an interrupted run.
     Before(&'a Setup),
-    /// After the steps have succeeded, so that the same command can.
+    /// After the steps have succeeded, so that repeating the command can finish an interrupted run.
     After(&'a Setup),
 }
 
 impl<'a> Consent<'a> {
-    /// By the cluster's name, after a sentence about the consequences.
+    /// Asks for the cluster's name, after a sentence about the consequences.
     pub(super) fn cluster(setup: &'a Setup, consequences: &str) -> Self {
         let question = format!("{consequences} Type the cluster's name to continue").trim_start().to_owned();
         Self { name: &setup.answers.cluster, whose: "this cluster", question, replan: None }
@@ -120,7 +121,7 @@ impl<'a> Consent<'a> {
 }
 
 impl<'a> Operation<'a> {
-    /// Just a plan, with what to say if it has changed something.
+    /// An operation that consists only of a plan. `summary` is printed if the plan has changed something.
     pub(super) fn new(plan: Plan, summary: Option<String>) -> Self {
         let summary = Box::new(|changed: usize| {
             let line = if changed == 0 { Some("Nothing to do: this is already the case.".to_owned()) } else { summary };
@@ -138,7 +139,7 @@ impl<'a> Operation<'a> {
         }
     }
 
-    /// The same without what it would do on a node that is down.
+    /// Removes the actions that would run on the absent node.
     pub(super) fn without(mut self, absent: Option<At>) -> Self {
         for (action, at) in
             self.plan.steps.iter_mut().flat_map(|step| &mut step.actions).filter_map(|it| Some((it, absent?)))
@@ -150,7 +151,7 @@ impl<'a> Operation<'a> {
         self
     }
 
-    /// From its file in `steps/operations`.
+    /// Loads an operation from its file in `steps/operations`.
     pub(super) fn load(setup: &'a Setup, invocation: &Invocation) -> Result<Self> {
         let library = Library::load(setup.places.steps_dir.as_deref())?;
         let rendered = library.render(invocation, &setup.templates, setup.answers.names())?;
@@ -166,7 +167,7 @@ pub(super) struct Runner<'a> {
     /// `None` in a dry run.
     log: Option<Log>,
     began: Instant,
-    /// Those of the install's plan, once that is made.
+    /// The keys of the install's plan, once that plan has been made.
     keys: OnceLock<Secrets>,
     is_urgent: bool,
 }
@@ -178,7 +179,7 @@ impl<'a> Runner<'a> {
         Ok(Self::with((!options.dry_run).then(|| begin(setup, command)).transpose()?, setup, options))
     }
 
-    /// For a run that nothing may hold up: neither a lock, nor the commands of another run, nor a journal that can't be written.
+    /// Starts a run that nothing may delay: not a lock, another run's commands, or an unwritable journal.
     pub(super) fn urgent(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Self {
         let log = || Log::begin(setup, command).unwrap_or_else(|_| Log::without_journal(command));
         Self { is_urgent: true, ..Self::with((!options.dry_run).then(log), setup, options) }
@@ -196,7 +197,7 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Shows events from now on, and returns where they go; `None` in a dry run.
+    /// Starts displaying events, and returns the log that receives them. Returns `None` in a dry run.
     pub(super) fn show(&self) -> Option<&Log> {
         let log = self.log.as_ref()?;
         if !log.is_shown() {
@@ -205,7 +206,7 @@ impl<'a> Runner<'a> {
         Some(log)
     }
 
-    /// Tells the user something: as an event once those are shown, and on stderr until then.
+    /// Prints a note: as an event once events are displayed, and on stderr until then.
     pub(super) fn note(&self, text: String) -> Result<()> {
         if let Some(log) = self.log.as_ref().filter(|log| log.is_shown()) {
             return log.note(text);
@@ -214,14 +215,14 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    /// A session with the survey of both nodes, and notes about the install.
+    /// Surveys both nodes. Returns the session and notes about the install.
     pub(super) fn survey(&self) -> Result<(Session<'a>, Vec<String>)> {
         let surveyed = self.survey_with(&Setup::connect)?;
         surveyed.0.refuse_behind()?;
         Ok(surveyed)
     }
 
-    /// A session for daily work, which does without a node that is down.
+    /// Opens a session for daily work, which can proceed while a node is down.
     pub(super) fn survey_even_one(&self) -> Result<Session<'a>> {
         let (session, _) = self.survey_with(&alone::connect)?;
         session.refuse_behind()?;
@@ -235,7 +236,7 @@ impl<'a> Runner<'a> {
         Ok((session, notes))
     }
 
-    /// The same over these connections.
+    /// Like [`Runner::survey`], over existing connections and without refusing a node that has not caught up.
     pub(super) fn survey_on(&self, pair: Pair) -> Result<(Session<'a>, Vec<String>)> {
         let setup = self.setup;
         if let Some(log) = &self.log {
@@ -255,7 +256,7 @@ impl<'a> Runner<'a> {
         Ok((plan, notes))
     }
 
-    /// [`Runner::install_plan`] with the actions of a node that is down.
+    /// Like [`Runner::install_plan`], but includes the actions of a node that is down.
     pub(super) fn plan_of_pair(&self, session: &Session<'_>) -> Result<(Plan, Vec<String>)> {
         if self.log.is_none() {
             return Ok((session.plan()?, Vec::new()));
@@ -265,24 +266,23 @@ impl<'a> Runner<'a> {
         Ok((self.setup.plan(&survey.platform, &survey.found, self.keys.get_or_init(|| secrets))?, notes))
     }
 
-    /// Makes [`Runner::install_plan`] use new keys, which the pair's next revision then has.
+    /// Makes [`Runner::install_plan`] use new keys, which are stored in the pair's next revision.
     pub(super) fn with_new_keys(self) -> Result<Self> {
         Ok(Self { keys: Secrets::random()?.into(), ..self })
     }
 
-    /// A session on a running pair, of which a node may be down.
+    /// Opens a session on a running pair, one of whose nodes may be down.
     pub(super) fn live(&self, connect: Connect<'_>, needs: Needs) -> Result<Session<'a, ()>> {
         let cancel = self.log.as_ref().filter(|_| !self.is_urgent).map(|_| self.options.cancel);
         Session::live(self.setup, connect(self.setup, self.log.is_some())?, needs, cancel, &|text| self.note(text))
     }
 
-    /// Whether the user consents: by the option, or at a prompt. A refusal has been reported by then.
+    /// Whether the user consents, by option or at a prompt. A refusal has already been reported when this returns.
     pub(super) fn confirm(&self, consent: &Consent<'_>) -> Result<bool> {
         let vm = self.options.vm.as_deref().filter(|_| consent.name == self.setup.answers.cluster);
         consent::by_name(consent.whose, consent.name, vm, self.options.confirm.as_deref(), &consent.question)
     }
 
-    /// The engine for this run.
     pub(super) fn engine<'b>(&'b self, pair: &'b Pair, log: &'b Log) -> Engine<'b> {
         let engine = Engine::new(pair, log.sink(), self.options.cancel, self.options.resume.clone());
         Engine { local: self.setup.local(), retry: self.options.retry.clone(), ..engine }
@@ -292,17 +292,18 @@ impl<'a> Runner<'a> {
     pub(super) fn refuse<S>(&self, session: &Session<'_, S>, plan: &Plan) -> Result<()> {
         let Some(log) = &self.log else { return Ok(()) };
         let engine = Engine { memory: session.memory.clone().into(), ..self.engine(&session.pair, log) };
-        // Without a step, it counts as not yet shown.
+        // A failure without a step counts as not yet reported.
         Ok(engine.refuse(plan).map_err(|failure| Failure { step: None, ..*failure })?)
     }
 
-    /// The dry run of an operation whose nodes can't be asked yet.
+    /// Shows the dry run of an operation whose nodes can't be queried yet.
     pub(super) fn show_offline(&self, operation: &Operation<'_>) -> Result<u8> {
         operation.preview.iter().for_each(|preview| say(preview));
         dry_run::show::<()>(self.setup, None, operation, self.options.format)
     }
 
-    /// Runs an operation, or shows it in a dry run, and returns the exit code. The failure of a step has been shown by then.
+    /// Runs an operation, or shows it in a dry run, and returns the exit code. A step's failure has already been
+    /// reported when this returns.
     pub(super) fn execute<S>(&self, session: &Session<'_, S>, mut operation: Operation<'_>) -> Result<u8> {
         let Options { confirm, format, .. } = self.options;
         let lost = session.lost().filter(|lost| {
@@ -322,7 +323,7 @@ impl<'a> Runner<'a> {
             if !self.confirm(&consent)? {
                 return Ok(exit::USAGE);
             }
-            // The time at the prompt does not count.
+            // Time spent at the prompt does not count towards the run's duration.
             began = Instant::now();
             if let Some(replan) = consent.replan.filter(|_| confirm.is_none()) {
                 operation.plan = replan()?;
@@ -352,9 +353,9 @@ impl<'a> Runner<'a> {
         }
     }
 
-    /// Runs a plan and stores the answers. Both nodes are locked before the first change, until the end of the run or of its sequence.
-    /// `lost` is a node that will have to catch up on this run. The inner failure has been shown; the outer one says that another run
-    /// has taken over a node.
+    /// Runs a plan and stores the answers. Both nodes are locked from before the first change until the end of the run
+    /// or its sequence. `lost` is a node that will have to catch up on this run. The inner failure has already been
+    /// reported. The outer failure means that another run has taken over a node's lock.
     fn run<S>(
         &self,
         session: &Session<'_, S>,
@@ -394,7 +395,7 @@ impl<'a> Runner<'a> {
                 && let Err(mut failure) = locks.finish()
             {
                 failure.resume.get_or_insert_with(|| options.retry.clone().unwrap_or_else(|| options.resume.clone()));
-                // A full disk must not hide it.
+                // Ignore a journal error, so that a full disk does not hide the failure.
                 let _ = log.say(&Event::Failed(failure.clone()));
                 return Err(Box::new(failure));
             }
@@ -412,10 +413,11 @@ fn call(hook: Option<Hook<'_>>) -> Result<()> {
     hook.map_or(Ok(()), |hook| hook())
 }
 
-/// Makes the connections, given whether they may write: [`Setup::connect_even_one`], or scripted nodes.
+/// Connects to the nodes; the flag says whether the connections may write. Either [`Setup::connect_even_one`] or
+/// scripted nodes.
 pub(super) type Connect<'a> = &'a dyn Fn(&Setup, bool) -> Result<Pair>;
 
-/// The node with a name that the user has typed.
+/// Looks up a node by the name that the user has typed.
 pub(super) fn node_named(answers: &Answers, name: &str) -> Result<At, WrongUsage> {
     let names = answers.names();
     let found = At::BOTH.into_iter().find(|at| names[*at] == name);

@@ -1,4 +1,4 @@
-//! `hapair plan`: what would change. It changes nothing: its access to the nodes is read-only.
+//! `hapair plan`: shows what an install would change. Access to the nodes is read-only.
 
 mod head;
 pub mod view;
@@ -36,14 +36,10 @@ pub struct Options {
     pub step: Option<String>,
     /// Contact no node.
     pub offline: bool,
-    /// Output format.
     pub format: Format,
 }
 
-/// Prints the plan.
-///
-/// # Errors
-/// When a node can't be reached, or there is no such step.
+/// Prints the plan. Fails if a node can't be reached or the step is unknown.
 pub fn run(setup: &Setup, options: &Options) -> Result<()> {
     let text = text(setup, options)?;
     setup.would_commit()?.iter().for_each(|note| super::say(note));
@@ -54,10 +50,7 @@ pub fn run(setup: &Setup, options: &Options) -> Result<()> {
     }
 }
 
-/// The plan as printed.
-///
-/// # Errors
-/// When a node can't be reached, or there is no such step.
+/// Renders the plan. Fails if a node can't be reached or the step is unknown.
 pub fn text(setup: &Setup, options: &Options) -> Result<String> {
     if let Some(id) = &options.step {
         super::step::known(&setup.catalog, id)?;
@@ -72,7 +65,7 @@ pub fn text(setup: &Setup, options: &Options) -> Result<String> {
         (plan.clone(), plan, None)
     } else {
         let session = Session::to_look(setup, setup.connect(false)?, Depth::Whole)?;
-        // Compared with the real keys and passwords, but shown with placeholders for them.
+        // The plan is compared using the real keys and passwords, but shown with placeholders for them.
         let plan = session.plan()?;
         let shown = to_show(&session.survey.platform, &session.survey.found)?;
         (plan, shown, Some(session))

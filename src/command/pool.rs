@@ -1,4 +1,4 @@
-//! `hapair pool grow`: one more device in the thin pool of each node.
+//! `hapair pool grow`: adds a device to the thin pool of each node.
 
 use anyhow::Result;
 use serde_json::json;
@@ -12,10 +12,12 @@ use crate::run::failure::refused;
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
-/// Runs it, and returns the exit code. `devices` has one path for both nodes, or one for each; `erase` has words `NODE=SERIAL`.
+/// Grows the pools, and returns the exit code. `devices` contains one path for both nodes, or one path per node. Each
+/// entry of `erase` has the form `NODE=SERIAL`.
 ///
 /// # Errors
-/// A path or consent that is not valid (2), a pair without a pool (4), a node that does not answer (5), a held lock (7).
+/// Exit code 2 for an invalid path or `erase` entry, 4 if the pair has no pool, 5 if a node does not respond, 7 if the
+/// lock is held.
 pub fn grow(setup: &Setup, devices: &[String], erase: &[String], options: &Options<'_>) -> Result<u8> {
     let answers = &setup.answers;
     let devices = devices.iter().map(|path| value::device(path).map_err(WrongUsage));

@@ -1,4 +1,4 @@
-//! `hapair shutdown` and `hapair startup`: the whole pair off, and on again.
+//! `hapair shutdown` and `hapair startup`: power the whole pair off and on.
 
 use std::time::{Duration, Instant};
 
@@ -19,21 +19,21 @@ use crate::run::failure::{Failure, failed, refused, unreachable};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
-/// Servers take minutes to boot.
+/// How long to wait for a node to power off or boot. Servers take minutes to boot.
 const LIMIT: Duration = Duration::from_secs(1200);
 const BETWEEN: Duration = Duration::from_secs(3);
-/// How often a shutdown that has failed begins again.
+/// How often a failed shutdown is retried.
 const RETRIES: usize = 2;
-/// Lets the cluster notice and fence a lost node first: until then, the guests' disks are frozen.
+/// The pause before a retry, which lets the cluster detect and fence a lost node. Until then, the guests' disks are
+/// frozen.
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
 
-/// Shuts the VMs down and powers the nodes off. Returns the exit code once they no longer answer.
-///
-/// # Errors
-/// No node that answers (5).
+/// Shuts the VMs down and powers the nodes off. Returns the exit code once the nodes no longer respond. Fails with exit
+/// code 5 if no node responds at the start.
 pub fn shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     refuse_single(setup)?;
-    // A node may be lost half way, when its battery is empty and nobody is there to repeat the command.
+    // Retry automatically: a node may be lost halfway because its UPS battery is empty, with nobody there to repeat the
+    // command.
     for _ in 0..RETRIES {
         let code = try_shutdown(setup, options)?;
         if options.dry_run || !matches!(code, exit::STEP_FAILED | exit::UNREACHABLE) {
@@ -58,7 +58,7 @@ fn try_shutdown(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let (status, _) = ClusterStatus::quick_look(answers, &session.pair, None);
     let cluster = status.cluster_to_stop();
     let members = cluster.iter().flat_map(|(_, view)| &view.nodes).filter(|node| node.online);
-    // The cluster may stop them one after the other.
+    // Add up the timeouts, because the cluster may stop the VMs one after the other.
     let timeouts = || timeouts(answers, &status);
     let limit: u64 = timeouts().sum();
     let is_up = At::BOTH.map(|at| session.absent != Some(at));
@@ -109,7 +109,7 @@ fn refuse_single(setup: &Setup) -> Result<()> {
     Ok(())
 }
 
-/// Why the cluster can't stop the VMs.
+/// Returns the reason why the cluster can't stop the VMs, if there is one.
 pub(super) fn obstacle(status: &ClusterStatus) -> Option<String> {
     let trouble = status.troubles.iter().find(|it| it.kind.has(Property::BlocksShutdown));
     let unclean = status.view.iter().filter(|view| view.quorum).flat_map(|view| &view.nodes).find(|node| node.unclean);
@@ -121,10 +121,10 @@ pub(super) fn timeouts(answers: &Answers, status: &ClusterStatus) -> impl Iterat
     status.vms.iter().map(|vm| answers.vm(&vm.name).and_then(|vm| vm.shutdown_timeout).unwrap_or(Vm::SHUTDOWN_TIMEOUT))
 }
 
-/// Switches the nodes on, and waits until the VMs run. Returns the exit code.
+/// Powers the nodes on, and waits until the VMs run. Returns the exit code.
 ///
 /// # Errors
-/// A node that does not come up (5), a held lock (7).
+/// Exit code 5 if a node does not come up, 7 if the lock is held.
 pub fn startup(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let names = setup.answers.names();
     refuse_single(setup)?;
@@ -148,7 +148,7 @@ pub fn startup(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         })?;
     }
     let began = Instant::now();
-    // Anew each time: a host key that is given as a fingerprint can only be fetched from a node that is up.
+    // Reconnect each time: a host key that is given as a fingerprint can only be fetched from a node that is up.
     while let Some((at, lost)) = silent(&setup.connect_what_answers()?)?.first() {
         if options.cancel.requested() {
             return Ok(exit::INTERRUPTED);
@@ -169,7 +169,7 @@ fn ping(pair: &Pair, at: At) -> Result<(), Lost> {
     node.exec(&Cmd::read(["true"])).map(drop)
 }
 
-/// The nodes that don't answer. One that refuses the login is not off.
+/// Returns the nodes that don't respond. A node that refuses the login is not off, so that is an error.
 fn silent(pair: &Pair) -> Result<Vec<(At, Lost)>, Failure> {
     let mut off = Vec::new();
     for (at, reply) in At::BOTH.into_iter().zip(At::both(|at| ping(pair, at))) {
@@ -182,7 +182,8 @@ fn silent(pair: &Pair) -> Result<Vec<(At, Lost)>, Failure> {
     Ok(off)
 }
 
-/// Uses every device of the node, since both an outlet and the BMC may be off. Each is tried from the peer, and then from here.
+/// Powers a node on through all of its fencing devices, since both an outlet and the BMC may be off. Each device is
+/// tried from the peer, and then from this machine.
 pub(super) fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Transport>) -> Result<(), String> {
     let order = |method: &FencingMethod| match method {
         FencingMethod::Ipmi { nodes } => {
@@ -193,7 +194,7 @@ pub(super) fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Trans
         }
         FencingMethod::Agent { name, nodes } => {
             let lines: String = nodes[at].iter().map(|(key, value)| format!("{key}={}\n", value.reveal())).collect();
-            // Only the nodes have the agent that pins a certificate, and both may be off.
+            // Pass the certificate-pinning agent as a script: it is installed only on the nodes, and both may be off.
             let agent = if redfish::pins(method) {
                 Cmd::write_sh(r#"exec /usr/bin/python3 -I -c "$1""#, [redfish::PINNED_SCRIPT])
             } else {
@@ -210,7 +211,7 @@ pub(super) fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Trans
             let tried = match from.exec(&cmd) {
                 Ok(output) if output.ok() => Ok(()),
                 Ok(output) if output.code == 127 => Err("its fence agent is not installed here".to_owned()),
-                // A fence agent may repeat its parameters.
+                // Don't show a fence agent's output, which may repeat its parameters.
                 Ok(output) if is_agent => Err(format!("exit code {}", output.code)),
                 Ok(output) => Err(output.errors().lines().last().unwrap_or("no reason given").to_owned()),
                 Err(lost) => Err(lost.to_string()),

@@ -1,4 +1,5 @@
-//! Proves a changed fencing while the VMs run: the install would stop at the first node that has one.
+//! Proves a changed fencing configuration while VMs run. The install's own proof would stop at the first node that runs
+//! a VM.
 
 use anyhow::Result;
 use serde_json::json;
@@ -13,7 +14,8 @@ use crate::run::setup::Setup;
 
 const WORK: &str = "prove";
 
-/// Whether a proof was interrupted. The install before it is complete then, and would refuse the node that is in standby.
+/// Whether a proof was interrupted. In that case the preceding install is complete, and repeating it would be refused
+/// because a node is in standby.
 pub(super) fn is_begun(setup: &Setup, status: &ClusterStatus) -> bool {
     sequence::marked(setup, status, WORK).is_some()
 }

@@ -19,12 +19,12 @@ use super::say;
 use crate::node::process::{Process, uptime};
 use crate::pair::quorum::{LAST_NODE, NO_VOTE, SETTINGS, Settings, Votes, WAS_LAST_NODE, WITHOUT_WITNESS};
 
-/// Seconds between two looks at the votes. A node without quorum has to get it back before its watchdog runs out.
+/// Seconds between two queries of the votes. A node without quorum has to regain it before its watchdog expires.
 const QUICK: u64 = 2;
-/// Seconds between two looks at everything else.
+/// Seconds between two queries of everything else.
 const SLOW: u64 = 10;
 
-/// What systemd calls.
+/// The subcommands that systemd calls.
 #[derive(Debug, Clone, Copy, clap::Subcommand)]
 pub enum Order {
     /// Before Corosync starts
@@ -35,7 +35,7 @@ pub enum Order {
     Leave,
 }
 
-/// What this node's Pacemaker knows of the peer's.
+/// The peer's state as seen by this node's Pacemaker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Peer {
     /// The peer is a full member, and has to be fenced if it is lost.
@@ -44,7 +44,7 @@ enum Peer {
     Down,
     /// The peer is joining, or is lost and has not been fenced.
     Unknown,
-    /// Pacemaker does not answer on this node.
+    /// Pacemaker does not respond on this node.
     Unasked,
 }
 
@@ -58,7 +58,8 @@ impl Peer {
         }
     }
 
-    /// Until Pacemaker 2.1.6 `crmd` is `online` or `offline`; from 2.1.7 on it is the time since when the node is online, or 0.
+    /// Parses a `node_state` element. Up to Pacemaker 2.1.6, `crmd` is `online` or `offline`. From 2.1.7 on, it is the
+    /// time at which the node came online, or 0.
     fn parse(node_state: &str) -> Option<Self> {
         let document = roxmltree::Document::parse(node_state).ok()?;
         let state = document.root_element();
@@ -72,10 +73,7 @@ impl Peer {
     }
 }
 
-/// Carries out an order.
-///
-/// # Errors
-/// On a machine that is not a node, and when a file can't be written.
+/// Runs a subcommand. Fails on a machine that is not a node, and if a file can't be written.
 pub fn run(order: Order) -> Result<()> {
     fs::create_dir_all("/run/hapair")?;
     match order {
@@ -119,11 +117,11 @@ fn watch() -> Result<()> {
 }
 
 fn look_at_votes() -> Option<Votes> {
-    // Without quorum the exit code is not 0.
+    // The exit code is ignored, because it is non-zero without quorum.
     Votes::parse(&Process::new(["corosync-quorumtool", "-s"]).output().text())
 }
 
-/// Whether the peer answers, and has this element in its copy of the CIB.
+/// Whether the peer responds and its copy of the CIB contains an element that matches the XPath `path`.
 fn peer_has(settings: &Settings, path: &str) -> bool {
     let node = format!("--node={}", settings.peer);
     Process::new(["cibadmin", "-Q", &node, "--timeout=3", "--xpath", path]).output().ok()

@@ -1,4 +1,5 @@
-//! What an install does first if the answers give the nodes of a running pair other addresses than its last revision.
+//! Changes the addresses of a running pair. An install does this first if the answers' addresses differ from those in
+//! the pair's last revision.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
@@ -25,13 +26,13 @@ use crate::run::setup::Setup;
 
 const BOTH: Needs = Needs::Both("addresses are changed only while both nodes are up");
 
-/// One address of one node.
+/// The change of one address of one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Change {
     at: At,
     old: Ipv4Addr,
     new: Ipv4Addr,
-    /// Corosync or DRBD is bound to it.
+    /// Whether Corosync or DRBD is bound to the address.
     is_clusters: bool,
 }
 
@@ -53,7 +54,7 @@ impl Change {
         all
     }
 
-    /// As `steps/operations/address.sh` takes it.
+    /// Formats the change as an argument of `steps/operations/address.sh`.
     fn word(self, answers: &Answers) -> String {
         let node = &answers.nodes[self.at];
         let card = node.interfaces.iter().find(|card| card.address == self.new);
@@ -69,12 +70,12 @@ impl Change {
         )
     }
 
-    /// Refuses an edit that is only half done, or that this pair can't follow.
+    /// Refuses an edit of the answers that is incomplete, or that can't be applied to this pair.
     fn check(self, before: &Answers, answers: &Answers, all: &[Self]) -> Result<(), Failure> {
         let (Self { at, old, new, .. }, node) = (self, &answers.nodes[self.at]);
         let refuse = |what: String, next: &str| Err(refused(Some(&node.name), what, next));
         let known = &before.nodes[at].interfaces;
-        // The cluster moves to another card that the node has, and no card changes.
+        // True if the cluster moves to another existing network interface of the node, so that no interface changes.
         let has_both = known.iter().any(|card| card.address == new);
         let mut cards = node.interfaces.iter();
         let mut named = [node.address].into_iter().chain(node.second_address).chain(cards.clone().map(|it| it.address));
@@ -131,7 +132,8 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     let (status, _) = ClusterStatus::quick_look(&before.answers, &setup.connect(false)?, None);
     let was_installed =
         status.nodes.iter().flatten().any(|node| !node.fencing.proofs.is_empty() || node.fencing.skipped.is_some());
-    // A mistake in a first install is corrected, or the user has done it all by hand.
+    // Nothing to do here if the edit corrects a mistake in a first install, or if the user has changed the addresses by
+    // hand.
     if status.view.is_none() && (!was_installed || answers.storage.layout == Layout::Ocfs2) {
         return Ok(None);
     }
@@ -187,7 +189,7 @@ pub(super) fn run(setup: &Setup, options: &Options<'_>) -> Result<Option<u8>> {
     Ok((code != exit::DONE || options.dry_run).then_some(code))
 }
 
-/// For the end of the install that has changed the addresses.
+/// Returns the last step of an install that has changed the addresses.
 pub(super) fn last_step() -> PlannedStep {
     let step =
         Step { id: "new-addresses".to_owned(), title: "Finish the change of addresses".to_owned(), ..Step::default() };
@@ -195,7 +197,7 @@ pub(super) fn last_step() -> PlannedStep {
     PlannedStep { step, skipped: None, actions: vec![on_both("end", unmark)] }
 }
 
-/// Logs in as hapair will once the old addresses are gone.
+/// Checks that hapair will still be able to log in once the old addresses are gone.
 fn require_logins(setup: &Setup) -> Result<()> {
     let mut later = setup.edited(setup.text()?, None)?;
     later.answers.nodes.iter_mut().for_each(|node| node.initial_ssh = None);

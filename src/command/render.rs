@@ -1,4 +1,5 @@
-//! `hapair render`: every file as it would be written, without contacting a node. The keys that hapair generates are not in them.
+//! `hapair render`: outputs every file as an install would write it, without contacting a node. The files don't contain
+//! the keys that hapair generates.
 
 use std::fs;
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
@@ -10,11 +11,8 @@ use crate::node::At;
 use crate::plan::secrets::Secrets;
 use crate::run::setup::Setup;
 
-/// Writes `DIR/<node>/<absolute path>` and returns the number of files. Instead of the keys that hapair generates, they contain
-/// a note that there is none, which does not work as a key.
-///
-/// # Errors
-/// When a template can't be rendered or a file can't be written.
+/// Writes `DIR/<node>/<absolute path>` and returns the number of files. Each generated key is replaced by a placeholder
+/// that does not work as a key.
 pub fn run(setup: &Setup, out: &Path) -> Result<usize> {
     let (platform, found) = setup.offline()?;
     let plan = setup.plan(&platform, &found, &Secrets::placeholders())?;
@@ -35,7 +33,7 @@ pub fn run(setup: &Setup, out: &Path) -> Result<usize> {
 
 fn write(path: &Path, content: &[u8], mode: u32) -> std::io::Result<()> {
     use std::io::Write as _;
-    // Never more permissive than on the node, not even for a moment.
+    // The file is never more permissive than on the node, not even briefly.
     let mut file =
         fs::OpenOptions::new().write(true).create(true).truncate(true).mode(mode & 0o600 | 0o200).open(path)?;
     file.write_all(content)?;

@@ -1,4 +1,5 @@
-//! `hapair node replace` and `replace-disk`. The install does the work; this makes sure of the direction, and records what differs.
+//! `hapair node replace` and `replace-disk`. The install does the work; this module checks the direction of the copy,
+//! and records how the new hardware differs.
 
 mod bmc;
 
@@ -32,38 +33,36 @@ use crate::run::setup::Setup;
 use crate::ui::report::style::Style;
 use crate::ui::theme::Theme;
 
-/// In the mark of a replacement.
+/// The text of the replacement's mark if the fencing of both nodes has to be proved again.
 const PROVES_BOTH: &str = "prove both";
 
-/// What is new.
+/// The hardware that is replaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part {
     /// The whole machine.
     Machine,
-    /// The disk of the mirrors.
+    /// The disk that backs the mirrors.
     Disk,
 }
 
 /// New hardware, and how it differs from the answers.
 #[derive(Debug, Clone)]
 pub struct Replacement {
-    /// What is new.
     pub part: Part,
     /// Fingerprint of the new host key.
     pub host_key: Option<String>,
     /// The new backing device.
     pub device: Option<String>,
-    /// Consent to destroy what it holds.
+    /// Consent to erase the new device.
     pub erase: Option<String>,
-    /// The new BMC.
     pub bmc: NewBmc,
 }
 
-/// Runs it, and returns the exit code.
+/// Runs the replacement, and returns the exit code.
 ///
 /// # Errors
-/// An unknown node (2), a value that is not valid (3), a state in which it is not safe (4), a node that does not answer or whose new host
-/// key is not confirmed (5), a held lock (7).
+/// Exit code 2 for an unknown node, 3 for an invalid value, 4 if the replacement is unsafe in the current state, 5 if a
+/// node does not respond or its new host key is not confirmed, 7 if the lock is held.
 pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) -> Result<u8> {
     let at = node_named(&setup.answers, name)?;
     let verb = if new.part == Part::Machine { "replace" } else { "replace-disk" };
@@ -76,12 +75,12 @@ pub fn run(setup: &Setup, name: &str, new: &Replacement, options: &Options<'_>) 
     })
 }
 
-/// The text with a key of a node set, if there is a value for it.
+/// Returns the answers text with a node's key set to `value`, or unchanged if `value` is `None`.
 fn set(text: &str, at: At, key: &str, value: Option<&str>) -> Result<String> {
     value.map_or_else(|| Ok(text.to_owned()), |value| edit::set(text, &format!("nodes[{}].{key}", at.index()), value))
 }
 
-/// `next` has what the options say about the new hardware.
+/// Runs the stages of a replacement. `next` contains the answers as updated by the options for the new hardware.
 fn stages(
     setup: &Setup,
     mut next: Setup,
@@ -94,10 +93,10 @@ fn stages(
     let runner = Runner::begin(setup, command, options)?;
     let session = runner.live(&Setup::connect_even_one, Needs::Only(at.peer()))?;
     let status = ClusterStatus::look(&setup.answers, &session.pair);
-    // Half way through, the node looks healthy.
+    // A mark identifies an interrupted replacement, because the node looks healthy halfway through.
     let mark = format!("replacing-{name}");
     let on_peer = status.nodes[at.peer()].as_ref().ok().and_then(|node| node.notes.get(&mark).cloned());
-    // Earlier releases kept it in the state folder.
+    // Earlier releases stored the mark in the state folder.
     let noted = on_peer.or_else(|| std::fs::read_to_string(setup.state.join(&mark)).ok());
     check_direction(setup, &status, at, noted.is_some())?;
     let variables = json!({"node": name, "peer": setup.answers.names()[at.peer()]});
@@ -121,7 +120,7 @@ fn stages(
     }
     root_key::install(&next, options.dry_run)?;
 
-    // Another BMC is another configuration of the fencing, for which both nodes need a new proof.
+    // A different BMC changes the fencing configuration, so both nodes need a new proof.
     let mut proves_both = noted.is_some_and(|noted| noted.trim() == PROVES_BOTH);
     if new.part == Part::Machine {
         let is_new;
@@ -138,7 +137,7 @@ fn stages(
     let is_proving = prove::is_begun(setup, &status);
     let in_standby =
         status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) && !is_proving;
-    // A plan with just this command, on the node that stays.
+    // `on_peer` builds a plan that runs a single command on the surviving node.
     let (step, hash) = (unstandby.plan.steps[0].clone(), unstandby.plan.hash.clone());
     let on_peer = |command: Command| {
         let instances = At::BOTH.map(|it| (it != at).then(|| Action::Command(command.clone())));
@@ -161,7 +160,7 @@ fn stages(
         }
         plan.steps[0].actions.extend(step.actions.iter().filter(|_| in_standby).cloned());
         let code = runner.execute(&session, Operation { plan, summary: Box::new(|_| Ok(Vec::new())), ..unstandby })?;
-        // The install's own preview would stop at the standby.
+        // A dry run ends here, because the install's own preview would stop at the standby.
         if code != exit::DONE || options.dry_run {
             return Ok(code);
         }
@@ -176,7 +175,7 @@ fn stages(
             return Ok(code);
         }
     }
-    // Whoever has the old machine has its keys.
+    // Replace the pair's keys: whoever has the old machine has the old keys.
     let changes_keys = new.part == Part::Machine && !options.dry_run;
     if changes_keys {
         former_keys::revoke(&next, at)?;
@@ -219,7 +218,7 @@ fn copy_disk_marks(setup: &Setup, status: &ClusterStatus, at: At) -> Result<()> 
     Ok(())
 }
 
-/// What else the old machine knew, and only the user can change.
+/// Returns advice that lists the other secrets on the old machine, which only the user can change.
 fn secrets_to_change(setup: &Setup, name: &str) -> Result<Vec<String>> {
     let settings = setup.config()?.document.settings();
     let mut lines = vec![format!(
@@ -233,7 +232,7 @@ fn secrets_to_change(setup: &Setup, name: &str) -> Result<Vec<String>> {
     Ok(lines)
 }
 
-/// The other node must have all data, and this one must not.
+/// Checks the direction of the copy: the peer must have all data, and the replaced node must not.
 fn check_direction(setup: &Setup, status: &ClusterStatus, at: At, continued: bool) -> Result<(), Failure> {
     let [name, peer] = [at, at.peer()].map(|at| setup.answers.names()[at]);
     let ours = || status.mirrors.iter().filter(|mirror| mirror.shared || !mirror.vms.is_empty());
@@ -312,7 +311,7 @@ fn check_size(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failure> 
     let (node, peer) = (&setup.answers.nodes[at], &setup.answers.nodes[at.peer()].name);
     let what = match [at, at.peer()].map(|at| device_size(setup, facts, at)) {
         [None, _] => format!("there is no {}", node.device),
-        // Disks of the same nominal size differ a little; whether the data fits is for the install to say.
+        // Disks of the same nominal size differ slightly. The install checks whether the data fits.
         [Some(new), Some(old)] if new < old - old / 100 => {
             format!("{} has {}, but the device of {peer} has {}", node.device, bytes(new), bytes(old))
         }
@@ -321,7 +320,7 @@ fn check_size(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failure> 
     Err(refused(Some(&node.name), what, "create a partition that is large enough, and name it with --device"))
 }
 
-/// The preflight only warns a running pair of that.
+/// Refuses differing sector sizes. On a running pair, the preflight would only warn about them.
 fn check_sectors(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failure> {
     match [at, at.peer()].map(|at| facts[at].sector_size(&setup.answers.nodes[at].device)) {
         [Some(new), Some(old)] if new != old => {
@@ -336,7 +335,7 @@ fn check_sectors(setup: &Setup, facts: &[Facts; 2], at: At) -> Result<(), Failur
     }
 }
 
-/// Moves the smallest VM that can move to the node, and back.
+/// Tests the new node by live-migrating the smallest movable VM to it and back.
 fn try_a_vm(setup: &Setup, at: At, options: &Options<'_>) -> Result<u8> {
     let name = setup.answers.names()[at];
     let status = ClusterStatus::look(&setup.answers, &setup.connect(false)?);

@@ -1,5 +1,5 @@
-//! `hapair report`: what somebody who helps has to know, in one file. It is built from a list of what may be in it: the CIB and the logs of
-//! Pacemaker hold the passwords of the BMCs.
+//! `hapair report`: collects diagnostics for support in one file. The content comes from an allowlist, because the CIB
+//! and Pacemaker's logs contain the BMCs' passwords.
 
 use std::fs::OpenOptions;
 use std::io::Write as _;
@@ -14,7 +14,7 @@ use crate::node::{At, Cmd, Output, child};
 use crate::plan::action::own_program::BUILD;
 use crate::run::setup::Setup;
 
-/// How far back its events go, unless the user says.
+/// The default number of days of events in a report.
 pub const DAYS: u16 = 30;
 
 const OF_A_NODE: [(&str, &str); 10] = [
@@ -33,10 +33,8 @@ const OF_A_NODE: [(&str, &str); 10] = [
     ("the kernel on DRBD", "journalctl -q -o short-iso _TRANSPORT=kernel --grep 'drbd|thin' -n 300"),
 ];
 
-/// Writes the report, and prints its path. What a node does not tell is said in it.
-///
-/// # Errors
-/// A file that exists, or can't be written (2).
+/// Writes the report, and prints its path. A failed query of a node is noted in the report. Fails with exit code 2 if
+/// the file exists or can't be created.
 pub fn run(setup: &Setup, out: Option<PathBuf>, days: u16) -> Result<()> {
     let path = out.unwrap_or_else(|| file_name(setup).into());
     let mut file =
@@ -48,15 +46,12 @@ pub fn run(setup: &Setup, out: Option<PathBuf>, days: u16) -> Result<()> {
     print(&format!("{}\n", path.display()))
 }
 
-/// For a report that is made now.
+/// The default file name, which contains the current time.
 pub fn file_name(setup: &Setup) -> String {
     format!("hapair-report-{}-{}.txt", setup.answers.cluster, jiff::Zoned::now().strftime("%Y%m%d-%H%M%S"))
 }
 
-/// The report, with the events of so many days.
-///
-/// # Errors
-/// When hapair can't start itself.
+/// Builds the report, with the events of the last `days` days. Fails if hapair can't start itself as a child process.
 pub fn text(setup: &Setup, days: u16) -> Result<String> {
     let (cluster, now, options) = (&setup.answers.cluster, jiff::Zoned::now(), &setup.config()?.options);
     let mut text = format!("The pair {cluster} on {}, by hapair {BUILD}\n", now.strftime("%Y-%m-%d %H:%M:%S %Z"));
@@ -78,7 +73,7 @@ pub fn text(setup: &Setup, days: u16) -> Result<String> {
             Err(lost) => add(node, &lost.to_string()),
         }
     }
-    // An agent may quote what it was given, also in the time of an earlier revision.
+    // Mask the secrets of all revisions: a fence agent may have quoted its parameters, even under an earlier revision.
     let mut words = setup.config()?.document.secret_words();
     words.extend(setup.read_store(true)?.history().iter().flat_map(|it| it.document().secret_words()));
     words.sort_by(|a, b| (b.len(), b).cmp(&(a.len(), a)));

@@ -1,4 +1,5 @@
-//! The key by which hapair logs in as root, on nodes that have a `login_user`: installed before anything else, and removed last.
+//! The SSH key with which hapair logs in as root on nodes that have a `login_user`. The key is installed before
+//! anything else, and removed last.
 
 use anyhow::Result;
 
@@ -14,17 +15,20 @@ use crate::plan::{Plan, PlannedAction};
 use crate::run::failure::Failure;
 use crate::run::setup::Setup;
 
-/// `$1` is the mark.
+/// Removes the key. `$1` is the mark at the end of the key's line.
 const REMOVE: &str = r#"keys=/root/.ssh/authorized_keys; sed -i --follow-symlinks "/$1\$/d" $keys && sync $keys"#;
 
-/// The key also stays if the user `$2` could not log in any more: it may be the last way in.
+/// Succeeds if nothing is to be removed: the key is absent, or the user `$2` can't log in, so that the key may be the
+/// last way in.
 const STAYS: &str = r#"grep -qs "$1\$" /root/.ssh/authorized_keys && entry=$(getent passwd "$2") || exit 0
 /usr/sbin/sshd -T 2>/dev/null | grep -qx 'passwordauthentication no' && [ ! -s "$(echo "$entry" | cut -d : -f 6)/.ssh/authorized_keys" ]"#;
 
-/// Installs it where root refuses it. ssh, su and sudo ask for their passwords themselves.
+/// Installs the key on each node where the root login is refused. ssh, su and sudo prompt for their passwords
+/// themselves.
 ///
 /// # Errors
-/// A [`Failure`] with exit code 5: a wrong password, no terminal to ask for it, or a dry run, which can't see the node without the key.
+/// A [`Failure`] with exit code 5 if a password is wrong, if there is no terminal to prompt on, or in a dry run, which
+/// can't query the node without the key.
 pub fn install(setup: &Setup, dry_run: bool) -> Result<()> {
     for node in &setup.answers.nodes {
         let Some(user) = &node.login_user else { continue };
@@ -59,7 +63,7 @@ pub(super) fn remove_last(plan: &mut Plan, answers: &Answers) {
 mod tests {
     use super::*;
 
-    /// Root's keys after an undo, on a node where anna has the keys `own`, or does not exist.
+    /// Returns root's keys after an undo. The user anna has the keys `own`, or does not exist if `own` is `None`.
     fn left(keys: &str, own: Option<&str>, passwords: &str) -> String {
         let folder = tempfile::tempdir().unwrap();
         let (home, file) = (folder.path().to_str().unwrap(), folder.path().join("keys"));

@@ -16,19 +16,19 @@ use crate::plan::operation::{Invocation, run_id};
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
 
-/// Runs it, and returns the exit code.
+/// Rotates the keys, and returns the exit code.
 ///
 /// # Errors
-/// A pair that is not whole (4), a node that does not answer (5), a held lock (7).
+/// Exit code 4 if the pair is degraded, 5 if a node does not respond, 7 if the lock is held.
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     rotate(setup, options, !options.dry_run)
 }
 
-/// `may_repair`: an install may first give both nodes the keys of a rotation that was interrupted.
+/// With `may_repair`, an install may first give both nodes the keys of an interrupted rotation.
 fn rotate(setup: &Setup, options: &Options<'_>, may_repair: bool) -> Result<u8> {
     let refuse = |what: &str, next: &str| Err(refused(None, what.to_owned(), next).into());
     let own = setup.config()?;
-    // The files with a key have other settings too, which only an install may change.
+    // The files that contain a key also contain other settings, which only an install may change.
     if own.head().is_none_or(|head| !head.document().settings().changes(&own.document.settings()).is_empty()) {
         return refuse("these answers have not been installed yet", &setup.command("install"));
     }
@@ -72,7 +72,7 @@ fn rotate(setup: &Setup, options: &Options<'_>, may_repair: bool) -> Result<u8> 
     if code != exit::DONE || options.dry_run {
         return Ok(code);
     }
-    // That replaces the old ones in the state folder.
+    // Called for its side effect: replaces the old keys in the state folder.
     setup.keys_to_install(&session.pair, &session.survey.platform)?;
     At::BOTH.into_iter().try_for_each(|at| former_keys::revoke(setup, at))?;
     Ok(code)

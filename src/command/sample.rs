@@ -1,4 +1,5 @@
-//! `hapair sample`, on a node: notes what it and its guests have used. A timer runs it. It needs neither the answers nor the other node.
+//! `hapair sample`, run by a timer on each node: records the resource usage of the node and its guests. Sampling needs
+//! neither the answers nor the other node.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,13 +17,10 @@ use crate::pair::metrics::{LATEST, Pool, Sample, real};
 
 const READINGS: &str = "/run/hapair/counters";
 
-/// Longer than the longest graph.
+/// How long a history file is retained after its last update. Longer than the longest graph's period.
 const KEPT: Duration = Duration::from_secs(32 * 24 * 3600);
 
-/// Takes one sample.
-///
-/// # Errors
-/// When /proc can't be read, or the result can't be written.
+/// Takes one sample. Fails if /proc can't be read or the result can't be written.
 pub fn run() -> Result<()> {
     let node = counters::of_node(Path::new("/")).context("/proc does not tell what this node uses")?;
     let ask =
@@ -32,12 +30,12 @@ pub fn run() -> Result<()> {
         fs::read(READINGS).ok().and_then(|text| serde_json::from_slice(&text).ok());
     let mut sample = Sample { time: jiff::Timestamp::now().as_second(), ..Sample::default() };
     sample.node = earlier.as_ref().and_then(|(then, _)| node.since(then));
-    // If libvirt does not answer, the next sample covers this minute too.
+    // If libvirt does not respond, keep the old counters, so that the next sample also covers this minute.
     let mut guests = earlier.clone().map(|(_, guests)| guests).unwrap_or_default();
     if let Some(output) = text.flatten() {
         let all = counters::of_guests(&output.text(), node.uptime);
         guests.retain(|name, _| all.contains_key(name));
-        // The copy that a test of a backup boots is no VM.
+        // Skip the temporary guest that a backup verification boots.
         for (name, now) in all.into_iter().filter(|(name, _)| !name.starts_with('_') && !name.contains('/')) {
             let Some(now) = now else { continue };
             let then =
@@ -63,7 +61,8 @@ pub fn run() -> Result<()> {
     note_agents(sample.time)
 }
 
-/// Notes which guests have an agent, and since when one has not been connected. libvirt's own files tell, so no guest is asked.
+/// Records which guests have a guest agent, and since when an agent has been disconnected. Reads libvirt's state files,
+/// so no guest is queried.
 fn note_agents(now: i64) -> Result<()> {
     for path in fs::read_dir("/run/libvirt/qemu").into_iter().flatten().flatten().map(|it| it.path()) {
         let Some(vm) =

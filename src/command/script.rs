@@ -1,9 +1,9 @@
-//! `plan --format sh`: the commands of the install as a shell script, with the explanations of the steps, for reading and for
-//! building the pair by hand.
+//! `plan --format sh`: the commands of the install as a shell script, with the explanations of the steps, for reading
+//! and for building the pair by hand.
 //!
-//! If the nodes were queried, it contains what is still missing on them. Whatever depends on an earlier step is written for a new
-//! pair, and so is everything if the nodes were not queried. It contains no secrets: it takes passwords from the places that the
-//! answers name, or asks for them, and generates the keys.
+//! If the nodes were queried, the script contains only what is still missing on them. Whatever depends on an earlier
+//! step is written as for a new pair, and so is everything if the nodes were not queried. The script contains no
+//! secrets: it reads passwords from the places that the answers name, or prompts for them, and generates the keys.
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -23,10 +23,7 @@ use crate::plan::secrets::Secrets;
 use crate::plan::{PlannedAction, PlannedStep};
 use crate::run::setup::Setup;
 
-/// The script of a plan.
-///
-/// # Errors
-/// When an action can't name its commands.
+/// Renders a plan as a script. Fails if an action can't list its commands.
 pub fn text(setup: &Setup, view: &View<'_>) -> Result<String> {
     let mut shell = Shell::new();
     let mut steps = String::new();

@@ -38,9 +38,8 @@ pub enum Format {
 /// How to show the status.
 #[derive(Debug, Clone, Copy)]
 pub struct Options {
-    /// Output format.
     pub format: Format,
-    /// Repeat, with this pause.
+    /// If set, the status is shown repeatedly, with this pause in between.
     pub watch: Option<Duration>,
     /// Leave out the comparison with the answers.
     pub health_only: bool,
@@ -48,9 +47,7 @@ pub struct Options {
 
 /// Everything that is shown.
 pub struct Shown<'a> {
-    /// Answers, steps and templates.
     pub setup: &'a Setup,
-    /// The state of the pair.
     pub status: ClusterStatus,
     /// What differs from the answers.
     pub drift: Drift,
@@ -59,7 +56,7 @@ pub struct Shown<'a> {
 }
 
 impl Shown<'_> {
-    /// 0 healthy, 1 degraded, 5 no node answers.
+    /// The exit code: 0 if healthy, 1 if degraded, 5 if no node responds.
     fn code(&self) -> u8 {
         if self.status.unreachable() {
             exit::UNREACHABLE
@@ -71,10 +68,8 @@ impl Shown<'_> {
     }
 }
 
-/// Prints the status and returns the exit code: 0 healthy, 1 degraded, 5 no node answers.
-///
-/// # Errors
-/// When the journal can't be read.
+/// Prints the status and returns the exit code: 0 if healthy, 1 if degraded, 5 if no node responds. Fails if the
+/// journal can't be read.
 pub fn run(setup: &Setup, options: Options) -> Result<u8> {
     let Some(pause) = options.watch else {
         let shown = look(setup, &setup.connect_what_answers()?, options)?;
@@ -102,7 +97,7 @@ fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>
     let mut status = ClusterStatus::look(&setup.answers, pair);
     status.excuse_passing_states();
     complete_advice(setup, &mut status, options.format == Format::Json);
-    // Drift needs both nodes, and with one of them down there is something more urgent.
+    // Detecting drift needs both nodes, and a node that is down is the more urgent problem anyway.
     let drift = if options.health_only {
         Drift::NotLooked("--health".to_owned())
     } else if status.under_way.iter().any(|run| !run.passing.is_empty()) {
@@ -115,14 +110,15 @@ fn look<'a>(setup: &'a Setup, pair: &Pair, options: Options) -> Result<Shown<'a>
     Ok(Shown { setup, status, drift, checkpoints: checkpoints::all(setup)? })
 }
 
-/// As `status --health --format json` prints it, without the checkpoints.
+/// Returns the status as `status --health --format json` prints it, but without the checkpoints.
 pub fn as_json(setup: &Setup, mut status: ClusterStatus) -> serde_json::Value {
     status.excuse_passing_states();
     complete_advice(setup, &mut status, true);
     json::render(&Shown { setup, status, drift: Drift::NotLooked("--health".to_owned()), checkpoints: Vec::new() })
 }
 
-/// Makes hapair's own commands runnable as they stand. A person is asked for the confirmation; a program has no terminal for that.
+/// Completes the hapair commands in the remedies, so that they can be run unchanged. `--confirm` is added only for a
+/// program, which has no terminal to be prompted on.
 fn complete_advice(setup: &Setup, status: &mut ClusterStatus, for_a_program: bool) {
     let options = setup.config.as_ref().map(|config| quote::line(&config.options));
     for mend in status.troubles.iter_mut().flat_map(|trouble| &mut trouble.mend) {

@@ -1,4 +1,4 @@
-//! `hapair step ID`: a single step. Whether its requirements are met is read from the nodes, whatever the journal says.
+//! `hapair step ID`: runs a single step. Its prerequisites are checked on the nodes, regardless of the journal.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +12,7 @@ use crate::plan::{Plan, PlannedStep};
 use crate::run::engine::{Judged, judge};
 use crate::run::failure::{Failure, refused};
 
-/// The step with this id.
-///
-/// # Errors
-/// When there is none; the message lists the steps.
+/// Looks up a step by its id. The error message for an unknown id lists all steps.
 pub fn known<'a>(catalog: &'a Catalog, id: &str) -> Result<&'a Step> {
     if let Some(step) = catalog.step(id) {
         return Ok(step);
@@ -27,19 +24,19 @@ pub fn known<'a>(catalog: &'a Catalog, id: &str) -> Result<&'a Step> {
 /// A required step that is not done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Missing {
-    /// Its id.
+    /// The step's id.
     pub step: String,
-    /// Name of the node where the first thing is missing; `None` if it concerns both.
+    /// The node on which the first action is outstanding; `None` if that action concerns both nodes.
     pub node: Option<String>,
     /// What is missing there.
     pub what: String,
 }
 
-/// Which of the steps that `id` needs, directly or not, are not done on the nodes, in the plan's order. `memory` is what the
-/// state folder knows about them, in case a node has lost its own record.
+/// Returns the direct and indirect prerequisites of the step `id` that are not done on the nodes, in plan order.
+/// `memory` is what the state folder knows about them, in case a node has lost its own record.
 ///
 /// # Errors
-/// A [`Failure`] with exit code 5 when a node can't be queried.
+/// A [`Failure`] with exit code 5 if a node can't be queried.
 pub fn missing(pair: &Pair, plan: &Plan, id: &str, memory: &Memory) -> Result<Vec<Missing>, Failure> {
     let needed = needed(plan, id);
     let steps = plan.steps.iter().filter(|step| needed.contains(step.step.id.as_str()));
@@ -73,12 +70,8 @@ fn needed<'a>(plan: &'a Plan, id: &str) -> BTreeSet<&'a str> {
     found
 }
 
-/// Refuses a step whose requirements are not met, with the reason for the first one and the names of the others.
-///
-/// `command` returns the whole command line of one of hapair's commands.
-///
-/// # Errors
-/// A [`Failure`] with exit code 4.
+/// Refuses a step whose prerequisites are not met (exit code 4). The message gives the reason for the first missing
+/// step, and the names of the others. `command` expands one of hapair's subcommands to a complete command line.
 pub fn refuse(id: &str, missing: &[Missing], command: impl Fn(&str) -> String) -> Result<(), Failure> {
     let Some(first) = missing.first() else { return Ok(()) };
     let mut what = format!("the step {id} needs the step {}, which is not done: {}", first.step, first.what);

@@ -13,9 +13,7 @@ use crate::run::setup::Setup;
 /// The state of a step on the nodes.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 pub struct StepState {
-    /// Id.
     pub id: String,
-    /// Title.
     pub title: String,
     /// `done`, `to do`, `refused`, `left out`.
     pub state: &'static str,
@@ -23,7 +21,7 @@ pub struct StepState {
     pub missing: Option<String>,
 }
 
-/// The list without nodes.
+/// Lists the steps without their states, so that no node is contacted.
 pub fn list(catalog: &Catalog) -> String {
     let rows: Vec<[String; 3]> = catalog
         .steps
@@ -34,7 +32,7 @@ pub fn list(catalog: &Catalog) -> String {
     columns(&rows)
 }
 
-/// Rows with aligned columns.
+/// Formats rows with aligned columns.
 pub(super) fn columns<const N: usize>(rows: &[[String; N]]) -> String {
     let widths: [usize; N] =
         std::array::from_fn(|column| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default());
@@ -45,10 +43,7 @@ pub(super) fn columns<const N: usize>(rows: &[[String; N]]) -> String {
     rows.iter().map(line).collect()
 }
 
-/// The state of each step.
-///
-/// # Errors
-/// When a node can't be reached.
+/// Queries the state of each step. Fails if a node can't be reached.
 pub fn states(setup: &Setup) -> Result<Vec<StepState>> {
     let session = Session::to_look(setup, setup.connect(false)?, Depth::Plan)?;
     let plan = session.plan()?;

@@ -1,4 +1,4 @@
-//! `hapair undo`: undoes what can be undone, in reverse order, and says what can't.
+//! `hapair undo`: undoes what can be undone, in reverse order, and reports what can't.
 
 use anyhow::Result;
 
@@ -20,15 +20,16 @@ use crate::run::setup::Setup;
 
 const AUTHORIZED: &str = "/root/.ssh/authorized_keys";
 
-/// Undoes the step `until` and all later ones, or everything, and returns the exit code.
+/// Undoes the step `until` and all later steps, or everything, and returns the exit code.
 ///
 /// # Errors
-/// What ended it before the first event: a held lock (7), a journal that can't be read, a step that doesn't exist (2).
+/// Only for failures before the first event: the lock is held (exit code 7), the step does not exist (2), or the
+/// journal can't be read.
 pub fn run(setup: &Setup, until: Option<&str>, options: &Options<'_>) -> Result<u8> {
     if let Some(id) = until {
         known(&setup.catalog, id)?;
     }
-    // An undo that was cut off may have removed it from one node.
+    // An interrupted undo may have removed root's key from one node.
     root_key::install(setup, options.dry_run)?;
     let runner = Runner::begin(setup, "undo", options)?;
     let (session, _) = runner.survey_with(&Setup::connect)?;
@@ -54,10 +55,8 @@ pub fn run(setup: &Setup, until: Option<&str>, options: &Options<'_>) -> Result<
     runner.execute(&session, operation)
 }
 
-/// The plan that undoes the install, with what stays because somebody has changed it since.
-///
-/// # Errors
-/// A [`Failure`] with exit code 5 when a node can't be queried.
+/// Returns the plan that undoes the install, and notes about the files that stay because somebody has changed them
+/// since. Fails with exit code 5 if a node can't be queried.
 pub fn prepared(pair: &Pair, plan: &Plan, until: Option<&str>, lines: &[Line]) -> Result<Undo, Failure> {
     let names = pair.0.each_ref().map(|node| node.name.clone());
     let paths = At::BOTH.map(|at| {
@@ -105,7 +104,7 @@ pub fn prepared(pair: &Pair, plan: &Plan, until: Option<&str>, lines: &[Line]) -
     if plan.steps.iter().any(|step| taken_back(step) && trusts(step)) {
         for at in At::BOTH.into_iter().filter(|at| known.public_keys[*at].is_none()) {
             let (name, peer) = (&pair.at(at).name, &pair.at(at.peer()).name);
-            // The comment of the keys that hapair generates.
+            // The keys that hapair generates end with this comment.
             let end = format!(" root@{name}");
             if outputs[at.peer()][1].text().lines().any(|line| line.trim_end().ends_with(&end)) {
                 changed.push(format!(
@@ -118,7 +117,8 @@ pub fn prepared(pair: &Pair, plan: &Plan, until: Option<&str>, lines: &[Line]) -
     Ok(undo)
 }
 
-/// Paths of the files that hapair writes as a whole on a node, each with the shared mount that it is on (empty: none).
+/// Returns the paths of the files that hapair writes in full on a node, each with the shared mount that contains it
+/// (empty if none).
 fn written(plan: &Plan, at: At) -> Vec<(String, String)> {
     let actions = plan.steps.iter().flat_map(|step| &step.actions).filter_map(|action| action.on(at));
     let mut paths: Vec<(String, String)> = actions
@@ -133,10 +133,11 @@ fn written(plan: &Plan, at: At) -> Vec<(String, String)> {
     paths
 }
 
-/// What would be undone: step, node and title.
+/// Lists what would be undone: the step's id, and the nodes and title of the action.
 ///
 /// # Errors
-/// A [`Failure`]: a node can't be queried (5), or it is impossible to tell whether there is something to undo (4).
+/// A [`Failure`] with exit code 5 if a node can't be queried, or 4 if it is impossible to tell whether there is
+/// something to undo.
 pub fn todo(pair: &Pair, plan: &Plan) -> Result<Vec<(String, String)>, Failure> {
     let judged = judge(pair, &plan.steps, &Memory::default())?;
     let title = |action: &PlannedAction| action.any().map(|action| action.title()).unwrap_or_default();

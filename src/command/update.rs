@@ -1,5 +1,5 @@
-//! `hapair update`: upgrades the packages of one node after the other. The download and each node's turn are runs of their own, so that
-//! each begins with a look at the pair.
+//! `hapair update`: upgrades the packages of one node after the other. The download and each node's turn are separate
+//! runs, so that each starts with a fresh status query.
 
 mod pending;
 pub mod release;
@@ -28,10 +28,10 @@ pub const CHECKS: &[&str] = &[HEALTH, LIVE_MIGRATION, MEMORY_SHORT];
 
 const NEEDS: Needs = Needs::Both("an update needs both nodes");
 
-/// Runs it, and returns the exit code.
+/// Updates both nodes, and returns the exit code.
 ///
 /// # Errors
-/// A state in which it is not safe (4), a node that does not answer (5), a held lock (7).
+/// Exit code 4 if an update is unsafe in the current state, 5 if a node does not respond, 7 if the lock is held.
 pub fn run(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let again = ["update", "--confirm", &setup.answers.cluster];
     Sequence::run(setup, "update", &again, options, |options| stages(setup, options))
@@ -61,7 +61,8 @@ fn stages(setup: &Setup, options: &Options<'_>) -> Result<u8> {
             turns.nodes.get(1).map(|at| format!("What is shown for the first node is repeated for {}.", names[*at])),
         );
     } else if pending[at].begun.is_some() {
-        // apt refuses to download while dpkg has work left, and the interrupted run has done that already.
+        // apt refuses to download while dpkg has work left, and the interrupted run has already downloaded the
+        // packages.
         download.plan.steps.iter_mut().flat_map(|step| &mut step.actions).for_each(|it| it.instances[at] = None);
     }
     download.preview = Some(preview.trim_end().to_owned());
@@ -73,7 +74,7 @@ fn stages(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     turns.run(options, &prepare)
 }
 
-/// Before a node's turn begins.
+/// Checks the pair's health before a node's turn starts.
 fn require_health(setup: &Setup, status: &ClusterStatus) -> Result<(), Failure> {
     let troubles: Vec<&str> =
         status.causes().filter(|it| !it.kind.has(Property::AllowsUpdate)).map(|it| it.what.as_str()).collect();
@@ -103,14 +104,15 @@ fn prepare<'a>(setup: &'a Setup, turn: &Turn<'_>, pending: &Pending) -> Result<O
         "reboot": proof.is_none(),
     }));
     let mut operation = Operation { preview: ignored, ..Operation::load(setup, &invocation)? };
-    // The interrupted turn has done all but remove its mark. Once more, it would restart the node for nothing.
+    // The interrupted turn has done everything except remove its mark. Repeating the turn would restart the node
+    // needlessly.
     if pending.is_empty() {
         operation.plan.steps.iter_mut().for_each(|step| step.actions.clear());
     }
     Ok(operation)
 }
 
-/// The kernel modules without which a node is of no use.
+/// Returns the kernel modules that a node can't work without.
 fn modules(answers: &Answers) -> Vec<&'static str> {
     let storage = if answers.storage.layout == Layout::Ocfs2 { "ocfs2" } else { "dm_thin_pool" };
     let hypervisor = match answers.hypervisor.kind {

@@ -1,4 +1,5 @@
-//! `hapair ups`, on a node: what it does in a power cut. `watch` decides when; each response is an operation that waits for no lock.
+//! `hapair ups`: a node's responses to a power failure. `watch` decides when to respond. Each response is an operation
+//! that waits for no lock.
 
 mod login;
 mod policy;
@@ -20,23 +21,23 @@ use crate::run::failure::refused;
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
-/// A node has this file from its decision to leave until it is off.
+/// This file exists from a node's decision to leave until the node is off.
 const LEAVING: &str = "/run/hapair-ups-leaving";
 
-/// What a node does about its UPS.
+/// A node's response to the state of its UPS.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::Subcommand)]
 pub enum Response {
-    /// Move this node's VMs to the other, until the mains are back
+    /// Migrate this node's VMs to the other node until mains power returns
     Drain,
-    /// Shut all VMs down, until the mains are back
+    /// Shut all VMs down until mains power returns
     Stop,
-    /// Power this node off, for the other to switch on again
+    /// Power this node off; the other node switches it on again later
     Leave,
     /// Switch the other node on again
     Wake,
-    /// Take back `drain`
+    /// Undo `drain`
     Resume,
-    /// Take back `stop`
+    /// Undo `stop`
     Start,
 }
 
@@ -46,10 +47,10 @@ impl Response {
     }
 }
 
-/// Runs it, and returns the exit code.
+/// Runs a response, and returns the exit code.
 ///
 /// # Errors
-/// Not on a node of a pair with a UPS (2), a state in which it is not safe (4).
+/// Exit code 2 if this is not a node of a pair with a UPS, 4 if the response is unsafe in the current state.
 pub fn run(setup: &Setup, response: Response, options: &Options<'_>) -> Result<u8> {
     let (answers, names, verb) = (&setup.answers, setup.answers.names(), response.verb());
     let elsewhere = || WrongUsage("`hapair ups` is for a node of a pair that has `ups` in its answers".to_owned());
@@ -78,7 +79,8 @@ pub fn run(setup: &Setup, response: Response, options: &Options<'_>) -> Result<u
         }
         Response::Leave => {
             require_dispensable(setup, &look(), at)?;
-            // An outlet that is on already would not start a server that has powered itself off.
+            // Power off only if a BMC can switch the node on again. An outlet that is already on would not start a
+            // server that has powered itself off.
             let has_switch = |level: &FencingMethod| match level {
                 FencingMethod::Agent { name, .. } => {
                     ["redfish", "ipmi", "ilo", "drac"].iter().any(|bmc| name.contains(bmc))
@@ -109,7 +111,7 @@ fn is_in_standby(status: &ClusterStatus, name: &str) -> bool {
     status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby)
 }
 
-/// Refuses unless all VMs are off, or this node is drained and they can do without it.
+/// Refuses unless all VMs are off, or this node is drained and the VMs can run without it.
 fn require_dispensable(setup: &Setup, status: &ClusterStatus, at: At) -> Result<()> {
     let name = setup.answers.names()[at];
     let mut hosts = status.vms.iter().filter_map(|vm| vm.node.as_deref()).peekable();

@@ -1,4 +1,5 @@
-//! `hapair user`: who may use the nodes' web page. It takes no lock and needs one node, so that nothing can hold up a lock-out.
+//! `hapair user`: manages who may use the nodes' web page. The command takes no lock and needs only one node, so that
+//! nothing can delay locking a user out.
 
 use std::io::{IsTerminal as _, Read as _, stdin};
 
@@ -21,49 +22,49 @@ use crate::ui::report::Format;
 /// What to do.
 #[derive(Debug, clap::Subcommand)]
 pub enum UserCommand {
-    /// Add a user; asks for the password, unless it only gets a token
+    /// Add a user; prompts for a password, unless the user only gets a token
     Add(Settings),
     /// List the users and their tokens
     List,
-    /// Change a user; that ends their logins and consoles
+    /// Change a user; this ends the user's sessions and consoles
     Change(Settings),
-    /// Remove a user; that ends their logins and consoles
+    /// Remove a user; this ends the user's sessions and consoles
     Remove {
         /// Name of the user
         name: String,
     },
-    /// Vouch for the list of users on a node that has booted without its peer
+    /// Confirm the user list on a node that has booted without its peer
     ///
-    /// Such a node admits only viewers, because it may have missed a lock-out. Look at `hapair user list` first, and repeat any change
-    /// that was made while the node was off.
+    /// Such a node admits only viewers, because it may have missed that a user was locked out. Check `hapair user list`
+    /// first, and repeat any change that was made while the node was off.
     Confirm,
 }
 
-/// What is set.
+/// The settings of a user.
 #[derive(Debug, clap::Args)]
 pub struct Settings {
     /// Name of the user
     #[arg(value_parser = name)]
     name: String,
-    /// What they may do [default for a new user: viewer]
+    /// What the user may do [default for a new user: viewer]
     #[arg(long, value_enum)]
     role: Option<Role>,
-    /// All VMs of an operator, as web,db
+    /// The complete list of an operator's VMs, such as web,db
     #[arg(long, value_delimiter = ',')]
     vms: Vec<String>,
     /// Ask for a new password; without a terminal, read it from standard input
     #[arg(long)]
     password: bool,
-    /// Print a new key for an authenticator app, whose codes each login then needs; or drop that
+    /// Print a new key for an authenticator app, and require its codes at each login; =false removes the key
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     totp: Option<bool>,
-    /// Refuse their password and tokens; or accept them again
+    /// Refuse the user's password and tokens; =false accepts them again
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     locked: Option<bool>,
-    /// Print a new token for a program, in the place of one with that label
+    /// Print a new token for a program, replacing any token with the same label
     #[arg(long, value_name = "LABEL", value_parser = name)]
     token: Option<String>,
-    /// How long that token is valid
+    /// Number of days for which the new token is valid
     #[arg(long, value_name = "COUNT", default_value_t = 365, requires = "token")]
     days: u16,
     /// Remove a token
@@ -78,10 +79,11 @@ fn name(text: &str) -> Result<String, String> {
         .ok_or_else(|| "use up to 32 of a-z, 0-9 and ._-, with a letter first".to_owned())
 }
 
-/// Runs it, and returns the exit code.
+/// Runs a subcommand, and returns the exit code.
 ///
 /// # Errors
-/// A name that is unknown or in use (2), nodes of an earlier release (4), no node that answers (5).
+/// Exit code 2 for a name that is unknown or already in use, 4 if the nodes run an earlier release, 5 if no node
+/// responds.
 pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) -> Result<u8> {
     let pair = setup.connect_even_one(!dry_run)?;
     let (mut users, nodes) = read(&pair)?;
@@ -126,7 +128,7 @@ pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) 
     Ok(exit::DONE)
 }
 
-/// Lets the nodes that answer admit all users of this list, until they boot again.
+/// Makes the reachable nodes admit all users in this list, until their next boot.
 fn confirm(nodes: &[&Node], users: &Users, dry_run: bool, format: Format) -> Result<u8> {
     if dry_run {
         say("Nothing was changed. These users would be admitted:");
@@ -143,12 +145,12 @@ fn confirm(nodes: &[&Node], users: &Users, dry_run: bool, format: Format) -> Res
 }
 
 impl Settings {
-    /// Whether it sets nothing. Every field is named, so that a new option can't be forgotten here.
+    /// Whether no option is set. The pattern names every field, so that a new option can't be forgotten here.
     fn is_empty(&self) -> bool {
         matches!(self, Self { name: _, role: None, vms, password: false, totp: None, locked: None, token: None, days: _, revoke: None } if vms.is_empty())
     }
 
-    /// The changed user, and the secrets that were made for it.
+    /// Returns the changed user, and the secrets that were generated for the user.
     fn apply(&self, setup: &Setup, mut user: User, asks: bool) -> Result<(User, Vec<(&'static str, String)>)> {
         let (name, cluster, mut made) = (&self.name, &setup.answers.cluster, Vec::new());
         (user.role, user.is_locked) = (self.role.unwrap_or(user.role), self.locked.unwrap_or(user.is_locked));

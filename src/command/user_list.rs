@@ -1,4 +1,4 @@
-//! Reads and writes the list of the web page's users on the nodes that answer.
+//! Reads and writes the list of the web page's users on the reachable nodes.
 
 use anyhow::{Context as _, Result, ensure};
 
@@ -8,7 +8,7 @@ use crate::pair::users::{EXCHANGE, FILE, Users};
 use crate::run::audit;
 use crate::run::failure::{failed, refused, unreachable};
 
-/// The list, and the nodes that answer.
+/// Returns the merged user list, and the reachable nodes.
 pub(super) fn read(pair: &Pair) -> Result<(Users, Vec<&Node>)> {
     let read = Cmd::read_sh(r#"[ ! -e "$1" ] || cat "$1""#, [FILE]).secret(true);
     let (mut users, mut nodes, replies) = (Users::parse(b"")?, Vec::new(), At::both(|at| pair.at(at).exec(&read)));
@@ -30,7 +30,7 @@ pub(super) fn read(pair: &Pair) -> Result<(Users, Vec<&Node>)> {
     Ok((users, nodes))
 }
 
-/// Each node is tried, whatever the other says.
+/// Stores the list on each node, even if that fails on the other node.
 pub(super) fn store(nodes: &[&Node], users: &Users) -> Result<()> {
     audit::begin_changes(nodes.iter().copied());
     let order = Cmd::write(EXCHANGE).stdin(serde_json::to_vec(users)?).secret(true);

@@ -40,10 +40,11 @@ pub fn label() -> String {
     jiff::Zoned::now().strftime("%Y-%m-%d-%H%M").to_string()
 }
 
-/// Runs it.
+/// Runs an operation on a VM, and returns the exit code.
 ///
 /// # Errors
-/// An unknown VM (2), a held lock (7), something that can't be done now (4), a node that does not answer (5).
+/// Exit code 2 for an unknown VM, 4 if the operation is impossible in the current state, 5 if a node does not respond,
+/// 7 if the lock is held.
 pub fn run(setup: &Setup, name: &str, request: &VmOperation, options: &Options<'_>) -> Result<u8> {
     let number = setup.answers.vms.iter().position(|vm| vm.name == name).ok_or_else(|| unknown(setup, name))?;
     let grown = match *request {
@@ -84,14 +85,15 @@ pub fn run(setup: &Setup, name: &str, request: &VmOperation, options: &Options<'
             Ok(usual(changed)?.into_iter().chain(forced_off(&session.pair, &vm, request)).collect())
         });
     }
-    // Only now: the preconditions say better what is wrong with a size.
+    // Report an invalid edit only here, because the preconditions explain a wrong size better.
     let grown = grown.transpose()?;
     let sequential = operation.sequential || matches!(request, VmOperation::Restart { .. });
     let operation = Operation { edit: grown.as_ref().map(Edit::After), sequential, ..operation };
     runner.execute(&session, operation)
 }
 
-/// What to say if the guest's power was cut: on request, or by the VM's agent on the node where the guest ran.
+/// Returns a message if the guest was forced off, either on request or by the resource agent on the node where the
+/// guest ran.
 fn forced_off(pair: &Pair, vm: &VmState<'_>, request: &VmOperation) -> Option<String> {
     let (name, host) = (vm.name, vm.runs_on()?);
     if matches!(request, VmOperation::PowerOff | VmOperation::Restart { force: true }) {
@@ -118,7 +120,7 @@ fn no_cluster(why: Option<&String>) -> Failure {
     refused(None, what, "run hapair status, which says what helps")
 }
 
-/// One VM's part of the pair's live state, with the volumes in the pools: one round trip to each node.
+/// Queries one VM's live state, including its volumes in the pools, with one round trip to each node.
 pub(super) fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<VmState<'a>, Failure> {
     let (answers, nodes) = (&session.setup.answers, session.setup.answers.names());
     let per_vm = answers.storage.layout == Layout::DrbdPerVm;

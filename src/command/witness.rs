@@ -1,4 +1,5 @@
-//! `hapair witness add` and `remove`. The install does the work; this orders it so that no VM stops and no node is ever without fencing.
+//! `hapair witness add` and `remove`. The install does the work; this module orders the steps so that no VM stops and
+//! no node is ever without fencing.
 
 pub mod image;
 
@@ -31,31 +32,32 @@ const BOTH: Needs = Needs::Both("the votes are changed only while both nodes are
 /// The machine that is to be the witness.
 #[derive(Debug, Clone, clap::Args)]
 pub struct NewWitness {
-    /// How to log in to it: USER@HOST[:PORT], or `local` [default: `witness` in the answers]
+    /// How to log in to the witness: USER@HOST[:PORT], or `local` [default: `witness` in the answers]
     #[arg(value_name = "LOGIN")]
     login: Option<String>,
-    /// Fingerprint of its SSH host key, if that is not known yet
+    /// Fingerprint of the witness's SSH host key, if the key is not known yet
     #[arg(long, value_name = "SHA256:...")]
     host_key: Option<String>,
-    /// Where the nodes reach it [default: the host of LOGIN]
+    /// Address at which the nodes reach the witness [default: the host of LOGIN]
     #[arg(long, value_name = "HOST")]
     address: Option<String>,
     /// The watchdog of both nodes [default: /dev/watchdog]
     #[arg(long, value_name = "DEVICE", conflicts_with = "vote_only")]
     watchdog: Option<String>,
-    /// Leave the fencing as it is, and restart no node. A node that loses its power together with its BMC then still needs a person
+    /// Leave the fencing as it is, and restart no node. If a node loses power together with its BMC, failover then
+    /// still needs an administrator
     #[arg(long)]
     vote_only: bool,
 }
 
 impl NewWitness {
-    /// The text of the answers with this witness.
+    /// Returns the answers text with this witness.
     fn apply(&self, text: &str) -> Result<String> {
         let old = edit::find(text, "witness").is_some();
         if !old && self.login.is_none() {
             return Err(WrongUsage("name the witness: hapair witness add USER@HOST".to_owned()).into());
         }
-        // Host key and address of another machine don't apply.
+        // A new login replaces the whole section: the previous witness's host key and address don't apply.
         let text = if old && self.login.is_some() { edit::remove_key(text, "witness")? } else { text.to_owned() };
         let text = if self.vote_only { text } else { levels::with_watchdog(&text)? };
         let text = self.watchdog.iter().try_fold(text, |text, device| levels::with_device(&text, device))?;
@@ -65,16 +67,19 @@ impl NewWitness {
     }
 }
 
-/// Adds the witness, and returns the exit code. The answers may be invalid for want of it, so they are read here.
+/// Adds the witness, and returns the exit code. The answers are read here, because they may be invalid until the
+/// witness is added.
 ///
 /// # Errors
-/// No witness is named (2), the answers don't allow one (3), a machine that can't be one (4) or does not answer (5), a held lock (7).
+/// Exit code 2 if no witness is named, 3 if the answers don't allow one, 4 if the machine is unsuitable, 5 if it does
+/// not respond, 7 if the lock is held.
 pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &Options<'_>) -> Result<u8> {
     let mut setup = Setup::open_amended(source, places, Secrets::Resolve, Purpose::Follow, &|text| new.apply(text))?;
     setup.text()?;
     setup.measure()?;
     let Witness { ssh, host_key, .. } = setup.answers.witness.as_ref().context("the answers have no witness")?;
-    // One that the pair has already needs no login, which a node that takes over this command would lack.
+    // Don't log in to a witness that the pair already has: a node that continues this command after a hand-over has no
+    // such login.
     let is_set_up = new.login.is_none()
         && setup.config()?.head().is_some_and(|head| head.document().settings().has_part("witness"));
     if let Some(target) = setup.target_of(ssh).filter(|_| !is_set_up) {
@@ -92,7 +97,8 @@ pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &O
             steps: Some(vec![id.to_owned()]),
             ..install::Run::whole("witness add", options.clone())
         };
-        // Nothing counts before the step messaging, so the answers stay as they are if this machine is refused.
+        // The witness has no effect before the step `messaging`, so don't store the answers yet. They stay unchanged if
+        // this machine is refused.
         let mut code = install::run(&setup, &install::Run { stores: false, ..step("witness") })?;
         if code == exit::DONE && is_switching && !options.dry_run {
             code = install::run(&setup, &step("messaging"))?;
@@ -118,7 +124,7 @@ pub fn add(source: &Source, places: GlobalOptions, new: &NewWitness, options: &O
 /// Removes the witness, and returns the exit code.
 ///
 /// # Errors
-/// A fencing method that needs it (4), a node that does not answer (5), a held lock (7).
+/// Exit code 4 if the fencing method needs the witness, 5 if a node does not respond, 7 if the lock is held.
 pub fn remove(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let mut without_watchdog = setup.edited(&levels::without_watchdog(setup.text()?)?, None)?;
     without_watchdog.measure()?;
@@ -138,7 +144,7 @@ pub fn remove(setup: &Setup, options: &Options<'_>) -> Result<u8> {
         return Err(refused(None, what, "put `witness` back into the answers, and run this again").into());
     }
     Sequence::run(setup, "witness remove", &["witness", "remove"], options, |options| {
-        // SBD has to be gone first, and goes only with a restart of its node.
+        // SBD has to be stopped first, which takes a restart of each node.
         if found.has_diskless_sbd || found.is_proving {
             let code = finish(&switching(setup, true)?, "witness remove", options)?;
             if code != exit::DONE || options.dry_run {
@@ -175,7 +181,8 @@ fn require_watchdogs(setup: &Setup) -> Result<()> {
     Ok(())
 }
 
-/// The same answers for an install that may switch to another fencing, whose proofs then come afterwards.
+/// Returns a copy of the setup. With `is_switching`, its install may replace the fencing and skips the proofs, which
+/// follow later.
 fn switching(setup: &Setup, is_switching: bool) -> Result<Setup> {
     let mut next = setup.edited(setup.text()?, None)?;
     next.measure()?;
@@ -184,7 +191,7 @@ fn switching(setup: &Setup, is_switching: bool) -> Result<Setup> {
 }
 
 struct Found {
-    /// The cluster has the devices of the answers and no others, and they are proved.
+    /// Whether the cluster has exactly the fencing devices of the answers, and they are proved.
     has_its_fencing: bool,
     has_diskless_sbd: bool,
     is_proving: bool,
@@ -211,7 +218,7 @@ fn survey(setup: &Setup, options: &Options<'_>) -> Result<Found> {
     })
 }
 
-/// The whole install, and then the proofs that it has skipped, with one node drained at a time.
+/// Runs the whole install, and then the proofs that the install has skipped, with one node drained at a time.
 fn finish(setup: &Setup, command: &str, options: &Options<'_>) -> Result<u8> {
     let is_proving = setup.answers.fencing.skip_proof && !options.dry_run;
     let is_installed = is_proving && survey(setup, options)?.is_proving;
@@ -243,7 +250,7 @@ fn test_watchdogs(setup: &Setup, options: &Options<'_>) -> Result<u8> {
                 reset.drained = true;
             }
         }
-        // Events tell steps apart by their ids.
+        // Rename the step, because events identify steps by their ids.
         let renamed = resume.steps.into_iter().map(|mut it| {
             "resume".clone_into(&mut it.step.id);
             it

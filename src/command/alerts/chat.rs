@@ -1,18 +1,19 @@
-//! The body of a webhook's request, as each service wants it. What a message says stays text: it mentions nobody and links nothing.
+//! Builds a webhook request in the format of each chat service. The message is escaped so that it can't mention users
+//! or create links.
 
 use serde_json::json;
 
 use super::message::Message;
 use crate::answers::WebhookFormat;
 
-/// Characters of a message in Discord.
+/// Discord's maximum message length, in characters.
 const DISCORD_LIMIT: usize = 2000;
-/// Bytes above which ntfy makes a file of a message.
+/// ntfy turns a message of more than this many bytes into an attachment.
 const NTFY_LIMIT: usize = 4096;
-/// Bytes that Slack and Teams both take, with room for the rest of a card.
+/// A size in bytes that both Slack and Teams accept, with room for the rest of a card.
 const CARD_LIMIT: usize = 12_000;
 
-/// The format that a URL's host stands for.
+/// Guesses the format from the URL's host.
 fn detect(url: &str) -> WebhookFormat {
     let authority = url.split('/').nth(2).unwrap_or_default();
     let host =
@@ -28,7 +29,7 @@ fn detect(url: &str) -> WebhookFormat {
     services.into_iter().find(|(domains, _)| is(domains)).map_or(WebhookFormat::Json, |(_, format)| format)
 }
 
-/// At most so many bytes.
+/// Truncates `text` to at most `limit` bytes, including a note that says where to find the rest.
 fn shortened(text: &str, limit: usize) -> String {
     const MORE: &str = "\n[hapair status has the rest]";
     if text.len() <= limit {
@@ -38,13 +39,13 @@ fn shortened(text: &str, limit: usize) -> String {
     format!("{}{MORE}", &text[..end])
 }
 
-/// The headers and the body.
+/// Returns the headers and the body of the request.
 pub(super) fn request(format: WebhookFormat, url: &str, message: &Message) -> (Vec<String>, String) {
-    // In a block of code, commands keep their stars and underscores.
+    // A code block keeps the asterisks and underscores in commands from being read as markup.
     let code = |limit: usize| format!("```\n{}\n```", shortened(&message.text.replace('`', "'"), limit - 8));
     let body = match if format == WebhookFormat::Auto { detect(url) } else { format } {
         WebhookFormat::Auto | WebhookFormat::Json => {
-            // Gotify and others want these names.
+            // Gotify and other services expect the fields `title` and `message`.
             let mut body = json!(message);
             (body["title"], body["message"]) = (json!(message.subject), json!(message.text));
             body

@@ -1,4 +1,5 @@
-//! Sends an alert from the machine that this runs on, with curl or sendmail. URLs reach curl on its standard input, never as arguments.
+//! Sends an alert from the local machine, with curl or sendmail. URLs are passed to curl on its standard input, never
+//! as arguments.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -19,7 +20,7 @@ pub(super) enum Channel {
 }
 
 impl Channel {
-    /// Those that the answers have.
+    /// Returns the channels that are configured in the answers.
     pub(super) fn all(alerts: &Alerts) -> Vec<Self> {
         [alerts.mail.as_ref().map(|_| Self::Mail), alerts.webhook.as_ref().map(|_| Self::Webhook)]
             .into_iter()
@@ -60,8 +61,9 @@ pub(super) fn heartbeat(url: &Secret) -> Result<(), String> {
     request(&[("url", url.reveal())]).map_err(|why| format!("heartbeat: {why}"))
 }
 
-/// Only a status of 2xx counts. A redirect is not followed: that would turn the POST into a GET, or take the message to a login page or
-/// another host. Its target is not shown, since it usually repeats the secret.
+/// Sends an HTTP request. Only a 2xx status is a success. A redirect is not followed: that would turn the POST into a
+/// GET, or send the message to a login page or another host. The redirect's target is not shown, since it usually
+/// contains the secret.
 fn request(options: &[(&str, &str)]) -> Result<(), String> {
     let words = "curl --disable --silent --show-error --fail --globoff --max-time 20 --output /dev/null --write-out %{http_code} --config -";
     let status = run(Cmd::write(words.split(' ')).stdin(config(options)))?;
@@ -77,7 +79,7 @@ fn request(options: &[(&str, &str)]) -> Result<(), String> {
     }
 }
 
-/// Lines for `curl --config`.
+/// Formats options as lines for `curl --config`.
 fn config(options: &[(&str, &str)]) -> String {
     options.iter().fold(String::new(), |mut text, (name, value)| {
         let _ = writeln!(
@@ -89,11 +91,12 @@ fn config(options: &[(&str, &str)]) -> String {
     })
 }
 
-/// All before the last `@` is the login, whatever characters it has. What is encoded already stays as it is.
+/// Percent-encodes the login in a URL. Everything before the last `@` is the login, whatever characters it contains.
+/// Existing escapes are left unchanged.
 fn with_encoded_login(url: &str) -> String {
     let parts = url.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?)));
     let Some((scheme, (login, server))) = parts else { return url.to_owned() };
-    // curl's way to choose a mechanism.
+    // `;AUTH=` is curl's syntax for choosing an authentication mechanism.
     let options = login.to_ascii_uppercase().find(";AUTH=");
     let end_of_options = options.map(|at| login[at..].find(':').map_or(login.len(), |length| at + length));
     let encode = |(at, byte): (usize, u8)| {
@@ -126,7 +129,7 @@ fn mail(sender: &str, to: &str, message: &Message) -> String {
     )
 }
 
-/// Returns what it has printed.
+/// Runs a command locally and returns its output.
 fn run(cmd: Cmd) -> Result<String, String> {
     let output =
         Local::new().exec(&cmd.secret(true).timeout(Duration::from_secs(60))).map_err(|lost| lost.to_string())?;

@@ -1,13 +1,13 @@
-//! What an alert says, whichever way it is sent.
+//! The content of an alert, independent of the delivery channel.
 
 use serde::{Deserialize, Serialize};
 
 use crate::judge::status::trouble::{Kind, Property, Trouble};
 
-/// A trouble that is not the consequence of another one.
+/// A root cause: a problem that is not the consequence of another problem.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Problem {
-    /// Kept as text: the record may come from a release that knows more kinds.
+    /// The kind of problem. Stored as text, because the record may come from a release that knows more kinds.
     name: String,
     node: Option<String>,
     resource: Option<String>,
@@ -24,9 +24,10 @@ impl Problem {
         Kind::parse(&self.name)
     }
 
-    /// Its text changes with a percentage or an error message, while it stays the same problem.
+    /// Whether `others` contains this problem. The description is not compared, because it can change (a percentage, an
+    /// error message) while the problem stays the same.
     pub(super) fn is_among(&self, others: &[Self]) -> bool {
-        // A node has one disk for all mirrors, and each of them notices its failure only at its next write.
+        // All mirrors of a node share one disk, and each mirror notices the disk's failure only at its next write.
         let is_per_node = self.kind() == Some(Kind::Diskless);
         others
             .iter()
@@ -51,11 +52,11 @@ impl Problem {
     }
 }
 
-/// What a webhook with the format `json` gets.
+/// The payload of a webhook with the format `json`.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Message {
     pub(super) cluster: String,
-    /// The node that sends it.
+    /// The node that sends the message.
     pub(super) from: String,
     pub(super) healthy: bool,
     pub(super) subject: String,
@@ -65,7 +66,7 @@ pub(super) struct Message {
 }
 
 impl Message {
-    /// The subject, as a header can carry it.
+    /// Returns the subject in a form that is safe in a mail or HTTP header.
     pub(super) fn header(&self) -> String {
         self.subject.chars().map(|c| if c.is_ascii_graphic() { c } else { ' ' }).take(200).collect()
     }

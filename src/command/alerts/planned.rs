@@ -1,4 +1,5 @@
-//! The troubles that wake nobody, because somebody has asked for them. They are reported if they outlast that work.
+//! Recognises problems caused by planned work, which raise no alert. Such a problem is reported if it outlasts the
+//! work.
 
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::trouble::{Kind, Property, Trouble};
@@ -8,7 +9,7 @@ use crate::run::record::{DEAD_AFTER, Held};
 /// Seconds after which a node that is still drained counts as forgotten.
 const FORGOTTEN: i64 = 4 * 3600;
 
-/// Whether it comes from work on a node that hapair has drained a short while ago.
+/// Whether the problem results from maintenance on a node that hapair drained recently.
 fn is_maintenance(status: &ClusterStatus, trouble: &Trouble) -> bool {
     let Some(view) = &status.view else { return false };
     let is_recent = |name: &str| {
@@ -21,7 +22,8 @@ fn is_maintenance(status: &ClusterStatus, trouble: &Trouble) -> bool {
         || (trouble.kind == Kind::ResourceDown && !is_about_vm)
 }
 
-/// `locks`: what the nodes' lock was before and after the look at the pair.
+/// Whether the problem results from planned work. `locks` contains the nodes' lock as read before and after the status
+/// query.
 pub(super) fn is_planned(status: &ClusterStatus, locks: &[Held], trouble: &Trouble) -> bool {
     let mut commands =
         locks.iter().filter(|lock| lock.age < DEAD_AFTER).filter_map(|lock| lock.who.split_once(": hapair "));
@@ -40,7 +42,7 @@ mod tests {
     use crate::judge::status::tests::{CIB, answers, node_with, view};
     use crate::pair::cluster::ClusterView;
 
-    /// The causes that are reported, with node2 drained at the time 0.
+    /// Returns the causes that are reported when node2 was drained at time 0.
     fn reported(now: i64, lock: Option<(&str, u64)>, change: impl Fn(&mut ClusterView)) -> Vec<&'static str> {
         let mark = r#"<configuration><node uname="node2"><a><nvpair name="hapair-drained" value="0"/></a></node>"#;
         let mut view = view();

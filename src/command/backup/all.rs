@@ -1,4 +1,4 @@
-//! `hapair backup restore --all`: the VMs of a pair that is gone.
+//! `hapair backup restore --all`: restores the VMs of a lost pair.
 
 use std::collections::BTreeMap;
 
@@ -14,22 +14,22 @@ use crate::pair::backup::catalog::{Saved, is_future};
 use crate::pair::backup::manifest::Description;
 use crate::run::setup::Setup;
 
-/// Whose VMs, and how.
+/// The options of `backup restore --all`.
 #[derive(Debug, Clone)]
 pub struct Request {
-    /// Any backup of that pair.
+    /// The id of any backup of the pair whose VMs are restored.
     pub id: Option<String>,
-    /// The repository.
+    /// The repository to restore from.
     pub which: Which,
-    /// As for one VM.
+    /// Passed on to the restore of each VM.
     pub bridge: Option<String>,
 }
 
-/// Restores the latest backup of each VM that this pair lacks, and returns the exit code. `load` reads the answers, which each VM changes.
-/// One that can't be restored holds up no other.
+/// Restores the latest backup of each VM that this pair lacks, and returns the exit code. `load` rereads the answers,
+/// which change with each restored VM. A VM that can't be restored does not block the others.
 ///
 /// # Errors
-/// No backups, or those of several pairs (2), and as for one VM.
+/// Exit code 2 if there are no backups, or backups of several pairs. Otherwise as for the restore of one VM.
 pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Options<'_>) -> Result<u8> {
     let setup = load()?;
     configured(&setup)?;
@@ -39,7 +39,7 @@ pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Option
     let newest = newest_of_pair(&all, &owner, request.id.as_deref())?;
     let its = all.iter().filter(|saved| (&saved.cluster, &saved.install) == (&newest.cluster, &newest.install));
     let mut latest: BTreeMap<&str, &Saved> = its.map(|saved| (saved.vm.as_str(), saved)).collect();
-    // The last backups of a VM stay when it is removed.
+    // A removed VM's last backups stay in the repository, so restore only the VMs that the newest manifest lists.
     if let Some(vms) = manifest(&pair, newest, request.which).ok().and_then(|manifest| manifest.vms) {
         for vm in vms.iter().filter(|vm| !latest.contains_key(vm.as_str())) {
             say(&format!("warning: {} had a VM {vm}, of which there is no backup", newest.cluster));
@@ -51,7 +51,7 @@ pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Option
         if setup.answers.vm(vm).is_some() && !restore::is_unfinished(&pair, vm)? {
             say(&format!("{vm} is on this pair, and stays as it is."));
         } else {
-            // Its own restore reports what is wrong with it.
+            // If the manifest is unusable, the VM's own restore reports that later.
             wanted.insert(*vm, manifest(&pair, saved, request.which).map(|it| it.description).unwrap_or_default());
         }
     }
@@ -90,7 +90,8 @@ pub fn run(load: &dyn Fn() -> Result<Setup>, request: &Request, options: &Option
     Ok(exit::STEP_FAILED)
 }
 
-/// The latest backup of the pair that is meant. A new pair soon has backups of its own, so others come first: those of its name, then any.
+/// Returns the latest backup of the pair to restore from. A new pair soon has backups of its own, so other pairs are
+/// preferred: first those with this pair's name, then any other.
 fn newest_of_pair<'a>(all: &'a [Saved], owner: &Owner<'_>, id: Option<&str>) -> Result<&'a Saved> {
     const LIST: &str = "`hapair backup list` shows them";
     let is_same = |a: &Saved, b: &Saved| (&a.cluster, &a.install) == (&b.cluster, &b.install);
@@ -113,7 +114,7 @@ fn newest_of_pair<'a>(all: &'a [Saved], owner: &Owner<'_>, id: Option<&str>) -> 
     all.iter().rfind(|other| is_same(one, other)).context("no backup")
 }
 
-/// As they start: by priority, and each after those that it needs.
+/// Sorts VMs in start order: by priority, and each VM after the VMs that it depends on.
 fn in_order<'a>(vms: &BTreeMap<&'a str, Description>) -> Vec<&'a str> {
     fn add<'a>(vm: &str, open: &mut BTreeMap<&'a str, &Description>, order: &mut Vec<&'a str>) {
         let Some((vm, description)) = open.remove_entry(vm) else { return };

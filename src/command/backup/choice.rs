@@ -1,4 +1,4 @@
-//! The backups in a repository, and which of them is meant.
+//! Lists the backups in a repository and selects one.
 
 use anyhow::Result;
 use jiff::Timestamp;
@@ -14,20 +14,20 @@ use crate::pair::vm_id::VmId;
 use crate::run::failure::{Failure, failed, refused, unreachable};
 use crate::run::setup::Setup;
 
-/// Which backup is meant.
+/// The user's selection of a backup.
 #[derive(Debug, Clone)]
 pub struct Choice {
     /// The VM's name in the backup.
     pub vm: String,
-    /// The backup's id; `None`: the latest.
+    /// The backup's id, or `None` for the latest backup.
     pub id: Option<String>,
-    /// Without an id, only the backups that were taken until then count.
+    /// If no id is given, only backups taken up to this time are considered.
     pub before: Option<Timestamp>,
-    /// Its repository.
+    /// The repository that contains the backup.
     pub which: Which,
 }
 
-/// Reads from the repository, through the first node that answers.
+/// Reads from the repository, through the first node that responds.
 fn ask_repository(pair: &Pair, read: &Cmd) -> Result<String, Failure> {
     let first = pair.at(At::First).exec(read).map(|output| (At::First, output));
     let reply = first.or_else(|_| pair.at(At::Second).exec(read).map(|output| (At::Second, output)));
@@ -44,10 +44,10 @@ fn ask_repository(pair: &Pair, read: &Cmd) -> Result<String, Failure> {
     }
 }
 
-/// The pair that asks, as its backups name it.
+/// The identity of this pair, as recorded in its backups.
 pub(super) struct Owner<'a> {
     cluster: &'a str,
-    /// `None` while its nodes save backups without it.
+    /// The install id. `None` while the pair's nodes save backups without one.
     install: Option<String>,
 }
 
@@ -56,13 +56,13 @@ impl Owner<'_> {
         saved.cluster == self.cluster && saved.install == self.install
     }
 
-    /// Whether a backup has this pair's name, and is not known to be its own.
+    /// Whether a backup carries this pair's name but is not known to belong to this install.
     pub(super) fn is_namesake(&self, saved: &Saved) -> bool {
         saved.cluster == self.cluster && !self.owns(saved)
     }
 }
 
-/// All backups in the repository, oldest first, and who asks.
+/// Returns all backups in the repository, oldest first, and the identity of this pair.
 pub(super) fn catalog<'a>(setup: &'a Setup, pair: &Pair, which: Which) -> Result<(Vec<Saved>, Owner<'a>)> {
     if which == Which::Copy && setup.answers.backup.as_ref().is_none_or(|backup| backup.copy.is_none()) {
         return Err(WrongUsage("the answers have no `backup.copy`; leave out --copy".to_owned()).into());
@@ -72,14 +72,15 @@ pub(super) fn catalog<'a>(setup: &'a Setup, pair: &Pair, which: Which) -> Result
     Ok((all, Owner { cluster: &setup.answers.cluster, install }))
 }
 
-/// The pair of a backup, told from others of its name.
+/// Formats a backup's pair with its install id, which distinguishes pairs that have the same name.
 pub(super) fn with_install(saved: &Saved) -> String {
     format!("{} (install {:.8})", saved.cluster, saved.install.as_deref().unwrap_or("unknown"))
 }
 
 impl Choice {
-    /// Without an id this install's own backups come first, then those under this pair's name, then all. Any but its own count only if
-    /// they are all of one install. `present` is the id of the pair's VM of this name, if it has one: then only that VM's backups count.
+    /// Selects the backup. Without an id, this install's backups are preferred, then backups under this pair's name,
+    /// then any. Backups of other installs are used only if they all come from one install. `present` is the id of this
+    /// pair's VM with the requested name, if there is one; then only that VM's backups are considered.
     fn select<'a>(&self, all: &'a [Saved], owner: &Owner<'_>, present: Option<&VmId>) -> Result<&'a Saved, WrongUsage> {
         let (vm, list) = (&self.vm, "`hapair backup list` shows them");
         let is_meant =
@@ -134,7 +135,7 @@ impl Choice {
     }
 }
 
-/// The manifest of a backup, with the ids that its volumes have in this repository.
+/// Reads a backup's manifest, and replaces the volumes' snapshot ids with the ids that they have in this repository.
 pub(super) fn manifest(pair: &Pair, saved: &Saved, which: Which) -> Result<Manifest, Failure> {
     let unusable =
         |why: &str| refused(None, format!("the backup {} can't be used: {why}", saved.id), "choose another with --id");
@@ -153,7 +154,8 @@ pub(super) fn manifest(pair: &Pair, saved: &Saved, which: Which) -> Result<Manif
 mod tests {
     use super::*;
 
-    /// The id that is chosen among backups, each "PAIR" or "PAIR/INSTALL" and numbered from 1, when `asks` does.
+    /// Returns the id of the backup that is chosen for the pair `asks`. Each backup is given as "PAIR" or
+    /// "PAIR/INSTALL", and ids are numbered from 1.
     fn chosen(all: &[&str], id: Option<&str>, asks: &str) -> String {
         chosen_for(None, &all.iter().map(|it| (*it, VmId::default())).collect::<Vec<_>>(), id, asks)
     }
@@ -200,7 +202,7 @@ mod tests {
         let all = [("office/a", VmId::default()), ("office/a", new.clone()), ("office/b", removed.clone())];
         let latest = |present| chosen_for(present, &all, None, "office/a");
         assert_eq!([latest(Some(&all[0].1)), latest(Some(&new)), latest(Some(&newest))], ["1", "2", "none"]);
-        // A VM that was restored from another install, and a name that is free.
+        // A VM that was restored from another install, and a name that no VM uses.
         assert_eq!([latest(Some(&removed)), latest(None)], ["3", "2"]);
         assert_eq!(chosen_for(Some(&newest), &all, Some("1"), "office/a"), "1");
     }
@@ -209,14 +211,14 @@ mod tests {
     fn the_latest_backup_goes_by_the_install_and_not_by_the_name() {
         for (all, asks, expected) in [
             (&["office/a", "office/b", "office"][..], "office/a", "1"),
-            // Right after an upgrade, and after the pair was built anew.
+            // Right after an upgrade, and after the pair was rebuilt.
             (&["office", "office", "shop/b"], "office/a", "2"),
             (&["office/b", "office/b", "shop/c"], "office/a", "2"),
             (&["office", "office/b"], "office/a", "none"),
             (&["office/b", "office/c"], "office/a", "none"),
             (&["shop/b", "shop/c"], "office/a", "none"),
             (&["office/b", "office/forged"], "office/forged", "1"),
-            // Its nodes still have the earlier program.
+            // The pair's nodes still run a backup program that records no install id.
             (&["office", "office/b"], "office", "1"),
         ] {
             assert_eq!(chosen(all, None, asks), expected, "{all:?}, {asks}");

@@ -1,4 +1,5 @@
-//! `hapair backup files`: a node reads them from the repository, and sends them here. `src/backup/files.rs` has the other end.
+//! `hapair backup files`: a node reads files from a backup and streams them to this machine. The node's side is in
+//! `src/backup/files.rs`.
 
 use std::fs::{self, File, Permissions};
 use std::io::{self, BufRead as _, PipeReader, Write as _};
@@ -20,21 +21,22 @@ use crate::plan::variables::UEFI_VOLUME;
 use crate::run::failure::{failed, refused, unreachable};
 use crate::run::setup::Setup;
 
-/// What is wanted.
+/// The options of `backup files`.
 #[derive(Debug, Clone)]
 pub struct Request {
-    /// In the guest.
+    /// The path inside the guest.
     pub path: String,
-    /// The folder to fetch it into; `None`: it is only listed.
+    /// The folder to fetch the path into. If `None`, the path is only listed.
     pub out: Option<PathBuf>,
-    /// The only file system to look at.
+    /// Restricts the search to this file system of the guest.
     pub filesystem: Option<String>,
 }
 
-/// Lists or fetches.
+/// Lists or fetches a path of a backup.
 ///
 /// # Errors
-/// No such backup or path, or something in the way here (2), no libguestfs on the nodes (4), no node that answers (5).
+/// Exit code 2 if the backup or the path does not exist, or the local target exists already; 4 if the nodes lack
+/// libguestfs; 5 if no node responds.
 pub fn run(setup: &Setup, choice: &Choice, request: &Request) -> Result<()> {
     configured(setup)?;
     if !setup.answers.backup.as_ref().is_some_and(|backup| backup.files) {
@@ -71,10 +73,10 @@ pub fn run(setup: &Setup, choice: &Choice, request: &Request) -> Result<()> {
     Ok(())
 }
 
-/// Gets the first word and the rest of each line of an answer.
+/// A callback that receives each line of the node's reply, split into its first word and the rest.
 type Take<'a> = &'a mut (dyn FnMut(&str, &str) -> Result<()> + Send + 'a);
 
-/// Under another name until it is complete, and out of other users' sight.
+/// Downloads to `target`. Until the download is complete, it stays in a temporary folder that other users can't read.
 fn fetch(folder: &Path, target: &Path, ask: impl FnOnce(Take<'_>) -> Result<()>) -> Result<()> {
     fs::create_dir_all(folder).with_context(|| format!("{} can't be created", folder.display()))?;
     let partial = tempfile::Builder::new()
@@ -97,7 +99,7 @@ fn fetch(folder: &Path, target: &Path, ask: impl FnOnce(Take<'_>) -> Result<()>)
         drop(writer);
         let received =
             receiver.map_or(Ok(()), |thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
-        // Whichever has ended first has made the other fail.
+        // When either side fails, the other side fails too. Report the original error.
         match asked {
             Err(error) if !error.is::<io::Error>() => Err(error),
             asked => received.with_context(|| format!("{} can't be written", target.display())).and(asked),
@@ -106,7 +108,8 @@ fn fetch(folder: &Path, target: &Path, ask: impl FnOnce(Take<'_>) -> Result<()>)
     Ok(fs::rename(&new, target)?)
 }
 
-/// An archive can't write outside its folder, and its files get neither their owners nor a setuid bit. No other user gets at them.
+/// Writes the received file or tar archive to `new`, inaccessible to other users. An archive can't write outside that
+/// folder, and its files lose their owners and setuid bits.
 fn receive(mut stream: PipeReader, is_folder: bool, new: &Path) -> io::Result<()> {
     if is_folder {
         let mut archive = tar::Archive::new(&mut stream);
@@ -121,7 +124,7 @@ fn receive(mut stream: PipeReader, is_folder: bool, new: &Path) -> io::Result<()
     }
 }
 
-/// Passes on each line that a node answers before its last.
+/// Runs a command on a node, and passes each line of the reply to `take`, except for the final status line.
 fn ask(setup: &Setup, pair: &Pair, words: &[&str], take: Take<'_>) -> Result<()> {
     let answers = |at: &At| pair.at(*at).exec(&Cmd::read(["true"])).is_ok();
     let at = setup.local().or_else(|| At::BOTH.into_iter().find(answers)).unwrap_or(At::First);
@@ -140,7 +143,7 @@ fn ask(setup: &Setup, pair: &Pair, words: &[&str], take: Take<'_>) -> Result<()>
         end.is_none()
     };
     if setup.local() == Some(at) && rustix::process::geteuid().is_root() {
-        // This machine's transport would keep it all in memory.
+        // The local transport would buffer the whole output in memory.
         let mut process = Process::new(words).start()?;
         let _ = (&mut process.output).lines().map_while(Result::ok).all(|text| line(&text));
     } else {
@@ -157,7 +160,8 @@ fn ask(setup: &Setup, pair: &Pair, words: &[&str], take: Take<'_>) -> Result<()>
 mod tests {
     use super::*;
 
-    /// A name is written as it is, which the builder would refuse.
+    /// Builds a tar archive. Names are written directly into the header, because the builder would refuse the unsafe
+    /// ones.
     fn archive(entries: &[(&str, Option<&Path>)]) -> Vec<u8> {
         let mut archive = tar::Builder::new(Vec::new());
         for (name, link) in entries {

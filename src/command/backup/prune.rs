@@ -1,4 +1,5 @@
-//! `hapair backup prune`: retention for a repository in which the nodes can't delete. Nothing in it is trusted, so the rules are given here.
+//! `hapair backup prune`: applies retention rules to a repository in which the nodes can't delete. The repository's
+//! content is not trusted, so the rules come from the command line.
 
 use anyhow::Result;
 use clap::{ArgGroup, Args};
@@ -17,36 +18,37 @@ use crate::ui::report::Format;
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("rules").required(true).multiple(true)))]
 pub struct Request {
-    /// The repository, as restic on this machine takes it
+    /// The repository, in the form that restic on this machine accepts
     #[arg(long, value_name = "PLACE")]
     repository: String,
-    /// The file with its password [default: restic's own variables]
+    /// The file that contains the repository's password [default: restic's own environment variables]
     #[arg(long, value_name = "FILE")]
     password_file: Option<String>,
-    /// Only the backups of the pair with this name
+    /// Prune only the backups of the pair with this name
     #[arg(long, value_name = "CLUSTER")]
     pair: Option<String>,
-    /// Keep so many of the latest
+    /// Keep the latest COUNT backups
     #[arg(long, value_name = "COUNT", group = "rules")]
     keep_last: Option<u16>,
-    /// Keep the last one of so many days
+    /// Keep the last backup of each of COUNT days
     #[arg(long, value_name = "COUNT", group = "rules")]
     keep_daily: Option<u16>,
-    /// Keep the last one of so many weeks
+    /// Keep the last backup of each of COUNT weeks
     #[arg(long, value_name = "COUNT", group = "rules")]
     keep_weekly: Option<u16>,
-    /// Keep the last one of so many months
+    /// Keep the last backup of each of COUNT months
     #[arg(long, value_name = "COUNT", group = "rules")]
     keep_monthly: Option<u16>,
-    /// Keep all of so many days: an intruder on a node can add backups that push the real ones out
+    /// Keep all backups of the last DAYS days, because an intruder on a node can add backups that push the real ones
+    /// out
     #[arg(long, value_name = "DAYS", default_value_t = 14)]
     keep_within: u16,
 }
 
-/// Prints the backups that are removed.
+/// Removes the expired backups and prints them.
 ///
 /// # Errors
-/// Rules that keep nothing (2), a repository that can't be used (1).
+/// Exit code 2 if the rules keep nothing, 1 if the repository can't be used.
 pub fn run(request: &Request, dry_run: bool, format: Format) -> Result<()> {
     let keep = [request.keep_last, request.keep_daily, request.keep_weekly, request.keep_monthly]
         .map(Option::unwrap_or_default);

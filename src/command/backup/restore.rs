@@ -1,4 +1,5 @@
-//! `hapair backup restore`. A new VM enters the answers and the cluster only when its disks are complete: until then nothing can start it.
+//! `hapair backup restore`. A new VM is added to the answers and the cluster only once its disks are complete, so
+//! nothing can start it earlier.
 
 use anyhow::{Context as _, Result};
 use serde_json::json;
@@ -29,18 +30,17 @@ use crate::run::failure::{refused, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 
-/// What to restore, and as what.
+/// Which backup to restore, and under which name.
 #[derive(Debug, Clone)]
 pub struct Request {
-    /// The backup.
     pub choice: Choice,
     /// The VM's name on this pair.
     pub name: String,
-    /// The bridge for all network cards of a new VM, or `none`.
+    /// The bridge for all network interfaces of a new VM, or `none`.
     pub bridge: Option<String>,
 }
 
-/// What `restore_note.sh` has noted of a restore that has not finished.
+/// The record of an unfinished restore, as written by `restore_note.sh`.
 #[derive(Debug)]
 struct Note {
     id: String,
@@ -68,23 +68,23 @@ impl Note {
     }
 }
 
-/// Whether a restore of this VM has been begun, and has not finished.
+/// Whether a restore of this VM has started but not finished.
 pub(super) fn is_unfinished(pair: &Pair, vm: &str) -> Result<bool> {
     Ok(Note::read(pair, vm)?.is_some())
 }
 
-/// Runs it, and returns the exit code.
+/// Restores a VM, and returns the exit code.
 ///
 /// # Errors
-/// No such backup (2), a VM that would not be valid on this pair (3), a state in which it is not safe (4), a node that does not answer
-/// (5), a held lock (7).
+/// Exit code 2 if the backup does not exist, 3 if the VM would be invalid on this pair, 4 if the restore is unsafe in
+/// the current state, 5 if a node does not respond, 7 if the lock is held.
 pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
     let name = request.name.as_str();
     value::vm_name(name).map_err(exit::WrongUsage)?;
     let pair = alone::connect(setup, false)?;
     let note = Note::read(&pair, name)?.filter(|note| note.source == request.choice.vm);
-    // A backup that was made meanwhile must not take the place of the one that was begun.
+    // Resume with the backup that the interrupted restore used, even if a newer backup has been made since.
     let begun = note.as_ref().filter(|note| note.which == request.choice.which && request.choice.before.is_none());
     let id = request.choice.id.clone().or(begun.map(|note| note.id.clone()));
     let (saved, manifest) = Choice { id, ..request.choice.clone() }.find(setup, &pair)?;
@@ -117,7 +117,7 @@ struct Restore<'a> {
     request: &'a Request,
     saved: Saved,
     manifest: Manifest,
-    /// That of the job of an interrupted run, whose work is not repeated.
+    /// The job token of an interrupted run. Reusing it avoids repeating that job's work.
     token: Option<String>,
     options: &'a Options<'a>,
 }
@@ -163,7 +163,7 @@ impl Restore<'_> {
                 continue;
             };
             let arguments = volume.arguments(self.request.choice.which, &self.saved.vm, target);
-            // Each node has a file of its own.
+            // Each node has its own copy of the TPM state file.
             if volume.number == TPM_FILE {
                 peer_volumes.push_str(&arguments);
             }
@@ -266,9 +266,10 @@ impl Restore<'_> {
         };
         session.survey.found.vm_identities.insert(name.to_owned(), identity);
         let has_disk = has_disk(next, &session.pair, name)?;
-        // Under its own name the saved VM is back, and its backups go on. Under any other name it is a new VM.
+        // Restored under its original name, the VM keeps its id and continues its backup history. Under any other name
+        // it is a new VM.
         let id = if name == self.saved.vm { self.saved.vm_id.clone() } else { VmId::random()? };
-        // Another VM's disk would bring that VM's snapshots along.
+        // Reusing another VM's disk would give this VM the other VM's snapshots.
         let is_foreign = has_disk && self.token.is_none() && VmId::recorded(&session.pair, name) != id;
         anyhow::ensure!(!is_foreign, kept_disk::refusal(name));
         session.survey.found.vm_ids.insert(name.to_owned(), id);
@@ -276,7 +277,7 @@ impl Restore<'_> {
         install::check(&session, true, &[], &|text| runner.note(text))?;
         let plan = disks_and_files(&whole, name)?;
         let mut operation = self.writing(&session, true)?;
-        // The note comes first: by it a later run knows whose disks these are.
+        // Write the restore record first: it tells a later run which VM these disks belong to.
         let mut writing = operation.plan.steps.remove(0);
         let mut noting = writing.clone();
         writing.actions = noting.actions.split_off(1);
@@ -301,7 +302,7 @@ impl Restore<'_> {
         runner.execute(&session, operation)
     }
 
-    /// Gives the VM to the cluster.
+    /// Hands the VM over to the cluster.
     fn start(&self, next: &Setup) -> Result<u8> {
         let name = self.request.name.as_str();
         let runner = Runner::begin(next, &self.command(), self.options)?;

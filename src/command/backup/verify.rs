@@ -18,13 +18,14 @@ use crate::run::failure::{Failure, refused};
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
-/// What QEMU and restic take beside the guest's memory.
+/// The memory that QEMU and restic need in addition to the guest's.
 const OVERHEAD_MIB: u64 = 256;
 
-/// Runs it, and returns the exit code: 1 if the guest has not come up within `timeout` seconds.
+/// Boots the backup, and returns the exit code: 1 if the guest has not come up within `timeout` seconds.
 ///
 /// # Errors
-/// No such backup (2), no node with room for it (4), no node that answers (5), a held lock (7).
+/// Exit code 2 if the backup does not exist, 4 if no node has room for the guest, 5 if no node responds, 7 if the lock
+/// is held.
 pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) -> Result<u8> {
     configured(setup)?;
     let (answers, vm) = (&setup.answers, choice.vm.as_str());
@@ -83,7 +84,7 @@ pub fn run(setup: &Setup, choice: &Choice, timeout: u64, options: &Options<'_>) 
     runner.execute(&session, operation)
 }
 
-/// The files of the host that this pair's VM of that name reads.
+/// Returns the host files that this pair's VM named `vm` reads.
 fn own_files(answers: &Answers, vm: &str) -> Vec<String> {
     let definition = answers.vm(vm).and_then(|vm| Guest::read(language(answers), &vm.definition()?.text).ok());
     let path = |need: Need| if let Need::File(_, path) = need { Some(path) } else { None };
@@ -95,7 +96,7 @@ fn own_files(answers: &Answers, vm: &str) -> Vec<String> {
         .collect()
 }
 
-/// The node where the VM does not run; if it runs nowhere, the one with more free memory.
+/// Returns the node on which the VM does not run. If the VM is stopped, returns the node with more free memory.
 fn idle_node(answers: &Answers, status: &ClusterStatus, vm: &str, memory_mib: u64) -> Result<At, Failure> {
     let host = status.vms.iter().find(|it| it.name == vm).and_then(|it| it.node.as_deref());
     let free = |at: At| Some((status.nodes[at].as_ref().ok()?.memory?.free_mib, at));

@@ -44,7 +44,7 @@ impl Rig {
         fs::write(path, text).unwrap();
     }
 
-    /// What a check at that time comes to.
+    /// Runs a check at the uptime `now`, and returns its outcome.
     fn at(&self, now: u64, answers: bool) -> &'static str {
         self.write("proc/uptime", &format!("{now}.25 1.00\n"));
         self.agent_answers.store(answers, Ordering::SeqCst);
@@ -107,7 +107,7 @@ fn a_port_answers_while_something_listens_there() {
     let (mut rig, listener) = (Rig::new(OnHang::Report, String::new()), TcpListener::bind("127.0.0.1:0").unwrap());
     rig.guest.check.target = listener.local_addr().unwrap().to_string();
     assert_eq!([rig.at(100, false), rig.at(200, false)], ["fine"; 2]);
-    // A child that another test is just starting may keep it open for a moment.
+    // A child process that another test is starting may keep the socket open for a moment.
     drop(listener);
     assert!((3..1000).any(|round| rig.at(100 * round, false) == "hung"));
 }

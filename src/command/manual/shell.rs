@@ -1,4 +1,5 @@
-//! Turns the parts of a manual into lines of a shell script. `functions.sh` has the functions that they call.
+//! Turns the parts of a manual into lines of a shell script. `functions.sh` defines the functions that these lines
+//! call.
 
 use std::fmt::Write as _;
 
@@ -16,7 +17,7 @@ pub const FUNCTIONS: &str = include_str!("functions.sh");
 
 /// A program with more lines than this gets a name and is printed only once.
 const SHORT: usize = 3;
-/// The program that examines a device.
+/// The name of the program that examines a device.
 const DEVICE: &str = "device";
 
 /// Generates the lines and collects the programs that they refer to.
@@ -37,7 +38,8 @@ impl Shell {
         &self.programs
     }
 
-    /// One item as lines of shell; `kind` is that of its action, `told` the placeholders in it for what the nodes tell.
+    /// Renders one item as shell lines. `kind` is the kind of the item's action. `told` contains the item's
+    /// placeholders for values that are read from the nodes.
     pub fn lines(&mut self, kind: &str, item: &Item, told: &[Told]) -> String {
         let whom = match item.who {
             Who::Both => "both",
@@ -63,7 +65,8 @@ impl Shell {
             return format!("on {whom} {}", self.words(kind, &cmd.argv, told));
         }
         let line = match cmd.argv.as_slice() {
-            // The function determines the size itself; only a command that changes an existing file includes it.
+            // The shell function determines the size itself; only a command that changes an existing file includes the
+            // size.
             [_, _, script, _, path, mode, owner, _, key, old, mount] if script == WRITE && old.is_empty() => {
                 let words = [path, mode, owner, key, mount].map(String::as_str).map(quote::word);
                 format!("write {whom} {}", words.join(" "))
@@ -123,7 +126,7 @@ impl Shell {
         format!("look {} {}", told.at.index() + 1, self.words(&format!("{kind}-look"), &told.read.argv, &[]))
     }
 
-    /// The name of a program, after the kind of the first action that runs it.
+    /// Registers a program and returns its name, which is derived from the kind of the first action that runs it.
     fn named(&mut self, kind: &str, text: &str) -> String {
         if let Some((name, _)) = self.programs.iter().find(|(_, known)| known.trim_end() == text.trim_end()) {
             return name.clone();
@@ -131,7 +134,7 @@ impl Shell {
         let same = |name: &str| self.programs.iter().any(|(known, _)| known == name);
         let mut names = std::iter::once(kind.to_owned()).chain((2..).map(|number| format!("{kind}-{number}")));
         let name = names.find(|name| !same(name)).unwrap_or_default();
-        // Several programs begin with the one that examines a device, which is printed only once.
+        // Several programs start with the device probe, which is printed only once.
         if text.starts_with(PROBE) && !same(DEVICE) {
             self.programs.push((DEVICE.to_owned(), PROBE.to_owned()));
         }
@@ -152,7 +155,7 @@ impl Shell {
     }
 }
 
-/// A text without line breaks, for a comment.
+/// Collapses text into one line, for a shell comment.
 pub fn one_line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }

@@ -1,4 +1,4 @@
-//! `--dry-run`: an operation in the form in which `hapair plan` shows an install.
+//! `--dry-run`: shows an operation in the same form as `hapair plan` shows an install.
 
 use anyhow::Result;
 use serde_json::json;
@@ -31,7 +31,7 @@ pub(super) fn show<S>(
             }
             Some(State::Refused(why)) if why.kind == RefusalKind::Consent => refusal = refusal.or(Some(exit::CONSENT)),
             _ if operation.sequential && first_change.is_some_and(|index| index < entry.index) => {
-                // Without a state, the text has just the action's title.
+                // For an entry without a state, only the action's title is printed.
                 entry.state = None;
             }
             Some(State::Satisfied) => {}

@@ -1,4 +1,4 @@
-//! hapair can't watch the restart of the node that it runs on, so the peer carries out the rest of the command.
+//! Hands the rest of a command over to the peer, because hapair can't watch the reboot of the node that it runs on.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ const SCRIPT: &str = include_str!("hand_over.sh");
 const LOG: &str = "/var/lib/hapair/handover.log";
 const BETWEEN: Duration = Duration::from_secs(3);
 
-/// Ends the stages of a sequence when it is the turn of the node that hapair runs on.
+/// The error that ends a sequence's stages when the next node to work on is the one that hapair runs on.
 #[derive(Debug)]
 pub(super) struct OwnTurn;
 
@@ -30,7 +30,7 @@ impl std::fmt::Display for OwnTurn {
 
 impl std::error::Error for OwnTurn {}
 
-/// Makes sure that the peer of `here` can take over.
+/// Checks that the peer of `here` can continue the command.
 pub(in crate::command) fn check(setup: &Setup, here: At) -> Result<(), Failure> {
     let [name, peer] = [here, here.peer()].map(|at| setup.answers.names()[at]);
     let pair = setup.connect_what_answers().map_err(|error| failed(None, format!("{error:#}"), ""))?;
@@ -42,7 +42,8 @@ pub(in crate::command) fn check(setup: &Setup, here: At) -> Result<(), Failure> 
     Err(refused(Some(name), what, "run hapair install first, or run this from a third machine"))
 }
 
-/// Starts hapair with these words on the peer, and shows what it says for as long as this node is up. Returns its exit code.
+/// Starts hapair with the arguments `words` on the peer, and relays its output for as long as this node is up. Returns
+/// the peer's exit code.
 pub(in crate::command) fn run(setup: &Setup, words: &[&str], options: &Options<'_>) -> Result<u8> {
     let here = setup.local().context("hapair runs on neither node")?;
     let pair = setup.connect(true)?;

@@ -1,4 +1,4 @@
-//! The locks of one run, and what it stores under them.
+//! The locks of one run, and the storing of the answers while the locks are held.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::run::log::Log;
 use crate::run::record::Claim;
 use crate::run::setup::Setup;
 
-/// Between two attempts to get the locks back.
+/// The pause between two attempts to reacquire the locks.
 const BETWEEN: Duration = Duration::from_secs(2);
 
 pub(super) struct RunLocks<'a> {
@@ -32,17 +32,18 @@ pub(super) struct RunLocks<'a> {
     pub(super) lost: Option<At>,
     pub(super) edit: Option<Edit<'a>>,
     pub(super) keys: Option<&'a Secrets>,
-    /// It takes the locks from any other run.
+    /// Whether the run seizes the locks from any other run.
     pub(super) is_urgent: bool,
-    /// Once its job has ended it changes nothing more, so it does not take the locks back.
+    /// Whether the run changes nothing after its job has ended, and so need not reacquire the locks.
     pub(super) ends_with_job: bool,
-    /// It only starts jobs, as the nodes' timers do without a lock, and no other run was at work.
+    /// Whether the run can do without the locks: it only starts jobs, which the nodes' timers also do without a lock,
+    /// and no other run was active.
     pub(super) needs_no_lock: bool,
     pub(super) has_begun: AtomicBool,
 }
 
 impl RunLocks<'_> {
-    /// After a run that has succeeded: stores what is left to store, also if it had nothing else to do.
+    /// Stores whatever remains to be stored after a successful run, even if the run had nothing else to do.
     pub(super) fn finish(&self) -> Result<(), Failure> {
         let has_to_commit = |next: &Setup| next.has_to_commit(self.keys).map_err(failure);
         let is_left = match self.edit {
@@ -60,7 +61,8 @@ impl RunLocks<'_> {
         self.setup.forget_replaced_secrets(&self.claim.pair, &|text| self.log.note(text)).map_err(failure)
     }
 
-    /// Before the answers are stored, which is the first thing that the node misses.
+    /// Keeps the lost node from running VMs until it has caught up. Must precede storing the answers, which is the
+    /// first change that the node misses.
     fn hold(&self, lost: At) -> Result<(), Failure> {
         let (survivor, command) = (self.claim.pair.at(lost.peer()), alone::hold(&self.setup.answers, lost));
         let output = survivor.exec(&Cmd::write(command.run)).map_err(|why| unreachable(&survivor.name, &why))?;
@@ -85,7 +87,7 @@ impl RunLocks<'_> {
         next.commit(&self.claim.pair, self.keys, &self.log.command, &|text| self.log.note(text)).map_err(failure)
     }
 
-    /// Whether the locks are back; otherwise who has them.
+    /// Tries to reacquire the locks. The inner error names their current holder.
     fn try_resume(&self) -> Result<Result<(), String>, Failure> {
         match self.log.resume(self.setup) {
             Err(error) if error.is::<Held>() => return Ok(Err(error.downcast::<Held>().map_err(failure)?.owner)),
@@ -115,16 +117,17 @@ impl Locks for RunLocks<'_> {
         self.claim.take()?;
         self.lost.map_or(Ok(()), |lost| self.hold(lost))?;
         if let Some(Edit::Before(next)) = self.edit {
-            // Unless it was refused, the file or one node may have the edit by now.
+            // Unless the commit was refused, the file or one node may already contain the edit.
             let is_refusal = |failure: &Failure| [exit::LOCKED, exit::PREFLIGHT].contains(&failure.exit);
             let resume = |failure: &Failure| (!is_refusal(failure)).then(|| self.options.resume.clone());
             return self.commit(next).map_err(|failure| Failure { resume: resume(&failure), ..failure });
         }
-        // Whatever would keep the edit from being stored must stop the run before its first change.
+        // Commit the unchanged answers first, so that anything that would prevent storing the edit stops the run before
+        // its first change.
         if matches!(self.edit, Some(Edit::After(next)) if !std::ptr::eq(next, self.setup)) {
             return self.commit(self.setup);
         }
-        // The work at hand does not depend on it.
+        // A failure is only a warning: the current run does not depend on the catch-up.
         if let Some(Err(error)) = self.catches_up().map(|pair| self.setup.catch_up(pair, &|text| self.log.note(text))) {
             self.log.note(format!("warning: {error:#}")).map_err(failure)?;
         }
@@ -161,7 +164,7 @@ impl Locks for RunLocks<'_> {
 
     fn resume_journal(&self) {
         if !self.log.has_journal() {
-            // The screen has them in any case.
+            // Ignore a journal error: the events still appear on the screen.
             let _ = self.log.resume(self.setup);
         }
     }

@@ -1,4 +1,4 @@
-//! A command of several runs, under one lock; and the one way to work on one node after the other.
+//! Commands that consist of several runs under one lock, and rolling work on one node after the other.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -28,8 +28,8 @@ const SETTLE: Duration = Duration::from_secs(180);
 pub struct Sequence(Mutex<Option<Arc<Claim>>>);
 
 impl Sequence {
-    /// Runs `stages` with options under which all runs share one lock. If they come to the turn of the node that hapair runs on, its
-    /// peer goes on with the words `again`.
+    /// Runs `stages` with options that make all runs share one lock. If the stages reach the turn of the node that
+    /// hapair runs on, the peer continues by running hapair with the arguments `again`.
     pub(in crate::command) fn run(
         setup: &Setup,
         command: &str,
@@ -69,38 +69,40 @@ impl Sequence {
     }
 }
 
-/// Work for which each node is drained, restarted and resumed. While a node has its turn, both keep a mark that names it. By that the same
-/// command, from anywhere, knows where to go on, and that the standby is its own.
+/// Rolling work in which each node is drained, restarted and resumed. During a node's turn, both nodes store a mark
+/// that names the node. The mark tells a repeated command, run from any machine, where to continue, and that the node's
+/// standby belongs to this work.
 pub(in crate::command) struct Turns<'a> {
     setup: &'a Setup,
-    /// The end of the mark's name.
+    /// The suffix of the mark's name.
     work: &'static str,
-    /// In their order.
+    /// The nodes to work on, in order.
     pub(in crate::command) nodes: Vec<At>,
     interrupted: [bool; 2],
 }
 
-/// One node's turn, about to begin.
+/// One node's turn, about to start.
 #[derive(Clone, Copy)]
 pub(in crate::command) struct Turn<'a> {
     pub(in crate::command) at: At,
     pub(in crate::command) status: &'a ClusterStatus,
-    /// It was interrupted, and has left troubles of its own.
+    /// Whether the turn was interrupted earlier, and so may have left problems behind.
     pub(in crate::command) is_resumed: bool,
     pub(in crate::command) is_last: bool,
 }
 
-/// Checks the preconditions of a turn, and returns what to do in it.
+/// Checks the preconditions of a turn, and returns the turn's operation.
 type Prepare<'p, 'a> = &'p dyn Fn(&Turn<'_>) -> Result<Operation<'a>>;
 
-/// The node whose turn in this work was interrupted.
+/// Returns the node whose turn in `work` was interrupted.
 pub(in crate::command) fn marked(setup: &Setup, status: &ClusterStatus, work: &str) -> Option<At> {
     let marks = || status.nodes.iter().flatten().filter_map(|node| node.notes.get(&format!("turn-{work}")));
     At::BOTH.into_iter().find(|at| marks().any(|name| name == setup.answers.names()[*at]))
 }
 
 impl<'a> Turns<'a> {
-    /// For the nodes that are `open`. `begun`: those of them that show by other signs that they were interrupted.
+    /// Schedules turns for the nodes that are `open`. `begun` flags the open nodes that show signs of an interrupted
+    /// turn other than the mark.
     pub(in crate::command) fn new(
         setup: &'a Setup,
         status: &ClusterStatus,
@@ -111,12 +113,13 @@ impl<'a> Turns<'a> {
         let marked = marked(setup, status, work);
         let interrupted = At::BOTH.map(|at| marked == Some(at) || (open[at] && begun[at]));
         let mut nodes: Vec<At> = At::BOTH.into_iter().filter(|at| open[*at] || interrupted[*at]).collect();
-        // The node that hapair runs on last, so that one hand-over does. Otherwise fewer VMs first: that takes the fewest moves.
+        // The node that hapair runs on goes last, so that one hand-over suffices. Otherwise the node with fewer VMs
+        // goes first, which needs the fewest migrations.
         nodes.sort_by_key(|at| (!interrupted[*at], setup.local() == Some(*at), status.losses[*at].taken_over.len()));
         Self { setup, work, nodes, interrupted }
     }
 
-    /// What a node's turn would do on a pair in this state.
+    /// Returns the operation for a node's turn, given the pair's status.
     pub(in crate::command) fn plan<'o>(
         &self,
         at: At,
@@ -124,7 +127,7 @@ impl<'a> Turns<'a> {
         prepare: Prepare<'_, 'o>,
     ) -> Result<Operation<'o>> {
         let (name, is_resumed) = (self.setup.answers.names()[at], self.interrupted[at]);
-        // The turn would end a standby that somebody has set for a reason.
+        // Refuse, because the turn would end a standby that somebody has set deliberately.
         if !is_resumed && status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
             return Err(refused(None, format!("{name} is in standby"), &format!("hapair node resume {name}")).into());
         }
@@ -141,12 +144,12 @@ impl<'a> Turns<'a> {
         Ok(operation)
     }
 
-    /// Refuses before any change what would stop half way for want of a peer that can take over the command.
+    /// Refuses up front if the work would need a hand-over halfway and the peer can't continue the command.
     pub(in crate::command) fn require_hand_over(&self) -> Result<(), Failure> {
         self.setup.local().filter(|at| self.nodes.contains(at)).map_or(Ok(()), |at| hand_over::check(self.setup, at))
     }
 
-    /// Gives each node its turn, as a run of its own that begins with a look at the pair. Returns the exit code.
+    /// Runs each node's turn as a separate run that starts with a status query. Returns the exit code.
     pub(in crate::command) fn run(&self, options: &Options<'_>, prepare: Prepare<'_, '_>) -> Result<u8> {
         let setup = self.setup;
         self.require_hand_over()?;
@@ -188,7 +191,7 @@ pub(in crate::command) fn set_mark(title: String, name: &str, text: &str) -> Com
     script(title, SET, r#"grep -qsxF "$2" "/var/lib/hapair/$1""#, [name, text])
 }
 
-/// Removes it.
+/// Removes a mark that [`set_mark`] has written.
 pub(in crate::command) fn remove_mark(title: String, name: &str) -> Command {
     script(title, r#"rm -f "/var/lib/hapair/$1" && sync /var/lib/hapair"#, r#"[ ! -e "/var/lib/hapair/$1" ]"#, [name])
 }
@@ -209,7 +212,8 @@ mod tests {
         Setup::new(answers, GlobalOptions { state_dir: Some("/nowhere".into()), ..GlobalOptions::default() }).unwrap()
     }
 
-    /// The VM runs on the first node, which may be in standby and have the mark of some work.
+    /// A status in which the VM runs on the first node. That node may be in standby, and may be named by the mark of
+    /// some work.
     fn status(mark: Option<&str>, standby: bool) -> ClusterStatus {
         let (mut node, mut view) = (node(GOOD, MOUNTS), view());
         view.nodes[0].standby = standby;

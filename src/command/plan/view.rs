@@ -17,18 +17,17 @@ use crate::run::setup::Setup;
 /// Last line of a plan for a pair that matches the answers.
 pub const NOTHING_TO_DO: &str = "Nothing to do: everything is as it should be.";
 
-/// The step that copies a whole device.
+/// The step that performs the initial sync of a whole device.
 pub(super) const FIRST_COPY: &str = "drbd-sync";
 
 /// An action of a plan on a node.
 pub struct Entry<'a> {
-    /// Its place in the results of the query.
+    /// The action's index in the query results.
     pub index: usize,
-    /// As it is compared with the node.
+    /// The action as it is compared with the node.
     pub action: &'a PlannedAction,
-    /// As it is shown: without keys and passwords.
+    /// The action as it is shown, without keys and passwords.
     pub shown: &'a PlannedAction,
-    /// The node.
     pub at: At,
     /// The state of the node; `None` offline.
     pub state: Option<State>,
@@ -36,7 +35,6 @@ pub struct Entry<'a> {
 
 /// A plan with the state of the nodes.
 pub struct View<'a> {
-    /// Names of the nodes.
     pub names: [String; 2],
     /// Each step, as it is shown, with its actions on each node.
     pub steps: Vec<(&'a PlannedStep, Vec<Entry<'a>>)>,
@@ -44,9 +42,9 @@ pub struct View<'a> {
     pub looked: Option<Looked>,
     /// What else is known about the pair.
     pub memory: Memory,
-    /// How long the first copy takes, if there is one.
+    /// The estimated duration of the initial sync, if the plan has one.
     pub first_copy: Option<FirstCopy>,
-    /// The last line if no node was asked.
+    /// The last line of the text if no node was queried.
     pub offline: &'static str,
 }
 

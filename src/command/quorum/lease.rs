@@ -1,4 +1,5 @@
-//! The time in which a node may take over its peer's VMs. After that time the peer, if it is alive, lets them write without this node.
+//! The lease: the period during which a node may take over its peer's VMs. After the lease has expired, the peer, if it
+//! is alive, lets its VMs write without this node.
 
 use std::fs;
 
@@ -8,17 +9,18 @@ use super::{Peer, exists, peer_has, say};
 use crate::node::process::{run, uptime};
 use crate::pair::quorum::{LEASE, LEASE_SECONDS, Settings};
 
-/// Seconds in which DRBD notices that it has lost its peer. A node that has stood still finds its mirrors connected for that long.
+/// Seconds that DRBD needs to notice the loss of its peer. After a stall, a node's mirrors still appear connected for
+/// this long.
 const DRBD_PATIENCE: u64 = 30;
-/// A pause of more seconds than this between two looks means that the node has stood still.
+/// A gap of more than this many seconds between two checks means that the node has stalled.
 const STANDSTILL: u64 = 60;
 
 #[derive(Debug, Default)]
 pub(super) struct Lease {
     has_expired: bool,
-    /// The uptime at the last look.
+    /// The uptime at the last check.
     looked: Option<u64>,
-    /// The uptime until which DRBD may not have noticed what has happened during a standstill.
+    /// The uptime until which DRBD may not yet have noticed what happened during a stall.
     waking_until: u64,
 }
 
@@ -27,7 +29,7 @@ impl Lease {
         self.has_expired
     }
 
-    /// `before` is the uptime before `peer` was read.
+    /// Renews the lease if the peer is accounted for. `before` is the uptime from before `peer` was queried.
     pub(super) fn renew(&mut self, settings: &Settings, peer: Peer, before: u64) -> Result<()> {
         let is_peer_accounted_for = peer == Peer::Down || peer == Peer::Joined && peer_has(settings, "//nodes");
         let until: Option<u64> = fs::read_to_string(LEASE).ok().and_then(|text| text.trim().parse().ok());
@@ -52,7 +54,7 @@ impl Lease {
     }
 }
 
-/// Makes DRBD wait for the peer, or for a person, before it promotes a copy that the peer may have left behind.
+/// Makes DRBD wait for the peer, or for an administrator, before it promotes a replica that may be behind the peer's.
 fn distrust_copies(settings: &Settings) -> Result<()> {
     let mirrors = fs::read_to_string("/proc/drbd").unwrap_or_default();
     if mirrors.contains("ro:Secondary/Unknown ds:UpToDate/DUnknown") && exists(&settings.handler) {

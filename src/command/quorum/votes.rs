@@ -1,4 +1,4 @@
-//! When a node of a pair with a witness has two votes, and when it may ask for the witness's.
+//! Decides when a node of a pair with a witness holds two votes, and when it may ask for the witness's vote.
 
 use anyhow::Result;
 
@@ -8,12 +8,12 @@ use crate::pair::quorum::{LAST_NODE, NO_VOTE, Settings, Votes, WAS_LAST_NODE};
 
 /// The votes of both nodes and of the witness.
 const ALL_VOTES: u32 = 3;
-/// A Corosync that was started before the pair had a witness waits for all votes once it has lost quorum. This ends that
-/// wait, but also takes a second vote away.
+/// A Corosync that was started before the pair had a witness waits for all votes once it has lost quorum. This command
+/// ends that wait, but also removes a node's second vote.
 const CANCEL_WAIT: [&str; 5] = ["corosync-cmapctl", "-s", "quorum.cancel_wait_for_all", "u8", "1"];
 const STOP_DEVICE: [&str; 3] = ["systemctl", "stop", "corosync-qdevice"];
 
-/// What the rules depend on, beside the votes.
+/// The inputs of the rules, apart from the votes.
 #[derive(Debug, Clone, Copy)]
 #[allow(clippy::struct_excessive_bools, reason = "they occur in any combination")]
 struct Seen {
@@ -22,9 +22,9 @@ struct Seen {
     may_vote: bool,
     /// This node has recorded that it holds two votes because its peer is down.
     is_last: bool,
-    /// This node was the last one before Corosync started, and has not met its peer since.
+    /// This node was the last node before Corosync started, and has not seen its peer since.
     was_last: bool,
-    /// The peer no longer counts on this node's watchdog.
+    /// The peer no longer relies on this node's watchdog.
     is_without_witness: bool,
 }
 
@@ -32,20 +32,21 @@ struct Seen {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Change {
     TakeSecondVote,
-    /// Only after a look that has followed the taking of the vote: the peer may have joined in between.
+    /// Only after a query that follows taking the second vote, because the peer may have joined in between.
     RecordLastNode,
     ReturnSecondVote,
     AskWitness,
-    /// corosync-qdevice fails as soon as any member has two votes.
+    /// Stop corosync-qdevice, which fails as soon as any member has two votes.
     StopAsking,
-    /// Corosync expects four votes once it has counted that many.
+    /// Reset the expected votes to three. Corosync keeps expecting four votes once it has counted that many.
     ExpectAllVotes,
 }
 
 fn decide(votes: &Votes, seen: Seen) -> Option<Change> {
     let (has_two, is_alone) = (votes.own > 1, votes.peers.is_none());
-    // Alone and without the right to vote, a node may only have had a glimpse of a peer that is at work. With that right it keeps the
-    // witness for as long as the peer is a member: four votes would cost it the quorum for a moment when the peer leaves.
+    // A node that is alone and lacks `may_vote` may have seen an active peer only briefly, so it can't trust that the
+    // peer is down. A node with `may_vote` keeps the witness for as long as the peer is a member: with four votes, the
+    // node would briefly lose quorum when the peer leaves.
     let knows_peer = is_alone == seen.may_vote;
     let is_peer_down = seen.peer == Peer::Down && votes.peers.is_none_or(|peers| peers == 1) && knows_peer;
     let is_peer_back = seen.peer == Peer::Joined || !is_alone && seen.peer == Peer::Unasked || votes.peers > Some(1);
@@ -64,7 +65,8 @@ fn decide(votes: &Votes, seen: Seen) -> Option<Change> {
     }
 }
 
-/// Makes the changes that are due. Returns whether the next one can wait for a change of the votes, or for some seconds.
+/// Applies the changes that are due. Returns whether the state is settled: the next adjustment can wait until the votes
+/// change, or for some seconds.
 pub(super) fn adjust(settings: &Settings, votes: &Votes, peer: Peer) -> Result<bool> {
     let change = decide(votes, look(peer)?);
     let Some(change) = change else { return Ok(peer == Peer::Unasked || votes.peers.is_none() || !exists(NO_VOTE)) };
@@ -102,8 +104,9 @@ fn apply(settings: &Settings, change: Change) -> Result<()> {
         }
         Change::ReturnSecondVote => {
             remove(LAST_NODE).and_then(|()| create(NO_VOTE))?;
-            // `corosync-quorumtool -v 1` is refused if it would cost the quorum. A change of any key below `quorum` makes Corosync take
-            // both the votes and the expected votes from its configuration again; the quorum is lost for a moment in between.
+            // `corosync-quorumtool -v 1` is refused if it would lose quorum. Changing any key below `quorum` makes
+            // Corosync reload both the votes and the expected votes from its configuration; quorum is lost for a moment
+            // in between.
             run(&["corosync-cmapctl", "-s", "quorum.hapair_reset", "u64", &uptime()?.to_string()])?;
             run(&CANCEL_WAIT)?;
             say(&format!("this node has returned the vote of {}", settings.peer));

@@ -1,6 +1,8 @@
-//! While a node lacks the witness, the pair fences as if it had none: by its devices alone, and with a head start for one node.
+//! While a node can't reach the witness, the pair fences like a pair without one: with its fencing devices alone, and
+//! with a fencing delay that favours one node.
 //!
-//! Each node makes its own changes to the CIB, and takes a second vote only once it has seen them in its peer's copy.
+//! Each node makes its own changes to the CIB, and takes a second vote only once it has seen those changes in its
+//! peer's copy.
 
 use std::fs;
 
@@ -16,16 +18,17 @@ use crate::pair::quorum::{CHANGES, Fencing, LAST_NODE, NO_VOTE, Settings, WITHOU
 
 /// Seconds for which the witness has to be gone, or back, before the fencing is changed.
 const STEADY: u64 = 10;
-/// Seconds that a device gets on top of its usual limit, since no watchdog makes up for a slow answer.
+/// Seconds that are added to a device's usual timeout, since there is no watchdog to fall back on if the device is
+/// slow.
 const WITHOUT_FALLBACK: u64 = 30;
 
 #[derive(Debug, Default)]
 pub(super) struct WithoutWitness {
-    /// Whether the witness answers, and the uptime since when.
+    /// Whether the witness is connected, and the uptime at which that state began.
     connection: Option<(bool, u64)>,
-    /// The changes in the CIB are known to be gone.
+    /// Whether this node's changes are known to have been removed from the CIB.
     is_clean: bool,
-    /// The device that the last change has delayed.
+    /// The fencing device that the last change delayed.
     delayed: String,
 }
 
@@ -49,10 +52,10 @@ fn delete(path: &str) -> Result<()> {
 impl WithoutWitness {
     pub(super) fn follow(&mut self, settings: &Settings, fencing: &Fencing, peer: Peer, now: u64) -> Result<()> {
         let Some(devices) = &fencing.devices else { return Ok(()) };
-        // An underscore is in no node's name, so the ids of one node never begin with those of the other.
+        // Node names contain no underscore, so one node's ids are never a prefix of the other's.
         let own = format!("{}_", settings.node);
         if peer == Peer::Down && exists(LAST_NODE) && self.connection.take().is_some() {
-            // After its next boot this node has to fence the peer again, whose BMC may have no power.
+            // After its next boot, this node has to fence the peer again, and the peer's BMC may have no power.
             return remove(WITHOUT_WITNESS).and_then(|()| delete(&changes_of("")));
         } else if peer != Peer::Joined || exists(NO_VOTE) {
             return Ok(());
@@ -86,14 +89,15 @@ impl WithoutWitness {
     }
 }
 
-/// Whether this node runs more VMs than its peer, or as many and is the first one.
+/// Whether the fencing delay favours this node: it runs more VMs than its peer, or as many and is the first node.
 fn has_head_start(settings: &Settings) -> Result<bool> {
     let view = cluster_view(&Process::new(CRM_MON).output()).ok().context("the cluster does not answer")?;
     let count = |node: &String| view.resources.iter().filter(|it| it.is_vm() && it.nodes.contains(node)).count();
     Ok((count(&settings.node), settings.is_first) > (count(&settings.peer), false))
 }
 
-/// The watchdog stands for no node any more, and the device `delayed` waits for as long as the other one may take.
+/// Returns the CIB changes: the watchdog device covers no node, and the device `delayed` waits for as long as the other
+/// device may take.
 fn changes(own: &str, fencing: &Fencing, delayed: &str) -> String {
     let change = |device: &str, values: &[(&str, String)]| {
         let id = format!("{CHANGES}-{own}{device}");
@@ -104,10 +108,10 @@ fn changes(own: &str, fencing: &Fencing, delayed: &str) -> String {
             r#"<primitive id="{device}"><instance_attributes id="{id}" score="2">{pairs}</instance_attributes></primitive>"#
         )
     };
-    // A device gets at least twice the time that it has taken in its proof.
+    // A device's timeout is at least twice the time that it took in its proof.
     let added: u64 = fs::read_to_string("/var/lib/hapair/fencing-added").map_or(0, |it| it.trim().parse().unwrap_or(0));
     let head_start = u64::midpoint(fencing.device_seconds, added) + 4;
-    // Pacemaker 2.1.5 counts the delay against the device's limit, and a fencing that is cut short is repeated for ever.
+    // Pacemaker 2.1.5 counts the delay against the device's timeout, and retries a timed-out fencing forever.
     let limit = format!("{}s", head_start + fencing.device_seconds + added + WITHOUT_FALLBACK);
     let of_device = |device: &String| {
         let delay = (device == delayed).then(|| ("pcmk_delay_base", format!("{head_start}s")));

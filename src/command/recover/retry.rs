@@ -1,4 +1,4 @@
-//! `hapair recover retry`: the cluster forgets that something has failed, and tries it again.
+//! `hapair recover retry`: clears a resource's failures, so that the cluster tries the resource again.
 
 use anyhow::Result;
 use serde_json::json;
@@ -11,10 +11,10 @@ use crate::run::failure::refused;
 use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
-/// Runs it, and returns the exit code.
+/// Clears the failures, and returns the exit code.
 ///
 /// # Errors
-/// An unknown resource (2), a cluster that does not answer (4), a held lock (7).
+/// Exit code 2 for an unknown resource, 4 if the cluster does not respond, 7 if the lock is held.
 pub fn run(setup: &Setup, resource: &str, options: &Options<'_>) -> Result<u8> {
     let runner = Runner::begin(setup, &format!("recover retry {resource}"), options)?;
     let session = runner.live(&Setup::connect_even_one, Needs::Either)?;

@@ -1,4 +1,4 @@
-//! Which mirrors have a split brain, and whether it can be ended now.
+//! Finds the mirrors that have a split brain, and checks whether it can be resolved in the pair's current state.
 
 use super::Proposal;
 use crate::answers::{Answers, Layout, Start};
@@ -26,7 +26,7 @@ pub(super) fn check_vm(answers: &Answers, vm: Option<&str>) -> Result<(), WrongU
     Ok(())
 }
 
-/// The recovery of one VM's mirror, or of all that need it.
+/// Proposes the recovery of one VM's mirror, or of all mirrors that need it.
 pub(super) fn propose(
     answers: &Answers,
     status: &ClusterStatus,
@@ -43,7 +43,7 @@ pub(super) fn propose(
             return Err(refused(None, what, &format!("leave out {vm}")));
         }
         match status.nodes.iter().flatten().find_map(|node| node.recovery_keeps(resource)) {
-            // As long as both copies are whole, the user may still choose the other one.
+            // As long as both copies are intact, the user may still revise an earlier choice.
             _ if mirror.split_brain() => {
                 proposal.preview.push(format!("{resource}: since the split, {}.", mirror.changes(answers.names())));
             }
@@ -100,7 +100,7 @@ fn check_copies(answers: &Answers, status: &ClusterStatus, mirror: &Mirror, keep
     Err(refused(None, what, SEE_STATUS))
 }
 
-/// One cluster has to be in charge of whatever uses the copies.
+/// Checks that a single cluster partition controls everything that uses the copies.
 fn check_cluster(answers: &Answers, status: &ClusterStatus) -> Result<(), Failure> {
     let running = |at: &At| status.nodes[*at].as_ref().is_ok_and(|node| node.cluster.is_ok());
     let what = match &status.view {

@@ -11,7 +11,7 @@ use crate::run::cancel::Cancel;
 use crate::run::setup::GlobalOptions;
 use crate::ui::report;
 
-/// The function of a recovery that a command calls.
+/// Returns the name of the recovery script's function that a command calls.
 fn function(cmd: &Cmd) -> Option<&str> {
     let script = cmd.argv.get(2).filter(|script| script.contains("cib_has()"))?;
     script.lines().last()?.strip_suffix(" \"$@\"")

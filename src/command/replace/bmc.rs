@@ -19,18 +19,19 @@ use crate::run::setup::Setup;
 /// How the new machine's BMC differs from the one in the answers.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct NewBmc {
-    /// Address of its BMC [default: the one in the answers; ask if the login there fails]
+    /// Address of the new machine's BMC [default: the address in the answers; prompt if the login there fails]
     #[arg(long = "bmc-address", value_name = "ADDRESS")]
     address: Option<String>,
-    /// User of its BMC
+    /// User name for the new machine's BMC
     #[arg(long = "bmc-user", value_name = "USER")]
     user: Option<String>,
-    /// Where the password of its BMC is
+    /// Where to read the password of the new machine's BMC
     #[arg(long = "bmc-password", value_name = "file:PATH|env:NAME")]
     password: Option<String>,
 }
 
-/// A node's BMC: the section of the answers that has it, the id of its fencing device, and its settings.
+/// Finds a node's BMC. Returns the section of the answers that contains it, the id of its fencing device, and its
+/// settings.
 fn find(setup: &Setup, at: At) -> Option<(String, String, &Bmc)> {
     let (method, name) = (&setup.answers.fencing.method, setup.answers.names()[at]);
     method.single().iter().enumerate().find_map(|(index, level)| match (method, level) {
@@ -43,7 +44,7 @@ fn find(setup: &Setup, at: At) -> Option<(String, String, &Bmc)> {
 }
 
 impl NewBmc {
-    /// The text of the answers with these settings.
+    /// Returns the answers text with these settings applied.
     pub(super) fn apply(&self, setup: &Setup, at: At, text: &str) -> Result<String> {
         let values = [("address", &self.address), ("user", &self.user), ("password", &self.password)];
         let mut given = values.into_iter().filter_map(|(key, value)| Some((key, value.as_deref()?))).peekable();
@@ -65,7 +66,7 @@ impl NewBmc {
         given.try_fold(text.to_owned(), |text, (key, value)| edit::set(&text, &format!("{block}.{key}"), value))
     }
 
-    /// The settings, and the file `password_file` that they name.
+    /// Prompts for the settings. Returns them together with the password, which is to be stored in `password_file`.
     fn ask(old: &Bmc, password_file: String) -> Result<(Self, Beside)> {
         let ask = |what: &str, old: &str| {
             say(&format!("{what} of the new BMC (now {old}):"));
@@ -77,8 +78,8 @@ impl NewBmc {
     }
 }
 
-/// Makes sure that the peer can log in to the node's BMC; on a terminal, asks for its settings until it can. Returns the answers
-/// with them, and whether they are new to the cluster.
+/// Makes sure that the peer can log in to the node's BMC. On a terminal, prompts for new settings until the login
+/// works. Returns the answers with the working settings, and whether these are new to the cluster.
 pub(super) fn settle(mut next: Setup, pair: &Pair, at: At, may_ask: bool) -> Result<(Setup, bool)> {
     let (name, peer) = (&pair.at(at).name, pair.at(at.peer()));
     loop {

@@ -14,35 +14,35 @@ use crate::run::setup::Setup;
 /// A step and how it last ended.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Checkpoint {
-    /// Its id.
+    /// The step's id.
     pub step: String,
-    /// In words, which scripts read in the JSON of `status`.
+    /// The state as text. Scripts read this text in the JSON output of `status`.
     pub state: String,
-    /// It was not completed.
+    /// Whether the step is incomplete.
     pub open: bool,
 }
 
 const NOT_RUN: &str = "not run from here";
 
 impl Checkpoint {
-    /// Whether a run from here has left it half done, or has taken it back.
+    /// Whether a run from this machine has left the step half done, or has undone it.
     pub fn is_unfinished(&self) -> bool {
         self.open && self.state != NOT_RUN
     }
 
-    /// Its state for people.
+    /// The state with its timestamp formatted for display.
     pub fn words(&self) -> String {
         self.state.split(' ').map(crate::time::reword).collect::<Vec<_>>().join(" ")
     }
 }
 
-/// All steps.
+/// Reads the journal and returns the checkpoints of all steps.
 pub(super) fn all(setup: &Setup) -> Result<Vec<Checkpoint>> {
     let lines = Journal::read(&setup.state, &setup.answers.cluster)?;
     Ok(of_journal(setup, &lines))
 }
 
-/// The same from a journal that has been read already.
+/// Returns the checkpoints of all steps, from a journal that has already been read.
 pub fn of_journal(setup: &Setup, lines: &[Line]) -> Vec<Checkpoint> {
     let mut last: HashMap<&str, (String, bool)> = HashMap::new();
     let mut undoing = false;

@@ -15,12 +15,12 @@ use crate::run::setup::Setup;
 pub enum Drift {
     /// One line each: step, node, what an install would do.
     Found(Vec<String>),
-    /// Why they are not known.
+    /// The nodes were not compared with the answers, for the given reason.
     NotLooked(String),
 }
 
 impl Drift {
-    /// Whether no difference is known. Not having looked does not count as one.
+    /// Whether no difference is known. Also true if no comparison was made.
     #[must_use]
     pub fn is_none(&self) -> bool {
         match self {
@@ -45,7 +45,7 @@ impl Drift {
             let what = match state {
                 State::Drift(change) => change.summary,
                 State::Refused(refusal) => refusal.what,
-                // Depends on another difference, which is reported.
+                // An unknown state depends on another difference, which is reported.
                 State::Unknown(_) | State::Satisfied => continue,
             };
             let whom = if action.is_pair() { "both" } else { &pair.at(at).name };

@@ -1,19 +1,19 @@
-//! What guests and nodes use, in words.
+//! Formats the resource usage of guests and nodes.
 
 use crate::pair::device::bytes;
 use crate::pair::metrics::{Pool, whole};
 
-/// A share from 0 to 1.
+/// Formats a fraction between 0 and 1 as a percentage.
 pub fn percent(share: f64) -> String {
     format!("{} %", whole(share * 100.0))
 }
 
-/// Bytes.
+/// Formats a number of bytes.
 pub fn size(number: f64) -> String {
     bytes(whole(number))
 }
 
-/// Bytes a second.
+/// Formats a rate in bytes per second.
 pub fn rate(number: f64) -> String {
     if number < 1024.0 { format!("{} B/s", whole(number)) } else { format!("{}/s", size(number)) }
 }

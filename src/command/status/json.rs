@@ -10,7 +10,6 @@ use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::Device;
 use crate::pair::drbd::mirror::Mirror;
 
-/// One object.
 pub(super) fn render(shown: &Shown<'_>) -> Value {
     let status = &shown.status;
     let answers = &shown.setup.answers;
@@ -74,7 +73,7 @@ fn of_device(device: &Device) -> Value {
     })
 }
 
-/// Each node has the fields of its worst volume, and the list of all of them.
+/// Renders a mirror. Each node's entry contains the fields of its worst volume, and a list of all its volumes.
 fn of_mirror(mirror: &Mirror, status: &ClusterStatus, names: [&str; 2]) -> Value {
     let fields = |device: Option<&Device>| device.map_or_else(|| json!({}), of_device);
     let nodes = At::BOTH.map(|at| {

@@ -1,8 +1,10 @@
-//! Looks at a pair again and again, over connections that are kept, and notices a dead node about as soon as a new `hapair status` would.
+//! Queries a pair repeatedly over persistent connections, and detects a dead node about as quickly as a new `hapair
+//! status` would.
 //!
-//! A look is work for a node, so a slow one gets few of them. In between it only has to answer a ping, which is the command `true`. A kept
-//! connection to a machine without power just falls silent, so a node whose ping is late is tried over a new one. A node that is lost is
-//! retried in the background, where it can't hold up the news from the other one.
+//! A status query puts load on a node, so a slow node is queried rarely. In between, the node only has to answer a
+//! ping, which is the command `true`. A persistent connection to a machine without power simply goes silent, so a node
+//! whose ping is late is also tried over a new connection. A lost node is retried in the background, so that it can't
+//! delay updates from the other node.
 
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,16 +15,18 @@ use crate::judge::status::node::NodeStatus;
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::run::setup::Setup;
 
-/// The shortest pause between two pings, and the shortest time after which one is late.
+/// The shortest pause between two pings, and the shortest time after which a ping is late.
 const PING: Duration = Duration::from_secs(1);
-/// The longest pause, and the longest patience with a node that keeps up.
+/// The longest pause between two pings, and the longest time after which a responsive node's ping is late.
 const SLOW_PING: Duration = Duration::from_secs(2);
-/// The longest patience with one that doesn't. A login is much more work than a ping, and would make the next ping later still.
+/// The longest time after which an overloaded node's ping is late. A new login costs much more than a ping, and would
+/// delay the next ping even further.
 const OVERLOADED_PING: Duration = Duration::from_secs(30);
-/// Between two new connections to a node that is silent. One that was made just as the node died fails only at its timeout.
+/// The pause between two new connections to an unresponsive node. A connection that was opened just as the node died
+/// fails only at its timeout.
 const RETRY: Duration = Duration::from_secs(2);
 const RETRIES: usize = 5;
-/// How long a look waits for a node that is lost.
+/// How long a query waits for a lost node to reconnect.
 const GLANCE: Duration = Duration::from_millis(500);
 
 /// The connections to both nodes of one setup.
@@ -38,7 +42,7 @@ type OnLoss<'a> = dyn Fn(ClusterStatus) + Sync + 'a;
 enum Connection {
     New,
     Up(Kept),
-    /// With the attempt to connect again, if one is under way.
+    /// The cause of the loss, and the reconnection attempt if one is in progress.
     Down(Lost, Option<Receiver<Result<Pair, Lost>>>),
 }
 
@@ -55,7 +59,8 @@ impl Monitor {
         Self { setup, nodes: At::BOTH.map(|_| Mutex::new(Connection::New)), reports: Mutex::default() }
     }
 
-    /// The same as [`ClusterStatus::look`]. If a node is lost meanwhile, `on_loss` is called at once, as in [`Monitor::ping`].
+    /// Like [`ClusterStatus::look`]. If a node is lost during the query, `on_loss` is called at once, as in
+    /// [`Monitor::ping`].
     pub fn look(&self, on_loss: &OnLoss<'_>) -> ClusterStatus {
         let nodes = At::both(|at| {
             let result = self.look_at(at);
@@ -65,7 +70,8 @@ impl Monitor {
         ClusterStatus::judge(&self.setup.answers, nodes)
     }
 
-    /// Pings the nodes that are due. If one has just been lost, `on_loss` gets the status with that, and with the other's last report.
+    /// Pings the nodes that are due. If a node has just been lost, `on_loss` receives a status made of that loss and
+    /// the other node's last report.
     pub fn ping(&self, on_loss: &OnLoss<'_>) {
         At::both(|at| {
             let mut connection = self.connection(at);
@@ -148,7 +154,7 @@ impl Kept {
         };
         let early = receiver.recv_timeout(self.patience).ok().or_else(|| (0..RETRIES).find_map(retry));
         drop(sender);
-        // Each has a timeout of its own.
+        // This wait is bounded, because each attempt has its own timeout.
         let result =
             early.unwrap_or_else(|| receiver.recv().unwrap_or_else(|error| Err(Lost::Dropped(error.to_string()))));
         (self.patience, self.pinged) = (next_patience(self.patience, began.elapsed()), Instant::now());
@@ -156,14 +162,15 @@ impl Kept {
     }
 }
 
-/// It grows at once and shrinks by thirds, because an overloaded node also has quick moments.
+/// Returns the time after which the next ping is late. The time grows at once but shrinks by only a third per ping,
+/// because an overloaded node also has fast moments.
 fn next_patience(last: Duration, took: Duration) -> Duration {
     let most = if took > SLOW_PING { OVERLOADED_PING } else { SLOW_PING };
     (3 * took).clamp(PING, most).max(last * 2 / 3)
 }
 
 fn in_background<T: Send + 'static>(sender: Sender<T>, work: impl FnOnce() -> T + Send + 'static) {
-    // Nobody may be waiting for the result any more.
+    // The receiver may be gone by the time the work is done.
     std::thread::spawn(move || drop(sender.send(work())));
 }
 
@@ -171,7 +178,7 @@ fn ping(pair: &Pair, at: At) -> Result<(), Lost> {
     pair.at(at).exec(&Cmd::read(["true"])).map(drop)
 }
 
-/// New connections, of which the one to this node works.
+/// Opens new connections, and checks that the connection to the node `at` works.
 fn connect(setup: &Setup, at: At) -> Result<Pair, Lost> {
     let pair = setup.connect_what_answers().map_err(|error| Lost::Unreachable(format!("{error:#}")))?;
     ping(&pair, at).map(|()| pair)
@@ -181,7 +188,7 @@ fn connect(setup: &Setup, at: At) -> Result<Pair, Lost> {
 mod tests {
     use super::*;
 
-    /// How many of these pings, in milliseconds, are late, and the patience after them.
+    /// Takes ping durations in milliseconds. Returns how many of the pings are late, and the final `patience`.
     fn after(pings: &[u64]) -> (usize, Duration) {
         pings.iter().map(|ms| Duration::from_millis(*ms)).fold((0, PING), |(late, patience), took| {
             (late + usize::from(took > patience), next_patience(patience, took))

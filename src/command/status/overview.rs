@@ -1,4 +1,4 @@
-//! The status as short phrases, each with a grade, for a page to lay out.
+//! The status as short phrases, each with a grade, for a web page to display.
 
 use serde::Serialize;
 
@@ -18,16 +18,16 @@ use crate::pair::drbd::mirror::{Mirror, Replica};
 use crate::pair::metrics::{Usage, whole};
 use crate::run::setup::Setup;
 
-/// More VMs than this are only counted, if the same holds for all of them.
+/// If a statement holds for all VMs and there are more than this many, they are counted instead of named.
 const MOST_NAMED: usize = 6;
 
 /// How much attention something needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Grade {
-    /// As it should be.
+    /// Healthy.
     Good,
-    /// Switched off on purpose, or not known.
+    /// Switched off on purpose, or unknown.
     Idle,
     /// Works, with a risk.
     Warning,
@@ -35,17 +35,15 @@ pub enum Grade {
     Bad,
 }
 
-/// A state in words.
+/// A description of a state, with its grade.
 #[derive(Debug, Clone, Serialize)]
 pub struct Graded {
-    /// Its grade.
     pub grade: Grade,
-    /// The words.
     pub text: String,
 }
 
 impl Grade {
-    /// With these words.
+    /// Attaches a description to this grade.
     pub fn with(self, text: impl Into<String>) -> Graded {
         Graded { grade: self, text: text.into() }
     }
@@ -62,14 +60,14 @@ struct Gauge {
     text: String,
 }
 
-/// A number to sort by, and its words.
+/// A number to sort by, and its formatted text.
 #[derive(Debug, Serialize)]
 struct Figure {
     value: f64,
     text: String,
 }
 
-/// Processor, memory, disks and network.
+/// Returns the figures for processor, memory, disks and network, in this order.
 fn figures_of(usage: Usage) -> [Figure; 4] {
     let figure = |value: f64, words: fn(f64) -> String| Figure { value, text: words(value) };
     let [disks, network] =
@@ -77,11 +75,11 @@ fn figures_of(usage: Usage) -> [Figure; 4] {
     [figure(usage.cpu, figures::percent), figure(usage.memory, figures::size), disks, network]
 }
 
-/// The whole pair.
+/// The overview of the whole pair.
 #[derive(Debug, Serialize)]
 pub struct Overview {
     verdict: Graded,
-    /// Whether snapshots, rollbacks and growing are possible.
+    /// Whether each VM has its own mirror, which makes snapshots, rollbacks and growing possible.
     per_vm: bool,
     has_backup: bool,
     has_alerts: bool,
@@ -93,15 +91,15 @@ pub struct Overview {
     mirrors: Graded,
     resyncs: Vec<Gauge>,
     fencing: Graded,
-    /// Its state, and what its loss means.
+    /// The witness's state, and what the loss of the witness would mean.
     witness: Option<(Graded, String)>,
-    /// That of each node that answers.
+    /// The UPS state of each reachable node.
     ups: Vec<Graded>,
     fencing_warnings: Vec<String>,
-    /// As the cluster remembers them; `None` if it does not answer.
+    /// The cluster's fencing history; `None` if the cluster does not respond.
     fencings: Option<Vec<Graded>>,
     vms: Vec<VmOverview>,
-    /// How many of them have no node.
+    /// The number of VMs that run on no node.
     unplaced: usize,
 }
 
@@ -116,7 +114,7 @@ struct NodeOverview {
     name: String,
     state: Graded,
     standby: bool,
-    /// Hypervisor and load, or why the node does not tell.
+    /// The hypervisor and load, or the reason why the node can't be queried.
     detail: String,
     gauges: Vec<Gauge>,
     loss: Graded,
@@ -129,7 +127,7 @@ pub(in crate::command) struct VmOverview {
     name: String,
     pub(in crate::command) state: Graded,
     node: Option<String>,
-    /// Where a move would take it.
+    /// The node that a live migration would move the VM to.
     peer: Option<String>,
     since: Option<String>,
     pub(in crate::command) mobility: Graded,
@@ -137,20 +135,20 @@ pub(in crate::command) struct VmOverview {
     memory: Option<String>,
     disks: Vec<String>,
     disk_numbers: Vec<u32>,
-    /// The bridge of each.
+    /// The bridge of each network interface.
     cards: Vec<String>,
     /// `None` without `backup` in the answers.
     pub(in crate::command) backup: Option<Graded>,
-    /// How many there are, and when one has booted.
+    /// How many backups there are, and when a backup was last test-booted.
     backup_history: Option<Graded>,
     backup_copy: Option<Graded>,
     pending: Vec<String>,
-    /// Empty without a sample.
+    /// Empty if no usage sample is available.
     usage: Vec<Figure>,
 }
 
 impl Overview {
-    /// With the verdict of `hapair status --health`.
+    /// Builds the overview. Its verdict is the same as that of `hapair status --health`.
     pub fn new(setup: &Setup, mut status: ClusterStatus) -> Self {
         status.excuse_passing_states();
         complete_advice(setup, &mut status, false);
@@ -294,7 +292,7 @@ fn size(mib: u64) -> String {
     if mib < 10 << 10 && !mib.is_multiple_of(1 << 10) { format!("{mib} MiB") } else { format!("{} GiB", mib >> 10) }
 }
 
-/// A link is as good as the worse of its ends.
+/// Grades each Corosync link by the worse of its two ends.
 fn links(status: &ClusterStatus) -> Vec<Graded> {
     let mut ends: Vec<_> = status.nodes.iter().flatten().flat_map(|node| &node.links).collect();
     ends.sort_by_key(|link| (&link.number, link.is_up()));
@@ -344,7 +342,7 @@ pub(in crate::command) fn of_vm(
     vm: &VmStatus,
 ) -> VmOverview {
     let host = At::BOTH.into_iter().find(|at| vm.node.as_deref() == Some(names[*at]));
-    // Until a lost node is fenced, Pacemaker goes on calling its VMs started.
+    // Until a lost node is fenced, Pacemaker keeps reporting its VMs as started.
     let is_silent = |at: At| status.nodes[at].is_err() || member(status, names[at]).is_some_and(|node| node.unclean);
     let state = match (vm.role.as_str(), vm.guest.and_then(GuestState::fault)) {
         ("Started", None) if vm.downtime == Some(Downtime::Frozen) => Grade::Bad.with("frozen"),

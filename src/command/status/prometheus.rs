@@ -1,4 +1,4 @@
-//! The status in Prometheus' text format. `docs/hapair.rules.yml` has the alerts that go with it.
+//! The status in Prometheus' text format. `docs/hapair.rules.yml` contains the matching alert rules.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -100,7 +100,7 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
     let mut gauges = Gauges { cluster: &answers.cluster, samples: BTreeMap::new() };
     gauges.flag("healthy", &[], shown.code() == exit::DONE);
     gauges.set("status_timestamp_seconds", &[], jiff::Timestamp::now().as_second());
-    // Two samples must not have the same labels.
+    // Count duplicates, because two samples must not have the same labels.
     let mut troubles: BTreeMap<_, usize> = BTreeMap::new();
     for trouble in status.causes() {
         *troubles.entry((trouble.kind.name(), trouble.node.as_deref(), trouble.resource.as_deref())).or_default() += 1;

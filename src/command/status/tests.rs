@@ -22,7 +22,7 @@ fn sound() -> NodeStatus {
     node(GOOD, MOUNTS)
 }
 
-/// Exit code, text and JSON.
+/// Returns the exit code, the text output and the JSON output.
 fn told(shown: &Shown<'_>) -> (u8, String, serde_json::Value) {
     (shown.code(), render(shown, Format::Text), serde_json::from_str(&render(shown, Format::Json)).unwrap())
 }
@@ -79,7 +79,8 @@ fn what_differs_from_the_answers_is_exit_code_1() {
     assert_eq!(json["drift"]["found"][0], "messaging, node1: write /etc/corosync/corosync.conf");
 }
 
-/// A node that is queried over its transport, as by the command; or one that does not answer.
+/// A scripted node that is queried through its transport, as the real command does. It is unreachable unless `answers_`
+/// is set.
 fn asked(name: &str, answers_: bool) -> Node {
     let scripted = Scripted::new(move |cmd: &Cmd| {
         if !answers_ {
@@ -164,7 +165,7 @@ fn with_one_node_off_one_thing_is_wrong_and_no_vm_would_start_there() {
         troubles.contains("as a consequence, until that is fixed:\n       r0 on node1 can't reach its peer"),
         "{text}"
     );
-    // The JSON still has all of them, with their causes.
+    // The JSON still lists all problems, with their causes.
     let because = json["troubles"].as_array().unwrap().iter().map(|trouble| trouble["because"]["name"].as_str());
     assert_eq!(because.collect::<Vec<_>>(), [None, Some("node-unreachable"), Some("node-unreachable")]);
 }

@@ -1,4 +1,4 @@
-//! The status as text: one screen.
+//! Renders the status as one screen of text.
 
 use std::fmt::Write as _;
 
@@ -17,7 +17,6 @@ use crate::pair::drbd::{Device, Sync};
 /// The maximum number of differences to show; `hapair plan` shows all.
 const DIFFERENCES: usize = 6;
 
-/// The whole screen.
 pub(super) fn render(shown: &Shown<'_>) -> String {
     let status = &shown.status;
     let mut text = format!("{}\n\n", headline(shown));
@@ -102,7 +101,7 @@ pub(super) fn headline(shown: &Shown<'_>) -> String {
     }
 }
 
-/// Both nodes side by side.
+/// Renders both nodes side by side.
 fn table(shown: &Shown<'_>) -> String {
     let answers = &shown.setup.answers;
     let mut text = String::new();
@@ -222,7 +221,7 @@ fn of_vm(vm: &VmStatus) -> String {
     format!("{} on {node}{since}{fault}; {moves}", vm.role.to_lowercase())
 }
 
-/// With the date of the mirror whose comparison is the oldest.
+/// Renders when the copies were last compared, using the oldest date among the mirrors.
 fn compared(status: &ClusterStatus) -> String {
     let dates: Vec<_> = status.mirrors.iter().filter_map(|it| status.comparison(&it.resource)?.compared).collect();
     match (dates.iter().min().map(|date| date.strftime("%F")), status.mirrors.len() - dates.len()) {
@@ -262,7 +261,7 @@ fn fencing(shown: &Shown<'_>) -> String {
     text
 }
 
-/// Without the obstacles. `other`: what the loss of the other node would mean.
+/// Describes what the loss of a node would mean, without the obstacles. `other` is the `Loss` of the other node.
 pub(super) fn of_loss(loss: &Loss, other: &Loss) -> String {
     let (gone, left) = (&loss.node, &other.node);
     if loss.lost_already {
@@ -302,7 +301,8 @@ fn drift(drift: &Drift) -> String {
     }
 }
 
-/// The steps that were begun from here, and not completed. Whether the pair is complete is told by its differences.
+/// Lists the steps that were started from this machine and not completed. Whether the pair itself is complete follows
+/// from the drift.
 fn checkpoints(shown: &Shown<'_>) -> String {
     let open = shown.checkpoints.iter().filter(|checkpoint| checkpoint.is_unfinished());
     let list: Vec<String> = open.map(|checkpoint| format!("{} {}", checkpoint.step, checkpoint.words())).collect();
@@ -318,7 +318,7 @@ fn of_trouble(number: usize, trouble: &Trouble) -> String {
     text
 }
 
-/// The troubles that go away with their cause: they are listed, but need no repair of their own.
+/// Lists the problems that go away with `cause`. They need no remedy of their own.
 fn following(status: &ClusterStatus, cause: &Trouble) -> String {
     let cause = Some(cause.as_cause());
     let follows = |trouble: &&Trouble| trouble.because == cause;

@@ -1,4 +1,4 @@
-//! What apt and hapair's notes say that an update has to do on a node.
+//! The pending update work on a node, according to apt and hapair's notes.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ const SCRIPT: &str = concat!(
 pub(super) struct Pending {
     /// Name, installed version and new version.
     pub(super) packages: Vec<[String; 3]>,
-    /// The note of an unfinished update: the boot id in the proof that it renews.
+    /// Set during an unfinished update: the boot id in the fencing proof that the update renews.
     pub(super) begun: Option<String>,
     /// The stage of an upgrade to the next release.
     pub(super) release: Option<String>,
@@ -25,12 +25,13 @@ pub(super) struct Pending {
     removed: Vec<String>,
     /// Packages that a pin or a hold keeps at the old release.
     kept: Vec<String>,
-    /// dpkg has work left.
+    /// Whether dpkg has unfinished work.
     broken: bool,
 }
 
 impl Pending {
-    /// With `release`, for the upgrade to the next one: the old suite, the new one, and further packages.
+    /// Queries a node. For an upgrade to the next release, `release` contains the old suite, the new suite and
+    /// additional packages; otherwise it is empty.
     pub(super) fn read(pair: &Pair, at: At, release: &[String]) -> Result<Self, Failure> {
         let node = pair.at(at);
         let read = Cmd::read_sh(SCRIPT, release).timeout(Duration::from_secs(900));

@@ -1,4 +1,5 @@
-//! `hapair update --release`: takes the pair to the next release, one node after the other. The nodes' notes say where to continue.
+//! `hapair update --release`: upgrades the pair to the next distribution release, one node after the other. The nodes'
+//! notes record where to continue.
 
 use anyhow::Result;
 use serde_json::json;
@@ -22,10 +23,11 @@ use crate::run::failure::{Failure, refused, unanswered};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
 
-/// The last stage of a node: only the proof of its fencing is left, which an ordinary update renews.
+/// A node's last stage. Only the proof of its fencing remains, which an ordinary update renews.
 const UPGRADED: &str = "upgraded";
 
-/// For an ordinary update, which would fence a node that could not join again.
+/// Refuses an ordinary update during an unfinished release upgrade: the update would fence a node that could not
+/// rejoin.
 pub(super) fn refuse_unfinished(pair: &Pair, pending: &[Pending; 2]) -> Result<(), Failure> {
     let read = [Cmd::read(["grep", "^VERSION_ID=", "/etc/os-release"])];
     let [first, second] = pair.read_both([&read, &read]).map_err(unanswered(pair))?;
@@ -36,24 +38,25 @@ pub(super) fn refuse_unfinished(pair: &Pair, pending: &[Pending; 2]) -> Result<(
     Ok(())
 }
 
-/// What is the same for both nodes' turns.
+/// The data that both nodes' turns share.
 struct Upgrade<'a> {
     setup: &'a Setup,
     to: &'a Platform,
     suites: [&'a str; 2],
-    /// What the pair needs of the new release.
+    /// The packages of the new release that the pair needs.
     packages: Vec<String>,
-    /// The actions that write those of hapair's files that differ in it.
+    /// The actions that write the hapair files whose content differs in the new release.
     files: Plan,
 }
 
-/// Runs it, and returns the exit code.
+/// Upgrades the pair, and returns the exit code.
 ///
 /// # Errors
-/// A release that can't be upgraded to (2), a state in which it is not safe (4), a node that does not answer (5), a held lock (7).
+/// Exit code 2 for a release that can't be upgraded to, 4 if the upgrade is unsafe in the current state, 5 if a node
+/// does not respond, 7 if the lock is held.
 pub fn run(mut setup: Setup, id: &str, options: &Options<'_>) -> Result<u8> {
     if setup.answers.hypervisor.kind == HypervisorKind::Xen {
-        // The user is asked about the restarts.
+        // Xen guests are restarted rather than live-migrated. The user is asked to confirm those restarts.
         setup.ignore.push(LIVE_MIGRATION.to_owned());
     }
     let again = ["update", "--release", id, "--confirm", &setup.answers.cluster];
@@ -70,7 +73,7 @@ fn stages(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
     let mut next = setup.edited(&if is_named { text.to_owned() } else { edit::set(text, "platform", id)? }, None)?;
     next.measure()?;
     let pair = next.connect(false)?;
-    // An ordinary turn that was interrupted has left a node in standby, which the install may refuse.
+    // An interrupted ordinary update has left a node in standby, which the install may refuse.
     let note = Cmd::read(["test", "-e", "/var/lib/hapair/update"]);
     let is_proving = pair.read_one([&note, &note]).map_err(unanswered(&pair))?.iter().any(Output::ok);
     let confirm = is_confirmed.then(|| next.answers.cluster.clone()).or(options.confirm.clone());
@@ -85,7 +88,7 @@ fn stages(setup: &Setup, id: &str, options: &Options<'_>) -> Result<u8> {
 enum Outcome {
     /// The command ends, with this exit code.
     Ended(u8),
-    /// The install and the proofs are left; whether the user has consented in this run.
+    /// The install and the proofs remain. `is_confirmed` is true if the user has consented in this run.
     Upgraded { is_confirmed: bool },
 }
 
@@ -98,7 +101,7 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
     let (from, names) = (Platform::named(from, &setup.platforms).map_err(anyhow::Error::msg)?, setup.answers.names());
     let runner = Runner::begin(setup, &format!("update --release {id}"), options)?;
     let session = runner.live(&Setup::connect_even_one, NEEDS)?;
-    // Without disks and mounts: the survey of an install would refuse two different releases.
+    // Read the facts without disks and mounts: an install's full survey would refuse two different releases.
     let (facts, records) = setup.read(&session.pair, Depth::Plan)?;
     let runs = |at: At, wanted: &Platform| {
         platform::detect(&facts[at].os_release, &setup.platforms).is_ok_and(|it| it.id == wanted.id)
@@ -140,7 +143,7 @@ fn upgrade_nodes(setup: &Setup, id: &str, options: &Options<'_>) -> Result<Outco
             )
             .into());
         }
-        // Among other things, the install pins each guest's machine type.
+        // Require a completed install, which among other things pins each guest's machine type.
         let surveyed = Session::surveyed(setup, session.pair.clone(), setup.judged(facts.clone(), records)?)?;
         if surveyed.judge(&old)?.iter().any(|judged| judged.state != State::Satisfied) {
             return Err(refused(

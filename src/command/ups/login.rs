@@ -1,5 +1,5 @@
-//! The node's login to a foreign NUT server. The server's monitor waits for all logins to end before it halts and switches the
-//! outlets off; clients that only read are not waited for. The protocol is RFC 9271.
+//! The node's login to a foreign NUT server. The server's monitor waits for all logins to end before it halts and
+//! switches the outlets off. The monitor does not wait for clients that only read. The protocol is RFC 9271.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
@@ -13,7 +13,7 @@ use crate::command::say;
 use crate::pair::ups::{LOGIN, LOGIN_FAILURE, Login, quoted};
 
 const TIMEOUT: Duration = Duration::from_secs(4);
-/// Bytes.
+/// In bytes.
 const LONGEST_REPLY: u64 = 1024;
 
 /// A connection that is logged in. The server counts the login until the connection closes.
@@ -49,7 +49,8 @@ impl Session {
 
 /// Logs in or out, or keeps the login alive: upsd drops a client that is quiet for a minute.
 fn renew(session: &mut Option<Session>, is_wanted: bool) -> Result<()> {
-    // Read each time, since an install may change the file. The file is missing until an upgrade reaches its step.
+    // Reread the file each time, since an install may change it. The file is missing until an upgrade reaches the step
+    // that writes it.
     let login: Option<Login> = fs::read(LOGIN).ok().and_then(|text| serde_json::from_slice(&text).ok()?);
     let login = login.filter(|_| is_wanted);
     if let Some(mut open) = session.take() {
@@ -65,8 +66,9 @@ fn renew(session: &mut Option<Session>, is_wanted: bool) -> Result<()> {
     Ok(())
 }
 
-/// Starts a thread that holds the login, so that a slow server or name lookup delays no decision. Send it every few seconds whether
-/// the server should wait for this node. While the login fails, [`LOGIN_FAILURE`] has the reason.
+/// Starts a thread that holds the login, so that a slow server or name lookup delays no decision. Every few seconds,
+/// the caller must send whether the server should wait for this node. While the login fails, the file [`LOGIN_FAILURE`]
+/// contains the reason.
 pub(super) fn start() -> Sender<bool> {
     let (sender, wishes) = channel();
     std::thread::spawn(move || {
@@ -75,7 +77,7 @@ pub(super) fn start() -> Sender<bool> {
             let failure = renew(&mut session, wishes.try_iter().last().unwrap_or(oldest)).err();
             let failure = failure.map(|error| format!("{error:#}"));
             if failure != fs::read_to_string(LOGIN_FAILURE).ok() {
-                // The note is only for `status` and `check`, so the login goes on without it.
+                // Ignore errors: only `status` and `check` need the file, so the login can continue without it.
                 drop(
                     failure.as_ref().map_or_else(|| fs::remove_file(LOGIN_FAILURE), |it| fs::write(LOGIN_FAILURE, it)),
                 );

@@ -1,23 +1,24 @@
-//! When a node does what about its UPS; docs/power.md has the rules. Times are seconds since the node's boot.
+//! Decides how and when a node responds to the state of its UPS; the rules are in docs/power.md. Times are seconds
+//! since the node's boot.
 
 use super::Response;
 use super::supply::Supply;
 use crate::pair::ups::Settings;
 
-/// The VMs wait so long for a peer that is booting, so that each starts where it belongs.
+/// How long the VMs wait for a booting peer, so that each VM starts on the node where it belongs.
 const PEER_BOOT: u64 = 300;
 
 /// Seconds of battery that a node needs to power itself off.
 const POWER_OFF: u64 = 90;
 
-/// What a node knows beside the two readings.
+/// What a node knows apart from the two UPS readings.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Situation {
-    /// The cluster keeps all VMs off because of a battery.
+    /// The cluster keeps all VMs off because of a low battery.
     pub(super) is_held: bool,
     /// This node is in standby because of its battery.
     pub(super) is_drained: bool,
-    /// The peer has left, and waits to be switched on.
+    /// The peer has left because of a low battery, and waits to be switched on.
     pub(super) has_peer_left: bool,
     /// The peer is a member of the cluster; only known while the VMs are held.
     pub(super) is_peer_online: bool,
@@ -30,8 +31,8 @@ pub(super) struct Situation {
 }
 
 impl Situation {
-    /// Whether this node's power may end now, given the responses that are `due`: all guests are off for the battery's sake, and the
-    /// node is not about to power itself off.
+    /// Whether this node may lose power, given the responses that are `due`: all guests have been stopped because of
+    /// the battery, and the node is not about to power itself off.
     pub(super) fn is_ready_to_lose_power(self, due: &[Response]) -> bool {
         let is_stopped = self.is_held || due.contains(&Response::Stop);
         is_stopped && !self.has_guests && !self.has_peer_guests && !due.contains(&Response::Leave)
@@ -45,7 +46,7 @@ pub(super) struct Policy {
     pub(super) peer: Supply,
     low_since: Option<u64>,
     good_since: Option<u64>,
-    /// Whether the last drain in this power cut has worked.
+    /// Whether the last drain during this power failure succeeded.
     pub(super) has_drained: Option<bool>,
 }
 
@@ -54,7 +55,7 @@ impl Policy {
         Self { own: Supply::new(now), peer: Supply::new(now), ..Self::default() }
     }
 
-    /// All that is due, the most urgent first.
+    /// Returns all responses that are due, the most urgent first.
     pub(super) fn decide(&mut self, settings: &Settings, seen: Situation, now: u64) -> Vec<Response> {
         let is_low = self.own.runs_out_within(settings.shutdown_time + settings.move_time);
         self.low_since = is_low.then(|| self.low_since.unwrap_or(now));
@@ -77,11 +78,12 @@ impl Policy {
         if seen.is_held && !seen.has_guests {
             return (may_leave && seen.is_peer_online).then_some(Response::Leave);
         }
-        // The peer's load doubles.
+        // The peer's battery must last twice as long, because a drain doubles the peer's load.
         let needed = 2 * (settings.shutdown_time + settings.move_time);
         let peer_lasts = self.peer.battery().is_none_or(|it| self.peer.reading().is_some() && it.outlasts(needed));
         let can_hand_over = peer_lasts && !seen.has_peer_left && !seen.is_held;
-        // A battery that is low at once still leaves the moves their time, unless that would leave none for a shutdown.
+        // Even if the battery is low from the start, the migrations get their time, unless that would leave no time for
+        // a shutdown.
         let runtime = self.own.battery().and_then(|it| it.runtime).unwrap_or(u64::MAX);
         let has_time = seconds < settings.move_time && runtime > settings.shutdown_time / 2;
         let is_hopeful = self.has_drained.map_or(has_time, |has_worked| has_worked && seconds < 2 * settings.move_time);
@@ -93,7 +95,8 @@ impl Policy {
     }
 
     fn on_mains(&self, settings: &Settings, seen: Situation, seconds: u64) -> Vec<Response> {
-        // A UPS on the cable of a node that is off can't be read. That node is switched on to look for itself.
+        // A UPS that is cabled to a powered-off node can't be read. That node is switched on, so that it can check its
+        // UPS itself.
         let is_unknown = self.peer.is_lost();
         let peer_has_mains = self.peer.reading().is_some_and(|it| !it.on_battery);
         let may_start =
@@ -113,7 +116,8 @@ mod tests {
     use crate::pair::ups::Reading;
     use Response::{Drain, Leave, Start, Stop, Wake};
 
-    /// Each stage lasts some seconds, and has the runtimes of both UPSes: negative on battery, and 0 without contact.
+    /// Each stage consists of a duration in seconds and the runtimes of both UPSes. A runtime is negative on battery,
+    /// and 0 if the UPS can't be read.
     fn after(stages: &[(u64, [i64; 2])], seen: Situation) -> Vec<Response> {
         let settings = Settings { shutdown_time: 300, move_time: 100, ..Settings::default() };
         let (mut policy, mut now, mut due) = (Policy::new(0), 0, Vec::new());

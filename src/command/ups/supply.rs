@@ -1,29 +1,32 @@
-//! One UPS over time: which of its statements to believe, and what to assume while it is silent. Times are seconds since the boot.
+//! Tracks one UPS over time: which of its readings to trust, and what to assume while it does not respond. Times are
+//! seconds since the node's boot.
 
 use crate::pair::ups::{FULL, Reading, Settings};
 
-/// A shorter power cut is a flicker, however weak the battery is.
+/// A shorter power failure is ignored as a flicker, however weak the battery is.
 const FLICKER: u64 = 15;
-/// The mains often come and go a few times.
+/// How long mains power must be stable to count as restored. It often comes and goes a few times.
 const STEADY: u64 = 30;
-/// A worn battery may never hold enough again.
+/// The longest wait for a recharge. A worn battery may never hold enough charge again.
 const LONGEST_RECHARGE: u64 = 900;
-/// After so long without contact, a UPS that was last on mains counts as on mains.
+/// After this long without contact, a UPS that was last on mains counts as on mains.
 const SILENCE: u64 = 120;
-/// After so long without contact, a battery that told no runtime counts as low. A driver that restarts is back sooner.
+/// After this long without contact, a battery that reported no runtime counts as low. A restarting driver is back
+/// sooner.
 const DEAD_TIME: u64 = 30;
-/// After so long without contact, and twice its last runtime, a battery would be empty. So a node that still runs has mains.
+/// After this long without contact, and after twice its last runtime, a battery would be empty. A node that still runs
+/// must then be on mains.
 const LONG_SILENCE: u64 = 3600;
-/// upsd never withdraws the order to shut down. If upsd still runs so much later, and on mains, the shutdown is not coming.
+/// upsd never withdraws a shutdown order. If upsd still runs on mains this long after the order, no shutdown is coming.
 const LONGEST_ORDER: u64 = 600;
-/// Percent. Smaller changes of the charge are noise.
+/// In percent. Smaller changes of the charge are noise.
 const STEP: u64 = 3;
-/// A charge that has not lost a step for so long is no longer falling.
+/// A charge that has not dropped by [`STEP`] for this long is no longer falling.
 const LONGEST_STEP: u64 = 900;
-/// Percent. A runtime that stays the same while the charge changes by so much is a placeholder.
+/// In percent. A runtime that stays constant while the charge changes by this much is a placeholder.
 const FROZEN: u64 = 20;
 
-/// A flag of the status that some devices set without a reason.
+/// A status flag that some devices set spuriously.
 #[derive(Debug, Clone, Copy, Default)]
 struct Flag {
     since: Option<u64>,
@@ -36,7 +39,8 @@ impl Flag {
         self.since.map_or(0, |since| now.saturating_sub(since))
     }
 
-    /// Whether the flag is set and to be believed. A flag that was once set without a reason is stuck until the device clears it.
+    /// Returns whether the flag is set and can be trusted. A flag that was once set spuriously counts as stuck until
+    /// the device clears it.
     fn update(&mut self, is_set: bool, has_no_reason: bool, now: u64) -> bool {
         self.since = is_set.then(|| self.since.unwrap_or(now));
         self.is_stuck = is_set && (self.is_stuck || has_no_reason);
@@ -50,7 +54,7 @@ enum Direction {
     Rising,
 }
 
-/// Where the charge is going.
+/// The trend of the battery's charge.
 #[derive(Debug, Clone, Copy)]
 struct Trend {
     direction: Option<Direction>,
@@ -81,7 +85,7 @@ impl Trend {
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Supply {
     now: u64,
-    /// The last reading as it is believed, and its time.
+    /// The last reading, after corrections, and its time.
     last: Option<(Reading, u64)>,
     /// When the UPS last went to mains or to battery.
     since: u64,
@@ -92,25 +96,26 @@ pub(super) struct Supply {
     /// A foreign NUT server is shutting down, and may switch the outlets off.
     is_ordered_off: bool,
     trend: Option<Trend>,
-    /// The runtime, and the charge at which the UPS first told that runtime.
+    /// The runtime, and the charge at which the UPS first reported that runtime.
     runtime_at_charge: Option<(u64, u64)>,
     has_told_charge: bool,
     has_told_runtime: bool,
 }
 
 impl Supply {
-    /// Nothing is known of the time before `now`.
+    /// A UPS about which nothing is known before `now`.
     pub(super) fn new(now: u64) -> Self {
         Self { now, since: now, silent_since: Some(now), ..Self::default() }
     }
 
-    /// The battery was low just before `now`.
+    /// A UPS whose battery was low just before `now`.
     pub(super) fn after_low_battery(now: u64) -> Self {
         let reading = Reading { on_battery: true, low_battery: true, ..Reading::default() };
         Self { last: Some((reading, now)), ..Self::new(now) }
     }
 
-    /// Takes what the UPS tells now, or `None` without contact. `is_foreign`: it is read from somebody else's NUT server.
+    /// Processes a reading; `told` is `None` if the UPS did not respond. `is_foreign` is true if the UPS is read from a
+    /// NUT server that hapair does not manage.
     pub(super) fn update(&mut self, told: Option<Reading>, is_foreign: bool, now: u64) {
         self.now = now;
         let Some(told) = told else {
@@ -120,7 +125,7 @@ impl Supply {
         let mut reading = self.without_placeholders(told);
         reading.on_battery = self.is_on_battery(&told);
         self.weigh_flags(&mut reading, is_foreign);
-        // Contact that comes and goes must not make a power cut look like many flickers.
+        // Intermittent contact must not make one power failure look like many flickers.
         let is_unbroken = reading.on_battery || self.silent_since.is_none();
         if !(is_unbroken && self.last.is_some_and(|(last, _)| last.on_battery == reading.on_battery)) {
             self.since = now;
@@ -128,7 +133,8 @@ impl Supply {
         (self.last, self.silent_since) = (Some((reading, now)), None);
     }
 
-    /// Only their history tells a placeholder that looks like a runtime, and zeros that mean an empty battery.
+    /// Corrects a reading using earlier ones. Only the history can identify a placeholder that looks like a runtime, or
+    /// zeros that mean an empty battery.
     fn without_placeholders(&mut self, mut reading: Reading) -> Reading {
         self.has_told_charge |= reading.charge.is_some();
         self.has_told_runtime |= reading.runtime.is_some();
@@ -146,12 +152,13 @@ impl Supply {
         reading
     }
 
-    /// With `OL DISCHRG`, a charge that falls below full means a power cut, and a charge that rises means mains.
+    /// Whether the UPS is on battery. With the status `OL DISCHRG`, a charge that falls below full means a power
+    /// failure, and a rising charge means mains power.
     fn is_on_battery(&mut self, told: &Reading) -> bool {
         let Some(charge) = told.charge else { return told.on_battery };
         let trend = match self.trend {
             Some(trend) if told.signs.discharges_on_line => trend.after(charge, self.now),
-            // A UPS that can say `OB` is believed when it stops saying so.
+            // A UPS that is able to report `OB` is trusted when it stops reporting it.
             _ if !told.signs.discharges_on_line && told.on_battery => {
                 Trend::new(Some(Direction::Rising), charge, self.now)
             }
@@ -160,19 +167,20 @@ impl Supply {
         self.trend = Some(trend);
         match trend.direction.filter(|_| told.signs.discharges_on_line) {
             Some(Direction::Falling) => told.on_battery || charge < FULL,
-            // A battery also recovers a little when the guests are off.
+            // A rising charge is no proof of mains power: a battery also recovers a little when the guests are off.
             Some(Direction::Rising) => told.on_battery && told.signs.has_no_input,
             None => told.on_battery,
         }
     }
 
-    /// A flag that was set on mains without a reason says nothing in the next power cut either. The numbers then decide.
+    /// Applies the status flags to a reading. A flag that was set spuriously on mains is also ignored in the next power
+    /// failure, and the charge and runtime decide instead.
     fn weigh_flags(&mut self, reading: &mut Reading, is_foreign: bool) {
         let (signs, now, has_mains) = (reading.signs, self.now, !reading.on_battery);
         let is_contradicted = reading.has_good_numbers();
         let is_low = self.low_flag.update(signs.says_low, has_mains && is_contradicted, now)
             && (!is_contradicted || self.low_flag.age(now) >= FLICKER);
-        // No monitor runs on hapair's own NUT server, so nobody gives orders there.
+        // hapair's own NUT server runs no monitor, so only a foreign server can order a shutdown.
         let is_order = is_foreign && signs.is_shutdown_ordered;
         let is_old = self.last.is_none() || self.shutdown_order.age(now) >= LONGEST_ORDER;
         self.is_ordered_off = self.shutdown_order.update(is_order, has_mains && is_old, now);
@@ -182,7 +190,7 @@ impl Supply {
             is_low || signs.says_low && !reading.has_numbers() || is_shutting_down || self.is_ordered_off;
     }
 
-    /// What is believed of the UPS; `None` without contact.
+    /// Returns the corrected reading, or `None` while the UPS does not respond.
     pub(super) fn reading(&self) -> Option<Reading> {
         self.last.filter(|_| self.silent_since.is_none()).map(|(reading, _)| reading)
     }
@@ -191,12 +199,13 @@ impl Supply {
         self.silent_since.map(|since| self.now.saturating_sub(since))
     }
 
-    /// Whether the UPS has been silent for longer than a restart of NUT takes.
+    /// Whether the UPS has been unresponsive for longer than a restart of NUT takes.
     pub(super) fn is_lost(&self) -> bool {
         self.silence() >= Some(SILENCE)
     }
 
-    /// The state of the battery in a power cut. A cut goes on while the UPS is silent, and its last runtime is counted down.
+    /// Returns the battery's state during a power failure. While the UPS does not respond, the failure is assumed to
+    /// continue, and the last runtime is counted down.
     pub(super) fn battery(&self) -> Option<Reading> {
         let (last, time) = self.last.filter(|(last, _)| last.on_battery)?;
         let Some(silence) = self.silence() else { return Some(last) };
@@ -207,17 +216,18 @@ impl Supply {
         })
     }
 
-    /// Whether the power ends within so many seconds, unless the mains return.
+    /// Whether the battery runs out within `seconds`, unless mains power returns.
     pub(super) fn runs_out_within(&self, seconds: u64) -> bool {
         let is_no_flicker = self.is_ordered_off || self.now >= self.since + FLICKER;
         is_no_flicker && self.battery().is_some_and(|it| !it.outlasts(seconds))
     }
 
-    /// Whether the mains are back, and the battery would last for another shutdown.
+    /// Whether mains power is back, and the battery would last for another shutdown.
     pub(super) fn is_good(&self, settings: &Settings) -> bool {
         let Some(reading) = self.reading() else { return self.is_lost() && self.battery().is_none() };
         let is_charged = reading.outlasts(settings.shutdown_time) || reading.charge >= Some(FULL);
-        // A node that has just booted can't tell an old order from one that its peer is still carrying out.
+        // A node that has just booted can't distinguish an old shutdown order from one that its peer is still carrying
+        // out.
         let may_be_ordered_off =
             self.shutdown_order.since.is_some() && self.shutdown_order.age(self.now) < LONGEST_ORDER;
         let patience = if is_charged { STEADY } else { LONGEST_RECHARGE };
@@ -230,8 +240,9 @@ mod tests {
     use super::*;
     use crate::node::Output;
 
-    /// Each stage lasts some seconds, and is `STATUS/CHARGE/RUNTIME/VOLTS`, as far as the UPS tells them; an empty one is silence.
-    /// Returns the first second at which guests that need 300 s are stopped, and whether the UPS is good in the end.
+    /// Each stage consists of a duration in seconds and a reading `STATUS/CHARGE/RUNTIME/VOLTS`, with as many fields as
+    /// the UPS reports. An empty reading means no response. Returns the first second at which guests that need 300 s
+    /// are stopped, and whether the UPS is good at the end.
     fn watch(is_foreign: bool, stages: &[(u64, &str)]) -> (Option<u64>, bool) {
         let (mut supply, mut now, mut stop) = (Supply::new(0), 0, None);
         for (seconds, stage) in stages {

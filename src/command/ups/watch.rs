@@ -1,4 +1,5 @@
-//! The service `hapair-ups`: reads the UPSes, notes their changes for `hapair events`, and starts what the policy asks for.
+//! The service `hapair-ups`: reads the UPSes, logs their changes for `hapair events`, and starts the responses that the
+//! policy asks for.
 
 use std::fs;
 use std::path::Path;
@@ -19,10 +20,11 @@ use crate::pair::ups::{HOLD, Reading, SETTINGS, SHUTDOWN_FLAG_ADVICE, Settings};
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Seconds before the same response is run again.
 const RETRY: u64 = 15;
-/// This node has left because of its battery. Until its next boot, the file says how: `poweroff` or `reboot`.
+/// This file exists if the node has left because of its battery. Until the next boot, the file says how: `poweroff` or
+/// `reboot`.
 const LEFT: &str = "/var/lib/hapair/ups-left";
 
-/// Anew each time: they change with the VMs.
+/// Reads the settings. They are reread each time, because they change with the VMs.
 fn settings() -> Result<Settings> {
     let text = fs::read(SETTINGS).with_context(|| format!("this is no node with a UPS: {SETTINGS}"))?;
     Ok(serde_json::from_slice(&text)?)
@@ -32,8 +34,9 @@ fn read(source: &str) -> Result<Reading, String> {
     Reading::parse(&Process::new(Reading::query(source)).output())
 }
 
-/// Reads this node's UPS. If it falls silent in a power cut, the peer is asked too: a node that counted down alone would stop the
-/// guests that its peer, which sees the mains, starts again.
+/// Reads this node's UPS. If the UPS stops responding during a power failure, it is also read through the peer.
+/// Otherwise this node would count down alone and stop the guests, while the peer, which sees that mains power is back,
+/// would start them again.
 fn read_own(settings: &Settings, supply: &Supply) -> Result<Reading, String> {
     read(&settings.own).or_else(|why| {
         let Some(peer) = settings.second_reader.as_ref().filter(|_| supply.battery().is_some()) else {
@@ -45,16 +48,14 @@ fn read_own(settings: &Settings, supply: &Supply) -> Result<Reading, String> {
     })
 }
 
-/// Returns when this node may join the pair.
-///
-/// # Errors
-/// On a machine that watches no UPS.
+/// Blocks until this node may join the pair. Fails on a machine that watches no UPS.
 pub fn wait_for_mains() -> Result<()> {
     let (settings, is_out) = (settings()?, || Path::new(LEFT).exists() && !Path::new(LEAVING).exists());
     if !is_out() {
         return Ok(());
     }
-    // A boot proves that the mains are back, except if the node has rebooted itself, or a peer on another UPS has switched it on.
+    // A boot proves that mains power is back, unless the node has rebooted itself, or a peer on another UPS has
+    // switched it on.
     let may_be_on_battery = match fs::read_to_string(LEFT)?.trim() {
         "reboot" => true,
         "poweroff" => settings.own != settings.peer,
@@ -72,10 +73,8 @@ pub fn wait_for_mains() -> Result<()> {
     Ok(())
 }
 
-/// Runs until an install has replaced the program; systemd then starts the new one.
-///
-/// # Errors
-/// On a machine that watches no UPS.
+/// Runs until an install has replaced the program; systemd then starts the new one. Fails on a machine that watches no
+/// UPS.
 pub fn run() -> Result<()> {
     let (mut policy, mut jobs, mut noted) = (Policy::new(uptime()?), Jobs::default(), Some((false, false, false)));
     let login = login::start();
@@ -96,7 +95,8 @@ pub fn run() -> Result<()> {
         }
         let (seen, is_leaving) = (situation(), Path::new(LEAVING).exists());
         let due = policy.decide(&settings, seen, now);
-        // A node that is leaving stays logged in until its shutdown ends this service, which is after the cluster.
+        // A node that is leaving stays logged in until its shutdown stops this service, which happens after the cluster
+        // has stopped.
         login.send(is_leaving || !seen.is_ready_to_lose_power(&due))?;
         if !is_leaving {
             jobs.start_one_of(&due, now)?;
@@ -118,7 +118,7 @@ fn note(reading: &Result<Reading, String>) {
     }
 }
 
-/// In good times this starts no process.
+/// Gathers the node's situation. In normal operation, this spawns no process.
 fn situation() -> Situation {
     let has = |file: &str, text: &str| fs::read_to_string(file).is_ok_and(|content| content.contains(text));
     let is_held = has("/var/lib/pacemaker/cib/cib.xml", &format!("id=\"{HOLD}\""));
@@ -134,16 +134,16 @@ fn situation() -> Situation {
     }
 }
 
-/// The responses run as commands of their own, so that one that hangs can't keep the guests from being shut down.
+/// Runs the responses as child processes, so that a hanging response can't prevent the guests' shutdown.
 #[derive(Default)]
 struct Jobs {
     running: Option<(Response, Running)>,
-    /// When each has last ended.
+    /// When each response last ended.
     ended: Vec<(Response, u64)>,
 }
 
 impl Jobs {
-    /// The one that has just ended, and whether it has worked.
+    /// Returns the response that has just ended, if any, and whether it succeeded.
     fn reap(&mut self, now: u64) -> Option<(Response, bool)> {
         let (response, mut job) = self.running.take_if(|(_, job)| job.has_ended())?;
         self.ended.retain(|(earlier, _)| *earlier != response);
@@ -155,12 +155,13 @@ impl Jobs {
         Some((response, output.ok()))
     }
 
-    /// They take turns, so that one that keeps failing holds up no other.
+    /// Starts one of the due responses. They take turns, so that a response that keeps failing does not block the
+    /// others.
     fn start_one_of(&mut self, due: &[Response], now: u64) -> Result<()> {
         let is_overtaken =
             |(response, _): &mut (Response, Running)| *response != Response::Stop && due == [Response::Stop];
         if let Some((_, job)) = self.running.take_if(is_overtaken) {
-            // That interrupts it, and waits for its end.
+            // Dropping the job interrupts it and waits for it to end, so do that in the background.
             std::thread::spawn(|| drop(job));
         }
         let ended = |response: Response| self.ended.iter().find(|(it, _)| *it == response).map(|(_, time)| *time);

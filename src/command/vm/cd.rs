@@ -1,4 +1,4 @@
-//! The CD in a VM's drive is known by its content, because a file can be replaced by another of the same name.
+//! The CD in a VM's drive is identified by its checksum, because a file can be replaced by another with the same name.
 
 use std::time::Duration;
 
@@ -9,10 +9,8 @@ use crate::node::Cmd;
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
 
-/// The answers `text`, in which the VM at this place has the checksum that the file of its `cd` has now.
-///
-/// # Errors
-/// When the file is no CD, or can't be read (4).
+/// Returns the answers `text` with `cd_sha256` of the VM at index `place` set to the current checksum of its `cd` file.
+/// Fails with exit code 4 if the file is not a CD image or can't be read.
 pub(super) fn with_checksum(setup: &Setup, text: &str, place: usize) -> Result<String> {
     let next = setup.edited(text, None)?;
     let vm = &next.answers.vms[place];
@@ -31,7 +29,7 @@ pub(super) fn with_checksum(setup: &Setup, text: &str, place: usize) -> Result<S
     Err(refused(None, what, "make the file readable, and run the same command again").into())
 }
 
-/// The answers `text` without the CD of the VM at this place.
+/// Returns the answers `text` without the CD of the VM at index `place`.
 pub(super) fn ejected(text: &str, place: usize) -> Result<String> {
     let (text, checksum) = (edit::remove_key(text, &format!("vms[{place}].cd"))?, format!("vms[{place}].cd_sha256"));
     if edit::find(&text, &checksum).is_some() { edit::remove_key(&text, &checksum) } else { Ok(text) }

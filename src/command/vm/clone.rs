@@ -1,4 +1,4 @@
-//! `hapair vm clone`: a second computer with the disks of another VM, or of one of its snapshots.
+//! `hapair vm clone`: creates a separate VM from the disks of another VM, or from one of its snapshots.
 
 use anyhow::{Context as _, Result};
 
@@ -28,15 +28,16 @@ pub struct Request {
     /// Take the disks from this snapshot
     #[arg(long, value_name = "LABEL")]
     snapshot: Option<String>,
-    /// The bridge for its network cards [default: no cards, since the guest may have the addresses of the original]
+    /// Bridge for the clone's network interfaces [default: no interfaces, since the guest may have the addresses of the
+    /// original]
     #[arg(long)]
     bridge: Option<String>,
 }
 
-/// Runs it, and returns the exit code.
+/// Clones a VM, and returns the exit code.
 ///
 /// # Errors
-/// An unknown VM, or a name that is in use (2); a pair that can't do it now (4).
+/// Exit code 2 for an unknown VM or a name that is in use, 4 if the pair can't clone in its current state.
 pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
     let (answers, Request { name, new, snapshot, bridge }) = (&setup.answers, request);
     let original = answers.vm(name).ok_or_else(|| unknown(setup, name))?;
@@ -64,7 +65,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     let next = setup.edited(&text, beside.as_ref()).with_context(|| format!("{new} would not be valid"))?;
     refuse_other_file(setup, new, beside.as_ref())?;
 
-    // The answers name the clone only when its disks exist: an install would make empty ones.
+    // Add the clone to the stored answers only once its disks exist. Otherwise an install would create empty disks.
     let runner = Runner::begin(&next, &command, options)?;
     let (session, _) = definition::plan(&runner, new, Subject::Copy(VmIdentity::default()))?;
     session.refuse_restoring(name)?;
@@ -93,7 +94,7 @@ pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8
     runner.execute(&session, Operation { edit: Some(Edit::Before(&next)), ..Operation::new(plan, Some(summary)) })
 }
 
-/// Without what makes cloud-init take the clone for the original.
+/// Describes the original VM, without the settings that would make cloud-init treat the clone as the original.
 fn description(setup: &Setup, original: &Vm) -> Result<Description> {
     let mut keys = written::vm_keys(&original.for_restore(), &setup.answers.nodes)?;
     keys.retain(|(key, _)| {

@@ -12,26 +12,26 @@ use crate::node::{At, Cmd, interactive};
 use crate::run::failure::{refused, unreachable};
 use crate::run::setup::Setup;
 
-/// Exit codes after which the guest may turn up elsewhere: see `console.sh`, and ssh(1).
+/// Exit codes after which the guest may reappear on another node: see `console.sh` and ssh(1).
 const GONE: [i32; 2] = [75, 255];
-/// How long a guest may be away before the console gives up: a takeover with OCFS2 takes minutes.
+/// How long the console waits for a guest to reappear. A failover with OCFS2 takes minutes.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-/// The argument for the scripts of the consoles.
+/// Returns the hypervisor argument of the console scripts.
 pub(super) fn hypervisor(setup: &Setup) -> &'static str {
     if setup.answers.hypervisor.kind == HypervisorKind::Xen { "xen" } else { "kvm" }
 }
 
-/// Why a VM in this state has no console.
+/// The error for a VM that has no console because it is not running.
 pub(super) fn not_running(name: &str, state: &str) -> anyhow::Error {
     let next = if state == "off" { format!("hapair vm start {name}") } else { "hapair status".to_owned() };
     refused(None, format!("{name} is not running (state: {state})"), &next).into()
 }
 
-/// Connects the terminal, and follows the guest to the other node. Returns the exit code.
+/// Connects the terminal to the guest's console, and follows the guest to the other node. Returns the exit code.
 ///
 /// # Errors
-/// An unknown VM (2), one that is not running (4), a node that can't be reached (5).
+/// Exit code 2 for an unknown VM, 4 if the VM is not running, 5 if a node can't be reached.
 pub fn run(setup: &Setup, name: &str) -> Result<u8> {
     let answers = &setup.answers;
     if !answers.vms.iter().any(|vm| vm.name == name) {

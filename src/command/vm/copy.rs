@@ -1,4 +1,4 @@
-//! The entry in the answers for a VM that is made after another one: restored from a backup, or cloned.
+//! Builds the answers entry of a VM that is derived from another VM: restored from a backup, or cloned.
 
 use anyhow::Result;
 
@@ -7,16 +7,16 @@ use crate::command::answers_file::{with_disk, with_vm};
 use crate::pair::backup::manifest::{Description, Manifest};
 use crate::plan::variables::UEFI_VOLUME;
 
-/// Who the new VM is to be.
+/// The identity of the new VM.
 pub(in crate::command) struct Naming<'a> {
     pub(in crate::command) name: &'a str,
-    /// For all its network cards, or `none`.
+    /// The bridge for all of the VM's network interfaces, or `none`.
     pub(in crate::command) bridge: Option<&'a str>,
-    /// The computer that was saved, and not a second one beside it.
+    /// Whether the VM replaces the saved machine, rather than being a second machine next to it.
     pub(in crate::command) is_same_computer: bool,
 }
 
-/// The text of the answers with the VM, and the name and content of the file that it has beside them.
+/// Returns the answers text with the VM added, and the name and content of the VM's accompanying file, if it has one.
 pub(in crate::command) fn add(
     answers: &Answers,
     text: &str,
@@ -26,7 +26,7 @@ pub(in crate::command) fn add(
 ) -> Result<(String, Option<(String, String)>)> {
     let number = answers.vms.len();
     let Naming { name, bridge, is_same_computer } = *naming;
-    // A second computer with the first one's addresses would disturb it.
+    // A second machine gets no network by default, because it would have the original's addresses.
     let bridge = bridge.or((!is_same_computer).then_some("none"));
     let (mut keys, mut beside, mut macs) = (Vec::new(), None, description.macs.iter().filter(|_| is_same_computer));
     let mut needs = Vec::new();
@@ -34,7 +34,7 @@ pub(in crate::command) fn add(
         match key.rsplit('.').next().unwrap_or(key) {
             "name" | "mac" => {}
             "prefer" if !answers.names().contains(&value.as_str()) => {}
-            // A copy would be judged by the answers of the original.
+            // A copy's health check would be answered by the original.
             "check" | "check_timeout" | "on_hang" if !is_same_computer => {}
             after if after.starts_with("after[") => needs.extend(answers.vm(value).map(|_| value.as_str())),
             "bridge" | "pci_bus" | "address" | "gateway" | "dns" if bridge == Some("none") => {}
@@ -57,7 +57,8 @@ pub(in crate::command) fn add(
             _ => keys.push((key.clone(), value.clone())),
         }
     }
-    // With the id of a new UUID, cloud-init would set the restored system up again.
+    // Keep the original instance id. With an id derived from the new UUID, cloud-init would set the restored system up
+    // again.
     let has = |start| description.values(start).next().is_some();
     if !is_same_computer && has("cloud_init.") && !has("cloud_init.instance_id") && !description.uuid.is_empty() {
         keys.push(("cloud_init.instance_id".to_owned(), description.uuid.clone()));
@@ -72,7 +73,8 @@ pub(in crate::command) fn add(
 
 /// The size that each disk of a backup gets in the answers.
 pub(in crate::command) fn disks_mib(answers: &Answers, manifest: &Manifest) -> Vec<u64> {
-    // A mirror is a little larger than the answers say; this gives one of exactly the old size.
+    // A mirror is slightly larger than the size in the answers. Subtracting 1 MiB gives a mirror of exactly the old
+    // size.
     let mirrored = manifest.description.mirrored && answers.storage.layout == Layout::DrbdPerVm;
     let mib = |bytes: u64| if mirrored { (bytes >> 20).saturating_sub(1) } else { bytes.div_ceil(1 << 20) };
     manifest.volumes.iter().filter(|volume| volume.number < UEFI_VOLUME).map(|volume| mib(volume.bytes)).collect()

@@ -1,4 +1,4 @@
-//! The part of an install that gives the pair one VM as the answers describe it.
+//! The part of an install that sets up one VM as the answers describe it.
 
 use anyhow::{Context as _, Result};
 
@@ -22,18 +22,19 @@ use crate::run::setup::Setup;
 /// The VM that is planned.
 #[derive(Debug, Clone)]
 pub(super) enum Subject {
-    /// The cluster has it.
+    /// The VM already exists in the cluster.
     Existing,
-    /// The pair does not have it yet.
+    /// The VM does not exist on the pair yet.
     New {
-        /// The user has said what its disk is to hold.
+        /// Whether the user has specified a source for the disk's content.
         names_source: bool,
     },
-    /// It gets this hardware of another VM.
+    /// The VM is a copy, and gets this virtual hardware of another VM.
     Copy(VmIdentity),
 }
 
-/// For an operation that stores the answers first: from then on an install continues it.
+/// Returns the options for an operation that stores the answers first. Once they are stored, an interrupted run is
+/// continued with `install`.
 pub(super) fn resumed_by_install<'a>(next: &Setup, options: &Options<'a>) -> Options<'a> {
     let ignored: String = next.ignore.iter().map(|check| format!(" --ignore {check}")).collect();
     Options {
@@ -83,7 +84,7 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
     Ok((session, plan))
 }
 
-/// The part of an install's plan that gives a VM its disks and files, without telling the cluster.
+/// Returns the part of an install's plan that creates a VM's disks and files, without adding the VM to the cluster.
 pub(in crate::command) fn disks_and_files(whole: &Plan, vm: &str) -> Result<Plan> {
     let mut plan = whole.of_vm(vm);
     plan.steps.truncate(plan.steps.iter().position(|step| step.step.id == "vms").context("there is no step vms")? + 1);
@@ -94,7 +95,7 @@ pub(in crate::command) fn disks_and_files(whole: &Plan, vm: &str) -> Result<Plan
     Ok(plan)
 }
 
-/// Refuses unless Pacemaker answers on at least one node.
+/// Refuses unless Pacemaker responds on at least one node.
 pub(super) fn require_cluster(pair: &Pair) -> Result<()> {
     let read = Cmd::read(CRM_MON);
     let outputs = pair.read_one([&read, &read]).map_err(unanswered(pair))?;
@@ -104,7 +105,8 @@ pub(super) fn require_cluster(pair: &Pair) -> Result<()> {
     }
 }
 
-/// The steps that depend on the list of VMs. The alerts of an earlier release have such a list too, which their step replaces.
+/// Returns the steps that depend on the list of VMs. The alerts step is included because an earlier release's alerts
+/// contain such a list, which the step replaces.
 pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<PlannedStep> {
     let ids = setup.answers.alerts.as_ref().map(|_| "alerts").into_iter().chain([
         "shutdown-limits",
@@ -120,7 +122,8 @@ pub(in crate::command) fn steps_for_all_vms(setup: &Setup, plan: &Plan) -> Vec<P
     steps
 }
 
-/// The agent of an earlier release knows neither installers nor the TPM. Only an install replaces it, together with what it relies on.
+/// Refuses if the nodes have an earlier release's resource agent, which supports neither installers nor a TPM. Only an
+/// install replaces the agent, together with its dependencies.
 pub(super) fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Result<()> {
     let path = format!("{}/vm", session.survey.platform.path("agents"));
     let agent = plan.only(|action| action.any().is_some_and(|it| it.files().iter().any(|file| file.path == path)));
@@ -131,7 +134,7 @@ pub(super) fn require_current_agent(session: &Session<'_>, plan: &Plan) -> Resul
     Err(refused(None, what, "run hapair install first; it restarts no guest").into())
 }
 
-/// The definition that the guest runs with; `None` if it is off, or no guest of KVM.
+/// Returns the definition that the guest is running with, or `None` if the guest is off or the hypervisor is not KVM.
 pub(super) fn live(setup: &Setup, vm: &str) -> Result<Option<Live>> {
     if setup.answers.hypervisor.kind != HypervisorKind::Kvm {
         return Ok(None);

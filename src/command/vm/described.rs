@@ -23,24 +23,22 @@ use crate::run::setup::Setup;
 /// What to do with a VM.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum VmEdit {
-    /// Add it, with these keys of the answers file.
+    /// Add the VM, with these keys of the answers file.
     Add(Keys, Files),
     /// Set these keys to new values.
     Change {
-        /// The keys.
         keys: Keys,
-        /// Take its CDs out.
+        /// Whether to eject the VM's CDs.
         eject: bool,
     },
-    /// Remove it.
     Remove {
-        /// Delete its disk too.
+        /// Whether to delete the VM's disk too.
         disk: bool,
     },
 }
 
 impl VmEdit {
-    /// Whether it says what the disk of a new VM is to hold.
+    /// Whether the edit specifies a source for the content of a new VM's disk.
     fn names_source(&self) -> bool {
         let Self::Add(keys, files) = self else { return false };
         !files.iso.is_empty() || ["from", "image", "config"].iter().any(|key| keys::get(keys, key).is_some())
@@ -55,10 +53,11 @@ struct Request<'a> {
     options: &'a Options<'a>,
 }
 
-/// Runs it, and returns the exit code.
+/// Applies an edit, and returns the exit code.
 ///
 /// # Errors
-/// A name that is in use, or that no VM has (2); answers that would be invalid (3); a pair that refuses the change (4).
+/// Exit code 2 for a name that is already in use or unknown, 3 if the answers would be invalid, 4 if the pair refuses
+/// the change.
 pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> Result<u8> {
     let text = setup.text()?.to_owned();
     let vms = &setup.answers.vms;
@@ -74,7 +73,8 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             let named = edit::set(&text, &format!("vms[{number}].name"), vm)?;
             let mut written = with_vm(&named, number, &keys)?;
             let next = setup.edited(&written, user_data.as_ref())?;
-            // Otherwise it would be a demo guest, which writes to its disk.
+            // The VM gets a removed VM's disk. Without `image: blank` it would be a demo guest, which writes to its
+            // disk.
             if !change.names_source()
                 && kept_disk::has_disk(setup, &alone::connect(setup, false)?, vm)?
                 && !kept_disk::was_demo(setup, vm)?
@@ -86,7 +86,7 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
                 measure::download_images(next.answers.vms[number].disks())?;
             }
             let existing = existing::read(&next, &next.answers.vms[number], &keys)?;
-            // A guest's own configuration says which cards it has.
+            // A guest's own configuration determines its network interfaces.
             let is_decided = ["bridge", "config"].iter().any(|key| keys::get(&keys, key).is_some())
                 || existing.as_ref().is_some_and(|it| it.file.is_some());
             if !is_decided && let Some(bridge) = network::ask(&setup.answers, vm, options)? {
@@ -98,7 +98,8 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
             };
             let given: Vec<_> = keys.iter().filter(|(key, _)| !existing::replaced(key)).cloned().collect();
             let written = with_vm(&with_vm(&named, number, &given)?, number, &own)?;
-            // The lines of a complaint would be those of a text that nobody has seen.
+            // A validation error's line numbers refer to generated text that the user has not seen, so list the
+            // imported keys.
             apply(&request, &written, file.or(user_data).as_ref()).map_err(|error| match error.downcast_ref() {
                 Some(LoadError::Problems(_)) => {
                     let read: Vec<String> = own.iter().map(|(key, value)| format!("{key}: {value}")).collect();
@@ -146,7 +147,8 @@ pub fn run(setup: &Setup, vm: &str, change: &VmEdit, options: &Options<'_>) -> R
     }
 }
 
-/// Where a key belongs: a VM that lists its network cards has `bridge` and `mac` there.
+/// Returns the path of a key within a VM's entry. If the VM has an `interfaces` list, `bridge` and `mac` belong in that
+/// list.
 fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> {
     let has_card = |card: usize| edit::find(text, &format!("vms[{vm}].interfaces[{card}]")).is_some();
     if !["bridge", "mac"].contains(&key) || !has_card(0) {
@@ -159,7 +161,7 @@ fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> 
     Ok(format!("interfaces[0].{key}"))
 }
 
-/// Refuses to replace a file beside the answers that has another content.
+/// Refuses to overwrite a file next to the answers file if its content differs.
 pub(in crate::command) fn refuse_other_file(setup: &Setup, vm: &str, beside: Option<&Beside>) -> Result<()> {
     let Some((file, (name, text))) = setup.file().zip(beside) else { return Ok(()) };
     let place = file.with_file_name(name);
@@ -225,10 +227,11 @@ fn remove(request: &Request<'_>, disk: bool, next: &Setup) -> Result<u8> {
     session.refuse_restoring(vm)?;
     let (whole, _) = runner.plan_of_pair(&session)?;
     let plan = whole.of_vm(vm);
-    // With the whole plan, more would be undone than what belongs to the VM.
+    // Undo only the VM's own steps. Undoing the whole plan would remove more than what belongs to the VM.
     let first = plan.steps.first().map(|step| step.step.id.clone()).unwrap_or_default();
     let mut back = undo::prepared(&session.pair, &plan, Some(&first), &runner.history()?)?.plan;
-    // First, since the cluster keeps a VM that an order names. These steps use no key.
+    // Update the steps for all VMs first, since the cluster won't delete a VM that an order constraint names. These
+    // steps use no key, so placeholders suffice.
     let mut without = next.plan(&session.survey.platform, &session.survey.found, &Secrets::placeholders())?;
     if let Some(lost) = session.lost() {
         crate::plan::alone::leave_out(&mut without, lost);

@@ -24,19 +24,20 @@ use crate::run::atomic;
 use crate::run::failure::{refused, unreachable};
 use crate::run::setup::Setup;
 
-/// A removal ends with the answers file, and then the nodes' copy of it.
+/// Advice for an interrupted removal. The last things that a removal updates are the answers file and then the nodes'
+/// copy of it.
 pub(super) const REMOVED: &str = "if removing it was interrupted: hapair install";
 
-/// What to do.
+/// A change to a VM's devices.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum DeviceEdit {
-    /// Add an empty disk of so many bytes.
+    /// Add an empty disk of this size in bytes.
     AddDisk(u64),
-    /// Delete the disk with this number, from 1.
+    /// Delete the disk with this number, counted from 1.
     RemoveDisk(u32),
-    /// Add a card on this bridge, with this MAC address or one of its own.
+    /// Add a network interface on this bridge, with the given or a generated MAC address.
     AddCard(String, Option<String>),
-    /// Remove the card with this number, from 1, or this MAC address.
+    /// Remove the network interface with this number (counted from 1) or this MAC address.
     RemoveCard(String),
 }
 
@@ -47,10 +48,11 @@ struct Request<'a> {
     edit: &'a DeviceEdit,
 }
 
-/// Runs it, and returns the exit code.
+/// Applies an edit, and returns the exit code.
 ///
 /// # Errors
-/// No such VM or device (2); answers that would be invalid (3); a pair or a guest that refuses the change (4).
+/// Exit code 2 for an unknown VM or device, 3 if the answers would be invalid, 4 if the pair or the guest refuses the
+/// change.
 pub fn run(setup: &Setup, name: &str, edit: &DeviceEdit, options: &Options<'_>) -> Result<u8> {
     let answers = &setup.answers;
     let index = answers.vms.iter().position(|vm| vm.name == name).ok_or_else(|| unknown(setup, name))?;
@@ -74,13 +76,13 @@ pub fn run(setup: &Setup, name: &str, edit: &DeviceEdit, options: &Options<'_>) 
     }
 }
 
-/// Whether the devices of a running guest can change on this pair.
+/// Whether this pair supports hot-plugging devices.
 fn can_plug(answers: &Answers) -> bool {
     answers.hypervisor.kind == HypervisorKind::Kvm && answers.storage.layout == Layout::DrbdPerVm
 }
 
 impl Request<'_> {
-    /// As colleagues read it in `status` and the History.
+    /// The command's name, as other administrators see it in `status` and the History.
     fn command(&self) -> String {
         let words = match self.edit {
             DeviceEdit::AddDisk(_) => "disk add",
@@ -91,12 +93,13 @@ impl Request<'_> {
         format!("vm {words} {}", self.vm.name)
     }
 
-    /// Exists while a device is being added. The answers have it from the start, so the same command would otherwise add another.
+    /// The path of a file that exists while a device is being added. The answers contain the device from the start, so
+    /// without this file, repeating an interrupted command would add a second device.
     fn note(&self) -> PathBuf {
         self.setup.state.join(format!("adding-device-{}", self.vm.name))
     }
 
-    /// The text of that note: the request, and how many devices the VM has in these answers.
+    /// The content of the file at [`Self::note`]: the request, and the number of devices that the VM has in `answers`.
     fn outcome(&self, answers: &Answers) -> String {
         let devices = answers.vm(&self.vm.name).map_or(0, |vm| vm.disks().len() + vm.interfaces().len());
         format!("{:?} {devices}\n", self.edit)
@@ -126,7 +129,8 @@ impl Request<'_> {
         let taken = vm_macs(&setup.answers, vm, &id);
         let mut own = (taken.len()..=2 * taken.len()).map(|number| card_mac(&setup.answers, vm, &id, number));
         let mac = mac.or_else(|| own.find(|mac| !taken.contains(mac))).context("no MAC address is free")?;
-        // The guest names a card after its bus, so it has to find it there again at its next start. The low ones go to other devices.
+        // The guest names an interface after its PCI bus, so the interface must be on the same bus at the next start.
+        // Pick a high bus, because the low ones go to other devices.
         let free = live.as_ref().and_then(Live::free_ports).unwrap_or_default();
         let mut buses = (1..=PCI_PORTS).chain(free.into_iter().filter(|bus| *bus <= PCI_PORTS)).rev();
         let has_buses = setup.answers.hypervisor.kind == HypervisorKind::Kvm && vm.definition().is_none();
@@ -141,7 +145,7 @@ impl Request<'_> {
         self.add(next, live, &format!("card {} ({mac})", macs.len()), |_| Device::Card(mac.clone()))
     }
 
-    /// `device` gets the minor number of the VM.
+    /// Adds a device. `device` builds it from the VM's DRBD minor number.
     fn add(&self, next: &Setup, live: Option<&Live>, what: &str, device: impl Fn(u32) -> Device) -> Result<u8> {
         let (name, options) = (self.vm.name.as_str(), self.options);
         let runner = Runner::begin(next, &self.command(), options)?;
@@ -188,7 +192,8 @@ impl Request<'_> {
         Ok(code)
     }
 
-    /// Comes first, so that nothing has changed if the guest keeps the device.
+    /// Returns the steps that hot-unplug a device. They must run first, so that nothing has changed if the guest does
+    /// not release the device.
     fn detach(&self, what: &str, device: &Device) -> Result<Vec<PlannedStep>> {
         let name = &self.vm.name;
         if self.live()?.is_some_and(|live| device.is_fixed_in(&live.0)) {
@@ -247,7 +252,8 @@ impl Request<'_> {
         let state = query(&session, name)?;
         let (minor, deletion) = state.delete_disk(number - 1).map_err(|it| refused(None, it.what, &it.next))?;
         let what = format!("disk {number} ({})", written::size(vm.disks()[place].bytes));
-        // Nothing may name the volume when it goes. `drbdadm adjust` would take it away on one node first, which breaks the link.
+        // Nothing may refer to the volume when it is deleted. Leave out `drbdadm adjust`, which would remove the volume
+        // on one node first and so break the connection.
         let mut plan = rest.only(|action| !matches!(action.any(), Some(Action::DrbdConnection(_))));
         plan.steps.splice(..0, self.detach(&what, &Device::Disk(format!("/dev/drbd{minor}")))?);
         plan.steps.extend(self.steps(&deletion)?);

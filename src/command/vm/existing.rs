@@ -1,5 +1,5 @@
-//! `hapair vm add --from` with the configuration of an existing guest: libvirt's, one for xl, VMware's or an OVA's. It becomes keys of the answers file, and a
-//! file beside it for everything that has no key.
+//! `hapair vm add --from` with the configuration of an existing guest, from libvirt, xl, VMware or an OVA. The
+//! configuration is converted to keys of the answers file, plus an accompanying file for everything that has no key.
 
 use std::path::Path;
 
@@ -17,7 +17,7 @@ use crate::plan::variables::language;
 use crate::run::failure::refused;
 use crate::run::setup::Setup;
 
-/// The largest file beside the answers file that is read.
+/// The size limit of a configuration file, in bytes.
 const LIMIT: u64 = 64 << 10;
 
 /// An existing guest, in terms of the answers file.
@@ -25,7 +25,7 @@ const LIMIT: u64 = 64 << 10;
 pub(super) struct Existing {
     /// Keys of the VM.
     pub(super) keys: Vec<(String, String)>,
-    /// The file beside the answers file, and its content; an OVA has none.
+    /// The name and content of the file next to the answers file. An OVA needs none.
     pub(super) file: Option<(String, String)>,
 }
 
@@ -33,15 +33,13 @@ fn refuse(vm: &Vm, what: impl std::fmt::Display, next: &str) -> anyhow::Error {
     refused(None, format!("{}: {what}", vm.name), next).into()
 }
 
-/// Reads the configuration that a VM of the answers comes from. `None` if that is a disk image. `given` are the keys that the user has set.
-///
-/// # Errors
-/// A guest that can't be taken over, with what to do about it.
+/// Reads the guest configuration that a VM's `from` names. Returns `None` if `from` is a disk image. `given` contains
+/// the keys that the user has set. Fails, with advice, if the guest can't be imported.
 pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result<Option<Existing>> {
     let Some(Image::From(origin)) = vm.disks().first().map(|disk| &disk.image) else { return Ok(None) };
     let mut pair = None;
     let mut run = |words: &Cmd| setup.read_where(origin.machine, &mut pair, words);
-    // A machine that does not answer is reported later, and so is a missing file.
+    // An unreachable machine or a missing file is reported later.
     let Ok(output) = run(&Reading::of(vm, origin).read(&origin.path))? else { return Ok(None) };
     let Some(file) = File::parse(&output) else { return Ok(None) };
     warn_of_signature(&origin.path, &file);
@@ -55,7 +53,7 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         None => Cmd::read(["cat", "--", &origin.path]),
     };
     let Ok(output) = run(&read)? else { return Ok(None) };
-    // All that matters in a descriptor is ASCII, whatever its encoding.
+    // Everything that matters in an OVF descriptor is ASCII, whatever the descriptor's encoding.
     let text = vmx::decode(&output.stdout).map_or_else(|| encoding::decode(&output.stdout), Ok);
     let text = text.or_else(|at| file.descriptor().map(|_| output.text().into()).ok_or(at));
     let text = text.map_err(|_| {
@@ -75,7 +73,8 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
         let Ok(mut described) = ovf::describe(&text).inspect_err(unread) else { return Ok(None) };
         let disks =
             ovf::disks(&text).map_err(|why| refuse(vm, format!("{}: {why}", origin.path), "export it again"))?;
-        // Its networks are only names. Without --bridge it has no cards, and with it at least one.
+        // An OVA's networks are only names. Without --bridge the VM gets no network interfaces, and with --bridge at
+        // least one.
         if given.iter().any(|(key, _)| *key == "bridge") {
             described.interfaces.resize(described.interfaces.len().max(1), (None, None));
         } else if !described.interfaces.is_empty() {
@@ -89,7 +88,7 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     if vmx::is_one(&text) {
         let unfit = |why| refuse(vm, format!("{}: {why}", origin.path), "correct that in VMware, and copy it again");
         let described = vmx::describe(&origin.path, &text).map_err(unfit)?;
-        // A stranger's file could name any file or device of this machine as its disk.
+        // An untrusted .vmx file could name any file or device of this machine as its disk.
         let folder = Path::new(&origin.path).parent();
         if let Some(path) = described.disks.iter().find(|path| Path::new(path).parent() != folder) {
             let next = "copy that disk beside the .vmx file, and write only its name there";
@@ -138,7 +137,8 @@ pub(super) fn read(setup: &Setup, vm: &Vm, given: &[(String, String)]) -> Result
     Ok(Some(Existing { keys, file: Some((file, text)) }))
 }
 
-/// For a guest of another hypervisor: the keys for hardware that it has drivers for. Says what will be different.
+/// For a guest from another hypervisor: returns the keys that select hardware for which the guest has drivers, and
+/// prints what will change.
 fn known_hardware(setup: &Setup, vm: &Vm, described: &Described, given: &[(String, String)]) -> Vec<(String, String)> {
     let is_kvm = setup.answers.hypervisor.kind == HypervisorKind::Kvm;
     let (is_windows, has_tpm) = (described.is_foreign_windows, described.packages.contains(&"tpm"));
@@ -168,7 +168,7 @@ fn known_hardware(setup: &Setup, vm: &Vm, described: &Described, given: &[(Strin
     keys
 }
 
-/// Copied as it is, an image of another format gives a guest that does not boot.
+/// Warns if a raw image starts like another image format. Copied as raw data, such an image would not boot.
 fn warn_of_signature(path: &str, file: &File) {
     if let Some(format) = file.resembles() {
         say(&format!(
@@ -199,7 +199,7 @@ fn disks_of_ova(setup: &Setup, origin: &Origin, disks: &[ovf::Disk]) -> Vec<(Str
     keys
 }
 
-/// The keys that describe the guest. What the user has set counts more.
+/// Returns the keys that describe the guest. The user's settings take precedence.
 fn keys(
     vm: &Vm,
     described: &Described,
@@ -238,7 +238,7 @@ fn keys(
     }
     let unbridged = described.interfaces.iter().any(|(bridge, _)| bridge.is_none());
     for (number, (bridge, mac)) in described.interfaces.iter().enumerate() {
-        // The option is for the cards that lack a bridge, if there are any: the others stay in their networks.
+        // If some interfaces lack a bridge, --bridge applies only to those, and the others stay on their networks.
         let bridge = bridge.as_deref();
         let Some(bridge) = (if unbridged { bridge.or(own("bridge")) } else { own("bridge").or(bridge) }) else {
             let what = format!("its network card {} is not connected to a bridge", number + 1);
@@ -252,7 +252,7 @@ fn keys(
     Ok(keys)
 }
 
-/// Whether a key of a new VM is left out if the guest's own configuration describes it.
+/// Whether this key of a new VM is dropped in favour of the keys derived from the guest's own configuration.
 pub(super) fn replaced(key: &str) -> bool {
     ["from", "sha256", "format", "other_files", "disk", "bridge", "mac"].contains(&key)
 }

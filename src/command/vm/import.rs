@@ -1,4 +1,5 @@
-//! `hapair vm import`: moves guests in from another host. A VM enters the cluster and the answers only with its cut-over.
+//! `hapair vm import`: imports guests from another host. A VM is added to the cluster and the answers only at its
+//! cut-over.
 
 mod guests;
 mod stages;
@@ -17,28 +18,29 @@ use crate::pair::import::{Import, Record};
 use crate::run::failure::{refused, unanswered};
 use crate::run::setup::Setup;
 
-/// Which guests, and how far.
+/// Which guests to import, and up to which stage.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Request {
-    /// The host that has them, as HOST or HOST:PORT; the first node logs in to it as root
+    /// The host that runs the guests, as HOST or HOST:PORT; the first node logs in to it as root
     #[arg(value_name = "HOST", value_parser = host)]
     source: String,
-    /// Their names there; they are copied, and keep running
+    /// Names of the guests on that host; they keep running while they are copied
     #[arg(value_name = "VM")]
     guests: Vec<String>,
-    /// Then boot the copy without a network
+    /// After copying, boot the copy without a network
     #[arg(long, group = "goal", requires = "guests")]
     test: bool,
-    /// Then shut the original down, keep it from starting again, and start the VM here
+    /// After copying, shut the original down, keep it from starting again, and start the VM on this pair
     #[arg(long, group = "goal", requires = "guests")]
     cut_over: bool,
     /// Delete the copy instead
     #[arg(long, group = "goal", requires = "guests")]
     discard: bool,
-    /// Its name on this pair
+    /// Name of the VM on this pair
     #[arg(long = "as", value_name = "NAME")]
     new_name: Option<String>,
-    /// The bridge for all its cards, one for each as br0,br1, or `none` [default: those that it has there]
+    /// One bridge for all network interfaces, one per interface as br0,br1, or `none` [default: the guest's current
+    /// bridges]
     #[arg(long, value_delimiter = ',')]
     bridge: Vec<String>,
     /// How long the test may take to boot, and the original to shut down
@@ -54,10 +56,11 @@ fn host(text: &str) -> Result<String, String> {
         .ok_or("write HOST or HOST:PORT".to_owned())
 }
 
-/// Runs it, and returns the exit code.
+/// Runs the import, and returns the exit code.
 ///
 /// # Errors
-/// An unknown guest or a name that is in use (2), one that would not be valid here (3), an obstacle or a host that refuses (4).
+/// Exit code 2 for an unknown guest or a name that is in use, 3 if the VM would be invalid on this pair, 4 if something
+/// prevents the import or the host refuses.
 pub fn run(setup: &Setup, request: &Request, options: &Options<'_>) -> Result<u8> {
     let answers = &setup.answers;
     ensure!(
@@ -112,11 +115,12 @@ fn record(pair: &Pair, vm: &str) -> Result<Option<Record>> {
     Ok(serde_json::from_slice(&pair.read_one([&read, &read]).map_err(unanswered(pair))?[At::First].stdout).ok())
 }
 
-/// The guest as its host has it now, if that can be imported and fits what has been copied.
+/// Queries the guest's current state on its host. Fails unless the guest can be imported and matches what has already
+/// been copied.
 fn current(pair: &Pair, request: &Request, name: &str, record: Option<&Record>) -> Result<Import> {
     let host = request.source.clone();
     let copied = record.map(|it| &it.import).filter(|it| it.host == host).map(|it| &it.guest);
-    // Release 0.3.0 named a guest of ESXi after its file.
+    // Release 0.3.0 named an ESXi guest after its .vmx file.
     let copied = copied.filter(|it| it.id.ends_with(&format!("/{name}.vmx")));
     let guest = guests::one(pair, &host, name, copied)?;
     let mut import = Import { host, guest, bridges: request.bridge.clone() };

@@ -1,7 +1,7 @@
-//! The disk that a removed VM has left, and which VM may have it.
+//! The disk that a removed VM has left behind, and which VM may reuse it.
 //!
-//! A VM that is new to the pair gets either nothing of an earlier VM of its name, or that VM's disk and id together. The second happens
-//! only if nothing else is named as the content of its disks.
+//! A new VM inherits either nothing from an earlier VM of the same name, or both that VM's disk and its id. It inherits
+//! them only if no other source is specified for the content of its disks.
 
 use anyhow::{Result, ensure};
 
@@ -26,14 +26,14 @@ pub(super) fn is_importing(session: &Session<'_>, vm: &str) -> bool {
     session.survey.records.iter().flat_map(|record| &record.importing).any(|name| name == vm)
 }
 
-/// No other VM may get the disks of an import.
+/// Refuses a name that is used by an unfinished import, so that no other VM gets the import's disks.
 pub(in crate::command) fn refuse_importing(session: &Session<'_>, vm: &str) -> Result<()> {
     let next = "choose another name, or end that: hapair vm import, with --cut-over or --discard";
     ensure!(!is_importing(session, vm), refused(None, format!("{vm} is being imported"), next));
     Ok(())
 }
 
-/// Why a new VM can't have this name, with the ways to go on.
+/// The refusal of a new VM whose name still has a removed VM's disk, with the user's options.
 pub(in crate::command) fn refusal(vm: &str) -> Failure {
     let what = format!("the disk of a removed VM {vm} is still on the pair, and a new VM of that name can't have it");
     let next = format!(
@@ -43,7 +43,8 @@ pub(in crate::command) fn refusal(vm: &str) -> Failure {
     refused(None, what, &next)
 }
 
-/// Whether the pair's last VM of this name was a demo guest. That guest writes to the start of its disk, so it must get no other VM's.
+/// Whether the pair's last VM of this name was a demo guest. A demo guest writes to the start of its disk, so it must
+/// never get another VM's disk.
 pub(super) fn was_demo(setup: &Setup, vm: &str) -> Result<bool> {
     let (store, entry) = (setup.read_store(true)?, format!("vms[{vm}]"));
     let last = store.history().iter().rev().map(|it| it.document().settings()).find(|it| it.has_part(&entry));
@@ -54,11 +55,11 @@ pub(super) fn was_demo(setup: &Setup, vm: &str) -> Result<bool> {
     }))
 }
 
-/// Gives a VM that is new to the pair its id, and returns a note if it gets a kept disk. `names_source`: the user has asked for some
-/// content of the disk, be it an empty one.
+/// Assigns an id to a VM that is new to the pair, and returns a note if the VM gets a removed VM's disk. `names_source`
+/// is true if the user has specified the disk's content, even an empty disk.
 pub(super) fn admit(session: &mut Session<'_>, vm: &Vm, names_source: bool) -> Result<Option<String>> {
     let (setup, name) = (session.setup, &vm.name);
-    // A VM with a configuration of the user's own names its disks itself.
+    // A VM with a user-supplied configuration names its own disks.
     if vm.config().is_some() || !has_disk(setup, &session.pair, name)? {
         session.survey.found.vm_identities.remove(name);
         session.survey.found.vm_ids.insert(name.clone(), VmId::random()?);
@@ -71,8 +72,9 @@ pub(super) fn admit(session: &mut Session<'_>, vm: &Vm, names_source: bool) -> R
     Ok(Some(format!("{name} gets back the disk that was kept when it was removed")))
 }
 
-/// [`admit`] for each entry of the answers that neither the cluster nor the pair's configuration has. Without a configuration, as after
-/// an `undo`, the answers describe the VMs whose disks are there.
+/// Calls [`admit`] for each VM in the answers that is in neither the cluster nor the pair's stored configuration.
+/// Without a stored configuration, as after an `undo`, the existing disks are assumed to belong to the VMs in the
+/// answers.
 pub(in crate::command) fn admit_new_entries(session: &mut Session<'_>) -> Result<Vec<String>> {
     let (setup, mut notes) = (session.setup, Vec::new());
     let Some(head) = setup.config.as_ref().and_then(crate::run::config::Config::head) else { return Ok(notes) };

@@ -1,5 +1,5 @@
-//! Turns the options of `hapair vm add` into keys of the answers file: reads the files that they name, and adds what a guest of this kind
-//! needs unless the user says otherwise.
+//! Turns the options of `hapair vm add` into keys of the answers file: reads the files that the options name, and adds
+//! defaults for the kind of guest.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use crate::answers::{Answers, HypervisorKind, Layout};
 use crate::exit::WrongUsage;
 use crate::run::config::Beside;
 
-/// The options that are no keys yet.
+/// The options that name files, and so still have to be converted to keys.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Files {
     /// `--iso`.
@@ -29,10 +29,8 @@ pub(super) fn get<'a>(keys: &'a Keys, key: &str) -> Option<&'a str> {
     keys.iter().find(|(name, _)| name == key).map(|(_, value)| value.as_str())
 }
 
-/// The keys of a new VM, and its user data.
-///
-/// # Errors
-/// A file that can't be read, or is not what its option wants.
+/// Returns the keys of a new VM, and its user data. Fails if a file can't be read or has the wrong content for its
+/// option.
 pub(super) fn complete(
     answers: &Answers,
     vm: &str,

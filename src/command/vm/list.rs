@@ -1,4 +1,4 @@
-//! `hapair vm list`: one round trip to each node, of which one may be down.
+//! `hapair vm list`: takes one round trip to each node, and works while one node is down.
 
 use std::net::IpAddr;
 
@@ -18,7 +18,7 @@ use crate::run::failure::{Failure, unreachable};
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
 
-/// Prints the resource file of each VM whose disk takes no writes on this node, or `all` for the shared mirror.
+/// Prints the resource file of each VM whose disk I/O is suspended on this node, or `all` for the shared mirror.
 const FROZEN: &str = r#"while read -r minor _ _ _ flags; do
 	case $minor.${flags#? } in
 	0:.s*) echo all ;;
@@ -51,7 +51,7 @@ pub(super) struct Row<'a> {
     state: String,
     node: Option<String>,
     pub(super) snapshots: Vec<Snapshot<'a>>,
-    /// As the guest's agent reports them.
+    /// The addresses that the guest agent reports.
     pub(super) addresses: Vec<IpAddr>,
 }
 
@@ -74,7 +74,8 @@ pub(super) struct Snapshot<'a> {
 /// Prints the VMs: where each runs, its snapshots and its addresses.
 ///
 /// # Errors
-/// The cluster does not answer (4); neither node does, or one has the wrong host key or refuses the login (5).
+/// Exit code 4 if the cluster does not respond; 5 if neither node responds, or a node has the wrong host key or refuses
+/// the login.
 pub fn run(setup: &Setup, format: Format) -> Result<()> {
     let listing = query_rest(&setup.answers, &setup.connect_what_answers()?, &setup.config()?.read_ahead)?;
     if format == Format::Json {
@@ -93,7 +94,8 @@ pub fn run(setup: &Setup, format: Format) -> Result<()> {
     print(&columns(&rows))
 }
 
-/// A VM's addresses in the output of `addresses.sh`, without those that only work on its own link. A guest can send any text.
+/// Extracts a VM's addresses from the output of `addresses.sh`, without loopback and link-local addresses. The text
+/// comes from the guest and is untrusted.
 fn addresses(reported: &str, vm: &str) -> Vec<IpAddr> {
     let own =
         reported.lines().filter_map(|line| line.strip_prefix(vm)?.strip_prefix(' ')?.split('/').next()?.parse().ok());
@@ -104,15 +106,12 @@ fn addresses(reported: &str, vm: &str) -> Vec<IpAddr> {
     own.filter(useful).collect()
 }
 
-/// Asks the nodes.
-///
-/// # Errors
-/// As [`run`].
+/// Queries the nodes. Fails like [`run`].
 pub fn query<'a>(answers: &'a Answers, pair: &Pair) -> Result<Listing<'a>, Failure> {
     query_rest(answers, pair, &[None, None])
 }
 
-/// What the list needs from a node; without answers, from any kind of pair.
+/// Returns the queries that the list needs from a node. Without `answers`, they cover every kind of pair.
 pub fn reads(answers: Option<&Answers>) -> Reads {
     let mut reads = vec![("cluster", Cmd::read(CRM_MON)), ("frozen", Cmd::read_sh(FROZEN, [""; 0]))];
     if answers.is_none_or(|it| it.storage.layout == Layout::DrbdPerVm) {
@@ -124,7 +123,7 @@ pub fn reads(answers: Option<&Answers>) -> Reads {
     reads
 }
 
-/// Asks the nodes that have not answered yet.
+/// Like [`query`], but skips the nodes whose replies are already in `ahead`.
 fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2]) -> Result<Listing<'a>, Failure> {
     let ask = |at: At| ahead[at].clone().map_or_else(|| pair.at(at).read_named(reads(Some(answers))), Ok);
     let (mut views, mut pools, mut down, mut reported) = (Vec::new(), Vec::new(), Vec::new(), String::new());
@@ -147,7 +146,7 @@ fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2
     for name in vm::names(answers, Some(view)) {
         let resource = view.resources.iter().find(|resource| resource.id == name);
         let node = resource.and_then(|resource| resource.nodes.first().cloned());
-        // Until a lost node is fenced, Pacemaker goes on calling its VMs started.
+        // Until a lost node is fenced, Pacemaker keeps reporting its VMs as started.
         let lost = node.as_ref().and_then(|node| view.node(node)).is_some_and(|node| node.unclean);
         let is_its = |file: &str| file == "all" || file.ends_with(&format!("/vm-{name}.res"));
         let is_frozen = frozen.iter().any(|(host, file)| node.as_deref() == Some(*host) && is_its(file));
@@ -173,7 +172,7 @@ fn query_rest<'a>(answers: &'a Answers, pair: &Pair, ahead: &[Option<Outputs>; 2
     Ok(Listing { vms, unreachable: down })
 }
 
-/// A pool of which only the names of the volumes are known: their usage would cost a query of the kernel for each.
+/// Builds a pool that contains only the names of its volumes. Their usage would cost one kernel query per volume.
 fn pool(names: &Output) -> Lvm {
     let volume = |name: &str| Volume { name: name.to_owned(), ..Volume::default() };
     Lvm { volumes: names.text().split_whitespace().map(volume).collect(), ..Lvm::default() }

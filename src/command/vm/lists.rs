@@ -1,4 +1,5 @@
-//! Edits of a VM's disks and network cards in the text of the answers. Those that stay keep their numbers and addresses.
+//! Edits a VM's disks and network interfaces in the text of the answers. The remaining devices keep their numbers and
+//! addresses.
 
 use anyhow::Result;
 
@@ -36,11 +37,12 @@ impl Entry<'_> {
         Ok(if let Value::Scalar(text) = node.value { Some(text) } else { None })
     }
 
-    /// With one more disk, which gets the number after the last one's.
+    /// Returns the text with one more disk, which is numbered after the last disk.
     pub(super) fn with_disk(mut self, bytes: u64) -> Result<String> {
         let disks = self.answers.vms[self.index].disks();
         if let ([first], false) = (disks, self.has("disks")) {
-            // The keys of an only disk have other defaults than those in a list.
+            // Convert the single-disk keys to a list. Their defaults differ from those in a list, so write the defaults
+            // out.
             let size =
                 self.take("disk")?.or_else(|| first.image.origin().is_none().then(|| written::size(first.bytes)));
             size.map_or(Ok(()), |size| self.set("disks[0].size", &size))?;

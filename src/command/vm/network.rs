@@ -1,4 +1,4 @@
-//! A new VM for which no bridge was named: the question on a terminal, and the warning otherwise.
+//! Handles a new VM for which no bridge was named: prompts on a terminal, and warns otherwise.
 
 use std::io::{IsTerminal as _, stderr, stdin};
 
@@ -12,16 +12,14 @@ use crate::command::say;
 use crate::ui::report::{Format, style::Style};
 use crate::ui::theme::Theme;
 
-/// The bridges that the answers know, each once.
+/// Returns the bridges that occur in the answers, without duplicates.
 pub(super) fn bridges(answers: &Answers) -> Vec<&str> {
     let used = answers.vms.iter().flat_map(Vm::interfaces).map(|card| card.bridge.as_str());
     crate::plan::unique(answers.networks.iter().map(|network| network.bridge.as_str()).chain(used))
 }
 
-/// The bridge that the user chooses, or `none`. `None` if there is nobody to ask, or nothing to offer.
-///
-/// # Errors
-/// When the terminal can't be read.
+/// Prompts for a bridge, and returns its name or `none`. Returns `None` if there is no user to ask, or no bridge to
+/// offer.
 pub(super) fn ask(answers: &Answers, vm: &str, options: &Options<'_>) -> Result<Option<String>> {
     let (known, has_user) = (bridges(answers), stdin().is_terminal() && stderr().is_terminal());
     let Some(first) = known.first().filter(|_| has_user && options.format == Format::Text && !options.dry_run) else {
@@ -35,7 +33,7 @@ pub(super) fn ask(answers: &Answers, vm: &str, options: &Options<'_>) -> Result<
     Ok(Some(if typed.trim().is_empty() { *first } else { typed.trim() }.to_owned()))
 }
 
-/// For the end of the run, if it has no card.
+/// Returns a warning for the end of the run if the VM has no network interface.
 pub(super) fn warning(answers: &Answers, vm: &Vm) -> Option<String> {
     let (name, bridge) = (&vm.name, bridges(answers).first().copied().unwrap_or("NAME"));
     (vm.interfaces().is_empty() && vm.config().is_none()).then(|| {

@@ -1,5 +1,5 @@
-//! Scheduled snapshots, on a node. The first node takes and expires them as `hapair vm snapshot` would, and the second one does so
-//! while the first is down. Each node makes room in its own pool.
+//! Scheduled snapshots, run on a node. The first node takes and expires them as `hapair vm snapshot` would; the second
+//! node does so while the first is down. Each node makes room in its own pool.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -22,17 +22,15 @@ use crate::run::session::Needs;
 use crate::run::setup::Setup;
 
 const SCHEDULES: &str = "/etc/hapair/snapshots.json";
-/// Has the label with which each VM was last dealt with, so that most runs ask no node.
+/// Contains a file per VM with the label that was last handled, so that most runs query no node.
 const DONE: &str = "/run/hapair/snapshots-done";
-/// With the name of a VM appended: since when its snapshot is overdue, in seconds since 1970, and why. `hapair status` reports that.
+/// The path prefix of a per-VM file that says since when (in Unix seconds) and why the VM's snapshot is overdue.
+/// `hapair status` reports it.
 const MISSED: &str = "/run/hapair/snapshot-missed-";
-/// From so many percent of a pool on, none is taken: it would soon have to give way.
+/// No snapshot is taken once a pool is this full, in percent: the snapshot would soon have to be removed again.
 const TOO_FULL: u8 = 75;
 
-/// One run of the timer. `load` gives the pair's answers.
-///
-/// # Errors
-/// On a machine that is no node.
+/// One run of the timer. `load` reads the pair's answers. Fails on a machine that is not a node.
 pub fn run(is_first_node: bool, load: impl FnOnce() -> Result<Setup>, options: &Options<'_>) -> Result<u8> {
     let mut due: BTreeMap<String, SnapshotSchedule> = serde_json::from_slice(&fs::read(SCHEDULES).context(SCHEDULES)?)?;
     make_room();
@@ -43,7 +41,7 @@ pub fn run(is_first_node: bool, load: impl FnOnce() -> Result<Setup>, options: &
         return Ok(exit::DONE);
     }
     if !is_first_node && !alone::is_peer_off() {
-        // The first node takes the snapshots again, and reports those that it misses.
+        // The first node is responsible again, and reports the snapshots that it misses itself.
         for missed in due.keys().map(|vm| format!("{MISSED}{vm}")).filter(|path| Path::new(path).exists()) {
             fs::remove_file(missed)?;
         }
@@ -72,7 +70,7 @@ pub fn run(is_first_node: bool, load: impl FnOnce() -> Result<Setup>, options: &
     Ok(exit::DONE)
 }
 
-/// By the start of the hour, day or week.
+/// Returns the snapshot label for the start of the current hour, day or week.
 fn label(every: Schedule, now: DateTime) -> String {
     let days = if every == Schedule::Weekly { now.weekday().to_sunday_zero_offset() } else { 0 };
     let hour = if every == Schedule::Hourly { now.hour() } else { 0 };
@@ -85,7 +83,7 @@ fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options:
         .live(&alone::connect, Needs::Present("it needs two equal copies"))?;
     let vm = query(&session, name)?;
     let is_full = vm.disks.iter().flat_map(|disks| &disks.lvm).filter_map(Lvm::pool).any(|pool| pool.used >= TOO_FULL);
-    // Snapshots of a guest that is off would push out those from before its trouble.
+    // Skip a stopped guest: its snapshots would push out those from before whatever problem it has.
     if vm.view.resources.iter().any(|it| it.id == name && it.is_to_stop()) {
         return Ok(());
     }
@@ -108,7 +106,8 @@ fn take_and_expire(setup: &Setup, name: &str, label: &str, keep: usize, options:
     Ok(())
 }
 
-/// Removes the oldest of this node until its pool has room again. That waits for no lock and no peer: a full pool stops all VMs.
+/// Removes this node's oldest scheduled snapshots until its pool has room again. Waits for neither a lock nor the peer,
+/// because a full pool stops all VMs.
 fn make_room() {
     let is_full = || {
         usage::parse(&Process::new(usage::read().argv).output()).is_some_and(|it| it.data.max(it.metadata) >= PROMISED)
@@ -122,7 +121,7 @@ fn make_room() {
             snapshots.entry((label, vm)).or_default().push(format!("{GROUP}/{}", volume.name));
         }
     }
-    // Half a rollback can only be finished from its snapshot.
+    // An unfinished rollback can only be completed from its snapshot.
     let is_rolled_back = |vm: &str| {
         fs::read_to_string(format!("/var/lib/hapair/rollback-{vm}")).is_ok_and(|it| it.ends_with(" begun\n"))
     };

@@ -1,6 +1,7 @@
-//! `hapair vm console --vnc`: the screen of a guest on a port of this machine's loopback. Each viewer gets an SSH connection of its own to
-//! the node where the guest runs at that moment, so nothing listens on the nodes' networks. Every user of this machine can reach the
-//! loopback, so a viewer is admitted only if its socket belongs to the user who has started the command.
+//! `hapair vm console --vnc`: serves a guest's screen on a loopback port of this machine. Each viewer gets its own SSH
+//! connection to the node where the guest currently runs, so nothing listens on the nodes' networks. Every user of this
+//! machine can reach the loopback, so a viewer is admitted only if its socket belongs to the user who started the
+//! command.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, TcpStream};
@@ -24,7 +25,8 @@ const DISPLAYS: std::ops::Range<u16> = 5900..6000;
 /// Prints the address, and serves viewers until Ctrl-C.
 ///
 /// # Errors
-/// An unknown VM or a port in use (2), a VM that is not running or has no screen (4), a node that can't be reached (5).
+/// Exit code 2 for an unknown VM or a port in use, 4 if the VM is not running or has no screen, 5 if a node can't be
+/// reached.
 pub fn run(setup: &Setup, name: &str, port: Option<u16>) -> Result<u8> {
     if !setup.answers.vms.iter().any(|vm| vm.name == name) {
         return Err(super::unknown(setup, name).into());
@@ -51,7 +53,7 @@ pub fn run(setup: &Setup, name: &str, port: Option<u16>) -> Result<u8> {
     })
 }
 
-/// The user who has started the command. Under sudo that is also the user who has called sudo.
+/// Returns the id of the user who started the command and, under sudo, also that of the user who called sudo.
 fn callers() -> Vec<u32> {
     let own = rustix::process::getuid();
     let before_sudo = std::env::var("SUDO_UID").ok().and_then(|id| id.parse().ok()).filter(|_| own.is_root());
@@ -99,10 +101,10 @@ fn listen(port: Option<u16>) -> Result<TcpListener, WrongUsage> {
     })
 }
 
-/// The node that runs the guest, and where its screen is there.
+/// Returns the node that runs the guest, and the address of the guest's screen on that node.
 ///
 /// # Errors
-/// A VM that is not running or has no screen (4), a node that can't be reached (5).
+/// Exit code 4 if the VM is not running or has no screen, 5 if a node can't be reached.
 pub fn locate(setup: &Setup, name: &str) -> Result<(At, String)> {
     let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
     let listing = list::query(answers, &pair)?;
@@ -121,10 +123,7 @@ pub fn locate(setup: &Setup, name: &str) -> Result<(At, String)> {
     Ok((at, address))
 }
 
-/// Connects a viewer's socket to the screen at this place, until either side ends.
-///
-/// # Errors
-/// When the connection fails.
+/// Relays between a viewer's socket and a screen found by [`locate`], until either side disconnects.
 pub fn relay(setup: &Setup, (at, address): &(At, String), viewer: OwnedFd) -> Result<()> {
     let relay = ["perl", "-e", RELAY, address].map(str::to_owned);
     interactive::relay(setup.target(&setup.answers.nodes[*at]).as_ref(), &relay, viewer)

@@ -1,4 +1,4 @@
-//! `hapair vm show`: all about one VM, with the changes that wait for its restart.
+//! `hapair vm show`: the details of one VM, including the changes that wait for its restart.
 
 use anyhow::Result;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ use crate::plan::variables::vm_macs;
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
 
-/// One line of the text, which is left out if it is empty, and one field of the JSON.
+/// One line of the text output and one field of the JSON output. The line is omitted if `text` is empty.
 struct Property {
     label: &'static str,
     text: String,
@@ -26,10 +26,7 @@ fn property(label: &'static str, text: impl Into<String>, key: &'static str, val
     Property { label, text: text.into(), key, value: json!(value) }
 }
 
-/// Prints it.
-///
-/// # Errors
-/// An unknown VM (2), and those of [`list::run`].
+/// Prints a VM's details. Fails with exit code 2 for an unknown VM, and otherwise like [`list::run`].
 pub fn run(setup: &Setup, name: &str, format: Format) -> Result<()> {
     let (answers, pair) = (&setup.answers, setup.connect_what_answers()?);
     let listing = list::query(answers, &pair)?;
@@ -68,7 +65,7 @@ fn hardware(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<Property> {
     };
     let own = &vm.provisioning;
     let sizes: Vec<u64> = disks.iter().map(|disk| disk.bytes).collect();
-    // A size that the answers leave to the image is 0 there.
+    // The size is 0 if the answers leave it to the image.
     let size = |bytes: &u64| if *bytes == 0 { "as large as its image".to_owned() } else { written::size(*bytes) };
     let numbers: Vec<u32> = vm.numbered_disks().map(|(number, _)| number + 1).collect();
     let disks = numbered(numbers.iter().copied().zip(sizes.iter().map(size)).collect());
@@ -92,14 +89,14 @@ fn hardware(answers: &Answers, vm: &Vm, id: &VmId) -> Vec<Property> {
     ]
 }
 
-/// With the numbers that `vm disk` and `vm nic` take, if there are several.
+/// Joins a list of devices. If there are several, each is prefixed with the number that `vm disk` and `vm nic` take.
 fn numbered(all: Vec<(u32, String)>) -> String {
     let is_one = all.len() == 1;
     let text = |(number, text)| if is_one { text } else { format!("{number}: {text}") };
     all.into_iter().map(text).collect::<Vec<_>>().join(", ")
 }
 
-/// How the cluster treats it.
+/// Returns the properties that say how the cluster treats the VM.
 fn policy(vm: &Vm) -> Vec<Property> {
     let (order, timeout) = (&vm.order, vm.shutdown_timeout.unwrap_or(Vm::SHUTDOWN_TIMEOUT));
     let check = vm.check.as_ref().map(|check| {

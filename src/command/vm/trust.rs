@@ -1,7 +1,9 @@
-//! The question about a definition that comes from outside the pair. Whoever has written it could get at a node that way.
+//! Asks for confirmation of a VM definition that comes from outside the pair, because its author could use it to get
+//! access to a node.
 //!
-//! The rule: files and devices of a node are accepted only by a word that has a checksum of the list and of its definition. No ordinary
-//! consent covers them, and the word is void if the definition changes between a preview and its run.
+//! A definition's use of a node's files and devices is accepted only with a confirmation word that contains a checksum
+//! of their list and of the definition. Ordinary consent does not cover them, and the word becomes invalid if the
+//! definition changes between a preview and the run.
 
 use sha2::{Digest as _, Sha256};
 
@@ -10,12 +12,14 @@ use crate::command::operation::{Consent, Operation};
 use crate::pair::guest::reach;
 use crate::plan::variables::language;
 
-/// The author of a definition could prepare two that have one checksum; with so many hexadecimal digits that takes 2^48 attempts.
+/// The number of hexadecimal digits in the checksum. A definition's author could prepare two definitions with the same
+/// checksum; at this length, that takes 2^48 attempts.
 const DIGITS: usize = 24;
 
-/// Makes the operation list what the definition of this new VM uses of its node, and ask; unless the pair has that definition already.
+/// Makes the operation list the node's files and devices that a new VM's definition uses, and ask for confirmation.
+/// Does nothing if the pair already has that definition.
 ///
-/// The word begins with the VM's name, so it also gives the consent that the operation needs anyway.
+/// The confirmation word starts with the VM's name, so it also gives any consent that the operation needs anyway.
 pub(in crate::command) fn ask_about_host<'a>(before: &Answers, vm: &'a Vm, operation: &mut Operation<'a>) {
     let text = |vm: &Vm| vm.definition().map(|own| own.text.clone());
     let found = reach::of_host(language(before), vm);
@@ -24,9 +28,9 @@ pub(in crate::command) fn ask_about_host<'a>(before: &Answers, vm: &'a Vm, opera
     }
     let list = format!("Its definition uses this of the node that it runs on:\n  {}", found.join("\n  "));
     operation.preview = Some(operation.preview.take().map(|text| text + "\n").unwrap_or_default() + &list);
-    // A finding may name only an element, so the definition counts too.
+    // A list entry may name only an XML element, so the checksum also covers the definition.
     let checksum = format!("{:x}", Sha256::digest(format!("{list}\0{}", text(vm).unwrap_or_default())));
-    // A consent borrows its word, and the program ends with its command.
+    // `Consent` borrows the word. Leaking it is harmless, because the program exits after the command.
     let name: &str = format!("{}:{}", vm.name, &checksum[..DIGITS]).leak();
     let (usual, replan) = operation.consent.take().map(|usual| (usual.question, usual.replan)).unwrap_or_default();
     let consequences = usual.rsplit_once("Type ").map_or("", |(consequences, _)| consequences);

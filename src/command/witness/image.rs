@@ -1,6 +1,7 @@
-//! `hapair witness image`: a witness as a container, in the archive format of `docker save`.
+//! `hapair witness image`: builds a witness as a container image, in the archive format of `docker save`.
 //!
-//! The certificate authority and the host key are made with the image, so the nodes still trust a container that the NAS creates anew.
+//! The certificate authority and the host key are part of the image, so the nodes still trust the container after the
+//! NAS has recreated it.
 
 use std::fs::File;
 use std::io::{Read, Seek as _};
@@ -17,7 +18,7 @@ use crate::node::process::{Process, run};
 use crate::run::failure::{failed, refused};
 use crate::run::setup::GlobalOptions;
 
-/// The path of the container's first process. The step `witness` knows the container by it.
+/// The path of the container's first process. The step `witness` recognises the container by this path.
 const START: &str = "/usr/local/sbin/hapair-witness";
 /// The Debian release in the image.
 const RELEASE: &str = "bookworm";
@@ -28,18 +29,19 @@ pub struct Image {
     /// The file to write
     #[arg(long, value_name = "FILE", default_value = "hapair-witness.tar")]
     out: PathBuf,
-    /// The public SSH key that may log in [default: that of --identity, or ~/.ssh/id_ed25519.pub]
+    /// The public SSH key that may log in [default: the public key of --identity, or ~/.ssh/id_ed25519.pub]
     #[arg(long, value_name = "FILE.pub")]
     key: Option<PathBuf>,
-    /// The NAS's processor. Building for another one than this computer's needs the packages qemu-user-static and arch-test
+    /// Processor architecture of the NAS. Building for an architecture other than this computer's needs the packages
+    /// qemu-user-static and arch-test
     #[arg(long, default_value = "amd64", value_parser = ["amd64", "arm64"])]
     architecture: String,
 }
 
-/// Builds the image, and says what to do with it.
+/// Builds the image, and prints instructions for using it.
 ///
 /// # Errors
-/// A key or a file that can't be used (2), a computer without mmdebstrap (4), a failed build (1).
+/// Exit code 2 for an unusable key or output file, 4 if mmdebstrap is not installed, 1 if the build fails.
 pub fn build(image: &Image, places: &GlobalOptions, is_dry_run: bool) -> Result<()> {
     let (out, key) = (image.out.display(), public_key(image, places)?);
     if image.out.exists() {
@@ -102,7 +104,7 @@ fn build_tree(layer: &Path, architecture: &str, key: &str) -> Result<()> {
     let mut words = vec!["mmdebstrap".to_owned(), "--quiet".to_owned(), "--variant=apt".to_owned(), finish];
     words.extend([format!("--architectures={architecture}"), "--include=corosync-qnetd,openssh-server".to_owned()]);
     words.push("--dpkgopt=path-exclude=/usr/share/locale/*".to_owned());
-    // Such as this computer's proxy.
+    // Pass on this computer's apt download settings, such as its proxy.
     let settings = run(&["apt-config", "dump", "Acquire::http", "Acquire::https"]).unwrap_or_default();
     words.extend(settings.lines().map(|line| format!("--aptopt={}", line.trim_end_matches(';'))));
     words.extend([RELEASE.to_owned(), layer.display().to_string()]);
@@ -112,7 +114,7 @@ fn build_tree(layer: &Path, architecture: &str, key: &str) -> Result<()> {
     Ok(())
 }
 
-/// The fingerprint of the host key that the package has made.
+/// Returns the fingerprint of the host key that the OpenSSH package has generated in the image.
 fn host_key(layer: &Path) -> Result<String> {
     let mut tree = tar::Archive::new(File::open(layer)?);
     let is_key =

@@ -1,4 +1,4 @@
-//! The guests of another host: their list, and the entry in the answers for one of them.
+//! Lists the guests of another host, and builds the answers entry for a guest.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use crate::run::failure::refused;
 use crate::run::setup::Setup;
 use crate::ui::report::Format;
 
-/// All, or those with these names. The first node asks for them.
+/// Queries a host's guests through the first node: those named in `names`, or all if `names` is empty.
 pub(super) fn ask(pair: &Pair, host: &str, names: &[&str]) -> Result<Vec<Candidate>> {
     let read = Cmd::read([&PROGRAM[..], &["guests", "--", host], names].concat()).timeout(Duration::from_secs(1800));
     let output = pair.at(At::First).exec(&read)?;
@@ -36,8 +36,8 @@ pub(super) fn ask(pair: &Pair, host: &str, names: &[&str]) -> Result<Vec<Candida
     Err(refused(None, what.to_owned(), next).into())
 }
 
-/// The one with this name or id, if nothing stands in its way. `copied` is the guest that an earlier run has taken for this name, and
-/// counts if no guest has the name any more.
+/// Finds the guest with this name or id, and fails if it can't be imported. `copied` is the guest that an earlier run
+/// imported under this name; it is used if no guest has the name any more.
 pub(super) fn one(pair: &Pair, host: &str, name: &str, copied: Option<&Candidate>) -> Result<Candidate> {
     let mut found = ask(pair, host, &[name])?;
     if let Some(copied) = copied.filter(|_| found.is_empty()) {
@@ -78,7 +78,7 @@ pub(super) fn show(guests: &[Candidate], format: Format) -> Result<u8> {
     Ok(exit::DONE)
 }
 
-/// The text of the answers with the VM, and its definition.
+/// Returns the answers text with the VM added, and the VM's definition file.
 pub(super) fn add(setup: &Setup, name: &str, Import { guest, bridges, .. }: &Import) -> Result<(String, Beside)> {
     let described = taken::describe(Language::Libvirt, &guest.definition).map_err(|why| anyhow!("{name}: {why}"))?;
     let file = format!("{name}.xml");

@@ -1,4 +1,5 @@
-//! The runs of one guest's import. The copy is a run of its own, so that it holds no lock for all its hours.
+//! The runs that make up one guest's import. The copy is a separate run, so that no lock is held during the hours that
+//! it may take.
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::{Value, json};
@@ -27,12 +28,12 @@ use crate::run::session::Session;
 use crate::run::setup::Setup;
 
 pub(super) struct Stages<'a> {
-    /// The pair without the VM, and with it as its last.
+    /// `before` is the setup without the VM. In `next`, the VM is the last one.
     pub(super) before: &'a Setup,
     pub(super) next: &'a Setup,
     pub(super) name: &'a str,
     pub(super) import: Import,
-    /// An earlier cut-over has got as far as a complete copy.
+    /// Whether an earlier cut-over got as far as a complete copy.
     pub(super) is_complete: bool,
     pub(super) request: &'a Request,
     pub(super) options: &'a Options<'a>,
@@ -68,7 +69,7 @@ impl<'a> Stages<'a> {
         Operation::load(self.next, &Invocation::new(operation, usual).with(variables))
     }
 
-    /// Gives the VM its empty disks.
+    /// Creates the VM's empty disks.
     fn prepare(&self, runner: &Runner<'_>, session: &Session<'_>) -> Result<Operation<'a>> {
         let (name, guest) = (self.name, &self.import.guest);
         let has_disk = kept_disk::has_disk(self.next, &session.pair, name)?;
@@ -90,7 +91,8 @@ impl<'a> Stages<'a> {
         Ok(Operation { preview: Some(lines.join("\n")), summary: Box::new(|_| Ok(Vec::new())), ..operation })
     }
 
-    /// The operation with the job. One that an interrupted run has left at the same work is watched, not begun again.
+    /// Loads an operation that runs the import job. If an interrupted run has left a job running for the same
+    /// operation, that job is watched instead of started again.
     fn with_job(&self, operation: &str, session: &Session<'_>, goal: Goal) -> Result<Operation<'a>> {
         let state = session.pair.at(At::First).exec(&Cmd::read([&PROGRAM[..], &["state", self.name]].concat()))?;
         let start = format!("{operation}:");
@@ -98,13 +100,13 @@ impl<'a> Stages<'a> {
         let token = running.map_or_else(|| start + &run_id(), |job| job.token);
         let (targets, _) = self.place(session)?;
         let mut order = Order { import: self.import.clone(), goal, timeout: self.request.timeout, targets };
-        // A plan shows it, and the job needs no password of a screen.
+        // Mask the screen's password: a plan displays the definition, and the job does not need the password.
         let definition = &mut order.import.guest.definition;
         *definition = masked(definition).unwrap_or(definition.clone());
         self.load(operation, json!({"token": token, "order": json!(order).to_string()}))
     }
 
-    /// The VM's volumes here, and its definition with them.
+    /// Returns the VM's volumes on this pair, and the VM's definition that refers to them.
     fn place(&self, session: &Session<'_>) -> Result<(Vec<(u32, String)>, String)> {
         let (answers, survey) = (&self.next.answers, &session.survey);
         let source =
@@ -189,7 +191,8 @@ impl<'a> Stages<'a> {
     }
 }
 
-/// Refuses a cut-over before its question. The job asks the cluster again, right before the shutdown.
+/// Refuses a cut-over before the user is prompted if the cluster would not start the VM. The job checks the cluster
+/// again right before the shutdown.
 fn require_startable(session: &Session<'_>) -> Result<()> {
     let read = Cmd::read(CRM_MON);
     let outputs = session.pair.read_one([&read, &read]).map_err(unanswered(&session.pair))?;
@@ -197,7 +200,8 @@ fn require_startable(session: &Session<'_>) -> Result<()> {
     why.map_or(Ok(()), |what| Err(refused(None, what, "run hapair status, which says what helps").into()))
 }
 
-/// A plan without its beginning. The guest is off meanwhile, so nothing is checked twice.
+/// Removes the actions of `beginning` from the start of a plan. The guest is down while the rest runs, so nothing is
+/// checked twice.
 fn after(mut plan: Plan, beginning: &Plan) -> Plan {
     for (step, done) in plan.steps.iter_mut().zip(&beginning.steps) {
         step.actions.drain(..done.actions.len());
