@@ -1,4 +1,4 @@
-//! A machine that runs commands. There is one verb: [`Transport::exec`].
+//! Runs commands on a machine. The single basic operation is [`Transport::exec`].
 //!
 //! A command is an argument vector, marked as a read or a write. Code that only reads nodes gets a
 //! [`ReadOnly`], which refuses everything that is not marked as a read. So the type system keeps a dry run safe.
@@ -57,7 +57,7 @@ impl At {
         }
     }
 
-    /// Does the same for both nodes in parallel and returns the results in order.
+    /// Runs `work` for both nodes in parallel, and returns the results in order.
     pub fn both<T: Send>(work: impl Fn(At) -> T + Sync) -> [T; 2] {
         std::thread::scope(|scope| {
             let second = scope.spawn(|| work(At::Second));
@@ -67,7 +67,7 @@ impl At {
     }
 }
 
-/// What there is of each node is an array of two, and a node is its index.
+/// Per-node values are stored in arrays of two, indexed by node.
 impl<T> Index<At> for [T; 2] {
     type Output = T;
 
@@ -85,9 +85,7 @@ impl<T> IndexMut<At> for [T; 2] {
 /// Whether a command changes anything on the node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effect {
-    /// It only reads.
     Read,
-    /// It may change something.
     Write,
 }
 
@@ -100,7 +98,7 @@ pub struct Cmd {
     pub stdin: Vec<u8>,
     /// Read or write.
     pub effect: Effect,
-    /// How long it may run on the node before it is killed there (exit code 124).
+    /// How long the command may run on the node before it is killed there (exit code 124).
     pub timeout: Duration,
     /// Standard input holds a secret and is never shown.
     pub secret: bool,
@@ -147,7 +145,7 @@ impl Cmd {
         self
     }
 
-    /// Keeps only so many bytes of its output, whose length a stranger decides.
+    /// Truncates the command's standard output to `bytes`, for output whose length an untrusted party controls.
     #[must_use]
     pub fn cut_after(mut self, bytes: usize) -> Self {
         let script = format!(
@@ -165,9 +163,6 @@ impl Cmd {
     }
 
     /// Refuses a command that no machine can run: one without a program, or with a NUL byte in an argument.
-    ///
-    /// # Errors
-    /// [`Lost::Refused`].
     pub fn is_runnable(&self) -> Result<(), Lost> {
         if self.argv.first().is_none_or(String::is_empty) {
             return Err(Lost::Refused("a command without a program".to_owned()));
@@ -261,13 +256,14 @@ pub enum Lost {
     Shell(String),
     /// The connection was lost while the command ran.
     Dropped(String),
-    /// It was not sent: it would write to a node that may only be read, or could not run anywhere.
+    /// The command was not sent: it would write to a read-only node, or could not run anywhere.
     Refused(String),
 }
 
 impl Lost {
-    /// Whether work that one node can do goes on without this one. A machine with an unknown host key, such as a replacement that is
-    /// not set up yet, is not the node and gets no command. A refused login is a fault of the setup, and must not go unnoticed.
+    /// Whether work that needs only one node may continue without this node. A machine with an unknown host key, such
+    /// as a replacement that is not set up yet, is not the node and gets no commands. A refused login is a setup error,
+    /// and must not go unnoticed.
     pub fn is_absence(&self) -> bool {
         matches!(self, Self::Unreachable(_) | Self::Dropped(_) | Self::HostKey(_))
     }
@@ -297,13 +293,13 @@ pub trait Transport: Send + Sync {
     /// Runs a command and waits for it to end.
     ///
     /// # Errors
-    /// [`Lost`] when it is unknown whether it ran; an exit code other than 0 is not an error.
+    /// [`Lost`] if it is unknown whether the command ran. A non-zero exit code is not an error.
     fn exec(&self, cmd: &Cmd) -> Result<Output, Lost>;
 
     /// Runs many reads, in one round trip if the transport can; the outputs are in the order of the reads.
     ///
     /// # Errors
-    /// As [`Transport::exec`]; [`Lost::Refused`] when one of them is not marked as a read.
+    /// As [`Transport::exec`]; [`Lost::Refused`] if a command is not marked as a read.
     fn exec_all(&self, reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
         batch::exec(self, reads)
     }
@@ -328,12 +324,13 @@ pub trait Transport: Send + Sync {
         true
     }
 
-    /// Seconds that pass on the node in each of ours. A limit for work on a node counts in the node's seconds.
+    /// Seconds that pass on the node per local second. Time limits for work on a node are measured in the node's
+    /// seconds.
     fn clock_rate(&self) -> f64 {
         1.0
     }
 
-    /// Whether there is no such machine yet.
+    /// Whether the machine is absent: down, or not yet joined.
     fn is_absent(&self) -> bool {
         false
     }
@@ -413,12 +410,11 @@ impl Transport for Lost {
     }
 }
 
-/// A node: its name and how commands reach it.
+/// A node's name and transport.
 #[derive(Clone)]
 pub struct Node {
     /// Name as in the answers.
     pub name: String,
-    /// How commands reach it.
     pub transport: Arc<dyn Transport>,
 }
 
@@ -450,7 +446,7 @@ impl Pair {
         &self.0[at]
     }
 
-    /// The node that is down or has not joined yet, and for which its peer answers.
+    /// The node that is down or has not joined yet, if any. Its peer answers reads on its behalf.
     pub fn absent(&self) -> Option<At> {
         At::BOTH.into_iter().find(|at| self.at(*at).transport.is_absent())
     }

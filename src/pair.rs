@@ -1,4 +1,4 @@
-//! What is known about the two machines: disks, links, DRBD, the cluster, fencing, guests.
+//! Models and parsers for the state of the two nodes: disks, links, DRBD, the cluster, fencing and guests.
 
 pub mod backup;
 pub mod cluster;

@@ -1,5 +1,5 @@
-//! A node that a command does without: it is down, or has not joined yet. A machine that has not joined may still run another system's
-//! guests, so it gets no connection.
+//! A node that a command runs without, because the node is down or has not joined yet. A machine that has not joined
+//! may still run another system's guests, so hapair does not connect to it.
 
 use super::{At, Cmd, Lost, Node, Output, Transport};
 
@@ -16,7 +16,7 @@ impl Transport for Absent {
     }
 }
 
-/// The node `at` answers for both, so whatever compares the two finds them alike.
+/// Runs both nodes' reads on the node `at`, so that any comparison finds the two nodes equal.
 pub(super) fn read_for_both(node: &Node, at: At, reads: [&[Cmd]; 2]) -> Result<[Vec<Output>; 2], Lost> {
     let (own, other) = (reads[at], reads[at.peer()]);
     let all: Vec<Cmd> = own.iter().chain(other.iter().filter(|read| !own.contains(read))).cloned().collect();

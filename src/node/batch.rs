@@ -23,9 +23,10 @@ const LATE: i32 = Output::LATE;
 /// Prefers a directory in memory: a read should not write to a disk. When the time is up, `timeout`
 /// ends the read that is running; the trap keeps the script alive to return the outputs so far.
 ///
-/// The names start with `_` so that they don't clash with those of the scripts that this shell reads. `_ask` runs a program
-/// once for all reads that ask it the same question: they are one look, and each of these programs takes long. `corosync-cmapctl`
-/// needs an alias, because a function's name can't have a dash. The one line of `pidof` is printed without a process.
+/// Variable names start with `_` so that they don't clash with those of the scripts that this shell runs. `_ask` runs a
+/// slow program only once for all reads with identical arguments, which belong to one snapshot of the node's state.
+/// `corosync-cmapctl` needs an alias, because a function name can't contain a dash. The single line of `pidof` output
+/// is printed without starting a process.
 const HEAD: &str = r#"for _place in /dev/shm /run "${TMPDIR:-/tmp}"; do
 if [ -d "$_place" ] && [ -w "$_place" ]; then break; fi
 done
@@ -50,7 +51,7 @@ pidof() { _ask pidof "$@"; }
 alias corosync-cmapctl='_ask corosync-cmapctl'
 "#;
 
-/// The programs for which the batch has a function that asks only once.
+/// The programs whose output the batch caches with `_ask`.
 const ASKED_ONCE: [&str; 2] = ["cibadmin", "pidof"];
 
 const TAIL: &str = r#"cd "$_dir" || exit 99
@@ -66,7 +67,7 @@ exec rm -rf "$_dir"
 /// implement in another way.
 ///
 /// # Errors
-/// [`Lost::Refused`] when one of them is not marked as a read; otherwise as [`Transport::exec`].
+/// [`Lost::Refused`] if a command is not marked as a read; otherwise as [`Transport::exec`].
 pub fn exec(t: &(impl Transport + ?Sized), reads: &[Cmd]) -> Result<Vec<Output>, Lost> {
     only_reads(reads)?;
     reads.iter().try_for_each(Cmd::is_runnable)?;
@@ -193,7 +194,7 @@ fn parse(answer: &[u8]) -> Option<Vec<Output>> {
     if !codes.is_empty() {
         take_line(&mut rest)?;
     }
-    // There is too much: a file grew after it was measured, and everything after it has moved.
+    // The sizes don't add up if a file grew after it was measured, which shifts all later output.
     if sizes.iter().sum::<usize>() != rest.len() {
         return None;
     }

@@ -1,6 +1,6 @@
-//! hapair itself as a child process, which does exactly what it would do on the command line.
+//! Runs hapair itself as a child process, which behaves exactly as it would on the command line.
 
-// It runs on this machine, and not through a transport.
+// The child runs on this machine, not through a transport.
 #![allow(clippy::disallowed_methods)]
 
 use std::fs::File;
@@ -15,7 +15,7 @@ use rustix::termios::{Winsize, tcsetwinsize};
 
 use super::Output;
 
-/// In a process group of its own, so that a Ctrl-C for the parent doesn't interrupt it.
+/// The child gets its own process group, so that a Ctrl-C for the parent doesn't interrupt it.
 fn command(args: &[String]) -> Command {
     // This path still works after a package upgrade has replaced the file. It does not exist in the namespace of a rehearsal.
     let own = Path::new("/proc/self/exe");
@@ -24,41 +24,32 @@ fn command(args: &[String]) -> Command {
     command
 }
 
-/// Runs it to its end.
-///
-/// # Errors
-/// When it can't be started.
+/// Runs hapair with `args` and waits for it to exit.
 pub fn output(args: &[String]) -> io::Result<Output> {
     let output = command(args).output()?;
     Ok(Output { code: output.status.code().unwrap_or(1), stdout: output.stdout, stderr: output.stderr })
 }
 
-/// Starts it, with stdout and stderr in one pipe. It outlives this process.
-///
-/// # Errors
-/// When it can't be started.
+/// Starts hapair with stdout and stderr in one pipe. The child outlives this process.
 pub fn start(args: &[String], variables: Vec<(&str, String)>) -> io::Result<(Child, PipeReader)> {
     let (reader, writer) = io::pipe()?;
     let child = command(args).envs(variables).stdout(writer.try_clone()?).stderr(writer).spawn()?;
     Ok((child, reader))
 }
 
-/// A child that is killed, with all that it has started, when this is dropped.
+/// A child process that is killed, with its whole process group, when this value is dropped.
 #[derive(Debug)]
 pub struct ProcessGroup(Child);
 
 impl Drop for ProcessGroup {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // The child may already have exited.
         let _ = kill_process_group(Pid::from_child(&self.0), Signal::KILL);
         let _ = self.0.wait();
     }
 }
 
-/// Starts it on a new terminal of 80 by 24 characters, and returns the terminal's other end.
-///
-/// # Errors
-/// When it can't be started.
+/// Starts hapair on a new 80x24 pseudo-terminal, and returns the terminal's master side.
 pub fn on_terminal(args: &[String]) -> io::Result<(ProcessGroup, File)> {
     let flags = OpenptFlags::RDWR | OpenptFlags::NOCTTY | OpenptFlags::CLOEXEC;
     let master = openpt(flags)?;

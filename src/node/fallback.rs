@@ -1,11 +1,12 @@
-//! A node with a second address to fall back on, such as the one that it has until hapair gives it another.
+//! A node with a fallback address, such as the address that it has until hapair assigns a new one.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use super::{Cmd, Connect, Line, Lost, Output, Transport};
 
-/// The connection to whichever of its two addresses lets hapair in. Its host key tells it from another machine there.
+/// Connects to whichever of a node's two addresses accepts the login. The host key distinguishes the node from any
+/// other machine at those addresses.
 pub struct Fallback {
     /// In the order in which they are tried.
     ways: [Connect; 2],
@@ -14,7 +15,7 @@ pub struct Fallback {
 }
 
 impl Fallback {
-    /// Connects to nothing yet. `clock_rate`: see [`Transport::clock_rate`].
+    /// Does not connect yet. For `clock_rate`, see [`Transport::clock_rate`].
     pub fn new(first: Connect, second: Connect, clock_rate: f64) -> Self {
         Self { ways: [first, second], open: Mutex::new(None), clock_rate }
     }
@@ -23,7 +24,8 @@ impl Fallback {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// If neither answers, the error is that of the first address: the second may be somebody else's by now.
+    /// If neither address answers, returns the first address's error, because the second may belong to another machine
+    /// by now.
     fn with<T>(&self, mut work: impl FnMut(&dyn Transport) -> Result<T, Lost>) -> Result<T, Lost> {
         // After these errors nothing has been sent.
         let is_absent = |lost: &Lost| matches!(lost, Lost::Unreachable(_) | Lost::HostKey(_));

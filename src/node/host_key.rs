@@ -21,7 +21,7 @@ use crate::answers::load::public_key;
 /// Timeout of programs that only read files.
 const SHORT: Duration = Duration::from_secs(10);
 
-/// Kinds of keys, the best one first: how their names begin, and their word in the names of sshd's files.
+/// Key types in order of preference: the prefix of the type's name, and the word used in sshd's key file names.
 const KINDS: [(&str, &str); 3] = [("ssh-ed25519", "ed25519"), ("ecdsa-", "ecdsa"), ("ssh-rsa", "rsa")];
 
 /// A key with which a node proves its identity.
@@ -31,7 +31,7 @@ pub struct HostKey {
     pub kind: String,
     /// `SHA256:...`
     pub fingerprint: String,
-    /// Its line in a list of known hosts.
+    /// The key's line in a known_hosts file.
     pub line: String,
     /// `@cert-authority` or `@revoked`.
     pub marker: Option<String>,
@@ -197,20 +197,14 @@ pub fn accept(file: &Path, key: &HostKey) -> Result<(), Lost> {
     write().map_err(|e| Lost::HostKey(format!("{} cannot be written: {e}", file.display())))
 }
 
-/// Adds the lines of one list of known hosts to another, as far as that lacks them.
-///
-/// # Errors
-/// As [`accept`].
+/// Appends the keys in the known_hosts file `from` that `into` lacks.
 pub fn merge(from: &Path, into: &Path) -> Result<(), Lost> {
     let [new, old] = [from, into].map(|file| fs::read_to_string(file).unwrap_or_default());
     let lacking = new.lines().filter(|line| !old.lines().any(|there| there == *line));
     lacking.filter_map(HostKey::parse).try_for_each(|key| accept(into, &key))
 }
 
-/// Adds keys of a target that a trusted machine knows it by: the output of `ssh-keygen -F` there.
-///
-/// # Errors
-/// As [`accept`].
+/// Adds the target's keys as known to a trusted machine. `found` is the output of `ssh-keygen -F` on that machine.
 pub fn vouch(target: &Target, found: &str) -> Result<(), Lost> {
     let (route, have) = (Route::to(target), fs::read_to_string(&target.known_hosts).unwrap_or_default());
     let is_new = |line: &&str| {
@@ -224,10 +218,7 @@ pub fn vouch(target: &Target, found: &str) -> Result<(), Lost> {
         .try_for_each(|key| accept(&target.known_hosts, &route.named(key)))
 }
 
-/// The same machine at another of its addresses, where it has to show one of the same keys.
-///
-/// # Errors
-/// As [`accept`].
+/// A target for the same machine at another address, where the machine must present one of the same keys.
 pub fn at_address(target: &Target, address: &str) -> Result<Target, Lost> {
     let route = Route::to(target);
     let other = Target { host: address.to_owned(), port: Some(route.port), ..target.clone() };
@@ -282,9 +273,9 @@ pub fn settle(target: &Target, expected: Option<&str>) -> Result<(), Lost> {
 /// Whether a target's host key is known before the first connection.
 #[derive(Debug)]
 pub enum Meeting {
-    /// It is known; ssh itself compares it.
+    /// The key is known; ssh itself verifies it.
     Known,
-    /// These keys are unknown, the best one first. They are ready for [`accept`].
+    /// The host presents these unknown keys, best first. They can be passed to [`accept`].
     Unknown(Vec<HostKey>),
 }
 
@@ -304,7 +295,8 @@ pub fn meet(target: &Target) -> Result<Meeting, Lost> {
     Ok(Meeting::Unknown(shown.into_iter().map(|key| route.named(key)).collect()))
 }
 
-/// The keys that a target presents now, whatever is known of it, the best one first. They are ready for [`replace`].
+/// The keys that a target currently presents, best first, regardless of what is known. They can be passed to
+/// [`replace`].
 ///
 /// # Errors
 /// As [`meet`].
@@ -316,13 +308,14 @@ pub fn presented(target: &Target) -> Result<Vec<HostKey>, Lost> {
     Ok(scan(&route.address, route.port, target.connect_timeout)?.into_iter().map(|key| route.named(key)).collect())
 }
 
-/// Makes this the target's only key in the run's list. Returns the user's own files that have another one: they stay as they are.
+/// Makes `key` the target's only key in the run's list. Returns the user's own known_hosts files that contain a
+/// different key; those files are not changed.
 ///
 /// # Errors
 /// As [`accept`].
 pub fn replace(target: &Target, key: &HostKey) -> Result<Vec<PathBuf>, Lost> {
     let route = Route::to(target);
-    // It fails only if there is no list yet.
+    // Removal fails only if there is no list yet.
     let list = target.known_hosts.as_os_str();
     let _ = local(&["ssh-keygen".as_ref(), "-R".as_ref(), route.name.as_ref(), "-f".as_ref(), list], b"");
     accept(&target.known_hosts, key)?;

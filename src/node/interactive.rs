@@ -1,4 +1,4 @@
-//! Commands that the user talks to: on the real terminal, through a socket, or with Ctrl-C.
+//! Interactive commands, which the user controls on the real terminal, through a socket, or with Ctrl-C.
 
 // The transport can't do this: it wraps a command, and collects its output.
 #![allow(clippy::disallowed_methods)]
@@ -13,28 +13,20 @@ use super::target::{Target, option_path};
 use super::{Output, quote};
 use crate::exit::INTERRUPTED;
 
-/// Runs it as root until it ends, and returns its exit code: 255 if the connection was lost. Without a `target`, the node is this machine.
-/// The host key must already be known.
-///
-/// # Errors
-/// When it can't be started.
+/// Runs a command as root on a terminal, and returns its exit code: 255 if the connection was lost. Without a `target`,
+/// the node is this machine. The host key must already be known.
 pub fn run(target: Option<&Target>, argv: &[String]) -> Result<i32> {
     Ok(command(target, argv, "-tt").status().context("opening a terminal on the node")?.code().unwrap_or(1))
 }
 
-/// The same with a socket as its standard input and output.
-///
-/// # Errors
-/// When it can't be started.
+/// Like [`run`], with a socket as the command's standard input and output.
 pub fn relay(target: Option<&Target>, argv: &[String], socket: OwnedFd) -> Result<()> {
     let (input, output) = (socket.try_clone()?, socket);
     command(target, argv, "-T").stdin(input).stdout(output).status().context("connecting to the node").map(drop)
 }
 
-/// Runs a program on this machine so that Ctrl-C ends it too; then its exit code is [`INTERRUPTED`].
-///
-/// # Errors
-/// When it can't be started.
+/// Runs a program on this machine so that Ctrl-C also stops the program, in which case the exit code is
+/// [`INTERRUPTED`].
 pub fn here(program: &str, args: &[String]) -> io::Result<Output> {
     let output = Command::new(program).args(args).env("LC_ALL", "C").output()?;
     Ok(Output {
@@ -44,10 +36,7 @@ pub fn here(program: &str, args: &[String]) -> io::Result<Output> {
     })
 }
 
-/// Opens a file in the user's editor, and waits until that is closed.
-///
-/// # Errors
-/// When it can't be started, or fails.
+/// Opens a file in the user's editor, and waits for the editor to exit. Fails if the editor fails.
 pub fn edit(file: &std::path::Path) -> Result<()> {
     // These variables hold a command line, such as `code --wait`.
     const EDIT: &str = r#"eval "${VISUAL:-${EDITOR:-$(command -v editor || echo vi)}} \"\$1\"""#;
@@ -61,14 +50,14 @@ pub fn edit(file: &std::path::Path) -> Result<()> {
     Ok(())
 }
 
-/// `terminal`: ssh's option for or against one.
+/// `terminal` is the ssh option that forces or disables terminal allocation.
 fn command(target: Option<&Target>, argv: &[String], terminal: &str) -> Command {
     let sudo = target.map_or(!rustix::process::geteuid().is_root(), |target| target.sudo);
     let sudo = ["sudo", "-n", "--"].into_iter().filter(|_| sudo).map(str::to_owned);
     let argv: Vec<String> = sudo.chain(argv.iter().cloned()).collect();
     let mut command = Command::new(if target.is_some() { "ssh" } else { "env" });
     if let Some(target) = target {
-        // Every key is the guest's, and a node that dies is noticed.
+        // Disable the escape character so that every key reaches the guest. The keepalive below detects a dead node.
         command.args([terminal, "-e", "none"]);
         for option in [
             "BatchMode=yes",

@@ -51,8 +51,8 @@ impl Transport for Local {
 
 /// Runs a program on this machine without the wrapper; `None` when it took too long and was killed.
 ///
-/// It has its own process group, so Ctrl-C in our terminal does not reach it. Its output goes to
-/// unnamed files: a daemon that holds a pipe open could keep us waiting forever.
+/// The program has its own process group, so Ctrl-C in our terminal does not reach it. Output goes to anonymous files,
+/// because a daemon that holds a pipe open could keep us waiting forever.
 // Processes are started here; clippy forbids it everywhere else.
 #[allow(clippy::disallowed_methods)]
 pub(super) fn run<S: Into<OsString> + Clone>(words: &[S], stdin: &[u8], limit: Duration) -> io::Result<Option<Output>> {
@@ -84,8 +84,8 @@ pub(super) fn run<S: Into<OsString> + Clone>(words: &[S], stdin: &[u8], limit: D
     Ok(Some(output))
 }
 
-/// In memory, or a node with a full disk would see no output at all. Opened for appending, so that a program that reopens
-/// `/dev/stderr` leaves no hole in the file.
+/// An anonymous file. It is in memory, or a node with a full disk would see no output at all. It is opened for
+/// appending, so that a program that reopens `/dev/stderr` leaves no hole in the file.
 pub(super) fn nameless() -> io::Result<std::fs::File> {
     let file = memfd_create("output", MemfdFlags::CLOEXEC)?;
     fcntl_setfl(&file, OFlags::APPEND)?;
@@ -140,7 +140,7 @@ mod tests {
 
     #[test]
     fn a_daemon_that_keeps_its_output_open_does_not_hold_us_up() {
-        // It lives as long as the folder exists: waiting for it would take forever.
+        // The daemon runs as long as the folder exists, so waiting for the daemon would take forever.
         let folder = tempfile::tempdir().unwrap();
         let daemon = r#"while [ -d "$1" ]; do sleep 0.1; done & echo started"#;
         let out = Local::new().exec(&Cmd::read_sh(daemon, [folder.path().to_str().unwrap()])).unwrap();

@@ -21,7 +21,7 @@ ended=$?
 exec sudo -k sh -c "$1" sh "$2"
 "#;
 
-/// Adds the key `$1` to root's.
+/// Adds the key `$1` to root's authorized_keys.
 const ADD_KEY: &str = r#"
 if /usr/sbin/sshd -T 2>/dev/null | grep -qixE 'permitrootlogin (no|forced-commands-only)'; then exit 21; fi
 umask 077
@@ -30,7 +30,7 @@ mkdir -p /root/.ssh && touch $keys || exit 22
 grep -qxF "$1" $keys || { [ -z "$(tail -c 1 $keys)" ] || echo; printf '%s\n' "$1"; } >>$keys && sync $keys || exit 22
 "#;
 
-/// The end of a line that hapair has added to root's keys.
+/// The suffix of a line that hapair added to root's authorized_keys.
 pub const MARK: &str = " added-by-hapair";
 
 /// The user's own public keys, where ssh-copy-id looks for them.
@@ -80,15 +80,16 @@ pub fn copy_key(target: &Target) -> Result<()> {
     Ok(())
 }
 
-/// Logs in as that user, becomes root with su or sudo, and adds the key to root's. Nothing else is left on the machine.
+/// Logs in as the target's user, becomes root with su or sudo, and adds the key to root's authorized_keys. Nothing else
+/// is left on the machine.
 ///
 /// # Errors
-/// A password that was refused, or an sshd that would not let root in.
+/// If a password is refused, or sshd does not permit root logins.
 pub fn copy_key_to_root(target: &Target) -> Result<()> {
     let (Target { user, host, .. }, key) = (target, public_key(target)? + MARK);
     let mut command = Command::new("ssh");
     command.args(["-t", "-o", "ControlPath=none", "-o", "LogLevel=ERROR"]);
-    // Standard output may be for a program.
+    // Keep standard output free, because another program may parse it.
     command.stdout(std::io::stderr());
     if let Some(key) = &target.key {
         command.arg("-i").arg(key);

@@ -1,4 +1,4 @@
-//! Reads whose outputs are taken by name.
+//! Reads whose outputs are looked up by name.
 
 use std::collections::BTreeMap;
 use std::ops::Index;
@@ -34,7 +34,7 @@ impl FromIterator<(&'static str, Output)> for Outputs {
 }
 
 impl Output {
-    /// Stands for a read that was not made.
+    /// Placeholder for the output of a read that was not run.
     pub const NOT_ASKED: &'static Output = &Output { code: -1, stdout: Vec::new(), stderr: Vec::new() };
 
     /// The first `N` outputs, for a pattern that names them. Those that are missing are [`Output::NOT_ASKED`].

@@ -1,6 +1,7 @@
-//! A program that a job starts on its own node. Unlike a [`super::Cmd`] it may run for days, and its output is a stream.
+//! A program that a job starts on its own node. Unlike a [`super::Cmd`], a process may run for days, and its output is
+//! a stream.
 
-// It runs on this machine, and not through a transport.
+// The program runs on this machine, not through a transport.
 #![allow(clippy::disallowed_methods)]
 
 use std::fs::File;
@@ -21,13 +22,11 @@ use super::local::{code, nameless};
 #[derive(Debug)]
 pub struct Process(Command);
 
-/// One that runs. It is interrupted when this is dropped.
+/// A running program, which is interrupted when this value is dropped.
 #[derive(Debug)]
 pub struct Running {
     child: Child,
-    /// Its standard input.
     pub input: Option<ChildStdin>,
-    /// Its standard output.
     pub output: BufReader<ChildStdout>,
     errors: Errors,
     /// The signal that asks the program to end.
@@ -96,28 +95,28 @@ impl Process {
         Self(command)
     }
 
-    /// With these variables beside our own.
+    /// Adds environment variables to the inherited ones.
     #[must_use]
     pub fn env<'a>(mut self, variables: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
         self.0.envs(variables);
         self
     }
 
-    /// In this folder.
+    /// Sets the working directory.
     #[must_use]
     pub fn folder(mut self, folder: &Path) -> Self {
         self.0.current_dir(folder);
         self
     }
 
-    /// Runs it to its end. If it can't be started, the code is 127, as in a shell.
+    /// Runs the program and waits for it to exit. If the program can't be started, the exit code is 127, as in a shell.
     pub fn output(self) -> Output {
         self.output_with(b"")
     }
 
-    /// The same with this on standard input.
+    /// Like [`Self::output`], with `input` on standard input.
     pub fn output_with(mut self, input: &[u8]) -> Output {
-        // Files and not pipes, which a daemon that it starts would hold open.
+        // Use files rather than pipes, which a daemon started by the program would hold open.
         let mut run = || {
             let (mut stdin, mut stdout, mut stderr) = (nameless()?, nameless()?, nameless()?);
             stdin.write_all(input)?;
@@ -132,24 +131,20 @@ impl Process {
         })
     }
 
-    /// Starts it, with pipes for its input and output.
-    ///
-    /// # Errors
-    /// When it can't be started.
+    /// Starts the program with pipes for its standard input and output.
     pub fn start(self) -> io::Result<Running> {
-        // A file and not a pipe, so that a program that outlives this one can still write, and tidy up.
+        // Use a file rather than a pipe, so that a program that outlives this process can still write errors and clean
+        // up.
         let file = nameless()?;
         // SIGINT is the one signal at which every release of restic removes its lock.
         self.spawn(file.try_clone()?.into(), Errors::All(file), Signal::INT)
     }
 
-    /// Starts a program whose error output is written by a machine that is not trusted. Only the last 64 KiB of that output are kept.
-    ///
-    /// # Errors
-    /// When it can't be started.
+    /// Starts a program whose error output comes from an untrusted machine. Only the last 64 KiB of that output are
+    /// stored.
     pub fn start_untrusted(self) -> io::Result<Running> {
         let (reader, writer) = io::pipe()?;
-        // If a script has started hapair in the background, ssh inherits that SIGINT is ignored.
+        // Use SIGTERM: if a script started hapair in the background, ssh inherits an ignored SIGINT.
         self.spawn(writer.into(), Errors::Last(Tail::follow(reader)?), Signal::TERM)
     }
 
@@ -166,7 +161,7 @@ impl Process {
         })
     }
 
-    /// Runs it in place of this process, and returns only if that fails.
+    /// Replaces this process with the program (exec). Returns only on failure.
     pub fn replace_this(mut self) -> io::Error {
         let error = self.0.exec();
         self.failed(&error)
@@ -178,7 +173,6 @@ impl Process {
 }
 
 impl Running {
-    /// Whether it has ended.
     pub fn has_ended(&mut self) -> bool {
         !matches!(self.child.try_wait(), Ok(None))
     }
@@ -190,10 +184,7 @@ impl Running {
         }
     }
 
-    /// Waits for its end, and returns its exit code and its errors. Output that was not read is dropped.
-    ///
-    /// # Errors
-    /// When its pipe can't be read.
+    /// Waits for the program to exit, and returns its exit code and error output. Unread standard output is discarded.
     pub fn finish(&mut self) -> io::Result<Output> {
         self.input = None;
         io::copy(&mut self.output, &mut io::sink())?;
@@ -213,12 +204,12 @@ impl Drop for Running {
     }
 }
 
-/// Runs a program, and returns its output; or what it has said, as an error.
+/// Runs a program and returns its trimmed standard output. If the program fails, its error output becomes the error.
 pub fn run(words: &[&str]) -> Result<String> {
     succeeded(words.first().unwrap_or(&""), &Process::new(words).output())
 }
 
-/// The same for a program that has ended.
+/// Like [`run`], for the output of a program that has already exited.
 pub fn succeeded(program: &str, output: &Output) -> Result<String> {
     let said = one_line(&output.errors());
     ensure!(
@@ -230,9 +221,6 @@ pub fn succeeded(program: &str, output: &Output) -> Result<String> {
 }
 
 /// Seconds since this machine has booted.
-///
-/// # Errors
-/// Without `/proc`.
 pub fn uptime() -> Result<u64> {
     Ok(std::fs::read_to_string("/proc/uptime")?.split('.').next().unwrap_or_default().parse()?)
 }

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-/// The same for a printed script: the shell function `quoted`.
+/// The shell function `quoted`, which applies the same quoting inside a generated script.
 pub const FUNCTION: &str = include_str!("quoted.sh");
 
 /// Words that a shell treats as keywords when they come first and are not quoted.
@@ -26,7 +26,7 @@ pub fn line(argv: &[String]) -> String {
     std::iter::once(program).chain(args.iter().map(|text| word(text))).collect::<Vec<_>>().join(" ")
 }
 
-/// The same for a login shell that may be csh or fish. It needs `base64` on the other side.
+/// Like [`line()`], for a login shell that may be csh or fish. Requires `base64` on the remote machine.
 pub fn for_any_shell(argv: &[String]) -> String {
     format!(r#"sh -c 'eval "exec $(echo {} | base64 -d)"'"#, STANDARD.encode(line(argv)))
 }
@@ -87,7 +87,7 @@ mod tests {
             prop_assert_eq!(&out.stdout, &want);
             let out = Command::new("tcsh").arg("-fc").arg(for_any_shell(&argv)).output().unwrap();
             prop_assert_eq!(&out.stdout, &want);
-            // A printed script quotes again, for the shell on the node, what its own shell has read.
+            // A generated script quotes the arguments a second time, for the shell on the node.
             for shell in ["dash", "bash"] {
                 let script = format!("{FUNCTION}line=$(quoted {})\nexec sh -c \"$line\"", line(&argv));
                 let out = Command::new(shell).arg("-c").arg(script).output().unwrap();

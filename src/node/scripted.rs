@@ -30,7 +30,7 @@ impl Scripted {
         self.log.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// The same commands as you would type them.
+    /// The logged commands, as they would be typed in a shell.
     pub fn shown(&self) -> Vec<String> {
         self.log().iter().map(Cmd::shown).collect()
     }
@@ -71,12 +71,12 @@ impl Transport for Scripted {
     }
 }
 
-/// An answer with exit code 0 and this on standard output.
+/// An output with exit code 0 and the given standard output.
 pub fn says(stdout: impl Into<Vec<u8>>) -> Output {
     Output { code: 0, stdout: stdout.into(), stderr: Vec::new() }
 }
 
-/// An answer with this exit code and this on standard error.
+/// An output with the given exit code and standard error.
 pub fn fails(code: i32, stderr: impl Into<Vec<u8>>) -> Output {
     Output { code, stdout: Vec::new(), stderr: stderr.into() }
 }

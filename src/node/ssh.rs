@@ -136,7 +136,7 @@ impl Ssh {
 
     fn forget(&self, session: &Arc<Session>) {
         let mut slot = self.session.lock().unwrap_or_else(PoisonError::into_inner);
-        // Another thread may already have made a new one.
+        // Another thread may already have opened a new session.
         if slot.as_ref().is_some_and(|current| Arc::ptr_eq(current, session)) {
             *slot = None;
         }
@@ -153,7 +153,7 @@ impl Transport for Ssh {
             return Err(Lost::Refused(format!("{} bytes of arguments are too many: use standard input", line.len())));
         }
         let runtime = runtime()?;
-        // The node ends the command by its own clock, and has to be the first to give up.
+        // The node times the command out by its own clock, and that must happen before the local timeout.
         let limit = (cmd.timeout + GRACE).div_f64(self.clock_rate());
         let mut again = cmd.effect == Effect::Read;
         loop {
@@ -269,7 +269,8 @@ fn reason(error: &openssh::Error) -> String {
         }
         openssh::Error::Connect(e) => e.to_string(),
         _ => {
-            // How ssh's processes talk to each other does not interest the user: there the innermost cause says it all.
+            // For multiplexing errors, show only the innermost cause: how ssh's processes communicate is irrelevant to
+            // the user.
             let innermost = matches!(error, openssh::Error::SshMux(_));
             let mut text = error.to_string();
             let mut next = std::error::Error::source(error);

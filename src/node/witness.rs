@@ -1,26 +1,28 @@
-//! Commands for the witness. Plans know two nodes, so these are given to the first one, marked, and diverted on their way.
+//! Commands for the witness. Plans know only two nodes, so a witness command is marked, addressed to the first node,
+//! and diverted by the transport.
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::{Cmd, Connect, Line, Lost, Output, Transport};
 
-/// The first word of such a command. No node has a program of this name, so it can't run there by mistake.
+/// The first word of a witness command. No node has a program with this name, so the command can't run on a node by
+/// mistake.
 pub const MARK: &str = "on-witness";
-/// The exit code if the witness can't be reached, as that of ssh. The pair works without it, so that is an answer and not an error.
+/// The exit code if the witness can't be reached, as in ssh. The pair works without the witness, so this is a result,
+/// not an error.
 pub const UNREACHED: i32 = 255;
-/// How long it is not tried again after that: each attempt may take the whole timeout.
+/// How long to wait before retrying an unreachable witness; each attempt may take the whole timeout.
 const PAUSE: Duration = Duration::from_secs(120);
 
 impl Cmd {
-    /// The same command for the witness.
+    /// Marks the command to run on the witness.
     #[must_use]
     pub fn on_witness(mut self) -> Self {
         self.argv.insert(0, MARK.to_owned());
         self
     }
 
-    /// Whether it is for the witness.
     pub fn is_for_witness(&self) -> bool {
         self.argv.first().is_some_and(|word| word == MARK)
     }
@@ -35,7 +37,7 @@ pub struct WithWitness {
 }
 
 impl WithWitness {
-    /// Connects to nothing yet.
+    /// Does not connect to the witness yet.
     pub fn new(node: Arc<dyn Transport>, connect: Connect) -> Self {
         Self { node, connect, witness: OnceLock::new(), lost: Mutex::new(None) }
     }

@@ -19,16 +19,16 @@ const SCRIPT: &str = concat!(
     r#"printf "\n%s .\n" "$n"; printf "\n%s %d\n" "$n" "$c" >&2"#,
 );
 
-/// A line of its own before the command. csh would run the lines of a quoted script one by one, and fish would change its backslashes.
-/// Only in a POSIX shell do these two words differ.
+/// A line that precedes the command and detects a non-POSIX login shell. csh would run the lines of a quoted script one
+/// by one, and fish would change its backslashes. The two compared words differ only in a POSIX shell.
 const SHELL_CHECK: &str = r#"test '\\' = "\\" && exec sh -c 'echo "not a POSIX shell: $SHELL" >&2'"#;
 const WRONG_SHELL: &str = "not a POSIX shell: ";
 
 /// A busy node may take longer than the 25 seconds after which `systemctl` gives up, although the request is still carried out.
 pub const PATIENCE: &str = "SYSTEMD_BUS_TIMEOUT=300";
 
-/// The process name of the wrapper around a write. By it a later run finds, in the node's list of processes, the commands of an
-/// interrupted run that are still running there (`src/run/record/read.sh`).
+/// The process name of the wrapper around a write command. A later run uses this name to find commands of an
+/// interrupted run that are still running on the node (`src/run/record/read.sh`).
 pub const ORDER: &str = "hapair-order";
 
 /// A command in its wrapper.
@@ -72,17 +72,17 @@ impl Wrapped {
         &self.argv
     }
 
-    /// The same as a line for a shell.
+    /// The wrapped command as text for a login shell, preceded by the shell check.
     pub fn line(&self) -> String {
         format!("{SHELL_CHECK}\n{}", quote::line(&self.argv))
     }
 
-    /// The end of the line before the output, and the beginning of the line after it.
+    /// The suffix of the marker line before the output, and the prefix of the marker line after the output.
     pub(super) fn frame(&self) -> (String, String) {
         (format!("{}<", self.nonce), format!("{} ", self.nonce))
     }
 
-    /// An empty buffer for one of its two streams.
+    /// An empty buffer for the command's standard output or standard error.
     pub(super) fn stream(&self) -> Stream {
         let begin = format!("{}<\n", self.nonce).into_bytes();
         let end = format!("\n{} ", self.nonce).into_bytes();

@@ -1,4 +1,4 @@
-//! What the backups consist of, in the repository and on a node. `src/backup` writes it, and the commands read it.
+//! Backup data formats, in the repository and on a node. `src/backup` writes them, and the commands read them.
 
 pub mod catalog;
 pub mod config;
@@ -8,18 +8,18 @@ use std::time::Duration;
 
 use crate::node::Cmd;
 
-/// The program on the nodes.
+/// Path of the backup program on the nodes.
 pub const PROGRAM: &str = "/usr/local/sbin/hapair-backup";
 
-/// The number under which the state of a TPM is saved that libvirt keeps in a file. A mirrored TPM's has another format.
+/// Volume number for TPM state that libvirt stores in a file. The state of a mirrored TPM has a different format.
 pub const TPM_FILE: u32 = 18;
 
-/// Where libvirt keeps that.
+/// Path of the file in which libvirt stores a VM's TPM state.
 pub fn tpm_file(uuid: &str) -> String {
     format!("/var/lib/libvirt/swtpm/{uuid}/tpm2/tpm2-00.permall")
 }
 
-/// Which of a pair's repositories is meant.
+/// Selects one of a pair's backup repositories.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Which {
     /// `backup.repository`.
@@ -30,7 +30,7 @@ pub enum Which {
 }
 
 impl Which {
-    /// A read of the repository. If it fails, its standard error has the cause and the remedy.
+    /// A read-only restic command for this repository. On failure, standard error contains the cause and the remedy.
     pub fn restic(self, arguments: &[&str]) -> Cmd {
         let script = r#"exec 3>&1; said=$(PATIENCE=180 "$0" "$@" 2>&1 >&3) && exit; ended=$?
 [ $ended = 127 ] || printf '%s\n' "$said" | "$0" diagnose >&2; exit $ended"#;
@@ -40,45 +40,44 @@ impl Which {
     }
 }
 
-/// The command that prints the id under which a node saves its backups; nothing if its program saves them without one.
+/// The command that prints the install id with which a node tags its backups. Prints nothing if the node's backup
+/// program does not record an id.
 pub fn read_install() -> Cmd {
     Cmd::read(["sh", "-c", r#""$0" install_id 2>/dev/null; exit 0"#, PROGRAM])
 }
 
-/// The variable that tells a job which run has started it.
+/// The environment variable that identifies the run that started a job.
 pub const WHO: &str = "HAPAIR_RUN";
 
 /// The last job for a VM on a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Job {
-    /// Tells it from all others.
+    /// Unique identifier of the job.
     pub token: String,
     /// `backup`, `restore` or `verify`.
     pub kind: String,
-    /// How far it is.
     pub state: JobState,
     /// How many bytes a backup has read.
     pub read: Option<u64>,
 }
 
-/// How far a job is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum JobState {
-    /// Bytes that are done, bytes in all, and seconds.
+    /// Bytes done, total bytes, and seconds.
     Running([u64; 3]),
-    /// With its result.
+    /// Contains the job's result.
     Done(String),
-    /// With the cause and the remedy.
+    /// Contains the cause and the remedy.
     Failed(String),
 }
 
 impl Job {
-    /// The command that prints it.
+    /// The command that prints the state of a VM's last job.
     pub fn read(vm: &str) -> Cmd {
         Cmd::read([PROGRAM, "state", vm])
     }
 
-    /// `None` if there has been none.
+    /// Returns `None` if no job has run.
     pub fn parse(text: &str) -> Option<Self> {
         let mut lines = text.lines().filter_map(|line| line.split_once(' '));
         let ((token, kind), (state, rest)) = (lines.next()?, lines.next()?);
@@ -92,7 +91,7 @@ impl Job {
         Some(Self { token: token.to_owned(), kind: kind.to_owned(), state, read })
     }
 
-    /// Whether it is a running job of this kind.
+    /// Whether the job is running and is of this kind.
     pub fn runs(&self, kind: &str) -> bool {
         self.kind == kind && matches!(self.state, JobState::Running(_))
     }

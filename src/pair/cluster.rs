@@ -35,7 +35,6 @@ pub struct ClusterView {
     pub maintenance: bool,
     /// `stop-all-resources`.
     pub stop_all: bool,
-    /// The nodes.
     pub nodes: Vec<NodeView>,
     /// Every resource, including each instance of a clone.
     pub resources: Vec<ResourceView>,
@@ -53,29 +52,28 @@ pub struct ClusterView {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[allow(clippy::struct_excessive_bools, reason = "crm_mon's own attributes, in any combination")]
 pub struct NodeView {
-    /// Its name.
     pub name: String,
-    /// It is a member, and its daemons are in contact.
+    /// The node is a member, and its daemons are in contact.
     pub online: bool,
-    /// Its state is unknown: it must be fenced before its resources may start elsewhere.
+    /// The node's state is unknown, so it must be fenced before its resources may start elsewhere.
     pub unclean: bool,
-    /// It is joining the cluster.
+    /// The node is joining the cluster.
     pub pending: bool,
-    /// It runs no resources: it was put into standby, or is still joining.
+    /// The node runs no resources: it is in standby, or is still joining.
     pub standby: bool,
-    /// It was put into maintenance mode: the cluster leaves its resources alone.
+    /// The node is in maintenance mode: the cluster leaves its resources alone.
     pub maintenance: bool,
-    /// It is leaving the cluster.
+    /// The node is leaving the cluster.
     pub shutdown: bool,
 }
 
 impl NodeView {
-    /// Whether it is a full member that may run resources.
+    /// Whether the node is a full member that may run resources.
     pub fn is_ready(&self) -> bool {
         self.online && !self.unclean && !self.pending && !self.shutdown
     }
 
-    /// Its state in the words of crm_mon.
+    /// The node's state, in crm_mon's terms.
     pub fn word(&self) -> &'static str {
         match self {
             NodeView { online: false, unclean: true, .. } => "UNCLEAN (offline)",
@@ -99,7 +97,7 @@ pub const DRILL_COUNTER: &str = "hapair-drill";
 pub struct ResourceView {
     /// Id of the primitive.
     pub id: String,
-    /// Id of the clone it is an instance of.
+    /// Id of the clone, if the resource is a clone instance.
     pub clone: Option<String>,
     /// The clone is promotable.
     pub promotable: bool,
@@ -109,15 +107,15 @@ pub struct ResourceView {
     pub role: String,
     /// The requested role, if any.
     pub target: Option<String>,
-    /// Its last action failed.
+    /// The resource's last action failed.
     pub failed: bool,
-    /// The cluster can do nothing with it until an administrator repairs it.
+    /// The cluster can do nothing with the resource until an administrator repairs it.
     pub blocked: bool,
-    /// The cluster manages it.
+    /// The cluster manages the resource.
     pub managed: bool,
-    /// What the cluster is currently doing with it.
+    /// The action in progress on the resource.
     pub pending: Option<String>,
-    /// Where it runs.
+    /// The nodes on which the resource runs.
     pub nodes: Vec<String>,
 }
 
@@ -127,30 +125,30 @@ impl ResourceView {
         self.clone.as_deref().unwrap_or(&self.id)
     }
 
-    /// Whether it is a VM, or stands in for one in a rehearsal. The counter of a drill is none.
+    /// Whether the resource is a VM, or a rehearsal's stand-in for a VM. The drill counter does not count.
     pub fn is_vm(&self) -> bool {
         let agents = ["hapair:vm", "heartbeat:VirtualDomain", "heartbeat:Xen", "hapair:counter", "hapair:StandIn"];
         self.clone.is_none() && self.id != DRILL_COUNTER && agents.iter().any(|agent| self.agent.ends_with(agent))
     }
 
-    /// Its requested role is `Stopped`.
+    /// Whether the target role is `Stopped`.
     pub fn is_to_stop(&self) -> bool {
         self.target.as_deref() == Some("Stopped")
     }
 
-    /// The cluster is just starting it.
+    /// Whether the cluster is currently starting the resource.
     pub fn is_starting(&self) -> bool {
         self.role == "Starting" || self.pending.as_deref() == Some("Starting")
     }
 
-    /// The cluster is starting it, or does so once it has forgotten a failure. Not for the instances of a clone: one that is stopped may
-    /// have nowhere to run.
+    /// Whether the cluster is starting the resource, or will start it once a failure expires. Stopped clone instances
+    /// are excluded, because they may have nowhere to run.
     pub fn will_start(&self) -> bool {
         let down = self.failed || !self.is_up();
         self.is_starting() || (self.clone.is_none() && down && self.managed && !self.blocked && !self.is_to_stop())
     }
 
-    /// Whether it has the role that it has when it runs.
+    /// Whether the resource has the role expected of it when running.
     fn is_up(&self) -> bool {
         match (self.promotable, self.target.as_deref()) {
             (false, _) => self.role == "Started",
@@ -163,11 +161,9 @@ impl ResourceView {
 /// A failed action.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct FailureView {
-    /// Resource.
     pub resource: String,
     /// Action: `start`, `monitor`...
     pub task: String,
-    /// Where.
     pub node: String,
     /// What the agent returned (`error`, `not running`), or the status if it did not finish (`Timed Out`).
     pub result: String,
@@ -176,7 +172,7 @@ pub struct FailureView {
 }
 
 impl FailureView {
-    /// The failure in words.
+    /// Describes the failure for the user.
     pub fn words(&self) -> String {
         let reason = if self.reason.is_empty() { String::new() } else { format!(" ({})", self.reason) };
         format!("{} of {} failed on {}: {}{reason}", self.task, self.resource, self.node, self.result)
@@ -197,9 +193,9 @@ pub struct FencingView {
     pub action: String,
     /// `success`, `failed`, `pending`.
     pub status: String,
-    /// The node that executed it.
+    /// The node that executed the fencing action.
     pub delegate: String,
-    /// When, as Pacemaker writes it.
+    /// Completion time, in Pacemaker's format.
     pub completed: String,
 }
 
@@ -223,13 +219,10 @@ impl FencingView {
 /// A constraint that keeps a resource away from a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct BanView {
-    /// Its id.
     pub id: String,
-    /// Resource.
     pub resource: String,
-    /// Node.
     pub node: String,
-    /// Its score: negative; -1000000 means never.
+    /// The constraint's score, which is negative; -1000000 means never.
     pub weight: i64,
 }
 
@@ -296,9 +289,9 @@ impl ClusterView {
         })
     }
 
-    /// The last attempt to fence a node, if that has failed and still matters. Attempts that are under way don't count.
+    /// The last attempt to fence a node, if the attempt failed and is still relevant. Pending attempts are ignored.
     pub fn failed_fencing(&self, node: &str) -> Option<&FencingView> {
-        /// An attempt that was under way when a person confirmed the node as off ends within this time.
+        /// An attempt that was pending when an administrator confirmed the node as off ends within this time.
         const UNDER_WAY: SignedDuration = SignedDuration::from_mins(15);
         let mut ended = self.fencings.iter().filter(|it| it.target == node && it.status != "pending");
         let failed = ended.next().filter(|it| it.status == "failed")?;
@@ -310,7 +303,6 @@ impl ClusterView {
         (!is_settled).then_some(failed)
     }
 
-    /// A node by its name.
     pub fn node(&self, name: &str) -> Option<&NodeView> {
         self.nodes.iter().find(|node| node.name == name)
     }
@@ -472,7 +464,7 @@ fn how_to_clean(id: &str) -> String {
     format!("after fixing the cause: crm_resource --cleanup -r {id}")
 }
 
-/// Whether Pacemaker takes this value for true.
+/// Whether Pacemaker interprets this value as true.
 #[must_use]
 pub fn is_true(value: &str) -> bool {
     ["true", "1", "yes", "y", "on"].iter().any(|word| value.eq_ignore_ascii_case(word))

@@ -1,36 +1,36 @@
-//! What the comparison of a mirror's two copies has found: the first line of its record (docs/node-record.md).
+//! The result of comparing a mirror's two copies: the first line of the comparison record (docs/node-record.md).
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-/// A record's name is this and the DRBD resource.
+/// Prefix of a record's name; the DRBD resource name follows.
 pub const RECORD: &str = "copies-";
-/// The program on the nodes.
+/// Path of the comparison program on the nodes.
 pub const PROGRAM: &str = "/usr/local/sbin/hapair-copies";
-/// The copies are compared and repaired in blocks of so many bytes, which is a whole number of sectors on every disk.
+/// Block size in bytes for comparison and repair; a whole number of sectors on every disk.
 pub const BLOCK: u64 = 4096;
 
 /// The state of one mirror's comparison.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub struct Comparison {
-    /// Of the record.
+    /// Format version of the record.
     pub format: u32,
-    /// Counts the changes. If the nodes have different records, the higher one holds.
+    /// Incremented on every change. If the nodes' records differ, the higher revision wins.
     pub revision: u64,
-    /// When all of it was last compared.
+    /// When the whole mirror was last compared.
     pub compared: Option<Timestamp>,
-    /// When the oldest difference was found that has not been repaired.
+    /// When the oldest unrepaired difference was found.
     pub found: Option<Timestamp>,
-    /// How many blocks differ, as far as the record keeps them.
+    /// Number of differing blocks listed in the record.
     pub blocks: u64,
-    /// How many of those each node could not read.
+    /// How many of the differing blocks each node could not read.
     pub unreadable: [u64; 2],
-    /// More differs than the record keeps.
+    /// More blocks differ than the record lists.
     pub is_partial: bool,
-    /// How many blocks the last repair has left alone, since the guest had written them after the finding.
+    /// How many blocks the last repair skipped because the guest wrote them after the difference was found.
     pub rewritten: u64,
-    /// KiB that a `drbdadm verify` has marked, and that have been examined. DRBD keeps its marks until it reconnects.
+    /// KiB marked by `drbdadm verify` that have already been examined. DRBD keeps its marks until it reconnects.
     pub marked_kib: u64,
 }
 

@@ -1,6 +1,7 @@
-//! When a guest counts as one that keeps crashing. The VMs' agent, `hapair crash-check` and `hapair status` share these numbers.
+//! Thresholds for deciding that a guest is in a crash loop, shared by the VM resource agent, `hapair crash-check` and
+//! `hapair status`.
 
-/// After each run of this many crashes on one node, the peer is tried.
+/// After every run of this many crashes on one node, the guest is tried on the peer.
 pub const PER_NODE: usize = 3;
 
 /// Seconds for which a crash counts.

@@ -1,7 +1,7 @@
-//! What a block device holds, and who uses it. The rule that nothing is overwritten without consent is implemented here.
+//! The content and users of a block device. This module enforces the rule that nothing is overwritten without consent.
 //!
-//! [`probe`] is one shell function. It is a read, and it also guards every order that writes: such an order runs the same
-//! function again on the node, and continues only if the output is identical to the one that was judged.
+//! [`probe`] runs one read-only shell function. The function also guards every write command: the command repeats the
+//! probe on the node, and continues only if the output is identical to the output that was evaluated.
 
 mod holds;
 
@@ -10,7 +10,7 @@ pub use holds::{Consent, Evidence, Holds};
 use crate::node::Cmd;
 use crate::pair::drbd::Generation;
 
-/// Where records and backups are kept on a node.
+/// The directory on a node that stores records and backups.
 pub const STATE: &str = "/var/lib/hapair";
 
 /// The smallest usable device: on smaller ones `drbdmeta` 8.0 fails, and OCFS2 has no room.
@@ -26,16 +26,16 @@ pub const ERASE: &str = include_str!("device/erase.sh");
 /// The device to probe.
 #[derive(Debug, Clone, Copy)]
 pub struct Target<'a> {
-    /// Path from the answers.
+    /// Device path from the answers file.
     pub device: &'a str,
-    /// DRBD resource that may run on it.
+    /// The DRBD resource that may be running on the device.
     pub resource: &'a str,
     /// The resource's minor number, where it matters.
     pub minor: Option<u32>,
 }
 
 impl Target<'_> {
-    /// `$1` to `$4` of the function.
+    /// Arguments `$1` to `$4` of the shell function `probe`.
     fn args(&self) -> [String; 4] {
         let disk = split(self.device).map(|(disk, _)| disk).unwrap_or_default();
         [
@@ -47,13 +47,13 @@ impl Target<'_> {
     }
 }
 
-/// The read that probes a device.
+/// The read-only command that probes a device.
 pub fn probe(target: &Target<'_>) -> Cmd {
     Cmd::read_sh(&format!("{PROBE}\nprobe \"$@\"\n"), target.args())
 }
 
-/// An order that runs `script` only if the probe still prints the same as `seen`. In the script `$1` is the device, `$2` its
-/// disk, `$3` the resource, `$4` the minor, and `more` follows from `$5` on.
+/// A write command that runs `script` only if the probe's output still equals `seen`. In the script, `$1` is the
+/// device, `$2` its disk, `$3` the resource and `$4` the minor; `more` starts at `$5`.
 pub fn guarded(target: &Target<'_>, seen: &str, script: &str, more: &[&str]) -> Cmd {
     const GUARD: &str = r#"
 seen=$1; shift
@@ -91,9 +91,8 @@ pub fn split(device: &str) -> Option<(String, u32)> {
 pub struct Signature {
     /// `ext4`, `LVM2_member`, `drbd`, `gpt`...
     pub kind: String,
-    /// Its UUID; for DRBD the device UUID, which does not change as long as the metadata exists.
+    /// For DRBD, this is the device UUID, which does not change as long as the metadata exists.
     pub uuid: String,
-    /// Its label.
     pub label: String,
 }
 
@@ -107,31 +106,30 @@ pub struct Device {
     pub path: String,
     /// The path without symbolic links, `/dev/sda3`.
     pub real: String,
-    /// It exists and is a block device.
+    /// The path exists and is a block device.
     pub block: bool,
-    /// It exists and is something else.
+    /// The path exists but is not a block device.
     pub other: bool,
     /// Size in bytes.
     pub size: u64,
-    /// The kernel's name for its disk.
+    /// Kernel name of the disk that contains the device.
     pub disk: String,
     /// Write-protected.
     pub read_only: bool,
     /// `mounted on /srv`, `used as swap`, `held by dm-0`.
     pub uses: Vec<String>,
-    /// Our own DRBD resource runs on it.
+    /// hapair's own DRBD resource is running on the device.
     pub attached: bool,
-    /// Signatures.
     pub signatures: Vec<Signature>,
     /// The first MiB is not all zero.
     pub head: bool,
     /// The last MiB is not all zero.
     pub tail: bool,
-    /// Not all samples between them are zero.
+    /// At least one sample between the first and last MiB is not zero.
     pub middle: bool,
-    /// It could not be read.
+    /// The device could not be read.
     pub unreadable: bool,
-    /// Serials of its disk.
+    /// Serial numbers of the disk that contains the device.
     pub serials: Vec<String>,
     /// Names of the device and its disk under /dev/disk.
     pub names: Vec<String>,
@@ -139,7 +137,7 @@ pub struct Device {
     pub made: Option<String>,
     /// Device UUID of the peer's metadata, as recorded here.
     pub peer: Option<String>,
-    /// Names that the disk had when metadata was created: a consent by one of them has been used.
+    /// Names that the disk had when hapair created metadata on it. An erase consent with one of these names is used up.
     pub spent: Vec<String>,
     /// Generation identifiers of DRBD metadata that is not recorded here.
     pub generation: Option<Generation>,
@@ -154,7 +152,7 @@ pub struct Device {
 pub struct Table {
     /// The disk, `/dev/sda`; empty if there is none.
     pub disk: String,
-    /// Its size in bytes.
+    /// Disk size in bytes.
     pub size: u64,
     /// Version of `sfdisk`; empty if it isn't installed.
     pub sfdisk: String,
@@ -168,7 +166,7 @@ pub struct Table {
     pub bare: bool,
 }
 
-/// Reads the probe's output.
+/// Parses the probe's output.
 pub fn parse(text: &str) -> Device {
     let mut d = Device { raw: text.trim_end().to_owned(), ..Device::default() };
     let mut making = String::new();
@@ -223,7 +221,8 @@ pub fn parse(text: &str) -> Device {
     d
 }
 
-/// Whether a serial identifies one disk. Some drivers invent serials: a consent by `(null)` or `0000` would match every disk.
+/// Whether a serial number identifies a single disk. Some drivers report placeholders, and consent to erase `(null)` or
+/// `0000` would match every disk.
 pub(crate) fn names_one_disk(serial: &str) -> bool {
     let word = serial.to_ascii_lowercase();
     serial.starts_with(|c: char| c.is_ascii_alphanumeric())
@@ -281,7 +280,7 @@ mod tests {
             }
             assert!(said().contains(&format!("use={path} is open in process {}", std::process::id())), "{}", said());
             drop(file);
-            // A child that another test has forked meanwhile has it open until its exec.
+            // A child process forked by another test keeps the file open until the child calls exec.
             let said = std::iter::repeat_with(said).take(100).find(|said| !said.contains("use=")).unwrap();
             let device = parse(&said);
             assert!(device.table.bare && !device.unreadable, "{said}");

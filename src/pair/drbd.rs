@@ -8,7 +8,7 @@ pub use self::state::{Connection, DiskState, Role};
 use crate::change::Progress;
 use crate::node::{Cmd, Output};
 
-/// Minor of hapair's resource; there may be others.
+/// Minor number of hapair's DRBD resource. Other resources may exist.
 pub const MINOR: u32 = 0;
 
 /// The distance between the minor numbers of a VM's volumes: the first has the VM's number, such as 3, the others 1003, 2003...
@@ -38,7 +38,7 @@ pub struct Sync {
     pub eta_seconds: Option<u64>,
     /// KiB per second, if known.
     pub speed_kib: Option<u64>,
-    /// It makes no progress.
+    /// The resynchronisation is making no progress.
     pub stalled: bool,
 }
 
@@ -78,9 +78,9 @@ pub struct Device {
     pub sync: Option<Sync>,
     /// KiB that differ between the two sides; `None` if the module does not report it.
     pub out_of_sync_kib: Option<u64>,
-    /// Its I/O is frozen. Only `/proc/drbd` tells this and the next.
+    /// The device's I/O is frozen. Reported only by `/proc/drbd`.
     pub is_suspended: bool,
-    /// It has requests that are not finished.
+    /// The device has unfinished requests. Reported only by `/proc/drbd`.
     pub is_busy: bool,
 }
 
@@ -95,12 +95,12 @@ impl Device {
         self.connected() && self.disk == DiskState::UpToDate && self.peer_disk == DiskState::UpToDate
     }
 
-    /// A VM on it can migrate now: both nodes reach a good copy, whichever of them has it.
+    /// Whether a VM on this device can be live-migrated: both nodes can access an up-to-date copy, on either node.
     pub fn allows_migration(&self) -> bool {
         self.connection.is_settled() && (self.disk == DiskState::UpToDate || self.peer_disk == DiskState::UpToDate)
     }
 
-    /// Waiting won't bring both copies up to date: DRBD has given up the connection, or a disk.
+    /// Whether DRBD has dropped the connection or a disk, so that waiting won't bring both copies up to date.
     pub fn needs_repair(&self) -> bool {
         self.connection == Connection::StandAlone || self.disk.is_lost() || self.peer_disk.is_lost()
     }
@@ -246,7 +246,7 @@ pub struct View {
     pub gi: Option<Generation>,
 }
 
-/// The read for [`view`]. It covers only this resource, whatever others exist.
+/// The query whose output [`view`] parses. Covers only this resource, even if others exist.
 pub fn look(resource: &str, minor: u32) -> Cmd {
     const LOOK: &str = r#"
 [ -r /proc/drbd ] || exit 0
@@ -298,7 +298,7 @@ pub fn view(output: &Output, resource: &str, minor: u32) -> View {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Generation([u64; 4]);
 
-/// Without the bit for the role.
+/// Omits the role bit.
 impl std::fmt::Display for Generation {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&self.0.map(|id| format!("{:016X}", id & !1)).join(":"))
@@ -327,7 +327,7 @@ impl Generation {
         self.0[0] == 4
     }
 
-    /// Both belong to the same data: they are equal, or one is an ancestor of the other.
+    /// Whether both generations belong to the same data: they are equal, or one is an ancestor of the other.
     pub fn related(&self, peer: &Generation) -> bool {
         let empty = |g: &Generation| g.0[0] & !1 == 0;
         !self.fresh() && !peer.fresh() && !empty(self) && !empty(peer) && !self.split_from(peer)

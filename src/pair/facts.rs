@@ -1,8 +1,8 @@
 //! The facts about a node, read in one round trip. They are independent of the steps and of the other node.
 //!
-//! [`reads`] returns the commands, [`judge`] turns their outputs into [`Facts`]. Both are pure, so the wizard, which asks the
-//! user, and `preflight`, which compares two nodes, use the same survey. `Setup::survey` runs it on both nodes at once. All
-//! types are plain data.
+//! [`reads`] returns the commands, and [`judge`] turns their outputs into [`Facts`]. Both functions are pure, so the
+//! wizard and `preflight` can share this survey. `Setup::survey` runs the survey on both nodes at once. All types are
+//! plain data.
 //!
 //! | for | use |
 //! |---|---|
@@ -12,7 +12,7 @@
 //! | the machine | [`Facts::identity`], [`Facts::cpu`], [`Facts::memory_mib`], [`Facts::virtualization`] |
 //! | what already exists | [`Facts::presence`], [`Facts::software`], [`Facts::firewall`] |
 //!
-//! If a tool is missing, its facts are empty or `None`. That is no error: a node of 2007 simply has fewer facts.
+//! If a tool is missing, its facts are empty or `None`. That is not an error: a node from 2007 simply has fewer facts.
 
 pub mod clock;
 pub mod cpu;
@@ -81,7 +81,7 @@ const WATCHDOG_TEST: &str = "/var/lib/hapair/watchdog-test";
 /// The facts about a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Facts {
-    /// Text of /etc/os-release; of /etc/lsb-release where there is none.
+    /// Content of /etc/os-release, or of /etc/lsb-release if os-release is missing.
     pub os_release: String,
     /// The release in one line.
     pub release: String,
@@ -93,19 +93,17 @@ pub struct Facts {
     pub kernel: kernel::Kernel,
     /// What distinguishes this machine from others.
     pub identity: identity::Identity,
-    /// `xen` when it runs under Xen; otherwise empty.
+    /// `xen` if the node runs under Xen; otherwise empty.
     pub hypervisor: String,
-    /// It is Xen's privileged domain.
+    /// The node is Xen's privileged domain.
     pub dom0: bool,
-    /// The virtualization it runs in: `none` on bare metal, `kvm`, `qemu`, `uml`, `xen`...
+    /// The virtualization that the node itself runs in: `none` on bare metal, `kvm`, `qemu`, `uml`, `xen`...
     pub virtualization: String,
-    /// The processor.
     pub cpu: cpu::Cpu,
-    /// Memory of the kernel in MiB: under Xen that of dom0.
+    /// Memory available to the kernel in MiB; under Xen, the memory of dom0.
     pub memory_mib: u64,
     /// Memory of the whole machine in MiB, as far as it can be determined.
     pub machine_memory_mib: u64,
-    /// The clock.
     pub clock: clock::Clock,
     /// Network interfaces, without the loopback.
     pub links: Vec<link::Link>,
@@ -113,27 +111,27 @@ pub struct Facts {
     pub disks: Vec<disk::Disk>,
     /// Logical volumes, RAIDs and other devices on top of disks.
     pub volumes: Vec<disk::Volume>,
-    /// What already exists.
+    /// Cluster software and configuration already present on the node.
     pub presence: presence::Presence,
     /// An install has set up the alerts.
     pub has_alerts: bool,
-    /// An install has set up the checks of guests.
+    /// An install has set up the guest health checks.
     pub has_checks: bool,
-    /// It watches a UPS.
+    /// The node monitors a UPS.
     pub has_ups: bool,
     /// An install has set up the web page.
     pub has_web: bool,
     /// An install has set up the backups.
     pub has_backup: bool,
-    /// It is set up for a witness.
+    /// The node is configured to use a witness.
     pub has_witness: bool,
-    /// Its watchdog has been tested for fencing without a shared disk.
+    /// The node's watchdog has been tested for fencing without a shared disk.
     pub has_watchdog: bool,
     /// UUIDs and machine types of VMs.
     pub vm_identities: vm_identity::VmIdentities,
-    /// The package manager, and the disk space it has.
+    /// The package manager, and the disk space available to it.
     pub software: software::Software,
-    /// How the installer has left it.
+    /// System settings left by the OS installer.
     pub setup: setup::SystemSetup,
     /// The packet filter.
     pub firewall: firewall::Firewall,
@@ -150,7 +148,7 @@ impl Facts {
         format!("{}, Linux {} {under}, {} MiB", self.release, self.kernel.release, self.memory_mib)
     }
 
-    /// Whether libvirt would take both machines for the same one, and refuse every migration.
+    /// Whether libvirt would mistake the two machines for the same host, and refuse every migration.
     pub fn has_host_uuid_of(&self, other: &Self) -> bool {
         let [own, others] =
             [self, other].map(|it| it.vm_identities.host_uuid.as_ref().unwrap_or(&it.identity.dmi_uuid));
@@ -184,7 +182,7 @@ impl Facts {
         Some((&volume.path, volume.bytes))
     }
 
-    /// Logical sector size in bytes of a device in the answers, which may be yet to be created.
+    /// Logical sector size in bytes of a device in the answers file. The device need not exist yet.
     pub fn sector_size(&self, device: &str) -> Option<u64> {
         let of_volume = || {
             let (path, _) = self.device_size(device)?;
@@ -193,8 +191,8 @@ impl Facts {
         self.place(device).map(|(disk, _)| disk.sector).or_else(of_volume).filter(|bytes| *bytes > 0)
     }
 
-    /// The port on which its sshd listens at an address, if it is not 22. `reach` is the login used from here; its port is used
-    /// for a node that does not report the port itself.
+    /// The port on which the node's sshd listens at `address`, if not 22. If the node does not report the port, the
+    /// port of `reach`, the login that hapair uses, is the fallback.
     pub fn other_ssh_port(&self, address: Ipv4Addr, reach: &Reach) -> Option<u16> {
         let typed = if let Reach::Ssh { port, .. } = reach { *port } else { None };
         self.presence.ssh_port(address).or(typed).filter(|port| *port != presence::USUAL_SSH_PORT)
@@ -205,7 +203,8 @@ impl Facts {
         self.disks.iter().find_map(|disk| Some((disk, disk.parts.iter().find(|part| part.is(path))?)))
     }
 
-    /// The disk of a device in the answers, and the partition, unless it is yet to be created or the whole disk is meant.
+    /// The disk and partition of a device in the answers file. The partition is `None` if it does not exist yet, or if
+    /// the device is a whole disk.
     pub fn place(&self, device: &str) -> Option<(&disk::Disk, Option<&disk::Part>)> {
         if let Some((disk, part)) = self.partition(device) {
             return Some((disk, Some(part)));
@@ -228,7 +227,7 @@ impl Facts {
     }
 }
 
-/// The commands of one part of the survey. The part takes as many outputs as it has commands.
+/// Returns the commands of one part of the survey. The part's parser consumes one output per command.
 type Reads = fn() -> Vec<Cmd>;
 
 /// How much of a node is read.
@@ -271,18 +270,12 @@ pub fn reads_of(depth: Depth) -> Vec<Cmd> {
     PARTS.iter().filter(|(_, least)| *least <= depth).flat_map(|(part, _)| part()).collect()
 }
 
-/// Facts from the outputs of [`reads`].
-///
-/// # Errors
-/// When the node does not even report its kernel.
+/// Parses the outputs of [`reads`]. Fails if the node does not even report its kernel.
 pub fn judge(outputs: &[Output]) -> Result<Facts> {
     judge_of(Depth::Whole, outputs)
 }
 
-/// Facts from the outputs of [`reads_of`]; everything that was not read is empty.
-///
-/// # Errors
-/// As [`judge`].
+/// Like [`judge`], for the outputs of [`reads_of`]. Facts that were not read are empty.
 pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
     let mut rest = outputs;
     let [clock, machine, kernel, links, presence, vms, software, setup, firewall, disks] =
@@ -379,7 +372,7 @@ impl Facts {
     }
 }
 
-/// What the commands of one part printed; nothing for those that were not run.
+/// The standard output of each command of one survey part; empty for commands that were not run.
 fn texts<const N: usize>(outputs: &[Output]) -> [String; N] {
     std::array::from_fn(|index| outputs.get(index).map(Output::text).unwrap_or_default())
 }

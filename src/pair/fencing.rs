@@ -1,4 +1,4 @@
-//! Proofs of fencing: their records on both nodes, and the configuration for which a proof is valid.
+//! Fencing proofs: their records on both nodes, and the configuration for which a proof is valid.
 //!
 //! A device that answers its monitor may still switch off the wrong machine, or none. Fencing is proved only when one node
 //! has really switched off the other, and only for the configuration at that time.
@@ -30,28 +30,30 @@ pub type Fields = BTreeMap<String, String>;
 pub struct Proof {
     /// The node that was switched off.
     pub victim: String,
-    /// The node that ordered it.
+    /// The node that requested the fencing.
     pub by: String,
     /// The fencing method in the answers.
     pub method: String,
-    /// hapair did not order it: the cluster fenced the node by itself after the cluster link was cut.
+    /// The cluster fenced the node on its own after the cluster link was cut; hapair did not request the fencing.
     pub cut: bool,
-    /// When: RFC 3339, UTC.
+    /// Time of the proof: RFC 3339, UTC.
     pub date: String,
-    /// Seconds from the order, or from cutting the link, until the cluster reported success; `None` if the run ended before that.
+    /// Seconds from the fencing request, or from cutting the link, until the cluster reported success; `None` if the
+    /// run ended earlier.
     pub seconds: Option<u64>,
     /// Seconds that the fencing devices themselves took; `None` in older records.
     pub device_seconds: Option<u64>,
-    /// Seconds from the order until both nodes were healthy again.
+    /// Seconds from the fencing request until both nodes were healthy again.
     pub whole_after: Option<u64>,
     /// The victim's boot id before it was switched off.
     pub old_boot: String,
     /// The victim's boot id afterwards.
     pub new_boot: String,
-    /// The victim's machine id; empty in older records. machine-id(5) asks not to publish it.
+    /// The victim's machine id; empty in older records. Not serialized, because machine-id(5) treats the id as
+    /// confidential.
     #[serde(skip)]
     pub machine: String,
-    /// The fencing configuration for which it is valid, as returned by [`Configuration::text`].
+    /// The fencing configuration for which the proof is valid, as returned by [`Configuration::text`].
     pub configuration: String,
 }
 
@@ -80,7 +82,7 @@ impl Proof {
         if !self.machine.is_empty() {
             return self.machine == victim.machine;
         }
-        // Only that machine has its own record of the proof, or of the attempt that led to it.
+        // Only the fenced machine has its own record of the proof, or of the attempt that led to the proof.
         victim.proofs.get(&self.victim) == Some(self)
             || victim.boot == self.new_boot
             || victim.attempts.get(&self.victim).is_some_and(|attempt| attempt.get("old-boot") == Some(&self.old_boot))
@@ -105,7 +107,7 @@ impl Proof {
         ])
     }
 
-    /// The proof in words: `node2 by node1 on 2026-..., method ipmi, with the cluster link cut, 24 s`.
+    /// Describes the proof: `node2 by node1 on 2026-..., method ipmi, with the cluster link cut, 24 s`.
     pub fn words(&self) -> String {
         let took = match (self.seconds, self.whole_after) {
             (Some(seconds), Some(whole)) => format!(", {seconds} s, healthy again after {whole} s"),
@@ -126,26 +128,24 @@ impl Proof {
 /// The record that the user skipped the proof.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Skipped {
-    /// When.
     pub date: String,
-    /// The fencing configuration to which it applies, as returned by [`Configuration::text`].
+    /// The fencing configuration for which the proof was skipped, as returned by [`Configuration::text`].
     pub configuration: String,
 }
 
-/// What one node has recorded.
+/// The fencing records stored on one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Kept {
     /// The node's boot id.
     pub boot: String,
-    /// Its machine id.
     pub machine: String,
-    /// Its uptime in seconds.
+    /// The node's uptime in seconds.
     pub uptime: u64,
-    /// Its clock.
+    /// The node's current time.
     pub now: String,
     /// Id of the install.
     pub install: String,
-    /// The pair has a witness, and the node does not ask for its vote yet.
+    /// The pair has a witness, but the node does not request the witness's vote yet.
     pub lacks_vote: bool,
     /// Proofs, by the name of the victim.
     pub proofs: BTreeMap<String, Proof>,
@@ -155,7 +155,7 @@ pub struct Kept {
     pub skipped: Option<Skipped>,
 }
 
-/// The read of what a node has recorded.
+/// The query for a node's fencing records.
 pub fn look() -> Cmd {
     Cmd::read_sh(LOOK, [] as [&str; 0])
 }
@@ -195,12 +195,12 @@ pub fn parse(output: &Output) -> Kept {
     kept
 }
 
-/// The order that atomically writes the record `name` in /var/lib/hapair, and then removes the record `instead`.
+/// The command that atomically writes the record `name` in /var/lib/hapair, and then removes the record `instead`.
 pub fn keep(name: &str, text: &str, instead: &str) -> Cmd {
     Cmd::write_sh(KEEP, [name, text, instead])
 }
 
-/// The same for a text that must be on no command line.
+/// Like [`keep`], but passes the text on standard input so that it appears on no command line.
 pub fn keep_secret(name: &str, text: String) -> Cmd {
     Cmd::write_sh(&format!("set -- \"$1\" \"$(cat)\n\" ''\n{KEEP}"), [name]).stdin(text).secret(true)
 }

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 
 pub use password::masked;
 
-/// On a node with Xen: runs pygrub without root's rights.
+/// Path of the wrapper that runs pygrub without root privileges on a Xen node.
 pub const PYGRUB: &str = "/usr/local/sbin/hapair-pygrub";
 
 /// The format of a configuration.
@@ -38,11 +38,12 @@ pub enum Language {
 /// Something that a VM needs from its host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Need {
-    /// Data that the guest writes, so it must be on the shared mount: what it is, and its path.
+    /// Data that the guest writes, which must be on the shared mount. Contains a description and the path.
     Data(&'static str, String),
-    /// A file that is only read, so it must be on the shared mount or identical on both nodes: what it is, and its path.
+    /// A read-only file, which must be on the shared mount or identical on both nodes. Contains a description and the
+    /// path.
     File(&'static str, String),
-    /// A file that is created when the VM starts, in a directory that must exist: what it is, and its path.
+    /// A file that is created when the VM starts, so its directory must exist. Contains a description and the path.
     Made(&'static str, String),
     /// A bridge; empty for Xen's default.
     Bridge(String),
@@ -54,32 +55,31 @@ pub enum Need {
     Processor(String),
     /// A machine type of QEMU.
     Machine(String),
-    /// A hypervisor that accepts this configuration, which has no passwords.
+    /// The hypervisor must accept this configuration, which contains no passwords.
     Accepted(Language, String),
-    /// The name or UUID of an imported guest, which no domain that libvirt itself keeps may have.
+    /// The name or UUID of an imported guest. No domain defined in libvirt itself may use the same value.
     Identity(String),
     /// The processor of the node that the VM starts on, with all its features.
     NodesProcessor,
-    /// An address on which the VM's screen or ports listen.
+    /// An address on which the VM's display or ports listen.
     Address(String),
-    /// Something that binds the VM to its node, in words: `a PCI device of the host (0000:03:00.0)`.
+    /// Describes something that ties the VM to one node: `a PCI device of the host (0000:03:00.0)`.
     Bound(String),
-    /// Something that works but deserves a hint: the problem, and what to do.
+    /// Something that works but deserves a hint. Contains the problem and the remedy.
     Advice(String, &'static str),
 }
 
 /// The relevant content of a configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Guest {
-    /// Its name.
     pub name: Option<String>,
-    /// Its UUID, if it has one of its own.
+    /// The UUID, if the configuration sets one.
     pub uuid: Option<String>,
     /// Memory in MiB.
     pub memory_mib: Option<u64>,
-    /// MAC addresses of its network cards, in lower case.
+    /// MAC addresses of the guest's network interfaces, in lower case.
     pub macs: Vec<String>,
-    /// What it needs from its host, in the order of the text.
+    /// What the guest needs from its host, in configuration order.
     pub needs: Vec<Need>,
 }
 
@@ -95,7 +95,7 @@ impl Guest {
         }
     }
 
-    /// Why the cluster can't run it: its name differs, or its data is not accessible to the other node.
+    /// Why the cluster can't run the guest: its name is not `name`, or its data is not accessible to the other node.
     pub fn complaint(&self, name: &str, mount: &str) -> Option<String> {
         match &self.name {
             Some(own) if own == name => {}

@@ -1,10 +1,10 @@
-//! The table from which a node knows how to ask its guests whether they work. The step `health` writes it.
+//! The table that tells a node how to check the health of its guests. The `health` step writes the table.
 
 use serde::{Deserialize, Serialize};
 
 use crate::answers::GuestCheck;
 
-/// Where it is, as JSON.
+/// Path of the table, which is JSON.
 pub const TABLE: &str = "/etc/hapair/guest-checks.json";
 
 /// All checks of a pair.
@@ -19,12 +19,11 @@ pub struct Table {
 /// A VM with a check.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Guest {
-    /// Its name.
     pub vm: String,
-    /// What it has to answer.
+    /// The check that the guest must pass.
     pub check: GuestCheck,
-    /// The DRBD minor of its first disk.
+    /// The DRBD minor of the VM's first disk.
     pub minor: u32,
-    /// Another VM comes after it.
+    /// Another VM is configured to start after this VM.
     pub is_awaited: bool,
 }

@@ -1,4 +1,4 @@
-//! What counts as healthy. `status`, the drill, the operations and the steps of the install all judge by this.
+//! The definition of healthy, shared by `status`, the drill, the operations and the install steps.
 
 use serde::Serialize;
 
@@ -17,7 +17,7 @@ pub struct Mount {
     pub device: String,
     /// `ocfs2`.
     pub kind: String,
-    /// It is read-only: OCFS2 switches to that after an error.
+    /// The mount is read-only, as OCFS2 becomes after an error.
     pub read_only: bool,
 }
 
@@ -35,7 +35,7 @@ impl Mount {
         })
     }
 
-    /// Whether VMs can run from it.
+    /// Whether VMs can run from this mount.
     pub fn usable(&self) -> bool {
         self.kind == "ocfs2" && !self.read_only
     }
@@ -51,7 +51,7 @@ pub fn cluster_view(output: &Output) -> Result<ClusterView, String> {
     }
 }
 
-/// A mirror's connection and disks in words, unless it is connected and has two good copies.
+/// Describes a mirror's connection and disk states; `None` if the mirror is connected and both copies are up to date.
 pub fn degraded(device: &Device) -> Option<String> {
     (!device.whole()).then(|| format!("{} and {}/{}", device.connection, device.disk, device.peer_disk))
 }
@@ -60,16 +60,14 @@ pub fn degraded(device: &Device) -> Option<String> {
 const MIRRORS: &str = r"cat /proc/drbd 2>/dev/null
 sed -n 's/.* minor \([0-9]*\);.*/own=\1/p' /etc/drbd.d/vm-*.res 2>/dev/null || :";
 
-/// The reads for [`node_ready`].
+/// The queries for [`node_ready`].
 pub fn reads() -> Reads {
     let cluster = "pidof corosync pacemakerd >/dev/null 2>&1 || exit 7; crm_mon -1 --output-as=xml";
     vec![("drbd", Cmd::read_sh(MIRRORS, [""; 0])), ("cluster", Cmd::read_sh(cluster, [""; 0]))]
 }
 
-/// Whether everything that a node has so far is healthy, so that an install may go on to its peer.
-///
-/// # Errors
-/// What is missing, in words.
+/// Checks that everything installed on a node so far is healthy, so that an install may continue with the peer. The
+/// error describes what is missing.
 pub fn node_ready(outputs: &Outputs) -> Result<(), String> {
     // Only our own mirrors count: we don't wait for other DRBD resources on the node.
     let text = outputs["drbd"].text();

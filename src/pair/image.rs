@@ -11,7 +11,7 @@ use crate::pair::device::bytes;
 /// Shell functions that find the files that an image refers to.
 pub const OTHER_FILES: &str = include_str!("image/other_files.sh");
 
-/// The read for [`File::parse`]. `$1` is the file, or empty. For a VM's disk, use [`Reading::read`].
+/// The script whose output [`File::parse`] parses. `$1` is the file, or empty. For a VM's disk, use [`Reading::read`].
 pub const READ: &str =
     concat!(include_str!("image/other_files.sh"), include_str!("image/snapshots.sh"), include_str!("image/read.sh"));
 
@@ -32,7 +32,7 @@ pub enum Format {
 
 use Format::{Archive, Cd, Disk, Other, Packed};
 
-/// Signatures at the beginning of a file, in hexadecimal or as text. A longer one comes before any that it starts with.
+/// Signatures at the start of a file. A longer signature must come before any signature that is its prefix.
 const MARKS: &[(&[u8], Format)] = &[
     (b"QFI\xfb\0\0\0\x01", Disk("qcow", "qcow")),
     (b"QFI\xfb", Disk("qcow2", "qcow2")),
@@ -58,7 +58,7 @@ const MARKS: &[(&[u8], Format)] = &[
     (b"7z\xbc\xaf\x27\x1c", Archive("7z", &["7z", "x"], &[])),
     (b"Rar!\x1a\x07", Archive("rar", &["unrar", "x"], &[])),
     (b"VMA\0", Archive("vma (Proxmox VE)", &["vma", "extract"], &[])),
-    // Version 1 is the one that QEMU opens for a guest.
+    // LUKS version 1 is the version that QEMU decrypts for a guest.
     (b"LUKS\xba\xbe\0\x01", ENCRYPTED),
     (b"MSWIM\0\0\0", Other("a Windows installation image (WIM)")),
     (b"hsqs", Other("a SquashFS, the content of a live CD")),
@@ -71,30 +71,29 @@ const MARKS: &[(&[u8], Format)] = &[
 /// A file, as [`READ`] describes it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct File {
-    /// Its size.
     pub bytes: u64,
     head: Vec<u8>,
     cd: Vec<u8>,
-    /// The size that an ISO 9660 says it has.
+    /// The size declared in the ISO 9660 header.
     cd_bytes: u64,
     tail: Vec<u8>,
     /// The beginning of what a compressed file contains.
     inner: Vec<u8>,
-    /// The image that an incremental one is based on, if it is missing.
+    /// The base image of an incremental image, if the base is missing.
     without: Option<String>,
-    /// A file beside it that has what was written later.
+    /// A snapshot file next to the image that contains later writes.
     snapshot: Option<String>,
-    /// It has only differences, and does not tell QEMU to what.
+    /// The image contains only differences, and does not name a base image that QEMU can use.
     is_partial: bool,
-    /// The files that it refers to, each with the offset of the member of an OVA that does, or 0.
+    /// The files that the image refers to, each with the offset of the referring OVA member, or 0.
     others: Vec<(u64, String)>,
-    /// It is taken for a raw disk, whatever it contains.
+    /// The file is treated as a raw disk, regardless of its content.
     raw: bool,
     members: Vec<Member>,
     encrypted: bool,
     /// Size of the disk according to qemu-img.
     disk: Option<u64>,
-    /// Something writes to it, such as a running guest.
+    /// A process, such as a running guest, is writing to the file.
     pub used: bool,
 }
 
@@ -103,7 +102,7 @@ pub struct File {
 struct Member {
     offset: u64,
     bytes: u64,
-    /// Its first bytes, decompressed.
+    /// The member's first bytes, decompressed.
     head: Vec<u8>,
     gzip: bool,
     name: String,
@@ -118,7 +117,7 @@ pub struct DiskSource {
     pub unpack: &'static [&'static str],
     /// Offset and size of the disk image in an OVA.
     pub part: Option<(u64, u64)>,
-    /// Size of the disk, if it can be told without decompressing the file.
+    /// Size of the disk, if it is known without decompressing the file.
     pub bytes: Option<u64>,
 }
 
@@ -167,17 +166,17 @@ impl File {
         })
     }
 
-    /// Whether it is text, and may be the configuration of a guest.
+    /// Whether the file is text, and so may be a guest configuration.
     pub fn is_text(&self) -> bool {
         matches!(self.format(), Some(TEXT | CONFIGURATION))
     }
 
-    /// The name of the descriptor, if it is an OVA.
+    /// The name of the descriptor, if the file is an OVA.
     pub fn descriptor(&self) -> Option<&str> {
         self.members.iter().map(|member| member.name.as_str()).find(|name| name.to_lowercase().ends_with(".ovf"))
     }
 
-    /// Its format; `None` for a raw disk image.
+    /// The file's format; `None` for a raw disk image.
     pub fn format(&self) -> Option<Format> {
         if self.raw {
             return (1..=LARGEST_TEXT).contains(&self.bytes).then_some(TEXT);
@@ -202,18 +201,12 @@ impl File {
         end.into_iter().chain([&self.head[..]]).find(|bytes| bytes.starts_with(b"conectix"))
     }
 
-    /// How to read the disk in it.
-    ///
-    /// # Errors
-    /// When it contains no disk, or one that can't be read.
+    /// How to read the disk in the file. Fails if the file contains no disk, or a disk that can't be read.
     pub fn disk(&self, path: &str) -> Result<DiskSource, Problem> {
         self.disk_in(path, None)
     }
 
-    /// Whether it is a CD or a DVD.
-    ///
-    /// # Errors
-    /// What it is instead.
+    /// Checks that the file is a CD or DVD image. The error describes what the file is instead.
     pub fn require_cd(&self, path: &str) -> Result<(), Problem> {
         let (what, next) = match self.format() {
             Some(Cd) if self.cd_bytes > self.bytes => ("truncated", "download it again"),
@@ -228,10 +221,7 @@ impl File {
         Err((format!("{path} ({}) is {what}", bytes(self.bytes)), next.to_owned()))
     }
 
-    /// As [`File::disk`]; of an OVA, the disk in the file with this name.
-    ///
-    /// # Errors
-    /// As [`File::disk`].
+    /// Like [`File::disk`]; for an OVA, `member` selects the disk by file name.
     pub fn disk_in(&self, path: &str, member: Option<&str>) -> Result<DiskSource, Problem> {
         let problem = |what: &str, next: &str| Err((format!("{path} ({}) {what}", bytes(self.bytes)), next.to_owned()));
         if let Some(base) = &self.without {
@@ -374,7 +364,7 @@ impl File {
 const TEXT: Format = Other("a text file, perhaps the error page of a failed download");
 const CONFIGURATION: Format = Other("the configuration of a guest");
 const ENCRYPTED: Format = Other("encrypted with LUKS");
-/// No disk is that small, but a configuration in any encoding may be.
+/// Files up to this size count as text: no disk is this small, but a configuration in any encoding may be.
 const LARGEST_TEXT: u64 = 64 << 10;
 const VHD: Format = Disk("VHD (Hyper-V, Xen)", "vpc");
 

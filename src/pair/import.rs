@@ -1,94 +1,92 @@
-//! What `hapair vm import` and its job on the first node tell each other.
+//! The data exchanged between `hapair vm import` and its job on the first node.
 
 use serde::{Deserialize, Serialize};
 
 use super::cluster::ClusterView;
 
-/// The word after `hapair` that leads to the jobs of an import.
+/// The `hapair` subcommand that runs import jobs.
 pub const COMMAND: &str = "import-node";
-/// With the program.
+/// The program name followed by [`COMMAND`].
 pub const PROGRAM: [&str; 2] = ["hapair", COMMAND];
-/// The `kind` of such a job.
+/// The `kind` of an import job.
 pub const JOB: &str = "import";
 
-/// A guest of another host.
+/// A guest on another host that could be imported.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Candidate {
-    /// What its host knows it by: a UUID, a number, or the path of its `.vmx`.
+    /// The guest's id on the source host: a UUID, a number, or the path of its `.vmx`.
     pub id: String,
-    /// Its name there.
+    /// The guest's name on the source host.
     pub name: String,
     /// `running`, `off` or `suspended`.
     pub state: String,
-    /// A cut-over has kept it from starting again.
+    /// A cut-over has disabled the guest, so that it can't start again on the source host.
     pub is_disabled: bool,
-    /// The command for its host that undoes this.
+    /// The command that re-enables the guest on the source host.
     pub way_back: String,
-    /// As a libvirt domain.
+    /// The guest's configuration as a libvirt domain.
     pub definition: String,
-    /// In the order of that.
+    /// In the order in which `definition` lists them.
     pub disks: Vec<Disk>,
-    /// Where its UEFI variables are, if they fit the nodes' firmware.
+    /// Location of the guest's UEFI variables, if they are compatible with the nodes' firmware.
     pub uefi_variables: Option<String>,
-    /// The volume or file with the state of its TPM, if the nodes' swtpm can use that state.
+    /// The volume or file with the guest's TPM state, if the nodes' swtpm can use that state.
     #[serde(default)]
     pub tpm_state: Option<String>,
-    /// The MAC address and the name in Linux of each card whose name the new hardware would change.
+    /// The MAC address and Linux name of each network interface that the new hardware would rename.
     #[serde(default)]
     pub card_names: Vec<(String, String)>,
     /// What will be different, each as a sentence.
     pub changes: Vec<String>,
-    /// Why it can't be imported now.
+    /// Reasons why the guest can't currently be imported.
     pub obstacles: Vec<String>,
 }
 
-/// A disk of such a guest.
+/// A disk of a [`Candidate`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Disk {
-    /// Its path, or its volume in Proxmox.
+    /// The disk's path, or its volume in Proxmox.
     pub volume: String,
-    /// As its host reads it. A guest can make a raw disk look like anything.
+    /// The format that the source host uses. Detection would be unsafe, since a guest can make a raw disk look like any
+    /// format.
     pub format: String,
-    /// The id of its device in the running QEMU.
+    /// The id of the disk's device in the running QEMU.
     pub device: String,
-    /// Its size.
     pub bytes: u64,
 }
 
 /// What is imported.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Import {
-    /// As the user has named it.
+    /// The source host, as the user named it.
     pub host: String,
-    /// As it was when the job began.
+    /// The guest as it was when the job started.
     pub guest: Candidate,
-    /// For its cards, as the user has named them.
+    /// The bridges that the user chose for the guest's network interfaces.
     pub bridges: Vec<String>,
 }
 
-/// What a job does after it has brought the copy up to date.
+/// What a job does after bringing the copy up to date.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Goal {
-    /// Nothing.
+    /// Only copy.
     Copy,
-    /// It boots snapshots with this definition.
+    /// Boot snapshots of the copy with this definition.
     Test(String),
-    /// It shuts the original down, and copies the rest.
+    /// Shut the original down, and copy the remaining changes.
     CutOver,
-    /// It copies nothing, and lets the original's QEMU forget the import.
+    /// Copy nothing, and remove the import's state from the original's QEMU.
     Discard,
 }
 
 /// The input of a job.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Order {
-    /// From where.
     pub import: Import,
-    /// How far.
     pub goal: Goal,
     /// Seconds for the test's boot, or the original's shutdown.
     pub timeout: u64,
-    /// The number and the device of each volume here.
+    /// The number and local device of each volume.
     pub targets: Vec<(u32, String)>,
 }
 
@@ -99,7 +97,7 @@ impl Order {
     }
 }
 
-/// Why the cluster would not start a new VM now. A cut-over would then leave its guest off.
+/// Why the cluster would not start a new VM at the moment. A cut-over would then leave the guest off.
 pub fn why_nothing_starts(cluster: &ClusterView) -> Option<String> {
     let why = if !cluster.quorum {
         "it has no quorum"
@@ -117,20 +115,20 @@ pub fn why_nothing_starts(cluster: &ClusterView) -> Option<String> {
     Some(format!("the cluster would not start the VM: {why}"))
 }
 
-/// How far an import is; docs/node-record.md has the format.
+/// The progress of an import; docs/node-record.md describes the format.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Record {
-    /// [`Self::FORMAT`], or that of an earlier release.
+    /// [`Self::FORMAT`], or the format of an earlier release.
     pub format: u32,
-    /// From where.
     pub import: Import,
-    /// The copy counts only while the source still has this: the name of QEMU's bitmaps, or the times of a stopped guest's files.
+    /// The copy is valid only while the source still matches this value: the name of QEMU's bitmaps, or the timestamps
+    /// of a stopped guest's files.
     pub basis: String,
     /// For each disk, the bytes from its start that have been copied once.
     pub copied: Vec<u64>,
-    /// The original's QEMU saves its last writes when it ends.
+    /// The original's QEMU saves its last writes when it exits.
     pub is_tracked: bool,
-    /// The original is off, and the copy equal to it.
+    /// The original is off, and the copy is identical to it.
     pub is_complete: bool,
 }
 
@@ -138,7 +136,7 @@ impl Record {
     /// Format 1 lacks the guest's `tpm_state`.
     pub const FORMAT: u32 = 2;
 
-    /// Its name in the first node's record.
+    /// The name of a VM's import record on the first node.
     pub fn name(vm: &str) -> String {
         format!("import-of-{vm}")
     }

@@ -10,16 +10,15 @@ use crate::node::{Cmd, Output};
 
 /// The volume group that hapair creates on a node's device.
 pub const GROUP: &str = "hapair";
-/// Its thin pool.
+/// The thin pool in [`GROUP`].
 pub const POOL: &str = "pool";
 /// Tag of a volume that has no DRBD metadata yet, so nothing was ever written to it.
 pub const NEW: &str = "hapair-new";
-/// Tag of a clone's volume until the snapshots on both nodes are known to be of the same moment.
+/// Tag of a clone's volume until the snapshots on both nodes are known to be from the same point in time.
 pub const CLONING: &str = "hapair-cloning";
 /// Tag of a volume to which an image still has to be copied.
 pub const EMPTY: &str = "hapair-empty";
-/// The share of the pool that the disks may take when they are full, in percent. The rest is for snapshots: a full pool stops
-/// all VMs.
+/// The percentage of the pool that fully allocated disks may use. The rest is for snapshots: a full pool stops all VMs.
 pub const PROMISED: u64 = 80;
 
 const LOOK: &str = include_str!("lvm.sh");
@@ -41,7 +40,7 @@ fn whole_percent(text: &str) -> u8 {
     whole.parse::<u8>().map_or(0, |percent| percent.saturating_add(more).min(100))
 }
 
-/// The read for [`Lvm::parse`]. `device` may be empty if only the volumes are needed.
+/// The query whose output [`Lvm::parse`] parses. `device` may be empty if only the volumes are needed.
 pub fn look(device: &str) -> Cmd {
     Cmd::read_sh(LOOK, [device, GROUP])
 }
@@ -49,20 +48,18 @@ pub fn look(device: &str) -> Cmd {
 /// A logical volume of [`GROUP`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Volume {
-    /// Name.
     pub name: String,
     /// Size in bytes.
     pub bytes: u64,
     /// `lv_attr` of lvs(8).
     pub attributes: String,
-    /// Tags.
     pub tags: Vec<String>,
-    /// How much of it is in use, in percent.
+    /// Percentage of the volume that is in use.
     pub used: u8,
 }
 
 impl Volume {
-    /// Whether it is a thin pool.
+    /// Whether the volume is a thin pool.
     pub fn is_pool(&self) -> bool {
         self.attributes.starts_with('t')
     }
@@ -73,12 +70,12 @@ impl Volume {
         self.attributes.chars().nth(7) == Some('z')
     }
 
-    /// Whether it has no DRBD metadata yet.
+    /// Whether the volume has no DRBD metadata yet.
     pub fn is_new(&self) -> bool {
         self.has_tag(NEW)
     }
 
-    /// The bytes that it has allocated, rounded up. LVM does not tell that of an inactive volume, which therefore counts in full.
+    /// Allocated bytes, rounded up. LVM does not report usage for an inactive volume, which therefore counts in full.
     pub fn allocated(&self) -> u64 {
         if self.attributes.chars().nth(4) == Some('a') {
             self.bytes.div_ceil(100) * u64::from(self.used)
@@ -87,7 +84,6 @@ impl Volume {
         }
     }
 
-    /// Whether it has this tag.
     pub fn has_tag(&self, tag: &str) -> bool {
         self.tags.iter().any(|own| own == tag)
     }
@@ -100,7 +96,7 @@ pub struct Lvm {
     pub installed: bool,
     /// The device is itself a logical volume.
     pub logical: bool,
-    /// The device is a physical volume: its volume group (empty if it is in none) and the tags of the group.
+    /// If the device is a physical volume: its volume group (empty if there is none) and the group's tags.
     pub here: Option<(String, Vec<String>)>,
     /// Other devices that hold a volume group named [`GROUP`].
     pub elsewhere: Vec<String>,
@@ -108,16 +104,16 @@ pub struct Lvm {
     pub volumes: Vec<Volume>,
 }
 
-/// The verdict on a device that is to hold the pool.
+/// Whether a device can be used for the pool.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Claim {
-    /// LVM does not use it.
+    /// LVM does not use the device.
     Free,
-    /// It holds this cluster's pool.
+    /// The device contains this cluster's pool.
     Ours,
-    /// hapair was interrupted while it created the pool; it holds no data of any VM.
+    /// hapair was interrupted while creating the pool; the device contains no VM data.
     HalfMade,
-    /// It must not be used: kind, what was found, what to do.
+    /// The device must not be used. Contains the refusal kind, the problem and the remedy.
     Refused(RefusalKind, String, String),
 }
 
@@ -160,16 +156,13 @@ impl Lvm {
         self.volumes.iter().find(|volume| volume.name == name)
     }
 
-    /// What the pool has to be able to hold.
+    /// The space that the pool must be able to provide.
     pub fn commitment(&self) -> Commitment {
         let volumes = self.volumes.iter().filter(|volume| !volume.is_new());
         Commitment::of(volumes.map(|volume| (volume.name.as_str(), volume.bytes, volume.allocated())))
     }
 
-    /// Checks that the VMs' disks can become larger by `more` bytes.
-    ///
-    /// # Errors
-    /// Why they can't, as a sentence about the pool on `node`.
+    /// Checks that the VMs' disks can grow by `more` bytes. The error is a sentence about the pool on `node`.
     pub fn require_room_for_disks(&self, more: u64, node: &str) -> Result<(), String> {
         let (Commitment { disks, snapshots }, pool) = (self.commitment(), self.pool().map_or(0, |pool| pool.bytes));
         let limit = if disks + more > pool / 100 * PROMISED {

@@ -1,4 +1,5 @@
-//! What the guests and the nodes use. Each node takes a sample a minute, and keeps the last one and a history of fixed size.
+//! Resource usage of the guests and nodes. Each node takes one sample per minute, and stores the latest sample and a
+//! fixed-size history.
 
 pub mod counters;
 pub mod history;
@@ -13,20 +14,20 @@ pub const LATEST: &str = "/run/hapair/metrics";
 /// Seconds between two samples.
 pub const INTERVAL: i64 = 60;
 
-/// What a guest or a node has used since the sample before.
+/// The resource usage of a guest or node since the previous sample.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Usage {
-    /// The share of its processors' time, from 0 to 1.
+    /// Fraction of processor time used, from 0 to 1.
     pub cpu: f64,
     /// Bytes of the node's memory.
     pub memory: f64,
-    /// Bytes a second from its disks.
+    /// Bytes per second read from disk.
     pub read: f64,
-    /// Bytes a second to them.
+    /// Bytes per second written to disk.
     pub written: f64,
-    /// Bytes a second from the network.
+    /// Bytes per second received from the network.
     pub received: f64,
-    /// Bytes a second to it.
+    /// Bytes per second sent to the network.
     pub sent: f64,
 }
 
@@ -37,14 +38,13 @@ impl Usage {
     }
 }
 
-/// The data in a thin pool.
+/// Data usage of a thin pool, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pool {
-    /// Bytes.
     pub used: u64,
-    /// Bytes.
     pub size: u64,
-    /// If it keeps growing as in the last week; `None` if it has not grown, or its history is shorter than a day.
+    /// Days until the pool is full at last week's growth rate; `None` if it has not grown, or has less than a day of
+    /// history.
     pub full_in_days: Option<u64>,
 }
 
@@ -52,23 +52,23 @@ pub struct Pool {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Sample {
-    /// Seconds since 1970, by that node's clock.
+    /// Seconds since 1970, by the node's clock.
     pub time: i64,
     /// `None` in the first minute after a boot.
     pub node: Option<Usage>,
-    /// Its KVM guests, by name.
+    /// The node's KVM guests, by name.
     pub vms: BTreeMap<String, Usage>,
-    /// With a mirror for each VM.
+    /// Present only if each VM has its own mirror.
     pub pool: Option<Pool>,
 }
 
-/// A number as it is calculated with. Above 2^53 it loses what no graph shows.
+/// Converts to floating point. The precision lost above 2^53 is invisible in a graph.
 #[allow(clippy::cast_precision_loss)]
 pub fn real(number: u64) -> f64 {
     number as f64
 }
 
-/// The other way; 0 for what is negative.
+/// Rounds to an integer; negative numbers become 0.
 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
 pub fn whole(number: f64) -> u64 {
     number.round() as u64

@@ -1,5 +1,5 @@
-//! A node's network configuration, and the same with a bridge or a static address in it. Whatever is not fully understood is refused: a wrong guess would cut
-//! the node off.
+//! Parses a node's network configuration, and edits it to add a bridge or a static address. Anything not fully
+//! understood is refused, because a wrong guess would cut the node off.
 
 mod address;
 mod bond;
@@ -19,7 +19,7 @@ pub use self::bond::Bonding;
 use crate::answers::{Network, StaticAddress};
 use crate::node::{Cmd, Output};
 
-/// Paths with their texts.
+/// File contents by path.
 pub type Files = BTreeMap<String, String>;
 
 /// Shell functions that list the files of the network managers.
@@ -32,7 +32,7 @@ const NO_CLOUD_INIT: (&str, &str) = (
     "# Made by hapair: the network configuration now has a bridge.\nnetwork: {config: disabled}\n",
 );
 
-/// What configures an interface.
+/// The tool that configures an interface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Manager {
     /// `/etc/network/interfaces`.
@@ -44,7 +44,7 @@ pub enum Manager {
 }
 
 impl Manager {
-    /// Its name, also for the script on the node.
+    /// The manager's name, as used in messages and by the script on the node.
     pub fn name(self) -> &'static str {
         match self {
             Self::Ifupdown => "ifupdown",
@@ -57,16 +57,16 @@ impl Manager {
 /// The files that give a node the bridge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Edit {
-    /// What applies them.
+    /// The manager that applies the files.
     pub manager: Manager,
-    /// Those that are new or changed.
+    /// The new or changed files.
     pub files: Files,
 }
 
-/// Why hapair leaves it alone, and what to do instead.
+/// Why hapair won't make a change, and what to do instead.
 pub type Problem = (String, String);
 
-/// A VLAN that a node has, or has in its files.
+/// A VLAN that exists on a node or is defined in its configuration files.
 struct Vlan {
     name: String,
     id: u16,
@@ -82,12 +82,12 @@ pub struct Configuration {
     pub files: Files,
 }
 
-/// The read for [`Configuration::parse`].
+/// The query whose output [`Configuration::parse`] parses.
 pub fn read(network: &Network) -> Cmd {
     Cmd::read_sh(READ, [&network.bridge, &network.interface, &network.port()])
 }
 
-/// The same for a card that is to get an address.
+/// Like [`read`], for a network interface that is to get a static address.
 pub fn read_address(wanted: &StaticAddress) -> Cmd {
     Cmd::read_sh(READ, [&wanted.interface, &wanted.interface, &wanted.interface, &wanted.address.to_string()])
 }
@@ -130,15 +130,13 @@ impl Configuration {
         self.get("mac").unwrap_or_default()
     }
 
-    /// Whether the bridge is there and has its port, whoever made it.
+    /// Whether the bridge exists and contains its port, regardless of who created it.
     pub fn has(&self, network: &Network) -> bool {
         self.get("master") == Some(&network.bridge)
     }
 
-    /// Works out the change.
-    ///
-    /// # Errors
-    /// When the node can't have this bridge, or hapair can't safely write it.
+    /// Computes the file changes that add the bridge. Fails if the node can't have this bridge, or hapair can't write
+    /// the configuration safely.
     pub fn edit(&self, network: &Network) -> Result<Edit, Problem> {
         self.refuse_links(network)?;
         self.refuse_second_vlan(network)?;
@@ -166,7 +164,7 @@ impl Configuration {
         Ok(self.lasting(manager, files))
     }
 
-    /// The change, and what keeps cloud-init from taking it back.
+    /// Builds the edit, adding a file that stops cloud-init from reverting it if necessary.
     fn lasting(&self, manager: Manager, mut files: Files) -> Edit {
         if files.keys().any(|path| path.contains("cloud-init")) && self.get("cloud-init").is_some() {
             files.insert(NO_CLOUD_INIT.0.to_owned(), NO_CLOUD_INIT.1.to_owned());
@@ -218,7 +216,7 @@ impl Configuration {
         ))
     }
 
-    /// The manager that configures the interface, or else the one that the node uses for the others.
+    /// The manager that configures the interface, or else the manager that the node uses for its other interfaces.
     fn manager(&self, network: &Network) -> Result<Manager, Problem> {
         let networkd = self.get("networkd").is_some();
         let generated = |path: &str| path.contains("/10-netplan-");

@@ -1,4 +1,5 @@
-//! What the service `hapair-quorum` reads and leaves on a node, and Corosync's votes. docs/quorum.md has the rules.
+//! The files that the `hapair-quorum` service reads and writes on a node, and Corosync's votes. docs/quorum.md
+//! describes the rules.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,12 +13,12 @@ pub const NO_VOTE: &str = "/run/hapair/no-vote";
 pub const WITHOUT_WITNESS: &str = "/run/hapair/without-witness";
 /// While this file exists, the node has two votes because its peer is down.
 pub const LAST_NODE: &str = "/var/lib/hapair/last-node";
-/// Where [`LAST_NODE`] is moved before Corosync starts, so that it serves for one start only.
+/// [`LAST_NODE`] is moved to this path before Corosync starts, so that the marker applies to one start only.
 pub const WAS_LAST_NODE: &str = "/run/hapair/was-last-node";
-/// The ids of a node's changes to the fencing devices begin with this, while the node lacks the witness.
+/// Id prefix of the changes that a node makes to the fencing devices while it can't reach the witness.
 pub const CHANGES: &str = "hapair-without-witness";
 
-/// Seconds after the last contact with its peer in which a node has to fence the peer, if it is to take over the peer's VMs.
+/// To take over its peer's VMs, a node must fence the peer within this many seconds of their last contact.
 pub const LEASE_SECONDS: u64 = 210;
 /// Seconds after which a node that is alone lets its own VMs write again. By then the peer's lease has expired.
 pub const RESUME_SECONDS: u64 = LEASE_SECONDS + 20;
@@ -33,7 +34,7 @@ pub struct Settings {
     pub is_first: bool,
     /// The peer has not joined yet.
     pub is_single: bool,
-    /// All limits are multiplied by this.
+    /// Multiplier for all time limits.
     pub pace: u64,
     /// The path of DRBD's fence handler.
     pub handler: String,
@@ -44,15 +45,15 @@ pub struct Settings {
 /// How a pair with a witness fences.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Fencing {
-    /// The watchdogs are the method, or its last level.
+    /// The watchdogs are the fencing method, or the method's last level.
     pub has_watchdog: bool,
     /// The ids of the first devices that switch off this node and its peer; `None` if the pair has no such devices.
     pub devices: Option<[String; 2]>,
-    /// The seconds that such a device usually gets.
+    /// The usual timeout for such a device, in seconds.
     pub device_seconds: u64,
 }
 
-/// What `corosync-quorumtool -s` says.
+/// The parsed output of `corosync-quorumtool -s`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Votes {
     /// Changes with each change of the membership.

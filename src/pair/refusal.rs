@@ -1,4 +1,4 @@
-//! Why something must not be done.
+//! The reasons for which an action is refused.
 
 use serde::Serialize;
 
@@ -13,7 +13,8 @@ pub struct Refusal {
     pub what: String,
     /// What to do next.
     pub next: String,
-    /// Name of the check under which `hapair check` reports it; `step` if only the step itself checks it.
+    /// Name of the check under which `hapair check` reports the refusal; `step` if only the step itself performs the
+    /// check.
     #[serde(skip)]
     pub check: &'static str,
     /// The part of each node, if the refusal is about both nodes and the next steps differ.
@@ -24,7 +25,6 @@ pub struct Refusal {
 /// One node's part of a refusal that is about both nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Part {
-    /// The node.
     pub at: At,
     /// Name of the check, as in [`Refusal::check`].
     pub check: &'static str,

@@ -1,4 +1,5 @@
-//! Why a machine can't be a node of the pair. `check` and the steps judge it here, so that they agree, and say it once.
+//! Reasons why a machine can't be a node of the pair. `check` and the steps share this code, so that they agree and
+//! report each problem once.
 
 use super::refusal::{Refusal, RefusalKind};
 use crate::node::Output;
@@ -21,7 +22,7 @@ pub fn secure_boot() -> Refusal {
     )
 }
 
-/// The running kernel lacks a module. `advice` says where one comes from that has it.
+/// The running kernel lacks a module. `advice` says where to get a kernel that has the module.
 pub fn without_module(module: &str, release: &str, advice: &str) -> Refusal {
     let check = match module {
         "drbd" => "kernel-drbd",
@@ -47,26 +48,27 @@ fn kernel(release: &str) -> String {
 pub struct Messaging<'a> {
     /// Name of the cluster; empty if there is no configuration.
     pub cluster: &'a str,
-    /// Names of its nodes.
+    /// Names of the cluster's nodes.
     pub nodes: &'a [String],
-    /// Their addresses.
+    /// Addresses of the cluster's nodes.
     pub addresses: &'a [String],
     /// Number of resources in the CIB.
     pub resources: u64,
 }
 
 impl Messaging<'_> {
-    /// Whether it extends beyond this machine. Debian's package configures a ring of one node on 127.0.0.1.
+    /// Whether the configuration extends beyond this machine. Debian's package configures a single-node ring on
+    /// 127.0.0.1.
     pub fn is_a_cluster(&self) -> bool {
         self.addresses.iter().any(|address| !address.starts_with("127."))
     }
 
-    /// Whether it is the cluster of these nodes.
+    /// Whether the configuration has this cluster name and these nodes.
     pub fn is(&self, cluster: &str, nodes: &[impl AsRef<str>]) -> bool {
         self.cluster == cluster && same(self.nodes, nodes)
     }
 
-    /// Why the node can't join this cluster: it is in use for another one.
+    /// A refusal if the node is already in use for another cluster.
     pub fn foreign(&self, cluster: &str, nodes: &[impl AsRef<str>]) -> Option<Refusal> {
         if self.is_a_cluster() {
             let refusal = refuse(
@@ -76,7 +78,7 @@ impl Messaging<'_> {
             );
             return (!self.is(cluster, nodes)).then_some(refusal);
         }
-        // Somebody began to use the ring of one.
+        // The default single-node ring is in use if it has resources.
         (self.resources > 0).then(|| {
             refuse(
                 "clustered",

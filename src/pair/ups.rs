@@ -1,4 +1,4 @@
-//! What NUT says about a UPS, and what a node's watcher has to know about the pair.
+//! UPS state as reported by NUT, and the settings of a node's UPS watcher.
 
 mod reading;
 
@@ -16,31 +16,32 @@ pub const LOGIN: &str = "/etc/hapair/ups-login.json";
 pub const LOGIN_FAILURE: &str = "/run/hapair-ups-login-failure";
 /// What to do about a login that fails.
 pub const LOGIN_ADVICE: &str = "set `user` and `password` of this UPS to a login that has `upsmon secondary` in the server's upsd.users, and run hapair install";
-/// What to do about `FSD` on mains.
+/// What to do about `FSD` while on mains power.
 pub const SHUTDOWN_FLAG_ADVICE: &str = "if the UPS always sets this flag, use the driver `nutdrv_qx` with the option `ignoresab`; \
     if the monitor of a foreign NUT server has set it, restart upsd there";
-/// The id of the cluster's `stop-all-resources` while a low battery is the reason for it.
+/// The id of the cluster's `stop-all-resources` setting while it is set because of a low battery.
 pub const HOLD: &str = "hapair-ups-hold";
-/// What a live move carries at least.
+/// The minimum throughput assumed for a live migration.
 const MOVED_MIB_PER_SECOND: u64 = 60;
 
-/// What one node watches.
+/// The settings of one node's UPS watcher.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
-    /// Its own UPS, as `upsc` takes it.
+    /// This node's UPS, in `upsc` notation.
     pub own: String,
-    /// That of the peer, which may be the same.
+    /// The peer's UPS, which may be the same UPS.
     pub peer: String,
     /// The peer reads its UPS through this node, which therefore stays on.
     pub serves_peer: bool,
     /// Seconds that all guests need to shut down.
     pub shutdown_time: u64,
-    /// Seconds that they need to move.
+    /// Seconds that all guests need for live migration.
     pub move_time: u64,
     /// Those of `own` and `peer` that are on a NUT server that hapair does not manage.
     #[serde(default)]
     pub foreign: Vec<String>,
-    /// The name of the peer, if it reads this node's UPS by a way of its own, which may still work when this node's way does not.
+    /// The peer's name, if the peer reads this node's UPS over its own connection, which may still work when this
+    /// node's fails.
     #[serde(default)]
     pub second_reader: Option<String>,
 }
@@ -91,7 +92,7 @@ impl Login {
     }
 }
 
-/// `text` as one word of NUT's files and of its network protocol.
+/// Quotes `text` as a single word for NUT's configuration files and network protocol.
 pub fn quoted(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\"").replace('#', r"\#"))
 }

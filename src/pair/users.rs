@@ -1,7 +1,7 @@
-//! The people and programs that may use the nodes' web page; docs/node-record.md has the format.
+//! The people and programs that may use the nodes' web page; docs/node-record.md describes the format.
 //!
-//! They are not part of the answers, which change only while both nodes are up. Each node has the list, and of two entries for one
-//! name the later counts, if it was made from the other.
+//! Users are not part of the answers file, which changes only while both nodes are up. Each node stores the list. Of
+//! two entries for one name, the later entry wins if it was derived from the earlier one.
 
 pub mod secrets;
 mod used_codes;
@@ -13,17 +13,16 @@ use serde::{Deserialize, Serialize};
 
 use self::used_codes::UsedCodes;
 
-/// On each node.
+/// Path of the user list on each node.
 pub const FILE: &str = "/etc/hapair/users.json";
-/// Exists on a node whose peer, or root, has vouched for its list since it booted.
+/// This file exists once the peer, or root, has confirmed the node's user list since the node booted.
 pub const CONFIRMED: &str = "/run/hapair-users-confirmed";
-/// How every token begins.
 pub const TOKEN_PREFIX: &str = "hapair_";
-/// Adds the list on its input to a node's, and prints the result.
+/// The command that merges the list on its standard input into the node's list, and prints the result.
 pub const EXCHANGE: [&str; 3] = ["hapair", "web-service", "exchange"];
 const FORMAT: u32 = 1;
 
-/// What a user may do; `src/web/roles.rs` has the lists.
+/// What a user may do; `src/web/roles.rs` lists the permissions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Role {
@@ -36,30 +35,29 @@ pub enum Role {
     Administrator,
 }
 
-/// One entry.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct User {
-    /// In microseconds since 1970. A login lasts only while this stays the same.
+    /// Time of the last change, in microseconds since 1970. A login session is valid only while this value is
+    /// unchanged.
     pub changed: i64,
-    /// That time of each entry that this one was made from.
+    /// The `changed` times of all entries from which this entry was derived.
     #[serde(default)]
     pub ancestors: BTreeSet<i64>,
-    /// The entry stays, so that a node that was away does not bring the user back.
+    /// A removed user's entry is retained, so that a node that was offline does not restore the user.
     pub is_removed: bool,
     /// Neither the password nor a token is accepted.
     pub is_locked: bool,
-    /// Nobody asked for that lock: each node has changed the user without knowing of the other.
+    /// The user was locked automatically, because both nodes changed the entry independently.
     #[serde(default)]
     pub is_in_conflict: bool,
-    /// What it may do.
     pub role: Role,
-    /// Those of an operator.
+    /// The VMs that an operator may manage.
     pub vms: BTreeSet<String>,
-    /// Its Argon2 hash; a program has none.
+    /// Argon2 hash of the password; `None` for a program.
     pub password: Option<String>,
     /// The key of the second factor, in Base32.
     pub totp: Option<String>,
-    /// By their labels.
+    /// Tokens by label.
     pub tokens: BTreeMap<String, Token>,
 }
 
@@ -68,7 +66,8 @@ impl User {
         self.ancestors.iter().copied().chain([self.changed])
     }
 
-    /// If each node has changed the user without knowing of the other, either change may have been a lock-out. So a person has to look.
+    /// Merges two entries for one user. If both nodes changed the user independently, either change may have been a
+    /// lock-out, so the user is locked until an administrator reviews the entry.
     fn merged(self, other: Self) -> Self {
         let (earlier, mut later) = if self < other { (self, other) } else { (other, self) };
         if later.lineage().any(|time| time == earlier.changed) {
@@ -96,11 +95,10 @@ impl User {
 pub struct Token {
     /// See [`secrets::digest`].
     pub digest: String,
-    /// From then on it is refused.
+    /// The token is refused from this time on.
     pub expires: jiff::Timestamp,
 }
 
-/// The whole list.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(clippy::struct_field_names, reason = "these are the keys of the file")]
 pub struct Users {
@@ -112,10 +110,7 @@ pub struct Users {
 }
 
 impl Users {
-    /// An empty text is an empty list.
-    ///
-    /// # Errors
-    /// When it is damaged, or of a later release.
+    /// Empty input gives an empty list. Fails if the list is damaged, or comes from a later release.
     pub fn parse(bytes: &[u8]) -> Result<Self> {
         if bytes.is_empty() {
             return Ok(Self { format: FORMAT, users: BTreeMap::new(), used_codes: UsedCodes::default() });
@@ -126,17 +121,17 @@ impl Users {
         Ok(users)
     }
 
-    /// Those that have not been removed.
+    /// All users that have not been removed.
     pub fn all(&self) -> impl Iterator<Item = (&String, &User)> {
         self.users.iter().filter(|(_, user)| !user.is_removed)
     }
 
-    /// One of those.
+    /// The user with this name, unless removed.
     pub fn get(&self, name: &str) -> Option<&User> {
         self.users.get(name).filter(|user| !user.is_removed)
     }
 
-    /// It is later than the entry before it, whatever the clock says.
+    /// Stores an entry. Its `changed` time is always later than the previous entry's, even if the clock is behind.
     pub fn set(&mut self, name: &str, user: User) {
         let old = self.users.get(name);
         let changed = jiff::Timestamp::now().as_microsecond().max(old.map_or(0, |old| old.changed + 1));
@@ -144,7 +139,7 @@ impl Users {
         self.users.insert(name.to_owned(), User { changed, ancestors, ..user });
     }
 
-    /// Takes the entries that are later in another list.
+    /// Merges another node's list into this list.
     pub fn merge(&mut self, other: Self) {
         self.used_codes.merge(other.used_codes);
         for (name, user) in other.users {

@@ -1,5 +1,5 @@
-//! restic's snapshots, and the backups that they make up. A backup is its volumes, and then a snapshot with its manifest: restic also
-//! saves what was cut off, so only what has a manifest counts.
+//! restic snapshots, and the backups that they make up. A backup writes its volumes first, then a snapshot with its
+//! manifest. restic also saves interrupted uploads, so a backup is complete only if it has a manifest.
 
 use anyhow::{Context as _, Result, bail};
 use jiff::Timestamp;
@@ -14,26 +14,25 @@ use crate::pair::vm_id::{self, VmId};
 pub const MANIFEST: &str = "hapair-backup";
 /// Tag of a snapshot with volumes.
 pub const VOLUME: &str = "hapair-volume";
-/// restic's arguments that list both.
+/// The restic arguments that list manifest and volume snapshots.
 pub const LIST: [&str; 6] = ["snapshots", "--json", "--tag", MANIFEST, "--tag", VOLUME];
 
 /// Seconds by which the clocks of two machines may differ.
 const SKEW: i64 = 3600;
 
-/// A snapshot of restic.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Snapshot {
-    /// Its whole id.
+    /// The full snapshot id.
     pub id: String,
-    /// The id that it had before it was copied, or got other tags.
+    /// The id that the snapshot had before it was copied or retagged.
     #[serde(default)]
     pub original: Option<String>,
-    /// The checksum of its content, which is the same in a copy.
+    /// Checksum of the snapshot's content. Copying a snapshot does not change the checksum.
     #[serde(default)]
     pub tree: String,
-    /// When restic began it.
+    /// When restic started the snapshot.
     pub time: Timestamp,
-    /// The name of its pair.
+    /// Name of the pair that made the snapshot.
     #[serde(default, rename = "hostname")]
     pub cluster: String,
     /// `hapair-backup` or `hapair-volume`, and `KEY=VALUE`.
@@ -43,65 +42,59 @@ pub struct Snapshot {
 
 impl Snapshot {
     /// Parses the output of [`LIST`].
-    ///
-    /// # Errors
-    /// When that is not restic's list.
     pub fn parse(json: &str) -> Result<Vec<Self>> {
         let all: Option<Vec<Self>> = serde_json::from_str(json).context("restic's list of snapshots")?;
         Ok(all.unwrap_or_default())
     }
 
-    /// The value of its tag `KEY=VALUE`.
     pub fn tag(&self, key: &str) -> Option<&str> {
         self.tags.iter().find_map(|tag| tag.strip_prefix(key)?.strip_prefix('='))
     }
 
-    /// The id of its VM.
     pub fn vm_id(&self) -> VmId {
         self.tag(vm_id::TAG).map(VmId::parse).unwrap_or_default()
     }
 
-    /// Whether it has a manifest, and not volumes.
+    /// Whether the snapshot contains a manifest rather than volumes.
     pub fn is_manifest(&self) -> bool {
         self.tags.iter().any(|tag| tag == MANIFEST)
     }
 
-    /// What the snapshots of one backup have in common, also in a copy: pair, VM and run.
+    /// The key shared by all snapshots of one backup, even after copying: pair, VM and run.
     pub fn run(&self) -> [&str; 3] {
         [&self.cluster, self.tag("vm").unwrap_or_default(), self.tag("run").unwrap_or_default()]
     }
 
-    /// When the disks were in this state.
+    /// The point in time at which the disks were captured.
     pub fn taken(&self) -> Timestamp {
         self.tag("taken").and_then(|time| Timestamp::from_second(time.parse().ok()?).ok()).unwrap_or(self.time)
     }
 }
 
-/// Whether a backup can't have been taken at that time yet. Whoever can write to the repository can give any date.
+/// Whether a backup's timestamp is in the future. Anyone with write access to the repository can set any date.
 pub fn is_future(taken: Timestamp, now: Timestamp) -> bool {
     taken.as_second() > now.as_second() + SKEW
 }
 
-/// A whole backup of one VM.
+/// A complete backup of one VM.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Saved {
-    /// The short id of restic's snapshot with its manifest.
+    /// Short id of the restic snapshot that contains the manifest.
     pub id: String,
-    /// The VM.
     pub vm: String,
-    /// What tells that VM from others of its name.
+    /// Distinguishes the VM from other VMs with the same name.
     pub vm_id: VmId,
-    /// The pair that it ran on.
+    /// The pair that the VM ran on.
     pub cluster: String,
-    /// The id of that pair's install; the first release with backups did not save it.
+    /// Install id of the pair. Missing in backups made by the first release that supported backups.
     pub install: Option<String>,
-    /// When its disks were in this state.
+    /// The point in time at which the disks were captured.
     pub time: Timestamp,
-    /// Size of all its volumes.
+    /// Total size of all volumes.
     pub bytes: u64,
     /// `frozen`, `running` or `off`.
     pub guest: String,
-    /// The snapshots with its volumes.
+    /// The snapshots that contain the volumes.
     #[serde(skip)]
     pub volumes: Vec<Snapshot>,
 }
@@ -116,7 +109,7 @@ impl Saved {
         let saved = |snapshot: &Snapshot| {
             Some(Self {
                 id: snapshot.id.get(..8)?.to_owned(),
-                // It becomes part of paths on a node.
+                // Validated because the name becomes part of paths on a node.
                 vm: value::vm_name(snapshot.tag("vm")?).ok()?,
                 vm_id: snapshot.vm_id(),
                 cluster: snapshot.cluster.clone(),
@@ -132,11 +125,12 @@ impl Saved {
         all
     }
 
-    /// The id in this repository of a snapshot that its manifest names. `restic copy` gives each a new one, and any writer can claim
-    /// that a snapshot is such a copy. So the content decides: `tree`, if the manifest has it.
+    /// Finds this repository's id for a snapshot named in the manifest. `restic copy` gives each snapshot a new id, and
+    /// any writer can claim that a snapshot is such a copy. The match therefore uses the content checksum `tree`, if
+    /// the manifest has one.
     ///
     /// # Errors
-    /// Why no snapshot can be trusted to be that one.
+    /// If no snapshot matches, or if matching snapshots differ in content.
     pub fn find_volume(&self, named: &str, tree: Option<&str>) -> Result<&str> {
         let is_named = |it: &&Snapshot| it.original.iter().chain([&it.id]).any(|id| id.starts_with(named));
         let mut found = self.volumes.iter().filter(is_named).filter(|it| tree.is_none_or(|tree| it.tree == tree));
@@ -152,13 +146,13 @@ impl Saved {
         Ok(&first.id)
     }
 
-    /// The command that prints its manifest.
+    /// The command that prints the backup's manifest.
     pub fn read_manifest(&self, which: Which) -> Cmd {
         which.restic(&["dump", &self.id, &format!("/{}.manifest", self.vm)]).cut_after(super::manifest::LARGEST + 1)
     }
 }
 
-/// What a word of [`Saved::guest`] means.
+/// Describes a value of [`Saved::guest`] for the user.
 pub fn consistency(guest: &str) -> &'static str {
     match guest {
         "frozen" => "file systems frozen",
@@ -212,7 +206,7 @@ mod tests {
             let all = saved(&copies.iter().map(copy).chain([manifest]).collect::<Vec<_>>());
             all[0].find_volume("eeeeeeee", tree).map_or_else(|why| why.to_string(), |id| id[..2].to_owned())
         };
-        // The second one even has the short id.
+        // The second forged snapshot even has the same short id.
         for forged in [("ff", "forged"), ("ee", "forged")] {
             assert_eq!(found(&[forged, ("bb", "real")], Some("real")), "bb");
             assert!(found(&[forged], Some("real")).contains("is gone"));

@@ -1,10 +1,10 @@
-//! What `install` tells the nodes about their backups, in `/etc/hapair/backup`.
+//! The backup configuration that `install` writes to `/etc/hapair/backup` on the nodes.
 
 use serde::{Deserialize, Serialize};
 
 use crate::answers::{Schedule, TestSchedule};
 
-/// In the file `settings`, the lines of the copy begin with this.
+/// Prefix of the lines in the `settings` file that configure the copy repository.
 pub const COPY: &str = "COPY_";
 
 /// The file `config.json`.
@@ -12,13 +12,12 @@ pub const COPY: &str = "COPY_";
 pub struct NodeConfig {
     /// Name of the other node.
     pub peer: String,
-    /// Whether this is the first node of the answers, which does what only one may do.
+    /// Whether this is the first node in the answers file. The first node runs the tasks that only one node may run.
     pub is_first: bool,
-    /// The rest.
     pub pair: PairConfig,
 }
 
-/// What is the same on both nodes.
+/// The settings that both nodes share.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct PairConfig {
     /// Name of the pair.
@@ -29,21 +28,21 @@ pub struct PairConfig {
     pub mount: Option<String>,
     /// Whether a guest agent freezes the guest's file systems.
     pub freeze: bool,
-    /// For the VMs that have none of their own.
+    /// Default schedule for VMs that don't set their own.
     pub schedule: Schedule,
     /// Hour and minute.
     pub at: (u16, u16),
-    /// The latest, daily, weekly and monthly backups that are kept.
+    /// How many latest, daily, weekly and monthly backups to retain.
     pub keep: [u16; 4],
     /// How often backups are tested.
     pub verify: TestSchedule,
-    /// The most that a job may take.
+    /// Memory limit of a job.
     pub memory_mib: u64,
-    /// It may take more on a node with much storage.
+    /// Whether a job may use more memory on a node with a lot of storage.
     #[serde(default)]
     pub memory_grows: bool,
     /// The nodes remove nothing from the repository.
     pub append_only: bool,
-    /// Nor from its copy.
+    /// The nodes remove nothing from the copy repository.
     pub copy_append_only: bool,
 }

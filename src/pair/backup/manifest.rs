@@ -1,4 +1,5 @@
-//! The manifest of a backup (docs/backup-format.md). Whoever can write to the repository has written it, so nothing in it is trusted.
+//! The manifest of a backup (docs/backup-format.md). Anyone with write access to the repository can write a manifest,
+//! so its content is untrusted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,12 +9,12 @@ use serde::{Deserialize, Serialize};
 use super::{TPM_FILE, Which};
 use crate::answers::load::value;
 
-/// Bytes of a manifest.
+/// Maximum size of a manifest in bytes.
 pub(super) const LARGEST: usize = 1 << 20;
 
-/// More than a thin pool can address.
+/// Size limit for a disk volume; more than a thin pool can address.
 const MOST_BYTES: u64 = 1 << 48;
-/// The volumes after the disks hold the state of UEFI and TPM. They may be restored to a node's root file system.
+/// Size limit for the UEFI and TPM state volumes, which may be restored to a node's root file system.
 const MOST_STATE_BYTES: u64 = 32 << 20;
 const LAST_DISK: u32 = 15;
 
@@ -57,32 +58,31 @@ const KEYS: [&str; 36] = [
     "backup",
 ];
 
-/// What makes a VM the same computer on another pair.
+/// The settings needed to recreate an identical VM on another pair.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Description {
-    /// Its keys in the answers.
+    /// The VM's keys and values in the answers file.
     pub keys: Vec<(String, String)>,
-    /// The content of its `definition` or `user_data`.
+    /// Content of the VM's `definition` or `user_data` file.
     pub file: Option<String>,
     /// `xen` or `kvm`.
     pub hypervisor: String,
-    /// Whether its volumes were DRBD devices.
+    /// Whether the VM's volumes were DRBD devices.
     pub mirrored: bool,
-    /// Its UUID.
     pub uuid: String,
-    /// The version of its machine type.
+    /// Version of the VM's machine type.
     pub machine_version: String,
-    /// Whether it has a screen and a channel for the guest agent.
+    /// Whether the VM has a display and a guest agent channel.
     pub screen: bool,
-    /// The addresses of its network cards.
+    /// MAC addresses of the VM's network interfaces.
     pub macs: Vec<String>,
-    /// The path of each volume in its configuration.
+    /// The path of each volume in the VM's configuration.
     pub paths: BTreeMap<u32, String>,
 }
 
 impl Description {
-    /// The values of the keys that begin like this.
+    /// The values of all keys with the prefix `start`.
     pub fn values<'a>(&'a self, start: &'a str) -> impl Iterator<Item = &'a str> {
         self.keys.iter().filter(move |(key, _)| key.starts_with(start)).map(|(_, value)| value.as_str())
     }
@@ -98,7 +98,7 @@ impl Description {
         );
         ensure!(self.keys.len() <= 1000, "its manifest has over 1000 keys");
         for (key, value) in &self.keys {
-            // With few digits: an index becomes so many items.
+            // Allow only a few digits, because a list index of N creates N items.
             let pattern: String = key.chars().filter(|c| !c.is_ascii_digit()).collect();
             let is_known = KEYS.contains(&pattern.as_str()) && key.len() <= pattern.len() + 3;
             let is_allowed = is_known && (!key.ends_with("image") || ["demo", "blank"].contains(&value.as_str()));
@@ -113,16 +113,15 @@ impl Description {
 pub struct Volume {
     /// Disks count from 0; the state of UEFI and TPM comes after 15.
     pub number: u32,
-    /// Its size.
     pub bytes: u64,
-    /// restic's snapshot with its content.
+    /// The restic snapshot that contains the volume.
     pub snapshot: String,
-    /// How many pieces it has; `None` in format 1, where it is one file.
+    /// Number of pieces; `None` in format 1, which stores a volume as one file.
     pub pieces: Option<u64>,
 }
 
 impl Volume {
-    /// The arguments with which a job writes it to `target`; [`Transfer::parse`] reads them.
+    /// The job arguments that restore this volume to `target`. [`Transfer::parse`] parses them.
     pub fn arguments(&self, which: Which, vm: &str, target: &str) -> String {
         let copy = if which == Which::Copy { "copy:" } else { "" };
         let ending = self.pieces.map_or_else(|| ".img".to_owned(), |pieces| format!(":{pieces}"));
@@ -130,28 +129,23 @@ impl Volume {
     }
 }
 
-/// A volume that a job is to read.
+/// A volume that a job must read from a repository.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transfer {
-    /// From where.
     pub which: Which,
     /// restic's snapshot.
     pub snapshot: String,
-    /// Its file or folder in that.
+    /// The volume's file or folder inside the snapshot.
     pub name: String,
     /// As in [`Volume`].
     pub pieces: Option<u64>,
-    /// Its size.
     pub bytes: u64,
-    /// The device or file that gets it.
+    /// The device or file to write to.
     pub target: String,
 }
 
 impl Transfer {
-    /// From the words of [`Volume::arguments`], for any number of volumes.
-    ///
-    /// # Errors
-    /// When they are something else.
+    /// Parses the output of [`Volume::arguments`], for any number of volumes.
     pub fn parse(words: &[String]) -> Result<Vec<Self>> {
         let one = |words: &[String]| {
             let [snapshot, name, bytes, target] = words else { return None };
@@ -174,23 +168,21 @@ impl Transfer {
     }
 }
 
-/// The last snapshot of a backup, which makes it count.
+/// The content of a backup's last snapshot, which marks the backup as complete.
 #[derive(Debug, Clone)]
 pub struct Manifest {
-    /// The VM.
     pub description: Description,
-    /// All VMs that its pair backed up at that time; format 1 does not say.
+    /// All VMs that the pair backed up at the time; `None` in format 1.
     pub vms: Option<Vec<String>>,
-    /// Its volumes.
     pub volumes: Vec<Volume>,
-    /// The checksum of the content of the snapshot with its volumes; releases up to 0.2.0 did not save it.
+    /// Content checksum of the snapshot that contains the volumes; releases up to 0.2.0 did not save it.
     pub tree: Option<String>,
-    /// Its configuration for the hypervisor.
+    /// The VM's hypervisor configuration.
     pub config: String,
 }
 
 impl Manifest {
-    /// The text of format 2. `description` is JSON, on one line.
+    /// Renders a manifest in format 2. `description` is JSON, on one line.
     pub fn text(description: &str, vms: &[String], volumes: &[Volume], tree: &str, config: &str) -> String {
         let line =
             |it: &Volume| format!("volume {} {} {} {}\n", it.number, it.bytes, it.snapshot, it.pieces.unwrap_or(0));
@@ -201,10 +193,7 @@ impl Manifest {
         )
     }
 
-    /// Parses it.
-    ///
-    /// # Errors
-    /// When it is damaged, has what no backup has, or is of a later release.
+    /// Fails if the manifest is damaged, contains something that no backup writes, or comes from a later release.
     pub fn parse(text: &str) -> Result<Self> {
         anyhow::ensure!(text.len() <= LARGEST, "its manifest is larger than 1 MiB, which none of hapair is");
         let has_pieces = match text.lines().next() {

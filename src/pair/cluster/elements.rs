@@ -50,7 +50,7 @@ pub(super) fn failure(node: Node<'_, '_>) -> FailureView {
     }
 }
 
-/// Pacemaker 2.1 says Promoted where 2.0 said Master.
+/// Translates the role names of Pacemaker 2.0 (Master, Slave) to those of 2.1 (Promoted, Unpromoted).
 fn modern(role: &str) -> String {
     match role {
         "Master" => "Promoted",

@@ -1,4 +1,4 @@
-//! The results of a resource's actions, and since when they hold.
+//! The results of a resource's actions, and when each result last changed.
 
 use roxmltree::Node;
 
@@ -7,19 +7,17 @@ use super::elements::text;
 /// An action that was executed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OperationView {
-    /// Resource.
     pub resource: String,
-    /// Where.
     pub node: String,
     /// `start`, `monitor`, `migrate_from`...
     pub task: String,
     /// `ok`, `error`...
     pub result: String,
-    /// Its interval in milliseconds; 0 if it does not recur.
+    /// Interval in milliseconds; 0 for a non-recurring action.
     pub interval_ms: u64,
-    /// Since when it has had this result, in Pacemaker's format.
+    /// When the result last changed, in Pacemaker's format.
     pub changed: String,
-    /// The offset of that time, such as `+0100`, if it is known.
+    /// UTC offset of `changed`, such as `+0100`, if known.
     pub offset: String,
 }
 
@@ -34,7 +32,7 @@ impl OperationView {
         format!("{} since {}{every}", self.result, self.time())
     }
 
-    /// [`Self::changed`] for people.
+    /// [`Self::changed`], formatted for display.
     pub fn time(&self) -> String {
         crate::time::reword(format!("{} {}", self.changed, self.offset).trim_end())
     }

@@ -13,7 +13,7 @@ pub struct Forecast {
 }
 
 impl Forecast {
-    /// The read that simulates the loss of a node.
+    /// The read-only command that simulates the loss of a node.
     pub fn read(lost: &str) -> Cmd {
         Cmd::read_sh(include_str!("scheduler.sh"), [lost])
     }
@@ -21,7 +21,7 @@ impl Forecast {
     /// Parses the output of [`Forecast::read`].
     ///
     /// # Errors
-    /// Why there is no result, in words.
+    /// A message that explains why the simulation produced no result.
     pub fn parse(output: &Output) -> Result<Self, String> {
         let text = output.text();
         let Some((_, revised)) = text.split_once("Revised Cluster Status:") else {

@@ -1,11 +1,11 @@
-//! The verdict on an existing device: empty, ours, or someone else's.
+//! Classifies the content of an existing device: empty, created by hapair, or foreign.
 
 use super::{Device, SMALLEST, Signature, bytes};
 use crate::pair::drbd::Generation;
 use crate::pair::refusal::RefusalKind;
 
-/// What is known from sources other than the device itself. It identifies data of this cluster even if the node's own record
-/// was lost. Consent never covers such data.
+/// Facts from sources other than the device. They identify this cluster's data even if the node's own record was lost.
+/// Consent to erase never covers such data.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Evidence {
     /// Device UUIDs that the peer or the state folder has recorded for this node.
@@ -16,23 +16,24 @@ pub struct Evidence {
     pub peer: Option<Generation>,
 }
 
-/// The verdict on an existing device.
+/// Classification of an existing device's content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Holds {
-    /// Our DRBD resource runs on it, or it has the metadata that we created.
+    /// hapair's DRBD resource is running on the device, or the device has metadata that hapair created.
     Ours,
-    /// It has the metadata that we created, but the node's record of it is lost. Contains who still knows it.
+    /// The device has metadata that hapair created, but the node's record is lost. Contains the source that identified
+    /// the metadata.
     Known(String),
-    /// We were interrupted while creating metadata; nothing else is on it.
+    /// hapair was interrupted while creating metadata; the device contains nothing else.
     HalfMade {
         /// The metadata is complete; only the record is missing.
         complete: bool,
     },
-    /// It is empty.
     Nothing,
-    /// It holds something, and the answers name the device. Contains what will be lost.
+    /// The device contains data, and the answers file consents to erasing it. Contains a description of what will be
+    /// lost.
     Erasable(String),
-    /// It holds something, and there is no valid consent.
+    /// The device contains data, and there is no valid consent to erase it.
     Foreign {
         /// What was found.
         what: String,
@@ -42,7 +43,7 @@ pub enum Holds {
 }
 
 impl Device {
-    /// Its name in messages: `/dev/disk/by-id/...-part3 (/dev/sda3)`.
+    /// The device's name in messages: `/dev/disk/by-id/...-part3 (/dev/sda3)`.
     pub fn name(&self) -> String {
         if self.real.is_empty() || self.real == self.path {
             self.path.clone()
@@ -51,12 +52,12 @@ impl Device {
         }
     }
 
-    /// The DRBD metadata on it.
+    /// The signature of the device's DRBD metadata, if any.
     pub fn drbd(&self) -> Option<&Signature> {
         self.signatures.iter().find(|s| s.kind == "drbd")
     }
 
-    /// Why it can't be used at all, whatever the answers say, and what to do.
+    /// The problem and remedy if the device can't be used at all, regardless of the answers file.
     pub fn unusable(&self) -> Option<(String, String)> {
         let (name, size) = (self.name(), bytes(self.size));
         let (what, next) = if self.other {
@@ -81,7 +82,7 @@ impl Device {
         Some((what, next.to_owned()))
     }
 
-    /// What it holds. Call only if it is [`Device::block`] and not [`Device::unusable`].
+    /// Classifies the device's content. Call only if the device is [`Device::block`] and not [`Device::unusable`].
     pub fn holds(&self, erase: &str, evidence: &Evidence) -> Holds {
         let is = |uuid: &str, sig: &Signature| !uuid.is_empty() && sig.uuid.eq_ignore_ascii_case(uuid);
         if self.attached {
@@ -144,8 +145,8 @@ impl Device {
         })
     }
 
-    /// Why no partition can be created on its disk, which has no partition table: what was found there, and what to do. A new
-    /// table would destroy what the disk holds as a whole, and `erase` does not cover that. So hapair never creates a table.
+    /// The problem and remedy for a disk without a partition table, on which no partition can be created. A new table
+    /// would destroy whole-disk content, which `erase` does not cover, so hapair never creates a table.
     pub fn without_table(&self) -> (RefusalKind, String, String) {
         let disk = &self.table.disk;
         let name = format!("{disk} ({})", bytes(self.table.size));
@@ -184,7 +185,7 @@ impl Device {
         )
     }
 
-    /// The verdict on a device with unknown data: it depends on whether the answers name it.
+    /// Classifies a device with unknown data, depending on whether `erase` in the answers file names the device.
     fn consent(&self, erase: &str) -> Holds {
         let what = self.content();
         let (name, size) = (self.name(), bytes(self.size));
@@ -225,7 +226,7 @@ impl Device {
         Consent::Given
     }
 
-    /// What to write into the answers if its data may be lost.
+    /// Instructions for consenting, in the answers file, to erasing this device.
     pub fn how_to_consent(&self) -> String {
         let known = self.identities();
         match known.first() {
@@ -240,7 +241,7 @@ impl Device {
         }
     }
 
-    /// Serials and by-id names by which a consent can refer to it.
+    /// The serial numbers and by-id names by which `erase` can name the device.
     pub fn identities(&self) -> Vec<String> {
         let mut all = self.serials.clone();
         all.extend(self.names.iter().cloned());
@@ -248,7 +249,7 @@ impl Device {
         all
     }
 
-    /// What was found on it, in words.
+    /// Describes what was found on the device.
     pub fn content(&self) -> String {
         let mut found: Vec<String> = Vec::new();
         for sig in &self.signatures {
@@ -279,14 +280,13 @@ impl Device {
     }
 }
 
-/// Whether the answers name a device.
+/// Whether `erase` in the answers file names a device.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Consent {
-    /// They do.
     Given,
-    /// They don't. Contains the reason, or nothing if they name no device at all.
+    /// `erase` does not name the device. Contains the reason, which is empty if `erase` is not set.
     Missing(String),
-    /// They do, but the consent was already used. Contains the explanation.
+    /// `erase` names the device, but the consent was already used. Contains the explanation.
     Spent(String),
 }
 

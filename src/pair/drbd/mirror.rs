@@ -1,19 +1,19 @@
-//! A DRBD resource with its copies on both nodes: the shared one under OCFS2, or that of one VM.
+//! A DRBD resource with its replicas on both nodes: either the shared resource under OCFS2, or the resource of one VM.
 
 use super::{Device, DiskState, Generation};
 use crate::node::At;
 
-/// Start of the id of the constraint with which DRBD's fence handler keeps the cluster off an old copy.
+/// Id prefix of the constraint with which DRBD's fence handler prevents the cluster from using an outdated replica.
 pub const HANDLER_BAN: &str = "drbd-fence-by-handler-";
 
 /// A DRBD resource.
 #[derive(Debug, Clone, Default)]
 pub struct Mirror {
-    /// Its name for `drbdadm`.
+    /// The resource name for `drbdadm`.
     pub resource: String,
-    /// The VMs of the answers that have their disks on it.
+    /// The VMs in the answers file whose disks are on this mirror.
     pub vms: Vec<String>,
-    /// It holds the shared file system.
+    /// The mirror contains the shared file system.
     pub shared: bool,
     /// The copy on each node; `None` if the node can't be reached.
     pub replicas: [Option<Replica>; 2],
@@ -22,25 +22,24 @@ pub struct Mirror {
 /// One node's copy of a mirror.
 #[derive(Debug, Clone, Default)]
 pub struct Replica {
-    /// Its volumes; empty if the node has no configuration for the resource.
+    /// Empty if the node has no configuration for the resource.
     pub volumes: Vec<Volume>,
 }
 
 /// One volume on one node.
 #[derive(Debug, Clone, Default)]
 pub struct Volume {
-    /// Its number within the resource.
+    /// Volume number within the resource.
     pub number: u32,
-    /// `None` if it is not up.
+    /// `None` if the volume is not up.
     pub device: Option<Device>,
-    /// Read only while it is disconnected or has no disk; `None` too if the metadata can't be read.
+    /// Read only while the volume is disconnected or diskless. Also `None` if the metadata can't be read.
     pub generation: Option<Generation>,
-    /// LVM lists its backing volume, but the metadata on it can't be read.
+    /// LVM lists the backing volume, but its DRBD metadata can't be read.
     pub inactive: bool,
 }
 
 impl Volume {
-    /// State of its disk.
     pub fn disk(&self) -> DiskState {
         self.device.as_ref().map_or(DiskState::NotUp, |device| device.disk)
     }
@@ -55,7 +54,8 @@ impl Volume {
         self.device.as_ref()?.out_of_sync_kib
     }
 
-    /// The identifiers, if they decide the direction of the next resync. An Inconsistent disk always is the target.
+    /// The generation identifiers, if they decide the direction of the next resync. An Inconsistent disk is always the
+    /// target.
     fn deciding_generation(&self) -> Option<Generation> {
         let connected = self.device.as_ref().is_some_and(Device::connected);
         self.generation.filter(|_| !connected && !self.diskless() && self.disk() != DiskState::Inconsistent)
@@ -78,7 +78,7 @@ impl Replica {
         self.all(|_| true)
     }
 
-    /// The worst state of its disks.
+    /// The worst disk state among the volumes.
     pub fn disk(&self) -> DiskState {
         let rank = |disk: &DiskState| DiskState::COMPLETE.iter().position(|known| known == disk);
         self.volumes.iter().map(Volume::disk).min_by_key(rank).unwrap_or(DiskState::NotUp)
@@ -96,7 +96,7 @@ impl Replica {
 }
 
 impl Mirror {
-    /// The copy on a node that can be reached.
+    /// The replica on a node; `None` if the node can't be reached.
     pub fn on(&self, at: At) -> Option<&Replica> {
         self.replicas[at].as_ref()
     }
@@ -111,7 +111,7 @@ impl Mirror {
         self.replicas.iter().flatten().flat_map(Replica::devices).any(Device::connected)
     }
 
-    /// Each node has written without the other.
+    /// Whether both nodes have written independently of each other.
     pub fn split_brain(&self) -> bool {
         let [Some(first), Some(second)] = &self.replicas else { return false };
         first.volumes.iter().any(|one| {
@@ -121,7 +121,7 @@ impl Mirror {
         })
     }
 
-    /// The cluster resource that makes it Primary: the VM, or DRBD's clone.
+    /// The cluster resource that promotes the mirror to Primary: the VM, or DRBD's clone.
     pub fn promoter(&self) -> String {
         if self.shared {
             format!("drbd-{}-clone", self.resource)
@@ -130,7 +130,7 @@ impl Mirror {
         }
     }
 
-    /// Id of the constraint that the fence handler sets for it.
+    /// Id of the constraint that the fence handler creates for this mirror.
     pub fn handler_ban(&self) -> String {
         let resource = if self.shared { format!("{}-", self.resource) } else { String::new() };
         format!("{HANDLER_BAN}{resource}{}", self.promoter())

@@ -15,7 +15,6 @@ macro_rules! states {
         }
 
         impl $type {
-            /// All states.
             pub const ALL: &[Self] = &[$(Self::$state),*];
 
             /// The name in messages and in JSON.
@@ -46,7 +45,7 @@ macro_rules! states {
 }
 
 states! {
-    /// The state of the connection (`cs:`), in the terms of DRBD 8. A final `S` is the source's side, a `T` the target's.
+    /// The connection state (`cs:`), in DRBD 8 terms. The suffix `S` marks the sync source, `T` the sync target.
     Connection {
         /// A state that hapair does not know.
         #[default]
@@ -63,7 +62,7 @@ states! {
         WFConnection,
         WFReportParams,
         Connected,
-        /// Only in DRBD 8.0, like the next.
+        /// `SkippedSyncS` and `SkippedSyncT` exist only in DRBD 8.0.
         SkippedSyncS,
         SkippedSyncT,
         StartingSyncS,
@@ -83,7 +82,8 @@ states! {
 }
 
 impl Connection {
-    /// The two sides talk to each other. `tests/scripts/drbd_states.rs` compares this with the rules of the scripts on a node.
+    /// Whether the two nodes are connected. `tests/scripts/drbd_states.rs` checks that the scripts on the nodes use the
+    /// same rule.
     pub fn is_connected(self) -> bool {
         self.is_settled()
             || self.is_syncing()
@@ -104,7 +104,7 @@ impl Connection {
             )
     }
 
-    /// This node is the source of such a resync.
+    /// This node is the source of a resync that is being prepared, running or paused.
     pub fn is_sync_source(self) -> bool {
         matches!(self, Self::StartingSyncS | Self::WFBitMapS | Self::SyncSource | Self::PausedSyncS)
     }
@@ -133,7 +133,7 @@ states! {
 states! {
     /// The state of a node's copy (`ds:`).
     DiskState {
-        /// hapair's own word for a volume that has no DRBD device.
+        /// Not a DRBD state: hapair's name for a volume that has no DRBD device.
         NotUp = "not up",
         #[default]
         DUnknown,
@@ -153,7 +153,7 @@ impl DiskState {
     /// The states of a complete copy, from the oldest to the latest.
     pub const COMPLETE: [Self; 3] = [Self::Outdated, Self::Consistent, Self::UpToDate];
 
-    /// DRBD has given up this disk.
+    /// DRBD has detached this disk or marked it as failed.
     pub fn is_lost(self) -> bool {
         matches!(self, Self::Diskless | Self::Failed)
     }

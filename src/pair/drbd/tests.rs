@@ -89,7 +89,7 @@ fn views() {
 #[test]
 fn a_node_is_primary_only_while_the_command_runs() {
     use crate::node::{Cmd, Transport as _, local::Local};
-    // Another process has it open for a moment.
+    // Simulates another process that briefly keeps the device open.
     const DRBDADM: &str = r#"
 sleep() { :; }
 drbdadm() { echo "$*" >>"$log"; case $1 in secondary) n=$((${n-0} + 1)); [ $n -ge 2 ] ;; esac; }

@@ -1,7 +1,8 @@
-//! The keywords and limits of DRBD's configuration file. No other place has them.
+//! The keywords and limits of DRBD's configuration file. They are defined only in this module.
 //!
-//! drbdadm reads each word that it knows as a keyword, wherever it stands, and a short number as a number. In double quotes
-//! everything is a name. Quotes are added only where they are needed, because the file of a running pair must not change.
+//! drbdadm parses every word that it knows as a keyword, in any position, and a short digit string as a number.
+//! Anything in double quotes is a name. Quotes are added only where needed, because the file of a running pair must not
+//! change.
 
 use std::borrow::Cow;
 
@@ -60,7 +61,7 @@ pub fn keywords(dialect: &str) -> &'static [&'static str] {
     }
 }
 
-/// Whether drbdadm reads it as a number or an address: up to eight digits with or without a unit, or an IPv4 address.
+/// Whether drbdadm parses `text` as a number (up to eight digits, with or without a unit) or as an IPv4 address.
 fn is_number(text: &str) -> bool {
     let digits = text.strip_suffix(['M', 'K', 'G', 's']).unwrap_or(text);
     ((1..=8).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit()))

@@ -2,10 +2,9 @@
 
 use crate::node::{Cmd, Output};
 
-/// A node's clock.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Clock {
-    /// It is synchronised (NTP); `None` if the node can't tell.
+    /// Whether the clock is synchronised (NTP); `None` if unknown.
     pub synchronized: Option<bool>,
 }
 
@@ -18,12 +17,13 @@ exit 1 if syscall($call, $timex) < 0;
 print unpack("x24 q", $timex) < 16_000_000 ? "yes\n" : "no\n";' 2>/dev/null ||
 	exec timedatectl show -p NTPSynchronized --value"#;
 
-/// Not the time: a survey takes too long for comparing two nodes by it. `preflight` measures the difference with [`now`].
+/// Does not read the time, because a survey takes too long to compare two clocks. `preflight` measures the offset with
+/// [`now`].
 pub(super) fn reads() -> Vec<Cmd> {
     vec![Cmd::read_sh(SYNCHRONIZED, [""; 0])]
 }
 
-/// Seconds and nanoseconds since 1970.
+/// The command that prints seconds and nanoseconds since 1970.
 pub fn now() -> Cmd {
     Cmd::read(["date", "-u", "+%s.%N"])
 }

@@ -2,31 +2,28 @@
 
 use std::collections::BTreeSet;
 
-/// Has the [`Cpu::signature`] once both processors were found alike.
+/// The file that stores the [`Cpu::signature`] once the processors of both nodes were found to match.
 pub(super) const RECORD: &str = "/var/lib/hapair/processor";
 
-/// The processor.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Cpu {
     /// `GenuineIntel`, `AuthenticAMD`...
     pub vendor: String,
-    /// Model name.
     pub model: String,
     /// Processors (threads) that are online; 0 if unknown.
     pub count: u32,
-    /// Its features.
     pub flags: BTreeSet<String>,
-    /// Its bugs that the kernel knows.
+    /// The processor bugs known to the kernel.
     pub bugs: BTreeSet<String>,
-    /// Name, family, model and stepping: what no update changes.
+    /// Name, family, model and stepping, which no kernel or microcode update changes.
     pub signature: String,
-    /// That of the time at which both processors were found alike, if they were.
+    /// The signature saved when the processors of both nodes were found to match; empty if they never were.
     pub recorded: String,
 }
 
-/// Features that a guest gets on two different processors if both have them: the kernel's name, and libvirt's. The first rows
-/// belong to the levels x86-64-v2 and x86-64-v3, the last ones protect the guest from bugs of the processor
-/// (qemu-cpu-models(7)). libvirt leaves out the features that KVM does not pass on.
+/// Features that a guest gets if two different processors both support them, as (kernel name, libvirt name). The first
+/// rows belong to the levels x86-64-v2 and x86-64-v3; the last rows protect the guest from processor bugs
+/// (qemu-cpu-models(7)). libvirt omits features that KVM does not pass through.
 const FOR_GUESTS: [(&str, &str); 34] = [
     ("lahf_lm", "lahf_lm"),
     ("popcnt", "popcnt"),
@@ -65,13 +62,14 @@ const FOR_GUESTS: [(&str, &str); 34] = [
 ];
 
 impl Cpu {
-    /// It supports hardware virtualization.
+    /// Whether the processor supports hardware virtualization.
     pub fn virtualizes(&self) -> bool {
         self.flags.contains("vmx") || self.flags.contains("svm")
     }
 
-    /// Whether a guest that uses all features of this processor finds the same on the other one. A new kernel or microcode adds
-    /// flags and bugs, on one node before the other; so two that were alike stay so, also if one machine is replaced by its twin.
+    /// Whether a guest that uses all features of this processor can also run on `other`. A new kernel or microcode adds
+    /// flags and bugs on one node before the other, so processors that once matched continue to match, even if one
+    /// machine is replaced by an identical one.
     pub fn like(&self, other: &Cpu) -> bool {
         let were_alike = !self.signature.is_empty()
             && self.signature == other.signature
@@ -93,14 +91,15 @@ impl Cpu {
     }
 }
 
-/// What [`Cpu::common_for_guests`] has put into a guest's definition; `None` if the guest gets the nodes' own processor.
+/// The features from [`Cpu::common_for_guests`] in a guest's definition; `None` if the guest uses the host processor
+/// model.
 pub fn common_in(definition: &str) -> Option<Vec<&'static str>> {
     let features =
         FOR_GUESTS.iter().map(|(_, name)| *name).filter(|name| definition.contains(&format!("name=\"{name}\"")));
     definition.contains("<cpu mode=\"custom\"").then(|| features.collect())
 }
 
-/// From the beginning of /proc/cpuinfo and the list of processors online (`0-3,8`).
+/// Parses the beginning of /proc/cpuinfo and the list of online processors (`0-3,8`).
 pub(super) fn parse(cpuinfo: &str, online: &str) -> Cpu {
     let value = |key: &str| {
         cpuinfo
@@ -151,7 +150,7 @@ mod tests {
         assert!(new.like(&new.clone()) && !new.like(&old));
         let common = ["popcnt", "ssse3", "sse4.2", "aes", "spec-ctrl"];
         assert_eq!((new.common_for_guests(&old), old.common_for_guests(&new)), (common.to_vec(), common.to_vec()));
-        // The same flags, but a bug that the newer stepping no longer has: libvirt passes that on to guests too.
+        // Identical flags, but only one stepping has this bug. libvirt exposes that difference to guests too.
         let other = Cpu { bugs: ["mds".to_owned()].into(), ..new.clone() };
         assert!(!new.like(&other) && new.common_for_guests(&other).contains(&"avx2"));
     }

@@ -30,29 +30,26 @@ impl Content {
     }
 }
 
-/// A partition.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Part {
     /// Path, `/dev/sda3`.
     pub path: String,
-    /// Number.
     pub number: u32,
-    /// Where it begins on the disk, in bytes.
+    /// Start offset on the disk, in bytes.
     pub start: u64,
     /// Size in bytes.
     pub bytes: u64,
-    /// It is the extended partition of a DOS table: it contains logical partitions and no data of its own.
+    /// Whether this is the extended partition of a DOS table, which contains logical partitions and no data of its own.
     pub extended: bool,
-    /// What it holds.
     pub content: Content,
-    /// Who uses it: `mounted on /srv`, `swap space`, `held by md0`, `DRBD r0`. Empty if it is not in use.
+    /// Current uses: `mounted on /srv`, `swap space`, `held by md0`, `DRBD r0`. Empty if the partition is unused.
     pub uses: Vec<String>,
     /// Names under /dev/disk/by-id.
     pub by_id: Vec<String>,
 }
 
 impl Part {
-    /// Whether this is its path, or one of its names under /dev/disk/by-id.
+    /// Whether `device` is the partition's path or one of its names under /dev/disk/by-id.
     pub fn is(&self, device: &str) -> bool {
         self.path == device || is_one_of(device, &self.by_id)
     }
@@ -61,11 +58,11 @@ impl Part {
 /// Unpartitioned space on a disk.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Gap {
-    /// Where it begins, in bytes, at a whole MiB.
+    /// Start offset in bytes, aligned to a MiB.
     pub start: u64,
     /// Size in bytes.
     pub bytes: u64,
-    /// It comes after the last partition: the only gap in which hapair creates a partition (`storage.create`).
+    /// The gap follows the last partition. hapair creates a partition (`storage.create`) only in such a gap.
     pub last: bool,
 }
 
@@ -78,33 +75,32 @@ pub struct Disk {
     pub bytes: u64,
     /// Logical sector size in bytes; 0 if unknown.
     pub sector: u64,
-    /// Serial number; empty if it reports none.
+    /// Serial number; empty if the disk reports none.
     pub serial: String,
-    /// Vendor and model; empty if it reports none.
+    /// Vendor and model; empty if the disk reports none.
     pub model: String,
     /// Names under /dev/disk/by-id, without those of its partitions.
     pub by_id: Vec<String>,
     /// `sata`, `nvme`, `usb`, `iscsi`...; empty if unknown.
     pub transport: String,
-    /// It is removable (a USB stick).
+    /// The disk is removable, such as a USB stick.
     pub removable: bool,
-    /// It is write-protected.
     pub read_only: bool,
-    /// Type of its partition table: `gpt`, `dos`; empty if it has none, or none that could be read.
+    /// Partition table type: `gpt`, `dos`; empty if the disk has no readable table.
     pub table: String,
     /// What the whole disk holds, if it has no partition table.
     pub content: Content,
-    /// Who uses the whole disk; as [`Part::uses`].
+    /// Current uses of the whole disk; see [`Part::uses`].
     pub uses: Vec<String>,
-    /// Its partitions, ordered by position.
+    /// Ordered by position.
     pub parts: Vec<Part>,
-    /// The gaps between and after them of at least 1 MiB, ordered by position. A disk without a table and content is one single
-    /// gap. Gaps inside an extended partition are not included.
+    /// Gaps of at least 1 MiB between and after the partitions, ordered by position. A disk without a table or content
+    /// is a single gap. Gaps inside an extended partition are not included.
     pub gaps: Vec<Gap>,
 }
 
 impl Disk {
-    /// Whether this is its path, or one of its names under /dev/disk/by-id.
+    /// Whether `device` is the disk's path or one of its names under /dev/disk/by-id.
     pub fn is(&self, device: &str) -> bool {
         self.path() == device || is_one_of(device, &self.by_id)
     }
@@ -125,7 +121,7 @@ impl Disk {
         format!("/dev/{}{p}{number}", self.name)
     }
 
-    /// The [`stable_path`] of a partition, also of one that is yet to be created.
+    /// The [`stable_path`] of a partition, which need not exist yet.
     pub fn stable_partition_path(&self, number: u32) -> String {
         if self.by_id.is_empty() {
             return self.partition_path(number);
@@ -154,7 +150,7 @@ fn is_one_of(device: &str, by_id: &[String]) -> bool {
 /// A block device that is neither a disk nor a partition: a logical volume, a RAID, an encrypted device.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Volume {
-    /// Its usual path: `/dev/mapper/vg0-data`, `/dev/md0`.
+    /// The conventional path: `/dev/mapper/vg0-data`, `/dev/md0`.
     pub path: String,
     /// `lvm`, `crypt`, `mpath`, `raid1`...; empty if unknown.
     pub kind: String,
@@ -162,21 +158,20 @@ pub struct Volume {
     pub bytes: u64,
     /// Logical sector size in bytes; 0 if unknown.
     pub sector: u64,
-    /// What it holds.
     pub content: Content,
-    /// Who uses it; as [`Part::uses`].
+    /// Current uses of the volume; see [`Part::uses`].
     pub uses: Vec<String>,
     /// Names under /dev/disk/by-id.
     pub by_id: Vec<String>,
 }
 
 impl Volume {
-    /// Whether this is its path, or one of its names under /dev/disk/by-id.
+    /// Whether `device` is the volume's path or one of its names under /dev/disk/by-id.
     pub fn is(&self, device: &str) -> bool {
         self.path == device || is_one_of(device, &self.by_id)
     }
 
-    /// A path that survives a boot: md0 may come back as md127.
+    /// A path that is stable across reboots; md0 may come back as md127.
     pub fn lasting_path(&self) -> String {
         let id = self.by_id.iter().find(|name| name.starts_with("md-uuid-"));
         id.map_or_else(|| self.path.clone(), |name| format!("/dev/disk/by-id/{name}"))
@@ -188,11 +183,9 @@ impl Volume {
 pub struct Blocks {
     /// Whole disks.
     pub disks: Vec<Disk>,
-    /// The rest.
     pub volumes: Vec<Volume>,
 }
 
-/// Five commands.
 pub(super) fn reads() -> Vec<Cmd> {
     vec![
         Cmd::read_sh(BLOCKS, [""; 0]),

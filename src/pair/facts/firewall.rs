@@ -1,8 +1,8 @@
-//! Whether a packet filter may be in the way. Which ports really answer is measured between the nodes.
+//! Detects a packet filter that may block cluster traffic. Actual port reachability is tested between the nodes.
 
 use crate::node::{Cmd, Output};
 
-/// The newer tool also lists the rules of the older one.
+/// Prefers nft, which also lists iptables rules.
 const RULES: &str = "if command -v nft >/dev/null 2>&1; then echo nft; exec nft list ruleset; fi
 command -v iptables-save >/dev/null 2>&1 || exit 0
 echo iptables; exec iptables-save";
@@ -10,15 +10,13 @@ echo iptables; exec iptables-save";
 /// A packet filter.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Firewall {
-    /// Who manages it: `ufw`, `firewalld`, `nftables`, `iptables`; empty when there are no rules.
+    /// The managing tool: `ufw`, `firewalld`, `nftables`, `iptables`; empty when there are no rules.
     pub by: String,
     /// Incoming packets may be refused: by a drop policy, or by a rule that drops or rejects.
     pub refuses_input: bool,
-    /// Number of its rules.
     pub rules: usize,
 }
 
-/// One command.
 pub(super) fn reads() -> Vec<Cmd> {
     vec![Cmd::read_sh(RULES, [""; 0])]
 }
@@ -51,7 +49,7 @@ fn nftables(text: &str) -> Firewall {
         if line.starts_with("table ") {
             is_own = line.split(' ').nth(2) == Some("hapair");
         } else if is_own {
-            // It admits the peer.
+            // Skip hapair's own table, which admits the peer.
         } else if line.starts_with("chain ") {
             is_input = !["FORWARD", "OUTPUT", "forward", "output"].iter().any(|word| line.contains(word));
         } else if line.starts_with("type ") {

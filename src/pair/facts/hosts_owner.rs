@@ -4,7 +4,8 @@ use crate::node::{Cmd, Output};
 
 const OWNER: &str = include_str!("hosts_owner.sh");
 
-/// Where cloud-init keeps the data that came with the machine; its configuration files can't override that.
+/// The directory in which cloud-init stores instance data. cloud-init's configuration files can't override instance
+/// data.
 const INSTANCE: &str = "/var/lib/cloud/instance/";
 
 /// The file that tells cloud-init to leave /etc/hosts alone.
@@ -15,7 +16,7 @@ pub const OURS: &str = "/etc/cloud/cloud.cfg.d/99-hapair.cfg";
 pub struct CloudInit {
     /// The file that contains the setting.
     pub file: String,
-    /// Its value: `true`, `template` or `localhost`.
+    /// The setting's value: `true`, `template` or `localhost`.
     pub value: String,
 }
 
@@ -27,12 +28,12 @@ impl CloudInit {
     }
 }
 
-/// The read for [`cloud_init`].
+/// The query whose output [`cloud_init`] parses.
 pub fn read() -> Cmd {
     Cmd::read_sh(OWNER, [""; 0])
 }
 
-/// cloud-init, if it writes /etc/hosts.
+/// The cloud-init setting that rewrites /etc/hosts, if it is enabled.
 pub fn cloud_init(output: &Output) -> Option<CloudInit> {
     let text = output.text();
     // The last setting counts.
@@ -43,7 +44,7 @@ pub fn cloud_init(output: &Output) -> Option<CloudInit> {
         .then(|| CloudInit { file: file.to_owned(), value })
 }
 
-/// The line of /etc/hosts with which a program, such as configuration management, says that it writes the file.
+/// The comment line in /etc/hosts with which a program, such as a configuration management tool, claims the file.
 pub fn written_by(hosts: &str) -> Option<&str> {
     const WORDS: [&str; 11] = [
         "managed by",

@@ -1,17 +1,17 @@
 //! What distinguishes one machine from another.
 
-/// Identities of a machine; empty where it does not report one.
+/// Identifiers of a machine; each is empty if the machine does not report it.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Identity {
     /// Changes with each boot.
     pub boot_id: String,
-    /// Created when the system was installed: a copied disk has the same.
+    /// Generated when the system was installed, so a cloned disk has the same id.
     pub machine_id: String,
     /// UUID of the mainboard.
     pub dmi_uuid: String,
     /// Manufacturer and product.
     pub product: String,
-    /// Fingerprints of its SSH host keys, `SHA256:...`, as ssh shows them.
+    /// Fingerprints of the SSH host keys, `SHA256:...`, as ssh prints them.
     pub host_keys: Vec<String>,
 }
 

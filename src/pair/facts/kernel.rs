@@ -21,15 +21,14 @@ pub struct Kernel {
     pub machine: String,
     /// Version of the DRBD module: the loaded one, or the one that would be loaded; `None` without a module.
     pub drbd: Option<String>,
-    /// There is a module for OCFS2; `None` if the node can't tell.
+    /// Whether an OCFS2 module exists; `None` if unknown.
     pub ocfs2: Option<bool>,
-    /// It can be Xen's dom0; `None` if its configuration file is missing.
+    /// Whether the kernel can run as Xen's dom0; `None` if the kernel's configuration file is missing.
     pub dom0: Option<bool>,
     /// Secure Boot is enabled. False if the firmware does not support it.
     pub secure_boot: bool,
 }
 
-/// Five commands.
 pub(super) fn reads() -> Vec<Cmd> {
     vec![
         Cmd::read(["uname", "-n", "-r", "-m"]),
@@ -61,7 +60,7 @@ pub(super) fn parse(outputs: &[Output], drbd: &str) -> Option<(String, Kernel)> 
             },
             dom0: match config.code {
                 0 => Some(config.text().lines().any(|line| line.contains("_DOM0=y"))),
-                // grep found none of them.
+                // grep found none of the options.
                 1 => Some(false),
                 _ => None,
             },

@@ -11,9 +11,8 @@ const LINKS: &str = include_str!("link.sh");
 /// An address of an interface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Address {
-    /// The address.
     pub address: Ipv4Addr,
-    /// Prefix length of its network, such as 24.
+    /// Network prefix length, such as 24.
     pub prefix: u8,
 }
 
@@ -29,13 +28,14 @@ impl Address {
 pub struct Link {
     /// Such as `eth0`.
     pub name: String,
-    /// MAC address; empty if it has none.
+    /// MAC address; empty if the interface has none.
     pub mac: String,
     /// `up`, `down`, `unknown`.
     pub state: String,
-    /// There is a link to the other end of the cable; `None` if the interface is down, so that it can't be determined.
+    /// Whether the interface has a carrier; `None` if the interface is down, so that the carrier can't be determined.
     pub carrier: Option<bool>,
-    /// Speed in Mbit/s, if the driver reports it; for a bridge, bond or VLAN, that of the slowest card below.
+    /// Speed in Mbit/s, if the driver reports it. For a bridge, bond or VLAN, the speed of the slowest underlying
+    /// interface.
     pub megabits: Option<u64>,
     /// MTU in bytes; 0 if unknown.
     pub mtu: u32,
@@ -43,29 +43,28 @@ pub struct Link {
     pub kind: String,
     /// IPv4 addresses.
     pub addresses: Vec<Address>,
-    /// The default route goes through it.
+    /// The default route uses this interface.
     pub default_route: bool,
-    /// The router of that route.
+    /// Gateway of the default route.
     pub gateway: Option<Ipv4Addr>,
-    /// It has an address from DHCP.
+    /// The interface has an address from DHCP.
     pub dhcp: bool,
-    /// It is part of a bridge or a bond, or has VLANs.
+    /// The interface is part of a bridge or a bond, or has VLANs.
     pub carries_others: bool,
 }
 
 impl Link {
-    /// Whether it is a network card that nothing uses.
+    /// Whether this is an unused Ethernet interface.
     pub fn is_idle(&self) -> bool {
         self.kind == "ethernet" && self.addresses.is_empty() && !self.carries_others
     }
 
-    /// Whether it has this address.
+    /// Whether the interface has this address.
     pub fn has(&self, address: Ipv4Addr) -> bool {
         self.addresses.iter().any(|own| own.address == address)
     }
 }
 
-/// Three commands.
 pub(super) fn reads() -> Vec<Cmd> {
     vec![
         Cmd::read_sh(LINKS, [""; 0]),

@@ -29,7 +29,7 @@ esac"#;
 pub struct DrbdDisk {
     /// Name of the resource; empty if DRBD does not report it (8.0).
     pub resource: String,
-    /// Its backing device, as configured.
+    /// The resource's backing device, as configured.
     pub disk: String,
 }
 
@@ -76,7 +76,8 @@ impl Presence {
         self.xen_info.iter().find(|(name, _)| name == key).map(|(_, value)| value.as_str())
     }
 
-    /// The port on which sshd listens at an address; 22 if it is one of several. `None` if the node does not report it.
+    /// The port on which sshd listens at an address, preferring 22 if there are several. `None` if the node does not
+    /// report a port.
     pub fn ssh_port(&self, address: Ipv4Addr) -> Option<u16> {
         let own = address.to_string();
         let ports = self.sshd.iter().filter_map(|place| {
@@ -98,7 +99,6 @@ impl Presence {
     }
 }
 
-/// Two commands.
 pub(super) fn reads() -> Vec<Cmd> {
     vec![Cmd::read_sh(LOOK, [""; 0]), Cmd::read_sh(DRBD, [""; 0])]
 }
@@ -130,7 +130,8 @@ pub(super) fn parse(outputs: &[Output]) -> Presence {
     found
 }
 
-/// A line of a configuration file, or of /proc/mounts. `section`: the DRBD resource or the part of cluster.conf that it is in.
+/// Parses one line of a configuration file or of /proc/mounts. `section` tracks the current DRBD resource or
+/// cluster.conf section.
 fn configured(file: &str, line: &str, section: &mut String, found: &mut Presence) {
     if file.ends_with("/cib.xml") {
         found.cib_primitives = found.cib_primitives.max(line.parse().ok());

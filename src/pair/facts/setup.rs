@@ -1,4 +1,4 @@
-//! How the installer has left a machine, as far as hapair can repair or use that.
+//! System settings left by the OS installer that hapair can fix or use.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -17,20 +17,20 @@ pub const SOURCES: &str = include_str!("sources.sh");
 pub struct SystemSetup {
     /// The repairs that would change something.
     pub wanted: BTreeSet<Fix>,
-    /// The drivers that fit its hardware, if it has no watchdog yet.
+    /// Watchdog drivers that match the hardware, if the node has no watchdog yet.
     pub watchdog_drivers: Vec<String>,
-    /// ifupdown brings up its network.
+    /// The node's network is managed by ifupdown.
     pub has_ifupdown: bool,
-    /// The free bytes of each volume group; empty once it has a mirror.
+    /// The free bytes of each volume group; empty once the node has a mirror.
     pub volume_groups: BTreeMap<String, u64>,
     /// LVM looks for volume groups in logical volumes.
     pub scans_volumes: bool,
-    /// Its first name server that a guest could use too; `None` once it has a mirror.
+    /// The node's first name server that a guest could also use; `None` once the node has a mirror.
     pub name_server: Option<Ipv4Addr>,
 }
 
 impl SystemSetup {
-    /// Whether that repair would change something.
+    /// Whether `fix` would change anything.
     pub fn needs(&self, fix: Fix) -> bool {
         self.wanted.contains(&fix)
     }

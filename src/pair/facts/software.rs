@@ -1,4 +1,4 @@
-//! The state of the package manager, and the disk space that it has.
+//! The state of the package manager, and the disk space available to it.
 
 use super::versions::{self, Versions};
 use crate::node::{Cmd, Output};
@@ -10,7 +10,6 @@ const LOCKS: [&str; 4] =
 /// Space in a file system.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Space {
-    /// Where it is mounted.
     pub mount: String,
     /// Size in bytes.
     pub bytes: u64,
@@ -33,16 +32,16 @@ pub struct Software {
     pub upgrades_cluster: bool,
     /// unattended-upgrades may reboot the node.
     pub reboots: bool,
-    /// Another policy-rc.d takes the place of hapair's, and lets packages restart the cluster.
+    /// Another policy-rc.d replaces hapair's, and allows packages to restart the cluster.
     pub restarts_cluster: bool,
     /// LVM has a `global_filter` that does not reject DRBD's devices.
     pub scans_drbd: bool,
-    /// The driver of a RAID controller is at work.
+    /// A RAID controller driver is in use.
     pub has_raid_controller: bool,
 }
 
 impl Software {
-    /// The file system that contains a path, if it is one of those that were read.
+    /// The surveyed file system that contains `path`, if any.
     pub fn space_of(&self, path: &str) -> Option<&Space> {
         self.space
             .iter()
@@ -51,7 +50,6 @@ impl Software {
     }
 }
 
-/// Six commands.
 pub(super) fn reads() -> Vec<Cmd> {
     vec![
         Cmd::read(["stat", "-c", "%i %n"].into_iter().chain(LOCKS)),
@@ -91,7 +89,8 @@ fn lock(files: &str, locks: &str) -> Option<(u32, String)> {
     })
 }
 
-/// ` corosync      cluster engine daemon and utilities`: a line that begins with one space.
+/// Extracts package names from the `dpkg --audit` lines that are indented by one space: ` corosync      cluster
+/// engine`.
 fn unfinished(audit: &str) -> Vec<String> {
     audit
         .lines()

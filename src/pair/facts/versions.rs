@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 
 /// Since this version of Pacemaker the CIB contains the times when a node joined, instead of true, false, online and offline.
 const TIMES_IN_CIB: [u32; 3] = [2, 1, 7];
-/// Since this version DRBD's fence handler can read these times.
+/// The first drbd-utils version whose fence handler can parse node join times in the CIB.
 const HANDLER_READS_TIMES: [u32; 3] = [9, 28, 0];
-/// Since this version Pacemaker runs the agents `external/*` through a program that needs python3-pacemaker.
+/// The first Pacemaker version that runs the `external/*` agents through a program that needs python3-pacemaker.
 const RUNNER_IN_PYTHON: [u32; 3] = [2, 1, 6];
 
 /// Versions of installed packages, by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Versions(BTreeMap<String, String>);
 
-/// The command that lists them.
+/// The command that lists the relevant packages and their versions.
 pub const QUERY: [&str; 7] = [
     "dpkg-query",
     "-W",

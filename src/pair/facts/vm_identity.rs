@@ -1,4 +1,4 @@
-//! What makes a VM the same computer after each start: its UUID and the version of its machine type.
+//! The settings that keep a VM's hardware identity stable across starts: its UUID and its machine type version.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,19 +12,19 @@ pub struct VmIdentity {
     pub uuid: Option<String>,
     /// The end of QEMU's machine type: `7.2` in `pc-q35-7.2`.
     pub machine_version: Option<String>,
-    /// It was created with a screen, a channel for the guest agent and a random source.
+    /// The VM was created with a display, a guest agent channel and a random number source.
     pub screen: bool,
-    /// What tells the guest that its disks have gone back in time, whenever it changes.
+    /// The VM generation id. A change tells the guest that its disks were rolled back.
     pub generation: Option<String>,
 }
 
-/// What one node knows, by the names of the VMs.
+/// The VM identities known to one node, by VM name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct VmIdentities {
     recorded: BTreeMap<String, VmIdentity>,
     running: BTreeMap<String, VmIdentity>,
     ids: BTreeMap<String, VmId>,
-    /// The resources of its cluster, VMs among them.
+    /// The resources in the node's cluster, including VMs.
     pub defined: BTreeSet<String>,
     /// The node's own UUID, if libvirt is told not to use the mainboard's.
     pub host_uuid: Option<String>,
@@ -36,7 +36,8 @@ pub fn of_pair([first, second]: [&VmIdentities; 2]) -> BTreeMap<String, VmIdenti
     by_rising_priority.into_iter().flat_map(BTreeMap::clone).collect()
 }
 
-/// The id of a VM; `None` for a new VM. A VM that exists without the record of an id goes by its name, and so keeps its addresses.
+/// The id of a VM; `None` for a new VM. An existing VM without a recorded id is identified by its name, so that its
+/// addresses don't change.
 pub fn id_of(nodes: [&VmIdentities; 2], vm: &str) -> Option<VmId> {
     let exists = || nodes.iter().any(|node| node.defined.contains(vm) || node.recorded.contains_key(vm));
     nodes.iter().find_map(|node| node.ids.get(vm).cloned()).or_else(|| exists().then(VmId::default))

@@ -16,9 +16,10 @@ const PROPERTIES: [&str; 6] = [
     "priority-fencing-delay",
 ];
 
-/// A hash of everything that determines how a node is switched off: the fencing devices with their parameters, where they may
-/// run, the levels, and the cluster's fencing properties. `xml` is the CIB's `<configuration>`. Because it contains passwords,
-/// `salt` is the install's id, which only root can read: so the passwords can't be guessed from the hash alone.
+/// A hash of everything that determines how a node is switched off: the fencing devices with their parameters, where
+/// they may run, the levels, and the cluster's fencing properties. `xml` is the CIB's `<configuration>`, which contains
+/// passwords. `salt` is the install id, which only root can read, so the passwords can't be guessed from the hash
+/// alone.
 ///
 /// # Errors
 /// When `xml` is not XML, with a message for the user.
@@ -26,10 +27,7 @@ pub fn hash(xml: &str, salt: &str) -> Result<String, String> {
     hash_without(xml, salt, &|_, _| false)
 }
 
-/// The same without the addresses and logins of these devices.
-///
-/// # Errors
-/// As [`hash`].
+/// Like [`hash`], but ignores the addresses and credentials of `devices`.
 pub fn hash_without_logins(xml: &str, salt: &str, devices: &[&str]) -> Result<String, String> {
     const LOGIN: [&str; 11] = [
         "ip",
@@ -47,7 +45,7 @@ pub fn hash_without_logins(xml: &str, salt: &str, devices: &[&str]) -> Result<St
     hash_without(xml, salt, &|device, name| devices.contains(&device) && LOGIN.contains(&name))
 }
 
-/// `is_left_out` gets the id of a device and the name of a parameter.
+/// `is_left_out` receives a device id and a parameter name.
 fn hash_without(xml: &str, salt: &str, is_left_out: &dyn Fn(&str, &str) -> bool) -> Result<String, String> {
     let document = Document::parse(xml).map_err(|error| format!("cibadmin printed no XML: {error}"))?;
     let mut facts: Vec<String> = Vec::new();
@@ -123,7 +121,7 @@ impl Configuration {
     /// The text that is stored in a record.
     ///
     /// # Errors
-    /// Which part is unknown, with a message for the user.
+    /// A message for the user that names the unknown parts.
     pub fn text(&self) -> Result<String, String> {
         let why = self.untold();
         if !why.is_empty() {
@@ -133,12 +131,12 @@ impl Configuration {
         Ok([self.cib.as_str()].into_iter().chain(sbd).collect::<Vec<_>>().join("+"))
     }
 
-    /// Why parts of it are unknown; empty if all of it is known.
+    /// Why parts of the configuration are unknown; empty if all parts are known.
     pub fn untold(&self) -> String {
         self.sbd.iter().filter_map(|part| part.as_ref().err()).cloned().collect::<Vec<_>>().join("; ")
     }
 
-    /// Whether it is the same as in a record; `None` if that is unknown.
+    /// Whether the configuration matches the recorded text `kept`; `None` if that can't be determined.
     pub fn is(&self, kept: &str) -> Option<bool> {
         let mut parts = kept.split('+');
         if parts.next() != Some(&self.cib) || parts.clone().count() != self.sbd.len() {
@@ -152,7 +150,7 @@ impl Configuration {
         (!same.contains(&None)).then_some(true)
     }
 
-    /// How it differs from that of a record, in words.
+    /// Describes how the configuration differs from the recorded text `kept`.
     pub fn difference(&self, kept: &str) -> &'static str {
         if !is_of(kept, &self.cib) {
             "the fencing configuration was changed since the last proof"
@@ -169,8 +167,8 @@ pub fn is_of(kept: &str, cib: &str) -> bool {
     kept.split('+').next() == Some(cib)
 }
 
-/// Whether it is a retry, timeout or delay parameter that comes from hapair's templates and not from the answers. These parameters were
-/// added after the first proofs, and have no influence on which node is switched off.
+/// Whether `pair` is a retry, timeout or delay parameter from hapair's templates rather than from the answers file.
+/// Early proofs were recorded without these parameters, which don't affect which node is switched off.
 fn is_own(pair: Node<'_, '_>) -> bool {
     const NAMES: [&str; 7] = [
         "priority-fencing-delay",
@@ -182,7 +180,7 @@ fn is_own(pair: Node<'_, '_>) -> bool {
         "shell_timeout",
     ];
     let (name, id) = (pair.attribute("name").unwrap_or_default(), pair.attribute("id").unwrap_or_default());
-    // The changes of `hapair-quorum` only take a proved level away for a while.
+    // `hapair-quorum` only disables an already proved level temporarily, so its changes are ignored too.
     NAMES.contains(&name) && (id.ends_with("-once") || id.ends_with("-own")) || id.starts_with(quorum::CHANGES)
 }
 

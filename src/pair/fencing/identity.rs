@@ -1,4 +1,4 @@
-//! Asks a BMC which machine it belongs to, and whether a login may switch that off.
+//! Asks a BMC which machine it controls, and whether a login may switch that machine off.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,7 +7,8 @@ use super::sbd::short;
 use crate::answers::{Answers, FencingMethod};
 use crate::node::{At, Cmd, Output};
 
-/// A session at the level OPERATOR or above may switch the power. Many mainboards share a GUID, so their serial numbers count too.
+/// A session at level OPERATOR or above may control the power. Many mainboards share a GUID, so the board serial number
+/// is part of the identity.
 const IPMI: &str = r#"IFS= read -r IPMI_PASSWORD
 export IPMI_PASSWORD
 set -- ipmitool -I lanplus -H "$1" -U "$2" -E -N 2 -R 2 -L "${3:-ADMINISTRATOR}"
@@ -15,18 +16,17 @@ guid=$("$@" raw 6 0x37 || "$@" raw 6 8) || exit 0
 echo id $guid $("$@" fru print 0 | sed -n 's/^ *Board Serial *://p')
 echo may-switch"#;
 
-/// The question to one BMC. It has the password.
+/// A query to one BMC. Contains the password.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Query {
-    /// The id of its fencing device.
+    /// Id of the BMC's fencing device.
     pub device: String,
-    /// The command.
     pub argv: Vec<String>,
-    /// Its standard input.
+    /// Standard input for the command.
     pub input: String,
 }
 
-/// For the BMCs that switch this node off.
+/// The queries for the BMCs that can switch `victim` off.
 pub fn queries(answers: &Answers, victim: At) -> Vec<Query> {
     let (method, name) = (&answers.fencing.method, answers.names()[victim]);
     let query = |(number, level): (usize, &FencingMethod)| {
@@ -48,7 +48,7 @@ pub fn queries(answers: &Answers, victim: At) -> Vec<Query> {
     (1..).zip(method.single()).filter_map(query).collect()
 }
 
-/// A hash of what the BMC says about its machine; `None` if it says nothing.
+/// A hash of the machine identity that the BMC reports; `None` if the BMC reports none.
 pub fn machine(output: &Output) -> Option<String> {
     let text = output.text();
     let is_set = |id: &&str| id.contains(|c: char| !"0fF- ".contains(c));

@@ -11,17 +11,17 @@ const LOGIN: &str = include_str!("login.sh");
 pub enum Login {
     /// The BMC reports the power state.
     Works,
-    /// It works, but the user has full rights on the BMC: OPERATOR would be enough.
+    /// The login works, but the user has full rights on the BMC; OPERATOR would be enough.
     HasMore,
-    /// The node can't test it yet, because it lacks this package.
+    /// The node can't test the login yet, because the named package is missing.
     NotTried(&'static str),
-    /// It does not work: why, and what to do.
+    /// The login fails. Contains the problem and the remedy.
     Fails(String, &'static str),
 }
 
-/// The read that tests the login, with the IPMI privilege level `privilege`, or with ipmitool's default level if that is empty.
-/// If the cluster already has the fencing device `device` with these credentials, the test is skipped. With an empty `device` it
-/// always runs.
+/// The read-only command that tests the login at the IPMI privilege level `privilege`, or at ipmitool's default level
+/// if `privilege` is empty. The test is skipped if the cluster already has the fencing device `device` with these
+/// credentials. With an empty `device`, the test always runs.
 pub fn read(address: &str, user: &str, password: &str, privilege: &str, device: &str) -> Cmd {
     Cmd::read_sh(LOGIN, [address, user, privilege, device])
         .stdin(format!("{password}\n"))
@@ -171,7 +171,7 @@ mod tests {
         assert_eq!(said(refused, "OPERATOR", "OPERATOR", ""), Login::Works);
         assert_eq!(said(refused, "OPERATOR ADMINISTRATOR", "OPERATOR", ""), Login::HasMore);
         assert_eq!(said(refused, "OPERATOR ADMINISTRATOR", "", ""), Login::HasMore);
-        // A test for a device does not ask for more than the device will.
+        // The test requests no higher privilege level than the fencing device will use.
         assert_eq!(said(refused, "OPERATOR ADMINISTRATOR", "OPERATOR", "fence-node2"), Login::Works);
     }
 

@@ -13,13 +13,12 @@ pub const WATCHDOG: &str = "watchdog";
 /// A fencing device or a level in a CIB.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Object {
-    /// Its id.
     pub id: String,
-    /// `fencing device stonith-ssh (external/ssh)`.
+    /// Description for messages: `fencing device stonith-ssh (external/ssh)`.
     pub words: String,
-    /// The effect that it has as long as it exists.
+    /// Describes the object's effect on the cluster.
     pub does: String,
-    /// The commands that remove it, in this order: the cluster refuses a constraint without its resource.
+    /// The commands that remove the object. Order matters: the cluster rejects a constraint without its resource.
     pub removal: Vec<String>,
 }
 
@@ -49,7 +48,8 @@ pub fn ids(method: &FencingMethod, nodes: [&str; 2]) -> Vec<String> {
     }
 }
 
-/// The id of the device that waits before it switches the first node off, if that wait can follow from the time that a device takes.
+/// The id of the device that delays fencing of the first node, if the delay can be derived from the time that a device
+/// takes.
 pub fn delayed(method: &FencingMethod, first: &str) -> Option<String> {
     match method {
         FencingMethod::Ipmi { .. } | FencingMethod::Agent { .. } => Some(format!("fence-{first}")),

@@ -1,4 +1,4 @@
-//! Asks a BMC over Redfish what `fence_redfish` will ask it, before that agent is installed.
+//! Sends a BMC the Redfish requests that `fence_redfish` will send, before that agent is installed.
 
 use std::time::Duration;
 
@@ -11,10 +11,11 @@ use crate::node::{At, Cmd, Output};
 /// The fence agent.
 pub const AGENT: &str = "fence_redfish";
 
-/// The parameter that pins a BMC's certificate by its SHA-256 fingerprint. Only [`PINNED_AGENT`] knows it.
+/// The parameter that pins a BMC's certificate by its SHA-256 fingerprint. Only [`PINNED_AGENT`] supports the
+/// parameter.
 pub const FINGERPRINT: &str = "ssl_fingerprint";
 
-/// The name under which the nodes have [`PINNED_SCRIPT`].
+/// The name under which [`PINNED_SCRIPT`] is installed on the nodes.
 pub const PINNED_AGENT: &str = "fence_hapair_redfish";
 
 /// A fence agent that runs [`AGENT`] with a pinned certificate.
@@ -31,7 +32,7 @@ pub fn pins(method: &FencingMethod) -> bool {
     At::BOTH.into_iter().flat_map(|at| Bmc::of(method, at)).any(|bmc| bmc.fingerprint().is_some())
 }
 
-/// `address` may end with a port, which then counts. `trust`: `verify`, `unchecked` or a fingerprint.
+/// A port at the end of `address` overrides `port`. `trust` is `verify`, `unchecked` or a fingerprint.
 fn get(address: &str, port: &str, path: &str, trust: &str) -> Cmd {
     let (host, port) = address.split_once(':').filter(|(_, port)| !port.contains(':')).unwrap_or((address, port));
     let arguments = [include_str!("redfish.py"), host, port, path, trust];
@@ -45,18 +46,18 @@ fn reply(output: &Output) -> (String, Value) {
     (status.to_owned(), serde_json::from_str(body).unwrap_or_default())
 }
 
-/// The read for [`is_service`] and, with `verify`, for [`untrusted_fingerprint`]. It needs no password.
+/// The query for [`is_service`] and, with `verify`, for [`untrusted_fingerprint`]. Needs no password.
 pub fn probe(address: &str, verify: bool) -> Cmd {
     get(address, "443", &format!("{SERVICE}/"), if verify { "verify" } else { "unchecked" })
 }
 
-/// The fingerprint of the certificate, if that was refused.
+/// The certificate's fingerprint, if the certificate was rejected.
 pub fn untrusted_fingerprint(output: &Output) -> Option<String> {
     let (status, body) = reply(output);
     body["fingerprint"].as_str().filter(|_| status == "certificate").map(str::to_owned)
 }
 
-/// Whether that address speaks Redfish.
+/// Whether the probed address offers a Redfish service.
 pub fn is_service(output: &Output) -> bool {
     reply(output).1["Systems"].is_object()
 }
@@ -70,12 +71,12 @@ impl<'a> Bmc<'a> {
         })
     }
 
-    /// The fingerprint that its certificate must have, in lower case and without colons.
+    /// The pinned certificate fingerprint, in lower case and without colons.
     pub fn fingerprint(self) -> Option<String> {
         self.value(&[FINGERPRINT]).map(|it| it.replace(':', "").to_lowercase())
     }
 
-    /// The agent also knows its parameters by their old names.
+    /// The value of a parameter under any of `names`, because the agent also accepts old parameter names.
     fn value(self, names: &[&str]) -> Option<&'a str> {
         self.0
             .iter()
@@ -91,12 +92,12 @@ impl<'a> Bmc<'a> {
         self.value(&["username", "login"]).unwrap_or_default()
     }
 
-    /// The read that tests the login; `None` if a script has the password.
+    /// The read-only command that tests the login; `None` if the password comes from a script.
     pub fn read(self) -> Option<Cmd> {
         self.request().map(|(read, login)| read.stdin(login).secret(true))
     }
 
-    /// The same with its input, which is the login, apart.
+    /// Like [`Self::read`], but returns the command and its input, the credentials, separately.
     pub(super) fn request(self) -> Option<(Cmd, String)> {
         let password = self.value(&["password", "passwd"])?;
         let port = self.value(&["ipport"]).unwrap_or("443");
@@ -108,7 +109,7 @@ impl<'a> Bmc<'a> {
         Some((read, format!("{}:{password}", self.user())))
     }
 
-    /// Interprets its output; `node` is the machine to which the BMC belongs.
+    /// Interprets the output of [`Self::read`]; `node` is the machine to which the BMC belongs.
     pub fn judge(self, output: &Output, node: &str) -> Login {
         let (bmc, user, (status, body)) =
             (format!("the BMC of {node} ({})", self.address()), self.user(), reply(output));
@@ -116,7 +117,7 @@ impl<'a> Bmc<'a> {
             body["Members"].as_array().into_iter().flatten().filter_map(|it| it["@odata.id"].as_str()).collect();
         let places = ["@Message.ExtendedInfo/0/Message", "@Message.ExtendedInfo/0/MessageId", "message"];
         let said = places.iter().find_map(|place| body["error"].pointer(&format!("/{place}"))?.as_str());
-        // That a path does not exist is better said below.
+        // For a 404, the fallback message below is clearer than the BMC's own.
         let said = said.filter(|_| status != "404").unwrap_or_default().replace(char::is_control, " ");
         let (what, next) = match status.as_str() {
             "" if output.ok() => return Login::NotTried("python3"),

@@ -20,26 +20,25 @@ pub struct Sbd {
     pub installed: bool,
     /// The non-empty settings in /etc/default/sbd, by name; `None` if the file exists but can't be read.
     pub settings: Option<BTreeMap<String, String>>,
-    /// The disks named in its settings.
+    /// The disks named in SBD's settings.
     pub disks: Vec<Disk>,
     /// The daemon runs.
     pub running: bool,
-    /// The disks on which it watches its slot.
+    /// The disks on which the daemon monitors this node's slot.
     pub watched: Vec<String>,
     /// The watchdogs that the daemon has open.
     pub held: Vec<String>,
-    /// The watchdog named in its settings, with symbolic links resolved.
+    /// The watchdog device named in SBD's settings, with symbolic links resolved.
     pub watchdog: String,
-    /// That watchdog is only a timer of the kernel.
+    /// The watchdog is only a kernel timer, not hardware.
     pub softdog: bool,
 }
 
 /// A shared disk, as one node sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Disk {
-    /// Its name in the settings.
+    /// The disk's path in SBD's settings.
     pub path: String,
-    /// The header at its beginning.
     pub header: Header,
     /// The slots of the nodes.
     pub slots: Vec<Slot>,
@@ -97,7 +96,8 @@ impl Sbd {
     pub fn hash(&self, salt: &str) -> Result<String, String> {
         let settings = self.settings.as_ref().ok_or("/etc/default/sbd can't be read")?;
         let mut facts = vec![format!("installed {}", self.installed)];
-        // This setting only affects when a node comes back, not how it goes down. So proofs from before it was set stay valid.
+        // SBD_DELAY_START affects only when a node comes back, not how it goes down, so changing it leaves proofs
+        // valid.
         let as_proved = |name: &str, value: &'_ str| if name == "SBD_DELAY_START" { "no" } else { value }.to_owned();
         facts.extend(settings.iter().map(|(name, value)| format!("setting {name}={}", as_proved(name, value))));
         for disk in &self.disks {
@@ -118,7 +118,7 @@ pub(super) fn short(text: &str) -> String {
     Sha256::digest(text).iter().take(8).map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// The read for [`parse`].
+/// The query whose output [`parse`] parses.
 pub fn look() -> Cmd {
     Cmd::read_sh(&format!("{SOFTDOG}{LOOK}"), [] as [&str; 0])
 }

@@ -8,7 +8,6 @@ use super::{Guest, Need};
 const LIBVIRTS_OWN: [&str; 4] =
     ["/var/lib/libvirt/qemu/channel/", "/var/lib/libvirt/qemu/domain-", "/run/libvirt/", "/var/run/libvirt/"];
 
-/// Parses a domain.
 pub(super) fn read(text: &str) -> Result<Guest, String> {
     let document = Document::parse(text).map_err(|error| format!("it is not a libvirt domain: {error}"))?;
     let domain = document.root_element();
@@ -192,7 +191,7 @@ fn of_device(device: Node<'_, '_>, needs: &mut Vec<Need>) {
                 "keep that key at hand; with `layout: drbd-per-vm`, `tpm: true` mirrors it",
             )),
         },
-        // A screen without a password gets a socket, whatever address it names.
+        // A display without a password gets a socket, regardless of its configured address.
         "graphics" if device.attribute("passwd").is_some_and(|password| !password.is_empty()) => {
             let listens = device.attribute("listen").or_else(|| attribute(device, "listen", "address"));
             needs.extend(listens.map(|address| Need::Address(address.to_owned())));
@@ -225,7 +224,7 @@ fn of_disk(disk: Node<'_, '_>, needs: &mut Vec<Need>) {
     let removable = matches!(disk.attribute("device"), Some("cdrom" | "floppy"));
     // A removable drive may be empty, and QEMU itself refuses a disk without a source.
     let Some(source) = child(disk, "source") else { return };
-    // The backing files of a disk are part of it.
+    // A disk's backing files count as part of the disk.
     let backing = disk.descendants().filter(|node| node.has_tag_name("source") && *node != source);
     let backing = backing.filter(|node| node.parent().is_some_and(|parent| parent.has_tag_name("backingStore")));
     for source in std::iter::once(source).chain(backing) {

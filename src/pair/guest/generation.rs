@@ -1,8 +1,9 @@
-//! The generation id in a libvirt definition. A domain controller that finds a new one stops reusing its update numbers.
+//! The VM generation id in a libvirt definition. A domain controller that sees a new id stops reusing its update
+//! sequence numbers.
 
 use roxmltree::{Document, Node};
 
-/// Whether the guest has had one, or is a Windows by its enlightenments.
+/// Whether the guest already has a generation id, or has Hyper-V enlightenments, which indicate Windows.
 pub fn is_wanted(xml: &str) -> bool {
     let is_sign = |node: Node<'_, '_>| node.has_tag_name("genid") || node.has_tag_name("hyperv");
     Document::parse(xml).is_ok_and(|document| document.descendants().any(is_sign))

@@ -1,10 +1,10 @@
-//! The limits of a guest's disks, as libvirt takes them. The disks are one group, and share them.
+//! I/O limits for a guest's disks, in libvirt's format. All disks form one group and share the limits.
 
 use roxmltree::Document;
 
 use crate::answers::DiskPolicy;
 
-/// Empty if there is no limit.
+/// The `<iotune>` element for a policy; empty if there is no limit.
 pub fn element(policy: &DiskPolicy) -> String {
     let limits = [("total_bytes_sec", policy.disk_rate), ("total_iops_sec", policy.disk_iops)];
     let inner: String =
@@ -12,7 +12,8 @@ pub fn element(policy: &DiskPolicy) -> String {
     if inner.is_empty() { inner } else { format!("<iotune>{inner}<group_name>hapair</group_name></iotune>") }
 }
 
-/// An existing guest's definition with that element in each disk. Without one, the guest keeps its own limits.
+/// Puts `element` into each disk of an existing guest's definition. If `element` is empty, the guest keeps its own
+/// limits.
 pub fn set(xml: &str, element: &str) -> String {
     let mut text = xml.to_owned();
     let Some(document) = Document::parse(xml).ok().filter(|_| !element.is_empty()) else { return text };

@@ -1,7 +1,7 @@
-//! The configuration of a throw-away copy of a guest: it has other disks, no network, and nothing else of its host.
+//! The configuration of a throw-away copy of a guest, with its own disks, no network, and no other access to the host.
 //!
-//! The guest's own configuration comes from a backup, and is not trusted. So the copy's is written anew, from the few values that a boot
-//! depends on.
+//! The guest's own configuration comes from a backup and is untrusted. The copy's configuration is therefore written
+//! from scratch, using only the few values that booting depends on.
 
 use anyhow::{Context as _, Result};
 use roxmltree::{Document, Node};
@@ -11,12 +11,12 @@ use super::xl::Assignments;
 use super::{Language, PYGRUB, is_under};
 use crate::pair::lvm::GROUP;
 
-/// The name of a VM's copy. No VM has such a name: theirs begin with a letter.
+/// The name of a VM's copy. Can't collide with a VM name, because VM names start with a letter.
 pub fn name(vm: &str) -> String {
     format!("_verify-{vm}")
 }
 
-/// Where the copy of a VM with a mirror has a volume: a disk, or the state of its UEFI or TPM.
+/// Path of one volume of a mirrored VM's copy: a disk, or the UEFI or TPM state.
 pub fn volume(vm: &str, number: u32, is_disk: bool) -> String {
     if is_disk {
         format!("/dev/{GROUP}/verify.{vm}.{number}")
@@ -25,45 +25,44 @@ pub fn volume(vm: &str, number: u32, is_disk: bool) -> String {
     }
 }
 
-/// The file that gets a copy's serial console.
+/// The file that receives the output of a copy's serial console.
 pub fn console(copy: &str) -> String {
     format!("/var/log/libvirt/qemu/{copy}-console.log")
 }
 
-/// Where swtpm waits for a copy.
+/// The socket on which swtpm listens for a copy.
 pub fn tpm_socket(copy: &str) -> String {
     format!("/run/hapair-tpm/{copy}/socket")
 }
 
-/// The name of the AppArmor profile that libvirt gives a copy. Its rule for a TPM names the folder of that name.
+/// The name of the AppArmor profile that libvirt assigns to a copy. The profile's TPM rule refers to a folder with this
+/// name.
 pub fn profile(definition: &str) -> Option<String> {
     let document = Document::parse(definition).ok()?;
     Some(format!("libvirt-{}", word(child(document.root_element(), "uuid").and_then(content))?))
 }
 
-/// What the copy has instead.
+/// The values that the copy uses in place of the original guest's.
 #[derive(Debug)]
 pub struct Isolation<'a> {
-    /// Its name.
     pub name: &'a str,
-    /// Its UUID.
     pub uuid: &'a str,
-    /// The path of each disk in the configuration, and that of its copy.
+    /// For each disk: the path in the original configuration, and the path of the disk's copy.
     pub disks: Vec<(&'a str, &'a str)>,
-    /// The file with its UEFI variables.
+    /// The file with the copy's UEFI variables.
     pub uefi_variables: Option<&'a str>,
-    /// The only files of the host that it may read: those that this pair gives the VM itself.
+    /// The only host files that the copy may read: the files that this pair gives the original VM.
     pub own_files: &'a [String],
     /// Whether the pair emulates its guests.
     pub is_emulated: bool,
 }
 
-/// A name of something, which can't lead anywhere else.
+/// Accepts only a plain identifier, which can't contain a path or markup.
 fn word(text: Option<&str>) -> Option<&str> {
     text.filter(|text| !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c)))
 }
 
-/// Text that needs no escaping in either language.
+/// Accepts only text that needs no escaping in XML or in an xl file.
 fn plain(text: Option<&str>) -> Option<&str> {
     text.filter(|text| !text.contains(|c: char| c.is_control() || "\"'\\<>&".contains(c)))
 }
@@ -72,16 +71,16 @@ fn number(text: Option<&str>) -> Option<u32> {
     text?.parse().ok()
 }
 
-/// The text, if there is a value for it.
+/// Renders `value` with `text`; empty if there is no value.
 fn with<T>(value: Option<T>, text: impl FnOnce(T) -> String) -> String {
     value.map(text).unwrap_or_default()
 }
 
 impl Isolation<'_> {
-    /// The configuration of the copy, which ends when it reboots or crashes.
+    /// The configuration of the copy. The copy is destroyed when it reboots or crashes.
     ///
     /// # Errors
-    /// When the guest's is not one of that hypervisor.
+    /// If `config` is not a valid configuration in `language`.
     pub fn apply(&self, language: Language, config: &str) -> Result<String> {
         match language {
             Language::Libvirt => self.domain(Document::parse(config)?.root_element()),
@@ -156,7 +155,7 @@ impl Isolation<'_> {
         let kernel = with(kernel[0].1, |_| {
             kernel.map(|(key, value)| with(value, |value| format!("<{key}>{value}</{key}>"))).concat()
         });
-        // Only packages write there.
+        // Only packages write to /usr/share.
         let loader = plain(text("loader")).filter(|path| has_uefi(os) && is_under(path, "/usr/share"));
         let secure = if attribute(os, "loader", "secure") == Some("yes") { " secure='yes'" } else { "" };
         let firmware = if has_uefi(os) && loader.is_none() { " firmware='efi'" } else { "" };

@@ -1,7 +1,7 @@
-//! Takes a guest's screens and ports off the node's network.
+//! Removes a guest's displays and ports from the node's network.
 //!
-//! The rule: a screen listens only on a local socket that needs root, where `hapair vm console` and the web page find it. A port that
-//! listens for TCP or UDP becomes a pseudo-terminal. These edits change only the text that the next start reads. A running guest migrates
+//! A display listens only on a root-only local socket, where `hapair vm console` and the web page find it. A port that
+//! listens on TCP or UDP becomes a pseudo-terminal. These edits take effect at the next start; a running guest migrates
 //! with the definition that it was started with.
 
 use std::ops::Range;
@@ -19,19 +19,20 @@ const CHANNELS: [&str; 3] =
 /// Which listeners are closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
-    /// All screens and ports, for a definition that was written for another host.
+    /// All displays and ports, for a definition that was written for another host.
     All,
-    /// Only screens without a password, for a `config` that the administrator has written for this pair.
+    /// Only displays without a password, for a `config` that the administrator wrote for this pair.
     OpenScreens,
 }
 
-/// Where xl is to let the screen of this VM listen. Only root can enter the folder, in which Xen keeps its own sockets too.
+/// The listen address for a VM's display under Xen. Only root can enter the folder, which also contains Xen's own
+/// sockets.
 pub fn xen_socket(vm: &str) -> String {
     format!("unix:/var/run/xen/vnc-{vm}")
 }
 
-/// The configuration without these listeners. Under Xen the screen then listens at `xen_address`. A text that can't be parsed is
-/// returned as it is, because its reader reports that.
+/// The configuration without the listeners in `scope`. Under Xen, the display then listens at `xen_address`. Text that
+/// can't be parsed is returned unchanged; the configuration reader reports the parse error.
 pub fn close(language: Language, text: &str, scope: Scope, xen_address: &str) -> String {
     match language {
         Language::Libvirt => close_in_domain(text, scope),
@@ -39,7 +40,7 @@ pub fn close(language: Language, text: &str, scope: Scope, xen_address: &str) ->
     }
 }
 
-/// What [`close`] changes for the users of a guest from another host, each as a sentence.
+/// Sentences for the user that describe what [`close`] changes in an imported guest.
 pub fn changes(language: Language, text: &str) -> Vec<String> {
     let (has_screen, has_port) = match language {
         Language::Libvirt => {
@@ -68,7 +69,7 @@ fn is_screen(device: Node<'_, '_>, kinds: &[&str]) -> bool {
     device.has_tag_name("graphics") && device.attribute("type").is_some_and(|kind| kinds.contains(&kind))
 }
 
-/// Without any address, libvirt lets a screen listen on the loopback, which every user of the node can reach.
+/// Without an address, libvirt lets a display listen on the loopback interface, which every user of the node can reach.
 fn is_reachable_screen(device: Node<'_, '_>) -> bool {
     let mut listens = device.children().filter(|it| it.has_tag_name("listen")).peekable();
     let is_local = match listens.peek() {
@@ -87,7 +88,8 @@ fn is_listening_port(device: Node<'_, '_>) -> bool {
     is_port(device) && (device.attribute("type") == Some("udp") || device.attribute("type") == Some("tcp") && binds)
 }
 
-/// Whether a port names a path that libvirt chose at the guest's last start, and chooses anew if the path is missing.
+/// Whether a port has a path that libvirt generated at the guest's last start, and would generate again if it were
+/// missing.
 fn has_generated_path(device: Node<'_, '_>) -> bool {
     let path = attribute(device, "source", "path");
     match device.attribute("type") {
@@ -168,7 +170,7 @@ fn is_listening_xl_port(port: &str) -> bool {
     port.starts_with("udp:") || !port.starts_with("unix:") && port.contains(",server")
 }
 
-/// The last assignment counts, so the new values are appended.
+/// In an xl file the last assignment wins, so the new values are appended.
 fn close_in_xl(text: &str, scope: Scope, address: &str) -> String {
     let given = Assignments::read(text);
     let is_meant = |password: Option<&str>| scope == Scope::All || password.is_none_or(str::is_empty);

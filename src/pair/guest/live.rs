@@ -1,4 +1,4 @@
-//! The devices of a running KVM guest, and whether they can change while it runs.
+//! The devices of a running KVM guest, and whether they can be hot-plugged.
 
 use roxmltree::{Document, Node};
 
@@ -13,7 +13,7 @@ pub const CD_DRIVE: &str = "sdf";
 pub enum Device {
     /// The disk on this block device.
     Disk(String),
-    /// The network card with this MAC address.
+    /// The network interface with this MAC address.
     Card(String),
 }
 
@@ -25,30 +25,30 @@ impl Device {
         })
     }
 
-    /// Its element in a definition.
+    /// The device's XML element in a definition.
     pub fn element<'i>(&self, definition: &'i str) -> Option<&'i str> {
         Some(&definition[self.find(&Document::parse(definition).ok()?)?.range()])
     }
 
-    /// Whether a definition has it on a bus that can't change while the guest runs.
+    /// Whether the definition puts the device on a bus that doesn't support hot-plugging.
     pub fn is_fixed_in(&self, definition: &str) -> bool {
         let Ok(domain) = Document::parse(definition) else { return false };
         self.find(&domain).is_some_and(|node| matches!(attribute(node, "target", "bus"), Some("sata" | "ide")))
     }
 
-    /// The path or the address, by which libvirt's state names it.
+    /// The path or MAC address that identifies the device in libvirt's live definition.
     pub fn id(&self) -> &str {
         let (Self::Disk(id) | Self::Card(id)) = self;
         id
     }
 }
 
-/// The definition of a guest as it runs.
+/// The live definition of a running guest.
 #[derive(Debug, Clone)]
 pub struct Live(pub String);
 
 impl Live {
-    /// Prints nothing where the guest does not run.
+    /// The command that prints the live definition; prints nothing if the guest is not running on the node.
     pub fn read(vm: &str) -> Cmd {
         Cmd::read_sh(
             r#"[ ! -e "/run/libvirt/qemu/$1.pid" ] || virsh -q -r -c qemu:///system dumpxml --domain "$1""#,
@@ -56,7 +56,7 @@ impl Live {
         )
     }
 
-    /// The buses of its empty PCI Express ports, in order; `None` for a machine that needs no ports.
+    /// Bus numbers of the guest's empty PCI Express ports, in order; `None` for a machine type that needs no ports.
     pub fn free_ports(&self) -> Option<Vec<u16>> {
         let document = Document::parse(&self.0).ok()?;
         let all = || devices(document.root_element());
@@ -70,7 +70,7 @@ impl Live {
         Some(ports.filter_map(|port| port.attribute("index")?.parse().ok()).filter(|bus| !used.contains(bus)).collect())
     }
 
-    /// Whether it has [`CD_DRIVE`].
+    /// Whether the guest has [`CD_DRIVE`].
     pub fn has_cd_drive(&self) -> bool {
         self.0.contains(&format!("<target dev='{CD_DRIVE}'"))
     }

@@ -1,11 +1,12 @@
-//! Passwords in a configuration of any format: a VNC or SPICE screen has one, and QEMU options may contain one.
+//! Masks passwords in a configuration of any format, such as those of VNC or SPICE displays or in QEMU options.
 
 use crate::answers::MASK;
 
-/// Strings that the name of a password contains.
+/// Substrings that mark a setting's name as a password.
 const NAMES: [&str; 3] = ["passw", "passphrase", "secret,"];
 
-/// The text with every password replaced by [`MASK`]; `None` if there is none. When in doubt, it hides too much.
+/// The text with every password replaced by [`MASK`]; `None` if there is no password. Errs on the side of masking too
+/// much.
 pub fn masked(text: &str) -> Option<String> {
     // Only ASCII is converted to lower case, so the positions stay the same.
     let lower = text.to_ascii_lowercase();

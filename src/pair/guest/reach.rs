@@ -1,7 +1,9 @@
-//! What a definition from another host asks of the node, once hapair has given it the pair's disks and closed its listeners.
+//! Finds the host access that an imported definition would still have after hapair has substituted the pair's disks and
+//! closed the listeners.
 //!
-//! The rule: a definition is compared with a list of what is known to stay inside the guest, by element, attribute and use. Everything else
-//! is a finding, whether or not it looks dangerous. So an element that a later libvirt or Xen adds leads to a question, never to access.
+//! A definition is compared with an allowlist of the elements, attributes and uses known to stay inside the guest.
+//! Everything else is a finding, whether or not it looks dangerous. An element added by a later libvirt or Xen
+//! therefore leads to a question for the user, never to access.
 
 mod domain;
 mod xl;
@@ -10,7 +12,7 @@ use super::taken::{self, Place};
 use super::{Language, masked, xml};
 use crate::answers::{Firmware, Vm, VmSource};
 
-/// Stands for each path that hapair puts in.
+/// Placeholder for every path that hapair inserts.
 const OWN: &str = "/usr/share/hapair/own";
 
 /// Whether a value can be neither a path nor a list of further options.
@@ -18,7 +20,8 @@ fn is_word(value: &str) -> bool {
     value.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:+ ".contains(c))
 }
 
-/// Each finding in the text that the hypervisor would get for this VM; none if hapair writes all of that.
+/// The findings in the configuration that the hypervisor would get for this VM; empty if hapair generates the whole
+/// configuration.
 pub fn of_host(language: Language, vm: &Vm) -> Vec<String> {
     let VmSource::Made { definition: Some(definition), firmware, memory_mib, vcpus, .. } = &vm.source else {
         return Vec::new();
@@ -48,7 +51,8 @@ pub fn of_host(language: Language, vm: &Vm) -> Vec<String> {
         .map_or_else(|why| vec![why], |text| of_text(language, &text, &vm.name))
 }
 
-/// Each finding has all the values that it is about, so a definition that asks for something else has other findings.
+/// Each finding includes all the values involved, so a definition that requests anything else produces different
+/// findings.
 fn of_text(language: Language, text: &str, vm: &str) -> Vec<String> {
     let found = match language {
         Language::Libvirt => match xml::parse(text) {

@@ -7,7 +7,7 @@ use xot::{Error, Node, Xot};
 pub(super) struct Tree(Xot);
 
 impl Tree {
-    /// Parses an element that belongs nowhere yet.
+    /// Parses XML into a detached element.
     pub(super) fn element(&mut self, xml: &str) -> Result<Node, Error> {
         let document = self.0.parse(xml)?;
         self.0.remove_insignificant_whitespace(document);
@@ -93,7 +93,7 @@ impl Tree {
         self.0.append(parent, element)
     }
 
-    /// With each element on a line of its own.
+    /// Serializes an element, with each nested element on its own line.
     pub(super) fn text(&self, element: Node) -> Result<String, Error> {
         let indented = Parameters { indentation: Some(xot::output::Indentation::default()), ..Parameters::default() };
         self.0.serialize_xml_string(indented, element)

@@ -65,7 +65,7 @@ pub(super) fn read(text: &str) -> Guest {
             needs.push(Need::File("serial port", port.clone()));
         }
     }
-    // A screen without a password gets a socket, whatever address it names.
+    // A display without a password gets a socket, regardless of its configured address.
     let protected = [("vnclisten", "vncpasswd"), ("spicehost", "spicepasswd")];
     let screens = all("vfb").iter().filter_map(|screen| option(screen, "vncpasswd").and(option(screen, "vnclisten")));
     let listens =
@@ -128,22 +128,23 @@ pub(super) fn target(disk: &str) -> &str {
 pub(super) struct Assignments(Vec<(String, Vec<String>)>, Option<usize>);
 
 impl Assignments {
-    /// The strings and numbers that a key has. The last assignment counts.
+    /// The strings and numbers assigned to a key. The last assignment wins.
     pub(super) fn all(&self, key: &str) -> &[String] {
         self.0.iter().rev().find(|(name, _)| name == key).map(|(_, values)| values.as_slice()).unwrap_or_default()
     }
 
-    /// Every key with each of the values that count.
+    /// Every key with each of its effective values.
     pub(super) fn each(&self) -> impl Iterator<Item = (&str, &str)> {
         self.0.iter().flat_map(|(key, values)| values.iter().map(move |value| (key.as_str(), value.as_str())))
     }
 
-    /// The first of them, unless it is empty.
+    /// The first value of a key, unless that value is empty.
     pub(super) fn one(&self, key: &str) -> Option<&str> {
         self.all(key).first().map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    /// The number of the first line that xl can't read: xm took any expression of Python, and xl only strings, numbers and lists.
+    /// The number of the first line that xl can't parse. xm accepted any Python expression; xl accepts only strings,
+    /// numbers and lists.
     pub(super) fn unreadable_line(&self) -> Option<usize> {
         self.1
     }

@@ -1,14 +1,13 @@
-//! Parses a stranger's XML, within limits that no real guest comes near.
+//! Parses untrusted XML, with limits that no real guest comes near.
 
 use roxmltree::{Document, Error, ParsingOptions};
 
-/// Bytes.
 pub const LARGEST: usize = 1 << 20;
-/// Elements, texts and comments together.
+/// Limit on elements, text nodes and comments combined.
 const MOST_NODES: u32 = 9000;
 const DEEPEST: usize = 32;
 
-/// The error continues a sentence about the text.
+/// The error is a clause to append to a message about the text.
 pub(super) fn parse(text: &str) -> Result<Document<'_>, String> {
     if text.len() > LARGEST {
         return Err("it is larger than 1 MiB".to_owned());

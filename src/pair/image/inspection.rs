@@ -1,21 +1,19 @@
-//! What only `qemu-img` can tell about an image: whether it is whole. That takes as long as reading all its tables, so it is asked once,
-//! before a VM is added. It opens the files that the image names, so [`Reading::disk`](super::Reading::disk) has to come first.
+//! Checks the integrity of an image with `qemu-img`. The check reads all of the image's tables, so it runs only once,
+//! before a VM is added. `qemu-img` opens the files that the image refers to, so
+//! [`Reading::disk`](super::Reading::disk) must be called first.
 
 use std::time::Duration;
 
 use super::{DiskSource, Problem};
 use crate::node::{Cmd, Output};
 
-/// The read; `None` for a file that QEMU doesn't open as it is.
+/// The check command; `None` for a raw or compressed image, or an image inside an OVA.
 pub fn read(path: &str, disk: &DiskSource) -> Option<Cmd> {
     (disk.format != "raw" && disk.unpack.is_empty() && disk.part.is_none())
         .then(|| Cmd::read_sh(include_str!("inspect.sh"), [path, disk.format]).timeout(Duration::from_secs(1800)))
 }
 
-/// Judges the output.
-///
-/// # Errors
-/// Why the image can't be copied.
+/// Evaluates the output of [`read`]. The error explains why the image can't be copied.
 pub fn judge(path: &str, output: &Output) -> Result<(), Problem> {
     if !output.ok() {
         let errors = output.errors();

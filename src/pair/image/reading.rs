@@ -1,5 +1,6 @@
-//! How far an image is trusted. Root on a node opens it, so every file that it names could end up in the guest's disk: a key, or the disk
-//! of another VM. Such files are read only for an image that lies on a node, and only if the user has allowed it.
+//! Limits the trust placed in an image. Root opens the image on a node, so any file that the image refers to, such as a
+//! key or another VM's disk, could end up in the guest's disk. Such files are read only if the image is stored on a
+//! node and the user has allowed it.
 
 use super::{DiskSource, File, Format, Problem, READ, signature};
 use crate::answers::{DiskFormat, Machine, Origin, Vm};
@@ -9,16 +10,17 @@ use crate::pair::guest::taken;
 /// How the file of a disk is read.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Reading {
-    /// `None`: a block device is raw, and the content of a file decides.
+    /// If `None`, a block device is treated as raw, and a file's format is detected from its content.
     pub format: Option<DiskFormat>,
-    /// It lies on a node, and is no copy of a download or of a file on this machine.
+    /// The image is stored on a node, and is not a copy of a download or of a file on this machine.
     pub on_node: bool,
-    /// The user allows the files that it names.
+    /// The user allows reading the files that the image refers to.
     pub other_files: bool,
 }
 
 impl Reading {
-    /// For a disk of a VM. Without `format` in the answers, what the guest's own configuration declares for this path counts.
+    /// The options for one disk of a VM. Without `format` in the answers file, the format that the guest's own
+    /// configuration declares for this path applies.
     pub fn of(vm: &Vm, origin: &Origin) -> Self {
         let declared = || taken::declared_format(&vm.definition()?.text, &origin.path);
         Self {
@@ -28,12 +30,12 @@ impl Reading {
         }
     }
 
-    /// The format as the scripts take it.
+    /// The format, as an argument for the scripts.
     pub fn word(self) -> &'static str {
         self.format.map_or("default", DiskFormat::word)
     }
 
-    /// The read for [`File::parse`].
+    /// The query whose output [`File::parse`] parses.
     pub fn read(self, path: &str) -> Cmd {
         Cmd::read_sh(READ, [path, self.word()])
     }
@@ -41,9 +43,9 @@ impl Reading {
     /// The disk in a file, if it may be copied.
     ///
     /// # Errors
-    /// As [`File::disk_in`], and when it refers to files that are not to be read.
+    /// If [`File::disk_in`] fails, or if the image refers to files that may not be read.
     pub fn disk(self, file: &File, path: &str, member: Option<&str>) -> Result<DiskSource, Problem> {
-        // What is missing here is no reason to tell the user to fetch it.
+        // Unless the image is on a node, don't advise the user to fetch a missing base image.
         let file = File { without: file.without.clone().filter(|_| self.on_node), ..file.clone() };
         let disk = file.disk_in(path, member)?;
         let others = file.other_files(&disk);
@@ -76,7 +78,7 @@ impl File {
         names
     }
 
-    /// The format whose signature it has, if it is taken for a raw disk in spite of that.
+    /// The format whose signature the file has, if the file is nevertheless treated as a raw disk.
     pub fn resembles(&self) -> Option<&'static str> {
         match signature(&self.head).filter(|_| self.raw)? {
             Format::Disk(name, _) | Format::Packed(name, _) | Format::Archive(name, ..) => Some(name),

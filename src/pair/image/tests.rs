@@ -63,7 +63,7 @@ perl -MFcntl -e 'open(F, "+<", $ARGV[0]) && fcntl(F, 37, pack("ssx4qqlx4", F_RDL
         let output = Local::new().exec(&Cmd::read_sh(LOCKED, [path.as_str(), READ, byte])).expect("an output");
         File::parse(&output).expect("a file").used
     };
-    // 100 is the lock of those who only read.
+    // QEMU's readers lock byte 100.
     assert_eq!([used("101"), used("100")], [true, false]);
 }
 

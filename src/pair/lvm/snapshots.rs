@@ -1,10 +1,12 @@
-//! The room that snapshots may take in a pool.
+//! The pool space that snapshots may use.
 //!
-//! The rule: every disk can always be filled completely. A snapshot grows as its VM overwrites the disk, until it holds on its own all the
-//! data that it began with. So each snapshot is of one of two kinds:
+//! Every disk must always be able to fill up completely. A snapshot grows as its VM overwrites the disk, until the
+//! snapshot shares no data with the disk. There are therefore two kinds of snapshot:
 //!
-//! - A *kept* snapshot is never removed by hapair. Its final size is reserved from the start, beside the full size of all disks.
-//! - Scheduled snapshots and those of backups reserve nothing. They use free space, and are removed when the pool is 80 % full.
+//! - A *retained* snapshot is never removed by hapair. Its final size is reserved from the start, in addition to the
+//!   full size of all disks.
+//! - Scheduled snapshots and backup snapshots reserve nothing. They use free space, and are removed when the pool is 80
+//!   % full.
 
 use jiff::civil::DateTime;
 
@@ -19,21 +21,21 @@ pub fn is_scheduled(label: &str) -> bool {
 /// The VM and the label, if a volume with this name is a snapshot of a VM: the inverse of [`super::snapshot`].
 pub fn of_volume(name: &str) -> Option<(&str, &str)> {
     let mut parts = name.split('+');
-    // Labels have no `_`, unlike `vm-web+volume_1`. The names of backups' snapshots begin with one.
+    // Labels contain no `_`, unlike `vm-web+volume_1`. The names of backup snapshots start with `_`.
     parts.next().zip(parts.next()).filter(|(vm, label)| !vm.starts_with('_') && !label.contains('_'))
 }
 
-/// What a pool has to be able to hold, in bytes.
+/// The space that a pool must be able to provide, in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Commitment {
-    /// All disks when they are full.
+    /// The size of all disks when fully allocated.
     pub disks: u64,
-    /// All kept snapshots when they no longer share a block.
+    /// The size of all retained snapshots once they share no blocks with their disks.
     pub snapshots: u64,
 }
 
 impl Commitment {
-    /// From each volume's name, its size, and the bytes that it has allocated.
+    /// Sums up volumes given as (name, size, allocated bytes).
     pub fn of<'a>(volumes: impl IntoIterator<Item = (&'a str, u64, u64)>) -> Self {
         let mut sum = Self::default();
         for (name, size, allocated) in volumes {
@@ -46,7 +48,6 @@ impl Commitment {
         sum
     }
 
-    /// Both together.
     pub fn total(self) -> u64 {
         self.disks + self.snapshots
     }

@@ -1,4 +1,4 @@
-//! How full the thin pool is, as the kernel tells it.
+//! Usage of the thin pool, as the kernel reports it.
 
 use serde::Serialize;
 
@@ -16,7 +16,7 @@ pub struct Room {
     pub read_only: bool,
 }
 
-/// The read for [`parse`]: a single process, whereas `lvs` would read all disks.
+/// The query whose output [`parse`] parses. Runs a single process, whereas `lvs` would read all disks.
 pub fn read() -> Cmd {
     // A pool without volumes has no `-tpool` layer.
     Cmd::read_sh(r#"dmsetup status "$1-tpool" 2>/dev/null || dmsetup status "$1""#, [format!("{GROUP}-{POOL}")])
@@ -36,7 +36,7 @@ pub fn parse(output: &Output) -> Option<Room> {
     Some(Room { data, metadata, read_only: words.any(|word| word == "ro") })
 }
 
-/// The bytes of data that are in use, and of all, from the same line.
+/// The used and total bytes of pool data, from the output of [`read`].
 pub fn bytes(output: &Output) -> Option<[u64; 2]> {
     let text = output.text();
     let words: Vec<&str> = text.split_whitespace().collect();

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Usage, real};
 
-/// Without waiting for a guest that is busy with something else.
+/// The command that prints libvirt's counters for all running guests, without waiting for a busy guest.
 pub const DOMSTATS: [&str; 12] = [
     "virsh",
     "-r",
@@ -27,7 +27,7 @@ pub const DOMSTATS: [&str; 12] = [
 /// One reading of a guest or a node.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
 pub struct Counters {
-    /// The node's uptime, which nobody can set.
+    /// The node's uptime, which unlike the clock can't be set.
     pub uptime: f64,
     /// Seconds of work, divided by the number of processors.
     cpu: f64,
@@ -37,11 +37,11 @@ pub struct Counters {
 }
 
 impl Counters {
-    /// What was used since an earlier reading. A guest that has been started or has arrived meanwhile counts from zero.
+    /// The usage since an earlier reading. A guest that started or migrated here in between counts from zero.
     pub fn since(&self, earlier: &Self) -> Option<Usage> {
         let seconds = Some(self.uptime - earlier.uptime).filter(|seconds| *seconds >= 1.0)?;
         let is_same = self.cpu >= earlier.cpu;
-        // Only the sum of its devices is known, and one of them may have been removed.
+        // Only the sum over all devices is known, and the sum drops if a device was removed.
         let rate =
             |it: usize| real(self.bytes[it].saturating_sub(if is_same { earlier.bytes[it] } else { 0 })) / seconds;
         let cpu = (self.cpu - if is_same { earlier.cpu } else { 0.0 }) / seconds;
@@ -49,13 +49,13 @@ impl Counters {
         Some(Usage { cpu: cpu.min(1.0), memory: real(self.memory), read, written, received, sent })
     }
 
-    /// Those of a guest that did not run at this time.
+    /// The counters of a guest that was not running at this uptime.
     pub fn zero(uptime: f64) -> Self {
         Self { uptime, ..Self::default() }
     }
 }
 
-/// The guests in the output of [`DOMSTATS`]; `None` for one whose disks libvirt could not ask.
+/// Parses the output of [`DOMSTATS`]; `None` for a guest whose disks libvirt could not query.
 pub fn of_guests(text: &str, uptime: f64) -> BTreeMap<String, Option<Counters>> {
     let guest = |part: &str| {
         let (name, rest) = part.split_once("'\n")?;
@@ -81,12 +81,13 @@ pub fn of_guests(text: &str, uptime: f64) -> BTreeMap<String, Option<Counters>> 
     text.split("Domain: '").filter_map(guest).collect()
 }
 
-/// Those of the machine whose /proc and /sys are in `root`. Only real disks and cards count, or all that is stacked on them would too.
+/// The counters of the machine whose /proc and /sys are under `root`. Only physical disks and network interfaces count;
+/// including stacked devices would count the same traffic again.
 pub fn of_node(root: &Path) -> Option<Counters> {
     let read = |path: &Path| fs::read_to_string(root.join(path)).ok();
     let word = |text: &str, place: usize| text.split_whitespace().nth(place)?.parse::<u64>().ok();
     let stat = read("proc/stat".as_ref())?;
-    // All but idle and iowait, in hundredths of a second. The guests' time is part of the first two.
+    // All fields except idle and iowait, in hundredths of a second. Guest time is included in the first two fields.
     let busy: u64 = [1, 2, 3, 6, 7].into_iter().filter_map(|place| word(&stat, place)).sum();
     let processors = stat.lines().skip(1).filter(|line| line.starts_with("cpu")).count().max(1);
     let meminfo = read("proc/meminfo".as_ref())?;

@@ -1,6 +1,6 @@
 //! The history of one guest, node or pool on one node: a file of fixed size, with a ring of averages for each [`Span`].
 //!
-//! A slot has its number since 1970, the number of its samples, and six averages; each four bytes, little-endian.
+//! A slot contains its index since 1970, its sample count, and six averages, each as four little-endian bytes.
 
 use std::fs::{self, File};
 use std::io::{self, Read as _};
@@ -12,7 +12,7 @@ use base64::Engine as _;
 use super::{real, whole};
 use crate::node::Cmd;
 
-/// On each node. A file is called `node`, `pool` or `vm-NAME`.
+/// The folder with the history files on each node. A file is named `node`, `pool` or `vm-NAME`.
 pub const FOLDER: &str = "/var/lib/hapair/metrics";
 
 const SLOT_BYTES: usize = 32;
@@ -25,9 +25,9 @@ pub struct Span {
     pub name: &'static str,
     /// The length of each slot.
     pub seconds: i64,
-    /// Their number.
+    /// The number of slots.
     pub slots: usize,
-    /// The place of the first one in the file.
+    /// Position of the span's first slot in the file.
     start: usize,
 }
 
@@ -50,12 +50,12 @@ impl Span {
     }
 }
 
-/// The content of one file. One that is short or missing has no samples there.
+/// The content of one history file. Slots missing from a short or absent file have no samples.
 #[derive(Debug, Clone, Default)]
 pub struct History(Vec<u8>);
 
 impl History {
-    /// The read for [`History::parse`].
+    /// The query whose output [`History::parse`] parses.
     pub fn read(name: &str) -> Cmd {
         Cmd::read(["base64", "-w0", &format!("{FOLDER}/{name}")])
     }
@@ -73,10 +73,8 @@ impl History {
         (own == number && count > 0 && values.iter().all(|it| (0.0..1e18).contains(it))).then_some((count, values))
     }
 
-    /// Adds a sample to a file, and returns what that then holds. Nothing is synced: a power cut costs a few minutes of a graph.
-    ///
-    /// # Errors
-    /// When it can't be written.
+    /// Adds a sample to a file, and returns the updated history. Nothing is synced, so a power failure loses a few
+    /// minutes of a graph.
     pub fn add(path: &Path, time: i64, values: [f64; 6]) -> io::Result<Self> {
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
         let file = File::options().read(true).write(true).create(true).truncate(false).open(path)?;
@@ -96,7 +94,8 @@ impl History {
         Ok(history)
     }
 
-    /// When the first value reaches `limit`, by a line through its last week.
+    /// Days until the first of the six values, currently `now`, reaches `limit`, extrapolated linearly from the last
+    /// week.
     pub fn days_until(&self, time: i64, now: f64, limit: f64) -> Option<u64> {
         let span = SPANS[2];
         let mut week = (1..=7 * DAY / span.seconds).rev();
@@ -145,7 +144,7 @@ mod tests {
             [vec![None], vec![Some(10); 8], vec![Some(60); 2]].concat()
         );
         assert_eq!(firsts(&both, SPANS[1], START + 540)[142..], [None, Some(20)]);
-        // The ring has come round, and nothing was written since.
+        // The ring has wrapped around, and nothing was written since.
         assert_eq!(firsts(&both, SPANS[0], START + 540 + 3600), [None; 60]);
     }
 

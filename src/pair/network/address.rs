@@ -1,4 +1,4 @@
-//! A static address in interfaces(5), for a card that has none or has one from DHCP.
+//! Writes a static address to interfaces(5), for a network interface that has no address or uses DHCP.
 
 use super::ifupdown::{Line, MAIN, lines};
 use super::{Configuration, Edit, Files, Manager, Problem, appended};
@@ -6,14 +6,15 @@ use crate::answers::{Network, StaticAddress};
 
 const RESOLV_CONF: &str = "/etc/resolv.conf";
 
-/// Options of the method `dhcp`, which mean nothing without it.
+/// Options that apply only to the `dhcp` method.
 const OF_DHCP: [&str; 5] = ["hostname", "leasehours", "leasetime", "vendor", "client"];
 
 impl Configuration {
-    /// Whether the node has that address for good, on this card or on a bridge that has taken it over.
+    /// Whether the node has the wanted address permanently, on the interface or on a bridge that contains the
+    /// interface.
     ///
     /// # Errors
-    /// When it has it with another prefix length or gateway, or only until it reboots.
+    /// If the node has the address with a different prefix length or gateway, or only until the next reboot.
     pub fn has_static(&self, wanted: &StaticAddress) -> Result<bool, Problem> {
         let (own, gateways) = (self.all("permanent"), self.all("gateway"));
         let gateway = wanted.gateway.map(|gateway| gateway.to_string());
@@ -31,10 +32,8 @@ impl Configuration {
         Err((format!("the node {what}"), next.to_owned()))
     }
 
-    /// Works out the change.
-    ///
-    /// # Errors
-    /// When the card can't have this address, or hapair can't safely write it.
+    /// Computes the file changes that set the address. Fails if the interface can't have this address, or hapair can't
+    /// write the configuration safely.
     pub fn edit_address(&self, wanted: &StaticAddress) -> Result<Edit, Problem> {
         let (name, address) = (&wanted.interface, wanted.address);
         let yourself =
@@ -78,7 +77,7 @@ impl Configuration {
         Ok(self.lasting(Manager::Ifupdown, files))
     }
 
-    /// The settings that the DHCP client has written, which some clients take back when they end.
+    /// The resolver settings written by the DHCP client, which some clients remove when they exit.
     fn resolver(&self) -> Vec<&str> {
         self.all("resolver").into_iter().filter(|_| self.get("dhcp").is_some()).collect()
     }
@@ -95,7 +94,8 @@ fn stanza(node: &Configuration, wanted: &StaticAddress) -> String {
     text
 }
 
-/// Only the card's own stanza changes. It gets `auto`: nothing at boot waits for a card that only has `allow-hotplug`.
+/// Changes only the interface's own stanza. Adds `auto`, because nothing waits at boot for an interface that has only
+/// `allow-hotplug`.
 fn edit(node: &Configuration, wanted: &StaticAddress) -> Result<Files, String> {
     let name = wanted.interface.as_str();
     let all = node.files_of("ifupdown");
@@ -132,7 +132,7 @@ fn edit(node: &Configuration, wanted: &StaticAddress) -> Result<Files, String> {
         let text = appended(files.get(MAIN).or(node.files.get(MAIN)).map_or("", String::as_str), &stanza);
         files.insert(MAIN.to_owned(), text);
     }
-    // Where it is a link, resolvconf writes it from the stanza.
+    // If resolv.conf is a symbolic link, resolvconf generates it from the stanza.
     if node.get("resolver-file").is_some() && !node.resolver().is_empty() {
         files.insert(RESOLV_CONF.to_owned(), node.resolver().iter().flat_map(|line| [*line, "\n"]).collect());
     }

@@ -1,22 +1,21 @@
-//! A bond that takes the place of its first member: with that card's addresses, or in its bridge.
+//! A bond that replaces its first member, taking over that interface's addresses or its place in a bridge.
 
 use crate::answers::{BondMode, Network};
 
-/// Milliseconds between two looks at the links.
+/// Link monitoring interval in milliseconds.
 pub(super) const MONITOR: u32 = 100;
-/// Milliseconds for which a link that is back stays unused: a switch's port may need 30 s until it forwards.
+/// Milliseconds for which a restored link stays unused: a switch port may need 30 s before it forwards.
 pub(super) const UP_DELAY: u32 = 35_000;
 
 /// A bond on one node.
 #[derive(Debug, Clone, Copy)]
 pub struct Bonding<'a> {
-    /// Its name.
     pub name: &'a str,
-    /// The card whose place it takes. Both nodes prefer it, so that with direct cables they agree on one.
+    /// The interface that the bond replaces. Both nodes prefer this member, so that with direct cables they use the
+    /// same link.
     pub first: &'a str,
-    /// Its other cards.
+    /// The other member interfaces.
     pub others: &'a [String],
-    /// How it uses them.
     pub mode: BondMode,
 }
 
@@ -25,7 +24,7 @@ impl Bonding<'_> {
         [self.first].into_iter().chain(self.others.iter().map(String::as_str))
     }
 
-    /// The addresses move as they do to a bridge.
+    /// The bond as a [`Network`], because addresses move to a bond in the same way as to a bridge.
     pub(super) fn as_network(&self) -> Network {
         Network { bridge: self.name.to_owned(), interface: self.first.to_owned(), second_interface: None, vlan: None }
     }

@@ -1,10 +1,10 @@
-//! Whether a node can get a bond, and by which change to its files.
+//! Checks whether a node can get a bond, and computes the changes to its configuration files.
 
 use super::bond::Bonding;
 use super::{Configuration, Edit, Manager, Problem, ifupdown, netplan, networkd};
 
 impl Configuration {
-    /// If the bond is there, but works in another way.
+    /// The problem to report if the bond already exists with a different mode.
     pub fn other_mode(&self, bond: &Bonding<'_>) -> Option<Problem> {
         let own =
             self.get("bond-mode").filter(|own| self.has(&bond.as_network()) && *own != bond.mode.kernel_name())?;
@@ -12,10 +12,8 @@ impl Configuration {
         Some((format!("{} has the mode {own}", bond.name), next.to_owned()))
     }
 
-    /// Works out the change.
-    ///
-    /// # Errors
-    /// When the node can't have this bond, or hapair can't safely write it.
+    /// Computes the file changes that add the bond. Fails if the node can't have this bond, or hapair can't write the
+    /// configuration safely.
     pub fn edit_bond(&self, bond: &Bonding<'_>) -> Result<Edit, Problem> {
         let Bonding { name, first, .. } = *bond;
         if let Some(what) = self.unfit_cards(bond) {
@@ -64,7 +62,7 @@ impl Configuration {
         }
     }
 
-    /// That of the interface. A bond gives its own to all members.
+    /// The interface's MTU. A bond applies its own MTU to all members.
     pub(super) fn mtu(&self) -> u32 {
         self.get("mtu").and_then(|mtu| mtu.parse().ok()).unwrap_or(1500)
     }

@@ -1,11 +1,11 @@
-//! Finds the cables between two machines, on cards that have no address: each end answers at its IPv6 link-local address.
+//! Finds the cables between two machines on interfaces without an address, by pinging IPv6 link-local addresses.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::node::{At, Cmd, Lost, Output, Transport};
 
-/// A card that is down shows no carrier. Prints those that it has brought up.
+/// Brings the interfaces up, because an interface that is down shows no carrier. Prints the interfaces that were down.
 const UP: &str = r#"for card; do
     ip -o link show dev "$card" up | grep -q . || { ip link set dev "$card" up && echo "$card"; }
 done"#;
@@ -25,19 +25,16 @@ wait"#;
 
 const DOWN: &str = r#"for card; do ip link set dev "$card" down; done"#;
 
-/// Two cards that reach each other.
+/// Two network interfaces that can reach each other.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cable {
-    /// Their names.
     pub cards: [String; 2],
-    /// How many other cards answer there, which takes a switch.
+    /// How many other interfaces answer on the link. Any number above zero implies a switch.
     pub others: usize,
 }
 
-/// Tries these cards of each machine, and leaves them as they were. Direct cables come first.
-///
-/// # Errors
-/// When a machine does not answer.
+/// Probes the given interfaces of each machine, and restores their state afterwards. Direct cables are listed first.
+/// Fails if a machine does not answer.
 pub fn find(machines: [&dyn Transport; 2], cards: &[Vec<String>; 2]) -> Result<Vec<Cable>, Lost> {
     let raised = At::both(|at| machines[at].exec(&Cmd::write_sh(UP, &cards[at])));
     let heard = At::both(|at| machines[at].exec(&Cmd::read_sh(PING, &cards[at]).timeout(Duration::from_secs(60))));

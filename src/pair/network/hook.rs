@@ -1,6 +1,6 @@
-//! What a command in interfaces(5), such as `post-up`, has to do with a port that goes into a bridge.
+//! Classifies how a command in interfaces(5), such as `post-up`, is affected when a port joins a bridge.
 
-/// Commands that set up the card itself.
+/// Commands that configure the interface itself.
 const OF_LINK: [&[&str]; 6] = [
     &["ethtool"],
     &["mii-tool"],
@@ -15,16 +15,16 @@ const OF_ROUTE: [&[&str]; 6] =
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Hook {
-    /// It works as before: it does not name the port, or only sets up the card.
+    /// The command works unchanged: it does not name the port, or only configures the link.
     Unaffected,
-    /// It sets a route, so it belongs where the address is.
+    /// The command sets a route, so it must move with the address.
     Route { names_port: bool },
-    /// It does something else with the port.
+    /// The command does something else with the port.
     Unknown,
 }
 
 impl Hook {
-    /// `is_own`: `$IFACE` is that port.
+    /// Classifies a command. `is_own` means that `$IFACE` refers to `port`.
     pub(super) fn of(words: &[&str], port: &str, is_own: bool) -> Self {
         let text = words.join(" ");
         let names_port = places(&text, port).next().is_some() || is_own && text.contains("IFACE");
@@ -46,7 +46,7 @@ impl Hook {
     }
 }
 
-/// Its words, without the folder of the program and without options.
+/// The words of a command, without options and without the program's directory.
 fn program(command: &str) -> Vec<&str> {
     let mut words: Vec<&str> = command.split_whitespace().filter(|word| !word.starts_with('-')).collect();
     if let Some(first) = words.first_mut() {
@@ -55,7 +55,7 @@ fn program(command: &str) -> Vec<&str> {
     words
 }
 
-/// Where the text has this name, and not a longer one such as that of a VLAN.
+/// The offsets at which `name` occurs in `text`, other than as part of a longer name such as a VLAN's.
 fn places<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = usize> + 'a {
     let continues = |c: char| c.is_ascii_alphanumeric() || "_-".contains(c);
     text.match_indices(name).map(|(at, _)| at).filter(move |at| {

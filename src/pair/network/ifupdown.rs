@@ -1,4 +1,4 @@
-//! A bridge or a bond in interfaces(5). Comments and all other stanzas stay as they are.
+//! Adds a bridge or a bond to interfaces(5). Comments and all other stanzas are preserved.
 
 use super::bond::{Bonding, MONITOR, UP_DELAY};
 use super::hook::Hook;
@@ -7,7 +7,7 @@ use crate::answers::{BondMode, Network};
 
 pub(super) const MAIN: &str = "/etc/network/interfaces";
 
-/// Options that go to the bridge with the address, beside `dns-*`.
+/// Options that move to the bridge together with the address, in addition to `dns-*`.
 const MOVED: &[&str] = &[
     "address",
     "netmask",
@@ -27,13 +27,13 @@ const MOVED: &[&str] = &[
 /// Options of the link itself, which stay with the port.
 const KEPT: &[&str] = &["mtu", "hwaddress", "slaves", "vlan-raw-device", "vlan-id", "driver-message-level"];
 
-/// The same by their start: those of ifenslave and ethtool.
+/// Prefixes of further options that stay with the port: the options of ifenslave and ethtool.
 const KEPT_FAMILIES: &[&str] = &["bond-", "offload-", "ethernet-", "hardware-", "link-"];
 
 /// Options that are commands.
 const HOOKS: &[&str] = &["pre-up", "up", "post-up", "pre-down", "down", "post-down"];
 
-/// Words that end a stanza, beside `allow-*`.
+/// Keywords that end a stanza, in addition to `allow-*`.
 const KEYWORDS: &[&str] =
     &["iface", "auto", "mapping", "rename", "source", "source-directory", "no-auto-down", "no-scripts"];
 
@@ -55,7 +55,7 @@ impl Line<'_> {
         KEYWORDS.contains(&key.as_str()) || key.starts_with("allow-")
     }
 
-    /// What it does to `port`, if it is a command. `is_own`: it stands in that port's stanza.
+    /// If the line is a command, classifies its effect on `port`. `is_own` means that the line is in the port's stanza.
     fn hook(&self, port: &str, is_own: bool) -> Option<Hook> {
         HOOKS.contains(&self.key().as_str()).then(|| Hook::of(&self.words[1..], port, is_own))
     }
@@ -68,7 +68,7 @@ impl Line<'_> {
         )
     }
 
-    /// The interface, if this begins its stanza.
+    /// The interface name, if this line starts an `iface` stanza.
     fn iface(&self) -> Option<&str> {
         self.words.get(1).copied().filter(|_| self.key() == "iface")
     }
@@ -108,7 +108,7 @@ pub(super) fn vlans(node: &Configuration) -> Vec<Vlan> {
     node.files_of("ifupdown").into_iter().flat_map(of_file).collect()
 }
 
-/// A command that stays where it is must not depend on what the port loses.
+/// Fails if a command that stays in its stanza depends on the addresses or traffic that move away from the port.
 fn refuse_stranded_hooks(node: &Configuration, network: &Network) -> Result<(), String> {
     let port = network.port();
     for (path, text) in node.files_of("ifupdown") {
@@ -148,7 +148,8 @@ pub(super) fn edit(node: &Configuration, network: &Network) -> Result<Files, Str
     take_over(node, network, &bridge_options(network))
 }
 
-/// With `ip`, which needs no package, and takes a card whether its own stanza has brought it up or not.
+/// Creates the bond with `ip`, which needs no extra package and can add an interface whether or not the interface's own
+/// stanza has brought it up.
 pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<Files, String> {
     let Bonding { name, first, mode, others } = *bond;
     let own = if mode == BondMode::Lacp {
@@ -159,7 +160,7 @@ pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<File
     let (mtu, mac, mode) = (node.mtu(), node.mac(), mode.kernel_name());
     let mut options =
         format!("    pre-up ip link add {name} address {mac} mtu {mtu} type bond mode {mode} miimon {MONITOR}\n");
-    // A card that has died must not keep the bond down.
+    // `|| true`, because a failed interface must not keep the bond down.
     options.push_str(&format!("    pre-up ip link set {name} type bond {own} || true\n"));
     for card in bond.members() {
         options.extend(
@@ -183,7 +184,7 @@ pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<File
                 line.text.to_owned()
             });
         }
-        // At the top: it has to be up before its bridge.
+        // Put the bond at the top of the file, because it must be up before its bridge.
         in_bridge.extend(
             (edited != text)
                 .then(|| (path.to_owned(), format!("auto {name}\niface {name} inet manual\n{options}\n{edited}"))),
@@ -196,7 +197,7 @@ pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<File
     }
 }
 
-/// Gives the port's addresses to a new interface with these options.
+/// Moves the port's addresses to a new interface with these options.
 fn take_over(node: &Configuration, network: &Network, options: &str) -> Result<Files, String> {
     let (bridge, port) = (&network.bridge, network.port());
     let mut home = MAIN;
@@ -235,7 +236,8 @@ fn take_over(node: &Configuration, network: &Network, options: &str) -> Result<F
     Ok(Files::from([(home.to_owned(), appended(node.files.get(home).map_or("", String::as_str), &stanza))]))
 }
 
-/// The text with the port's addresses on the bridge; `None` if it gives the port none. `first`: the bridge is not defined yet.
+/// The text with the port's addresses moved to the bridge; `None` if the text gives the port no address. `first` means
+/// that the bridge is not defined yet.
 fn readdressed(
     lines: &[Line<'_>],
     network: &Network,

@@ -1,5 +1,5 @@
-//! A bridge or a bond in netplan's YAML. netplan adds up the addresses of all files, so the port's own file is written anew; of its comments only
-//! those at the top stay.
+//! Adds a bridge or a bond to netplan's YAML. netplan merges the addresses of all files, so the port's own file is
+//! rewritten; only the comments at the top of that file are preserved.
 
 use serde_yaml::{Mapping, Value};
 
@@ -7,7 +7,7 @@ use super::bond::{Bonding, MONITOR, UP_DELAY};
 use super::{Configuration, Files, Vlan};
 use crate::answers::{BondMode, Network};
 
-/// Keys that go to the bridge.
+/// Keys that move to the bridge.
 const MOVED: &[&str] = &[
     "addresses",
     "gateway4",
@@ -23,7 +23,7 @@ const MOVED: &[&str] = &[
     "dhcp6",
 ];
 
-/// Keys that stay with the port, beside `*-offload`.
+/// Keys that stay with the port, in addition to `*-offload`.
 const KEPT: &[&str] = &[
     "match",
     "set-name",
@@ -42,7 +42,7 @@ const KEPT: &[&str] = &[
 /// The groups that a port can be in.
 const GROUPS: [&str; 3] = ["ethernets", "bonds", "vlans"];
 
-/// Where an interface is defined: the number of its file, its group and its id.
+/// Where an interface is defined: file index, group and id.
 type Place = (usize, &'static str, String);
 
 pub(super) fn by_hand(network: &Network, mac: &str) -> String {
@@ -63,7 +63,8 @@ pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<File
     take_over(node, &bond.as_network(), Some(bond))
 }
 
-/// Makes `entry`, which has the first member, that of a bond; the file of that `index` gets what else it needs.
+/// Turns `entry`, which contains the first member, into a bond definition. Other required settings go into
+/// `documents[index]`.
 fn complete_bond(
     node: &Configuration,
     bond: &Bonding<'_>,
@@ -81,7 +82,7 @@ fn complete_bond(
         members.push(id.into());
     }
     let network = &mut documents[index].1["network"];
-    // Or each boot would wait for a cable that is out.
+    // Mark the members optional; otherwise every boot would wait for an unplugged cable.
     for id in &members {
         network["ethernets"][id]["optional"] = true.into();
     }
@@ -104,7 +105,7 @@ fn complete_bond(
     Ok(())
 }
 
-/// Gives the port's addresses to a new bridge, or to that bond.
+/// Moves the port's addresses to a new bridge, or to `bond` if given.
 fn take_over(node: &Configuration, network: &Network, bond: Option<&Bonding<'_>>) -> Result<Files, String> {
     let kind = bond.map_or("bridges", |_| "bonds");
     let (Network { bridge, interface, vlan, .. }, port) = (network, network.port());
@@ -174,7 +175,8 @@ fn take_over(node: &Configuration, network: &Network, bond: Option<&Bonding<'_>>
     Ok(Files::from([(path.clone(), head + &text)]))
 }
 
-/// netplan reads the files in the order of their names, and has to know a VLAN's parent by then.
+/// The path for a new file that sorts after `parent_file`. netplan reads files in name order, and must know a VLAN's
+/// parent before it reads the VLAN.
 fn new_file(bridge: &str, parent_file: &str) -> String {
     let (usual, parent) = (format!("90-hapair-{bridge}.yaml"), parent_file.rsplit('/').next().unwrap_or_default());
     if parent < usual.as_str() {
@@ -183,7 +185,7 @@ fn new_file(bridge: &str, parent_file: &str) -> String {
     format!("/etc/netplan/{}_hapair-{bridge}.yaml", parent.trim_end_matches(".yaml"))
 }
 
-/// Those of the files that can be read.
+/// The VLANs defined in the netplan files that can be parsed.
 pub(super) fn vlans(node: &Configuration) -> Vec<Vlan> {
     let documents: Vec<Value> = node.files_of("netplan").into_iter().map(|(_, text)| yaml(text)).collect();
     let vlan = |(name, keys): (&Value, &Value)| {
@@ -205,7 +207,7 @@ fn yaml(literal: &str) -> Value {
     serde_yaml::from_str(literal).unwrap_or_default()
 }
 
-/// By its name, or by its MAC address if its `match` has no name.
+/// Finds an interface's definition by name, or by MAC address if the definition's `match` has no name.
 fn find(documents: &[(String, Value)], name: &str, mac: Option<&str>) -> Result<Option<Place>, String> {
     let mut found: Vec<Place> = Vec::new();
     for (index, (path, document)) in documents.iter().enumerate() {
@@ -233,7 +235,7 @@ fn find(documents: &[(String, Value)], name: &str, mac: Option<&str>) -> Result<
     }
 }
 
-/// Removes what goes to the bridge, and returns it.
+/// Removes and returns the keys that move to the bridge.
 fn take_addresses(keys: &mut Mapping, port: &str) -> Result<Mapping, String> {
     let mut moved = Mapping::new();
     for (key, value) in std::mem::take(keys) {

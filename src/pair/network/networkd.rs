@@ -38,7 +38,7 @@ const NO: [&str; 5] = ["no", "false", "none", "off", "0"];
 
 const NO_ADDRESS: &str = "[Network]\nLinkLocalAddressing=no\nIPv6AcceptRA=no\n";
 
-/// The first file that matches an interface counts, so these come early.
+/// The path of a file written by hapair. The name sorts early, because the first file that matches an interface wins.
 fn own(name: &str, ending: &str) -> String {
     format!("{FOLDER}/00-hapair-{name}.{ending}")
 }
@@ -47,7 +47,7 @@ fn matching(name: &str) -> String {
     format!("[Match]\nName={name}\n")
 }
 
-/// Without the address, systemd would invent one.
+/// Sets the MAC address, because systemd would otherwise generate one.
 fn netdev(bridge: &str, mac: &str) -> String {
     format!("[NetDev]\nName={bridge}\nKind=bridge\nMACAddress={mac}\n")
 }
@@ -97,7 +97,7 @@ pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<File
     let device = format!(
         "[NetDev]\nName={name}\nKind=bond\nMACAddress={mac}\nMTUBytes={mtu}\n\n[Bond]\nMode={mode}\nMIIMonitorSec={MONITOR}ms\n{options}\n"
     );
-    // Or each boot would wait for a cable that is out.
+    // Without `RequiredForOnline=no`, every boot would wait for an unplugged cable.
     let member = format!("Bond={name}\n\n[Link]\nRequiredForOnline=no\n");
     let others =
         bond.others.iter().map(|card| (own(card, "network"), format!("{}\n[Network]\n{member}", matching(card))));
@@ -109,7 +109,8 @@ pub(super) fn edit_bond(node: &Configuration, bond: &Bonding<'_>) -> Result<File
     )
 }
 
-/// Adds the files that give the port's addresses to a new interface, which it joins with `membership`.
+/// Adds the files that move the port's addresses to a new interface, which the port joins through the `membership`
+/// lines.
 fn take_over(node: &Configuration, network: &Network, membership: &str, mut files: Files) -> Result<Files, String> {
     let (bridge, port) = (&network.bridge, network.port());
     if let Some(path) = node.get("drop-ins") {
@@ -129,7 +130,7 @@ fn take_over(node: &Configuration, network: &Network, membership: &str, mut file
     Ok(files)
 }
 
-/// The file of an interface that is about it alone, or a new one.
+/// The path and text of the file that configures only this interface, or of a new file if the interface has none.
 fn file_of(node: &Configuration, key: &str, name: &str) -> Result<(String, String), String> {
     let Some((path, text)) = node.files_of(key).pop() else {
         return Ok((own(name, "network"), format!("{}\n{NO_ADDRESS}", matching(name))));
@@ -164,12 +165,12 @@ fn pair(line: &str) -> Option<(&str, &str)> {
     Some((key.trim(), value.trim()))
 }
 
-/// With a peer, an address has no prefix length.
+/// Whether `text` assigns `address`. A point-to-point address has no prefix length.
 fn gives(text: &str, address: &str) -> bool {
     text.lines().filter_map(pair).any(|(key, value)| key == "Address" && value.split('/').next() == Some(address))
 }
 
-/// What stays in the port's file, and what goes to that of the bridge.
+/// Splits a file into the part that stays with the port and the part that moves to the bridge's file.
 fn split(text: &str, port: &str) -> Result<(String, String), String> {
     let (mut kept, mut moved, mut link) = (String::new(), String::new(), String::new());
     for (section, line) in entries(text) {

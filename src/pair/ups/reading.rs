@@ -1,18 +1,19 @@
-//! One reading of a UPS, as `upsc` prints it, without the values that only stand for "unknown".
+//! One reading of a UPS from `upsc`, with placeholder values for "unknown" removed.
 
 use serde::Serialize;
 
 use crate::node::Output;
 
-/// Percent. A battery that tells no runtime is low from here down.
+/// Percent. If the UPS reports no runtime, its battery counts as low at or below this charge.
 const HALF: u64 = 50;
 /// Percent. A UPS on mains keeps its battery at least this full.
 pub const FULL: u64 = 90;
-/// Seconds. A runtime above this contradicts the flag `LB` of a UPS that tells no charge.
+/// Seconds. If the UPS reports no charge, a runtime above this contradicts the `LB` flag.
 const AMPLE: u64 = 600;
-/// Seconds. Devices write 0 for "unknown", or the highest number of 16 or 32 bits, as seconds or as minutes.
+/// Plausible runtimes in seconds. For "unknown", devices report 0 or the largest 16- or 32-bit number, as seconds or as
+/// minutes.
 const REAL_RUNTIMES: std::ops::Range<u64> = 10..0xFFFE;
-/// Volts. No mains supply has less.
+/// Volts. No mains supply has a lower voltage.
 const LOWEST_MAINS: u64 = 50;
 
 /// The state of a UPS.
@@ -21,15 +22,15 @@ const LOWEST_MAINS: u64 = 50;
 pub struct Reading {
     /// The mains have failed.
     pub on_battery: bool,
-    /// The UPS says that its battery is low.
+    /// The UPS reports a low battery.
     pub low_battery: bool,
-    /// The UPS asks for a new battery.
+    /// The UPS reports that its battery needs replacing.
     pub worn: bool,
     /// In percent.
     pub charge: Option<u64>,
     /// Seconds for which the battery would last.
     pub runtime: Option<u64>,
-    /// For the watcher, which compares them with earlier readings.
+    /// Ambiguous indicators, which the watcher compares with earlier readings.
     #[serde(skip)]
     pub signs: Signs,
 }
@@ -37,19 +38,20 @@ pub struct Reading {
 /// The parts of a reading that mean one thing on some devices and another thing on others.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Signs {
-    /// `LB`, which some devices set for good or for moments.
+    /// `LB`, which some devices set permanently or only briefly.
     pub says_low: bool,
-    /// `FSD`, "forced shutdown", which some devices set for good.
+    /// `FSD`, "forced shutdown", which some devices set permanently.
     pub says_shutdown: bool,
-    /// `FSD` is the first word of the status. That is where upsd puts the order of a primary monitor; drivers append their flag.
+    /// `FSD` is the first word of the status. upsd puts the flag first when a primary monitor commands a shutdown;
+    /// drivers append their own flag.
     pub is_shutdown_ordered: bool,
-    /// `OL DISCHRG`, outside a calibration. Some devices say so in a power cut, and others for good.
+    /// `OL DISCHRG` outside a calibration. Some devices report this during a power failure, others permanently.
     pub discharges_on_line: bool,
     /// The input voltage is about 0.
     pub has_no_input: bool,
-    /// The charge is 0: the battery is empty, or the device never tells its charge.
+    /// The charge is 0: the battery is empty, or the device never reports its charge.
     pub is_charge_zero: bool,
-    /// The runtime is 0: the battery is empty, or the device never tells its runtime.
+    /// The runtime is 0: the battery is empty, or the device never reports its runtime.
     pub is_runtime_zero: bool,
 }
 
@@ -61,8 +63,9 @@ impl Reading {
 
     /// The reading, or why there is none.
     ///
-    /// A doubtful value counts only if a second one confirms it. A charge or runtime of 0 needs `LB`. `OL DISCHRG` needs `LB` with a
-    /// battery that is not evidently good, or no input voltage with a battery that is not full.
+    /// A doubtful value counts only if a second value confirms it. A charge or runtime of 0 needs `LB`. `OL DISCHRG`
+    /// needs either `LB` with a battery that is not evidently good, or no input voltage with a battery that is not
+    /// full.
     pub fn parse(output: &Output) -> Result<Self, String> {
         let (text, errors) = (output.text(), output.errors());
         let value = |key: &str| text.lines().find_map(|line| line.strip_prefix(key)?.strip_prefix(": "));
@@ -80,7 +83,7 @@ impl Reading {
             runtime: runtime.filter(|seconds| REAL_RUNTIMES.contains(seconds)),
             ..Self::default()
         };
-        // A calibration empties the battery while the mains are there.
+        // A calibration drains the battery although mains power is present.
         let is_off_line = !has("CAL") && (has("OB") || !has("OL") && !has("BYPASS"));
         let signs = Signs {
             says_low: has("LB"),
@@ -102,17 +105,18 @@ impl Reading {
         Ok(Self { signs, ..reading })
     }
 
-    /// Whether the UPS tells its charge or its runtime.
+    /// Whether the UPS reports its charge or its runtime.
     pub fn has_numbers(&self) -> bool {
         self.charge.is_some() || self.runtime.is_some()
     }
 
-    /// Whether the numbers contradict a flag that says that the battery is low.
+    /// Whether the charge or runtime is high enough to contradict a low-battery flag.
     pub fn has_good_numbers(&self) -> bool {
         self.charge.map_or(self.runtime > Some(AMPLE), |percent| percent > HALF)
     }
 
-    /// Whether the battery is good for more than so many seconds. If the UPS tells no runtime, the first half of the charge is.
+    /// Whether the battery will last longer than `seconds`. If the UPS reports no runtime, any charge above half counts
+    /// as enough.
     pub fn outlasts(&self, seconds: u64) -> bool {
         !self.low_battery && self.runtime.map_or(self.charge.is_none_or(|it| it > HALF), |runtime| runtime > seconds)
     }

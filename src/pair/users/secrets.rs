@@ -11,22 +11,21 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use crate::random;
 
-/// Seconds for which a code is shown.
+/// Seconds for which an authenticator app shows one code.
 pub(super) const PERIOD: u64 = 30;
 
-/// With Argon2id and a new salt. Devices send `ü` as one character or as two, so the composed form (NFC) is what is hashed.
-///
-/// # Errors
-/// When the system provides no random bytes.
+/// Hashes a password with Argon2id and a new salt. Devices may send `ü` as one character or two, so the password is
+/// normalized to NFC first.
 pub fn hash(password: &str) -> Result<String> {
     let password: String = password.nfc().collect();
     let salt = SaltString::encode_b64(&random::bytes::<16>()?).map_err(|why| anyhow!("{why}"))?;
     Ok(Argon2::default().hash_password(password.as_bytes(), &salt).map_err(|why| anyhow!("{why}"))?.to_string())
 }
 
-/// Releases up to 0.3.0 have hashed a password as it was typed, so the other forms of the password are tried too.
+/// Verifies a password. Releases up to 0.3.0 hashed passwords without normalization, so the other Unicode forms are
+/// tried too.
 ///
-/// It takes as long without a hash, so that the time does not tell which names exist.
+/// Takes equally long when `hashed` is `None`, so that timing does not reveal which user names exist.
 pub fn is_password(hashed: Option<&str>, password: &str) -> bool {
     let hashed = hashed.and_then(|text| PasswordHash::new(text).ok());
     let forms = BTreeSet::from([password.nfc().collect(), password.nfd().collect(), password.to_owned()]);
@@ -40,21 +39,18 @@ pub fn is_password(hashed: Option<&str>, password: &str) -> bool {
 }
 
 /// A key for an authenticator app.
-///
-/// # Errors
-/// As [`hash`].
 pub fn totp_key() -> Result<String> {
     Ok(Secret::Raw(random::bytes::<20>()?.to_vec()).to_encoded().to_string())
 }
 
-/// The number of the period whose code this is, if that is the one of `now` or next to it.
+/// The index of the period for which `code` is valid, if that is the period of `now` or an adjacent period.
 pub fn period_of_code(key: &str, code: &str, now: u64) -> Option<u64> {
     let totp = TOTP::new(Algorithm::SHA1, 6, 0, PERIOD, Secret::Encoded(key.to_owned()).to_bytes().ok()?).ok()?;
     ((now / PERIOD).saturating_sub(1)..=now / PERIOD + 1)
         .find(|period| totp.check(&code.replace(' ', ""), period * PERIOD))
 }
 
-/// What is kept of a token. That is long and random, so a quick hash will do.
+/// The stored form of a token. Tokens are long and random, so a fast hash is enough.
 pub fn digest(token: &str) -> String {
     format!("{:x}", Sha256::digest(token))
 }

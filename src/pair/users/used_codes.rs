@@ -7,25 +7,28 @@ use serde::{Deserialize, Serialize};
 
 use super::secrets::PERIOD;
 
-/// In seconds. A code is valid for 90 of them; the rest allows for a clock that is set back.
+/// Seconds for which a used code is stored. A code is valid for 90 seconds; the rest allows for a clock that is set
+/// back.
 const KEPT_FOR: u64 = 24 * 3600;
-/// A code uses up the earlier ones that can be valid together with it.
+/// Using a code also invalidates the codes of this many earlier periods, which can be valid at the same time.
 const EARLIER_PERIODS: u64 = 2;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct Use {
     user: String,
     period: u64,
-    /// A random id, which tells two logins with one code apart.
+    /// A random id that distinguishes two logins with the same code.
     login: String,
 }
 
-/// Each use is kept, and not only the latest period: after one login under a clock that was far ahead, that would lock the user out.
+/// Stores every use, not only the latest period. Otherwise one login while the clock was far ahead would lock the user
+/// out.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UsedCodes(BTreeSet<Use>);
 
 impl UsedCodes {
-    /// Notes that a login uses the code of this period, unless that code is used up. Returns whether it was noted.
+    /// Records that a login uses the code of this period, unless the code is used up. Returns whether the use was
+    /// recorded.
     pub fn add(&mut self, user: &str, period: u64, login: &str) -> bool {
         self.is_only_use(user, period, login)
             && self.0.insert(Use { user: user.to_owned(), period, login: login.to_owned() })

@@ -76,7 +76,7 @@ fn a_usb_stick_without_a_table_differs_from_an_empty_disk() {
     assert_eq!(stick.serial, "");
     let empty = disk(&blocks, "sdc");
     assert_eq!((empty.table.as_str(), empty.content.kind.as_str(), empty.room()), ("", "", (1 << 30) - MIB));
-    // lsblk does not report it, but sysfs does.
+    // lsblk does not report this disk's serial and model, but sysfs does.
     assert_eq!((empty.serial.as_str(), empty.model.as_str()), ("VB12", "VBOX HARDDISK"));
 }
 

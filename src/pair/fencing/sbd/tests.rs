@@ -34,12 +34,12 @@ fn the_hash_covers_only_what_determines_how_a_node_goes_down() {
     ] {
         assert!(changed(from, to), "{from}");
     }
-    // A node that is off, a message, a setting without a value.
+    // The hash ignores a node that is off, a pending message, and a setting without a value.
     for (from, to) in [("process sbd: inquisitor\n", ""), ("clear\tnode1", "reset\tnode1"), ("setting SBD_OPTS=\n", "")]
     {
         assert!(!changed(from, to), "{from}");
     }
-    // Pairs of earlier releases had it disabled.
+    // Pairs installed by earlier releases have SBD_DELAY_START disabled.
     let delay = |value: &str| SOUND.replace("installed\n", &format!("installed\nsetting SBD_DELAY_START={value}\n"));
     assert_eq!(of(&delay("no")).unwrap(), of(&delay("yes")).unwrap());
     let header = &SOUND[SOUND.find("header ==Dumping").unwrap()..SOUND.find("process").unwrap()];
@@ -47,7 +47,7 @@ fn the_hash_covers_only_what_determines_how_a_node_goes_down() {
     assert!(of(&SOUND.replace(header, "lost\n")).unwrap_err().contains("/dev/sdz can't be read"));
     assert!(of(&SOUND.replace("installed\n", "installed\nunread\n")).unwrap_err().contains("/etc/default/sbd"));
     assert_ne!(said(SOUND).unwrap().hash("i2").unwrap(), sound);
-    // An interrupted read is worthless.
+    // Output from an interrupted query is rejected.
     assert!(said(SOUND.strip_suffix("end\n").unwrap()).is_err());
     assert!(parse(&Output { code: Output::LATE, stdout: SOUND.into(), ..Output::default() }).is_err());
 }

@@ -1,4 +1,4 @@
-//! Compares a libvirt domain with the list of what is allowed, `allowed.txt`.
+//! Compares a libvirt domain with the allowlist `allowed.txt`.
 
 use roxmltree::Node;
 
@@ -6,11 +6,11 @@ use super::{OWN, is_word};
 
 const ALLOWED: &str = include_str!("allowed.txt");
 
-/// What each device may have beside its own children, in the notation of `allowed.txt`.
+/// Child elements allowed in every device, in the notation of `allowed.txt`.
 const OF_ANY_DEVICE: &str = "alias name\nboot order\nacpi index\n\
     address type domain bus slot function multifunction controller target unit port iobase irq";
 
-/// A line of the list, with the lines below it.
+/// A line of the allowlist, with the lines indented below it.
 struct Rule {
     names: &'static str,
     keys: Vec<Key>,
@@ -69,7 +69,7 @@ impl Rule {
     }
 }
 
-/// A name in another namespace never equals a name of the list.
+/// Prefixes a namespaced name, so that it never matches a name in the allowlist.
 fn qualified(element: Node<'_, '_>, namespace: Option<&str>, name: &str) -> String {
     namespace.map_or_else(|| name.to_owned(), |uri| format!("{}:{name}", element.lookup_prefix(uri).unwrap_or(uri)))
 }
@@ -99,7 +99,7 @@ impl Walk<'_> {
     fn visit(&mut self, element: Node<'_, '_>, parent: &str, rules: &[&Rule]) {
         let tag = element.tag_name();
         let path = format!("{parent}/{}", qualified(element, tag.namespace(), tag.name()));
-        // libvirt stores this for other programs, and never interprets it.
+        // libvirt stores metadata for other programs, and never interprets it.
         if path == "/domain/metadata" {
             return;
         }
@@ -110,7 +110,7 @@ impl Walk<'_> {
             let values: String = values.iter().map(|(name, value)| format!(" {name}={value:?}")).collect();
             self.found.push(format!("{}{values}", path.strip_prefix("/domain/").unwrap_or(&path[1..])));
         }
-        // Below an element that was reported, the harmless children are still left out.
+        // Allowed children of a reported element are still not reported.
         let own = allowing.or_else(|| known.next()).into_iter().flat_map(|rule| &rule.children);
         let inner: Vec<&Rule> = own.chain(self.of_any_device.iter().filter(|_| parent == "/domain/devices")).collect();
         for child in element.children().filter(Node::is_element) {

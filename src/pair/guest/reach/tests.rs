@@ -1,7 +1,7 @@
 use super::*;
 use crate::answers::{Disk, Image, Interface, TextFile};
 
-/// What virt-manager makes for Windows, as `virsh dumpxml` prints it while the guest runs.
+/// A Windows guest created by virt-manager, as `virsh dumpxml` prints it while the guest runs.
 const VIRT_MANAGER: &str = include_str!("../../../../tests/definitions/virt-manager.xml");
 
 fn found(language: Language, text: &str) -> Vec<String> {

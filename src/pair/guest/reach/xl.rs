@@ -1,4 +1,4 @@
-//! Compares an `xl` configuration with the list of what is allowed (xl.cfg(5)).
+//! Compares an `xl` configuration (xl.cfg(5)) with an allowlist.
 //!
 //! xl pastes many values into QEMU's options as they are, so a comma in a value can add an option that names a file.
 
@@ -14,7 +14,7 @@ const WORDS: &str = "uuid memory maxmem vcpus maxvcpus cpu_weight cap shadow_mem
     vncconsole vncviewer spiceport spicetls_port spicedisable_ticketing spiceagent_mouse spicevdagent spice_clipboard_sharing \
     spiceusbredirection spice_image_compression spice_streaming_video";
 
-/// Keys whose value is only data, or that xl reads only for a screen that [`listeners`] has switched off.
+/// Keys whose value is only data, or that xl reads only for a display that [`listeners`] has switched off.
 const TEXTS: &str = "name root extra cmdline cpuid cpus cpus_soft vncpasswd spicepasswd spicehost";
 
 const ON_END: &str = "on_poweroff on_reboot on_watchdog on_crash on_soft_reset";
@@ -45,7 +45,7 @@ fn is_allowed(key: &str, value: &str, socket: &str) -> bool {
         "usbdevice" => has("tablet mouse keyboard", value),
         "spice" | "sdl" => value == "0",
         "vnclisten" => value == socket,
-        // xl also takes any abbreviation of `hvm`, which hapair would not recognise.
+        // xl also accepts any abbreviation of `hvm`, which hapair would not recognise.
         "type" | "builder" => has("pv pvh hvm generic linux", value),
         "disk" => {
             let options = value.split("target=").next().unwrap_or_default();
@@ -72,7 +72,7 @@ fn is_allowed(key: &str, value: &str, socket: &str) -> bool {
 /// Each value that the list does not allow, as `key = "value"`.
 pub(super) fn findings(text: &str, vm: &str) -> Vec<String> {
     let (given, socket) = (Assignments::read(text), listeners::xen_socket(vm));
-    // Where xl may read something else than hapair does: `\057` is a slash there.
+    // Report lines that xl may parse differently from hapair; for example, xl reads `\057` as a slash.
     let is_unclear = |(number, line): &(usize, &str)| {
         given.unreadable_line() == Some(number + 1) || line.contains('\\') && !line.starts_with('#')
     };

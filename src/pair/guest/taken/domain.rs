@@ -1,4 +1,4 @@
-//! What the domain of an existing guest of libvirt says about it.
+//! Parses the libvirt domain of a guest to be imported.
 
 mod adapt;
 mod difference;
@@ -17,12 +17,12 @@ fn is_disk(node: Node<'_, '_>) -> bool {
     node.has_tag_name("disk") && matches!(node.attribute("device"), None | Some("disk"))
 }
 
-/// An element that it has twice. libvirt reads both, and hapair adapts only the first.
+/// The name of an element that occurs twice in the domain. libvirt reads both, but hapair adapts only the first.
 pub(in crate::pair::guest) fn repeated(domain: Node<'_, '_>) -> Option<&'static str> {
     ["devices", "os"].into_iter().find(|name| domain.children().filter(|it| it.has_tag_name(*name)).count() > 1)
 }
 
-/// The devices that add to its memory.
+/// The domain's memory devices.
 fn modules<'a, 'input>(domain: Node<'a, 'input>) -> impl Iterator<Item = Node<'a, 'input>> {
     devices(domain).filter(|device| device.has_tag_name("memory"))
 }
@@ -53,12 +53,12 @@ fn firmware_feature(os: Node<'_, '_>, name: &str) -> Option<bool> {
     Some(feature.attribute("enabled") == Some("yes"))
 }
 
-/// Whether the name of a firmware, or of a template of its variables, is one that a distribution gives to those for Secure Boot.
+/// Whether the path of a firmware or variables template follows a distribution's naming for Secure Boot.
 fn is_for_secure_boot(path: &str) -> bool {
     ["secboot", ".ms.", "-ms-"].iter().any(|part| path.contains(part))
 }
 
-/// Whether it has a firmware with Secure Boot, whose variables began with Microsoft's keys.
+/// Whether the guest has a Secure Boot firmware whose variables were initialized with Microsoft's keys.
 fn has_secure_boot(os: Node<'_, '_>) -> bool {
     let is_capable =
         firmware_feature(os, "secure-boot") == Some(true) || attribute(os, "loader", "secure") == Some("yes");
@@ -157,7 +157,8 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
             .filter(|device| device.has_tag_name("interface"))
             .map(|card| {
                 let of = |element, key| attribute(card, element, key).map(str::to_owned);
-                // A running guest also shows the bridge of the network that it is connected to, which belongs to libvirt on that machine.
+                // A running guest on a libvirt network also lists the network's bridge, which belongs to libvirt on the
+                // source host.
                 let bridge = of("source", "bridge").filter(|_| card.attribute("type") == Some("bridge"));
                 (bridge, of("mac", "address").map(|mac| mac.to_ascii_lowercase()))
             })
@@ -165,7 +166,7 @@ pub(super) fn describe(text: &str) -> Result<Described, String> {
     })
 }
 
-/// What [`adapt`] leaves out or replaces, beside disks and network.
+/// Describes what [`adapt`] removes or replaces, apart from disks and network.
 fn changes(domain: Node<'_, '_>) -> Vec<String> {
     let mut changes = Vec::new();
     let text = |name| child(domain, name).and_then(content);

@@ -1,10 +1,10 @@
-//! A libvirt domain for a guest of a host that has no libvirt.
+//! Generates a libvirt domain for a guest imported from a host without libvirt.
 
 use std::collections::BTreeSet;
 
 use super::domain::prepare;
 
-/// The virtual machine that such a guest knows.
+/// The virtual hardware that the guest had on its source host.
 #[derive(Debug, Default)]
 pub(super) struct Hardware {
     pub(super) uuid: Option<String>,
@@ -12,7 +12,7 @@ pub(super) struct Hardware {
     pub(super) system: Vec<(&'static str, String)>,
     pub(super) memory_mib: u64,
     pub(super) sockets: u32,
-    /// In each socket.
+    /// Cores per socket.
     pub(super) cores: u32,
     /// `pc`, `q35`, or a version of one of the two.
     pub(super) machine: String,
@@ -22,7 +22,7 @@ pub(super) struct Hardware {
     pub(super) is_windows: bool,
     pub(super) has_generation_id: bool,
     pub(super) has_local_clock: bool,
-    /// The model of its SCSI controllers.
+    /// The model of the SCSI controllers.
     pub(super) scsi: &'static str,
     pub(super) disks: Vec<Drive>,
     pub(super) cards: Vec<Card>,
@@ -31,11 +31,11 @@ pub(super) struct Hardware {
 #[derive(Debug, Default)]
 pub(super) struct Drive {
     pub(super) bus: &'static str,
-    /// Its number on that bus.
+    /// The drive's number on its bus.
     pub(super) number: usize,
-    /// Its place in the boot order, from 0.
+    /// Position in the boot order, from 0.
     pub(super) boot: Option<usize>,
-    /// The elements such as `serial` and `wwn`, after which Linux names the disk in `/dev/disk/by-id`.
+    /// Elements such as `serial` and `wwn`, from which Linux derives the disk's name in `/dev/disk/by-id`.
     pub(super) identity: Vec<(&'static str, String)>,
     pub(super) is_read_only: bool,
     pub(super) is_ssd: bool,
@@ -46,14 +46,14 @@ pub(super) struct Card {
     pub(super) model: &'static str,
     pub(super) mac: Option<String>,
     pub(super) bridge: Option<String>,
-    /// On the bus where Proxmox puts it. Linux names the card after it.
+    /// PCI slot on the bus that Proxmox uses. Linux derives the interface name from the slot.
     pub(super) slot: Option<usize>,
-    /// Its place in the boot order, from 0.
+    /// Position in the boot order, from 0.
     pub(super) boot: Option<usize>,
     pub(super) is_unplugged: bool,
 }
 
-/// The sentence about a card that [`Card::is_unplugged`].
+/// The message for a network interface with [`Card::is_unplugged`] set.
 pub(super) fn stays_unplugged(card: &str) -> String {
     format!(
         "its card {card} stays unplugged; to plug it in, delete its <link state=\"down\"/> from the VM's definition"
@@ -77,7 +77,8 @@ fn boot(place: Option<usize>) -> String {
     place.map(|place| format!("<boot order='{}'/>", place + 1)).unwrap_or_default()
 }
 
-/// The bridge that leads to this bus in Proxmox's q35. The firmware numbers them by their addresses, so they come before libvirt's own.
+/// The PCI bridge that leads to `bus` in Proxmox's q35 layout. The firmware numbers bridges by address, so these
+/// bridges come before libvirt's own.
 fn bridge(bus: u8) -> String {
     let (model, address) = match bus {
         1 => ("pcie-root-port", "bus='0' slot='2' function='0' multifunction='on'".to_owned()),
@@ -93,7 +94,7 @@ impl Hardware {
         self.machine.contains("q35")
     }
 
-    /// The domain. [`prepare`] adds what Windows needs, as it does for a guest of libvirt.
+    /// Renders the domain. [`prepare`] adds what Windows needs, as for a guest imported from libvirt.
     pub(super) fn domain(&self) -> Result<String, String> {
         let Self { memory_mib, sockets, cores, machine, .. } = self;
         let vcpus = sockets.saturating_mul(*cores);
@@ -151,7 +152,7 @@ impl Hardware {
         for (index, drive) in self.disks.iter().enumerate() {
             let Drive { bus, number, .. } = *drive;
             let (start, count) = &mut letters[["virtio", "ide"].iter().position(|it| *it == bus).unwrap_or(2)];
-            // libvirt derives the place of an IDE disk from its letter.
+            // libvirt derives the position of an IDE disk from its letter.
             let letter = ('a'..='z').cycle().nth(if bus == "ide" { number } else { *count }).unwrap_or_default();
             *count += 1;
             let ssd = when(drive.is_ssd, " rotation_rate='1'");

@@ -1,11 +1,12 @@
 //! Accounts for every setting of a foreign configuration.
 //!
-//! The rule: a setting leaves the ledger only if the translation takes it, or if a list of irrelevant settings matches it. Whatever is left
-//! is reported to the user. So a setting that hapair does not know, or a value that it can't read, is never dropped silently.
+//! A setting is removed from the ledger only when the translation consumes it, or when it matches a list of irrelevant
+//! settings. Whatever remains is reported to the user, so an unknown setting or an unparsable value is never dropped
+//! silently.
 
 use std::collections::BTreeMap;
 
-/// Parts of the keys whose values are never shown.
+/// Substrings that mark a setting as secret, so that its value is never shown.
 const SECRET: [&str; 7] = ["pass", "key", "secret", "token", "guestinfo", "property", "machine.id"];
 
 /// The settings that have not been accounted for yet.
@@ -29,32 +30,33 @@ impl Ledger {
         self.0.keys().cloned().collect()
     }
 
-    /// Takes a setting that the caller keeps, or reports in its own words.
+    /// Removes a setting that the caller preserves or reports itself.
     pub(super) fn take(&mut self, key: &str) -> Option<String> {
         self.0.remove(key)
     }
 
-    /// Takes a setting only if `read` understands its value.
+    /// Removes a setting only if `read` can parse its value.
     pub(super) fn take_with<T>(&mut self, key: &str, read: impl FnOnce(&str) -> Option<T>) -> Option<T> {
         let value = read(self.peek(key)?)?;
         self.take(key);
         Some(value)
     }
 
-    /// Takes a setting that is on or off.
+    /// Removes a boolean setting.
     pub(super) fn take_flag(&mut self, key: &str) -> Option<bool> {
         self.take_with(key, flag)
     }
 
-    /// Takes all settings of a device that the caller reports as a whole, or that is switched off.
+    /// Removes all settings of a device that the caller reports as a whole, or that is disabled.
     pub(super) fn take_device(&mut self, device: &str) {
         self.0.retain(|key, _| !key.strip_prefix(device).is_some_and(|rest| rest.starts_with('.')));
     }
 
-    /// The sentence that names what is left, unless all of that is irrelevant. `owner` is `its`, or words such as `its disk scsi0's`.
+    /// A message that lists the remaining settings; `None` if all are irrelevant. `owner` is `its`, or a phrase such as
+    /// `its disk scsi0's`.
     ///
-    /// `irrelevant` has patterns between white space: a key, or `key=value`. Case does not matter. `#` stands for a number, and one `*`
-    /// in the key for any text.
+    /// `irrelevant` contains whitespace-separated, case-insensitive patterns: a key, or `key=value`. In a key, `#`
+    /// matches a number, and a single `*` matches any text.
     pub(super) fn report(self, owner: &str, irrelevant: &str) -> Option<String> {
         let is_relevant =
             |(key, value): &(String, String)| !irrelevant.split_whitespace().any(|it| matches(it, key, value));
@@ -68,7 +70,7 @@ impl Ledger {
     }
 }
 
-/// A switch, in the spellings of Proxmox VE and VMware.
+/// Parses a boolean in the spellings of Proxmox VE and VMware.
 pub(super) fn flag(value: &str) -> Option<bool> {
     match value.to_ascii_lowercase().as_str() {
         "1" | "on" | "yes" | "true" => Some(true),
@@ -77,14 +79,14 @@ pub(super) fn flag(value: &str) -> Option<bool> {
     }
 }
 
-/// A setting for a message. Long values and values that may be secret are left out.
+/// Formats a setting for a message, omitting long values and values that may be secret.
 pub(super) fn shown(key: &str, value: &str) -> String {
     let setting = format!("{key}={value}");
     let is_secret = SECRET.iter().any(|part| setting.to_lowercase().contains(part));
     printable(if is_secret || value.is_empty() || value.len() > 48 { key } else { &setting })
 }
 
-/// Foreign text without the characters that would control a terminal.
+/// Replaces control characters in untrusted text, so that the text can't control a terminal.
 pub(super) fn printable(text: &str) -> String {
     text.replace(char::is_control, " ")
 }

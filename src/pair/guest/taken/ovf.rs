@@ -9,10 +9,7 @@ use roxmltree::Node;
 use super::{Described, vmx};
 use crate::pair::guest::xml;
 
-/// What it says about the guest, without its disks.
-///
-/// # Errors
-/// When it is not XML, or gives the memory in an unknown unit.
+/// Describes the guest, without its disks. Fails if the descriptor is not XML, or gives the memory in an unknown unit.
 pub fn describe(text: &str) -> Result<Described, String> {
     let document = xml::parse(text).map_err(|error| format!("its descriptor can't be read: {error}"))?;
     let (mut guest, mut adapters) = (Described::default(), Vec::new());
@@ -37,7 +34,7 @@ pub fn describe(text: &str) -> Result<Described, String> {
             ("Adapter", _) if attribute(node, "enabled") == Some("true") => {
                 adapters.push(attribute(node, "MACAddress"));
             }
-            // Of several configurations, the first one counts.
+            // If there are several configurations, the first one wins.
             (_, Some("3")) => guest.vcpus = guest.vcpus.or(quantity.and_then(|count| count.try_into().ok())),
             (_, Some("4")) if guest.memory_mib.is_none() => {
                 let unit = unit(value("AllocationUnits").unwrap_or("MB"))?;
@@ -65,16 +62,14 @@ fn is_secure_boot(key: &str) -> bool {
 /// A disk of the guest.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Disk {
-    /// In the file with this name.
+    /// A disk stored in the file with this name.
     File(String),
-    /// Empty, of this many bytes.
+    /// An empty disk of this size in bytes.
     Empty(u64),
 }
 
-/// Its disks, in the order of their drives, and then those without one.
-///
-/// # Errors
-/// When it is not XML, or refers to a file that it does not list.
+/// The guest's disks in drive order, followed by disks not attached to a drive. Fails if the descriptor is not XML, or
+/// refers to a file that it does not list.
 pub fn disks(text: &str) -> Result<Vec<Disk>, String> {
     let document = xml::parse(text).map_err(|error| format!("its descriptor can't be read: {error}"))?;
     let named = |name: &'static str| document.descendants().filter(move |node| node.tag_name().name() == name);
@@ -112,12 +107,12 @@ pub fn disks(text: &str) -> Result<Vec<Disk>, String> {
     disks.into_iter().map(Ok).chain(unused.into_iter().map(listed)).collect()
 }
 
-/// In any namespace.
+/// The value of an attribute, in any namespace.
 fn attribute<'a>(node: Node<'a, '_>, name: &str) -> Option<&'a str> {
     node.attributes().find(|attribute| attribute.name() == name).map(|attribute| attribute.value())
 }
 
-/// In bytes.
+/// The size of an allocation unit in bytes.
 fn unit(name: &str) -> Result<u64, String> {
     match name.replace(' ', "").to_ascii_lowercase().as_str() {
         "byte" | "bytes" => Ok(1),

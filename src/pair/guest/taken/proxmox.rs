@@ -1,4 +1,5 @@
-//! What `qm config` says about a guest of Proxmox VE (qm.conf(5)). Each key, and each option of a key, goes through a [`Ledger`].
+//! Translates the `qm config` output of a Proxmox VE guest (qm.conf(5)). A [`Ledger`] tracks each key and each of its
+//! options.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -8,7 +9,7 @@ use super::hardware::{Card, Drive, Hardware, stays_unplugged};
 use super::ledger::{Ledger, printable};
 use crate::pair::import::{Candidate, Disk};
 
-/// The PCI slot of `net0`; five more follow.
+/// The PCI slot of `net0`; `net1` to `net5` use the following slots.
 const FIRST_CARD: usize = 18;
 /// The newest version of a machine type that the QEMU of every supported release has.
 const NEWEST_MACHINE: [u32; 2] = [7, 2];
@@ -18,7 +19,7 @@ const CARD_MODELS: &str =
 /// Proxmox's own bookkeeping, and values that mean what the pair does anyway. The name comes from `qm list`.
 const IRRELEVANT: &str = "name digest meta snaptime vmstatestorage migrate_downtime migrate_speed hotplug onboot=1 acpi=1 kvm=1 tablet=1
     reboot=1 numa=0 balloon=0 freeze=0 template=0 protection=0 cpulimit=0 startdate=now serial0=socket vga=std bios=seabios arch=x86_64";
-/// These describe the volume on the old host, or how that host does its I/O.
+/// Disk options that describe the volume on the source host, or how the source host performs I/O.
 const IRRELEVANT_OF_DISK: &str =
     "size format aio iothread replicate shared media=disk backup=1 discard=on cache=none snapshot=0 ro=0 ssd=0";
 
@@ -77,12 +78,12 @@ impl Reader<'_> {
         self.guest.changes.push(printable(change));
     }
 
-    /// Takes a key with options. The caller has to pass them to [`Self::close`].
+    /// Removes a key from the ledger and returns its options. The caller must pass the options to [`Self::close`].
     fn open(&mut self, key: &str, main: &str) -> Ledger {
         options(&self.all.take(key).unwrap_or_default(), main)
     }
 
-    /// Reports the options that were not taken.
+    /// Reports the options that were not consumed.
     fn close(&mut self, key: &str, options: Ledger, irrelevant: &str) {
         self.guest.changes.extend(options.report(&format!("its {key}"), irrelevant));
     }
@@ -140,7 +141,8 @@ impl Reader<'_> {
         let given = machine.take("type").unwrap_or_default();
         self.close("machine", machine, "");
         let (alias, family) = if given.contains("q35") { ("q35", "pc-q35") } else { ("pc", "pc-i440fx") };
-        // Proxmox pins Windows even if its configuration names no version, because Windows takes the devices of another version for new ones.
+        // Proxmox pins a Windows guest's machine version even if the configuration names none, because Windows treats
+        // the devices of another version as new hardware.
         let created = options(self.all.peek("meta").unwrap_or_default(), "").take_with("creation-qemu", version);
         let implied = self.hardware.is_windows.then(|| created.filter(|it| *it >= [9, 1]).unwrap_or([5, 1]));
         self.hardware.machine = alias.to_owned();
@@ -163,7 +165,7 @@ impl Reader<'_> {
             let mut store = self.open("efidisk0", "file");
             let (volume, kind) = (store.take("file"), store.take("efitype"));
             self.guest.uefi_variables = volume.filter(|_| kind.as_deref() == Some("4m"));
-            // Proxmox enrolls no keys in the smaller kind.
+            // Proxmox enrolls no keys in the smaller variable store.
             if store.take_flag("pre-enrolled-keys") == Some(true) && self.guest.uefi_variables.is_some() {
                 self.hardware.secure_boot = self.hardware.is_q35();
                 if !self.hardware.secure_boot {
@@ -179,7 +181,7 @@ impl Reader<'_> {
         self.close("tpmstate0", state, "file size format version=v2.0");
     }
 
-    /// The devices that it boots from.
+    /// The guest's boot devices, in order.
     fn boot_order(&mut self) -> Vec<String> {
         let mut boot = self.open("boot", "legacy");
         let disk = self.all.take("bootdisk");
@@ -239,7 +241,8 @@ impl Reader<'_> {
                 self.say(&format!("its card {device} becomes an e1000"));
             }
             let mut bridge = own.take("bridge");
-            // On a bridge of the same name, a tagged card would land in the untagged network. Without a bridge, the user has to name one.
+            // On a bridge of the same name, a tagged interface would end up in the untagged network. Removing the
+            // bridge forces the user to name one.
             if let Some(tag) = own.take("tag") {
                 let bridge = bridge.take().unwrap_or_default();
                 self.say(&format!("its card {device} was in VLAN {tag} of {bridge}; the pair adds no tag, so its bridge has to be in that VLAN"));
@@ -259,14 +262,14 @@ impl Reader<'_> {
         }
     }
 
-    /// The keys that deserve more words than the ledger has for them.
+    /// Reports the keys that need a more specific message than the ledger's generic one.
     fn left_behind(&mut self) {
         for key in self.all.keys() {
             let value = printable(self.all.peek(&key).unwrap_or_default());
             let Candidate { id, obstacles, changes, is_disabled, .. } = &mut *self.guest;
             match key.trim_end_matches(|c: char| c.is_ascii_digit()) {
                 "ha" => obstacles.push(format!("Proxmox would start it again: ha-manager remove vm:{id}")),
-                // A cut-over has set this lock.
+                // hapair's own cut-over set this lock.
                 "lock" if *is_disabled => {}
                 "lock" => obstacles.push(format!("it is locked ({value}); wait for that, or resume it")),
                 "hostpci" | "virtiofs" => obstacles.push(format!("its {key} belongs to that host; remove it")),
@@ -280,9 +283,10 @@ impl Reader<'_> {
     }
 }
 
-/// A disk with those of its options that libvirt can express on its bus.
+/// Builds a drive with the options that libvirt can express on the drive's bus.
 fn drive(bus: &'static str, number: usize, is_q35: bool, own: &mut Ledger) -> Drive {
-    // QEMU numbers all places for ATA disks in turn, two for each port. The chipset's ports come before those of Proxmox's SATA controller.
+    // QEMU numbers all ATA disk positions consecutively, two per port. The chipset's ports come before the ports of
+    // Proxmox's SATA controller.
     let ata = |place: usize| Some(format!("QM{:05}", place + 1));
     let default_serial = match (bus, is_q35) {
         ("scsi", _) => Some(format!("drive-scsi{number}")),

@@ -1,10 +1,10 @@
-//! An existing guest of Xen.
+//! Imports the `xl` configuration of an existing Xen guest.
 
 use super::{Described, Place};
 use crate::pair::guest::PYGRUB;
 use crate::pair::guest::xl::{Assignments, is_cd, option, target};
 
-/// What xl does when the guest ends.
+/// The keys that set what xl does when the guest stops.
 const ON_END: [&str; 5] = ["on_poweroff", "on_reboot", "on_watchdog", "on_crash", "on_soft_reset"];
 
 /// The formats and modes of access of a disk, which may be given without their keys.
@@ -31,12 +31,12 @@ fn replaced(guest: &Assignments) -> Vec<(&'static str, String, &'static str)> {
     found
 }
 
-/// As a string for xl.
+/// Quotes text as an xl string.
 fn quoted(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\"").replace(char::is_control, " "))
 }
 
-/// The words of a disk beside its path.
+/// The parameters of a disk specification, excluding the path.
 fn parameters(disk: &str) -> impl Iterator<Item = &str> {
     let has_path = disk.split(',').next().is_some_and(|first| !first.contains('=') || first.trim().starts_with('/'));
     disk.split(',').map(str::trim).skip(has_path.into()).take_while(|word| !word.starts_with("target="))
@@ -46,7 +46,7 @@ fn is_read_only(disk: &str) -> bool {
     parameters(disk).any(|word| ["r", "ro"].contains(&word.trim_start_matches("access=")))
 }
 
-/// Those that the pair's disk does not get.
+/// The disk options that the pair's disk does not preserve.
 fn lost_options(disk: &str) -> Vec<&str> {
     let is_lost = |word: &&str| match word.split_once('=') {
         Some((key, _)) => !["format", "vdev", "access", "devtype"].contains(&key.trim()),
@@ -55,7 +55,7 @@ fn lost_options(disk: &str) -> Vec<&str> {
     parameters(disk).filter(is_lost).collect()
 }
 
-/// `hda`, `sda` and `xvda1` are all the guest's first disk.
+/// The drive letters of a device name: `hda`, `sda` and `xvda1` all refer to the guest's first disk.
 fn letters(device: &str) -> &str {
     let rest = ["xvd", "hd", "sd"].iter().find_map(|kind| device.strip_prefix(kind));
     rest.unwrap_or_default().trim_end_matches(|c: char| c.is_ascii_digit())
@@ -146,7 +146,7 @@ pub(super) fn is_raw(text: &str, path: &str) -> Option<bool> {
     Some(!disk.split([',', ':', '=']).any(|word| ["qcow", "qcow2", "vhd", "qed"].contains(&word.trim())))
 }
 
-/// As xl reads it: hexadecimal after `0x`, and octal after `0`.
+/// Parses a number as xl does: hexadecimal after `0x`, and octal after `0`.
 fn number(text: &str) -> Option<u64> {
     let (digits, radix) =
         text.strip_prefix("0x").map_or((text, if text.starts_with('0') { 8 } else { 10 }), |rest| (rest, 16));
@@ -162,14 +162,14 @@ fn device(disk: &str) -> Option<&str> {
         let rest = ["xvd", "hd", "sd"].iter().find_map(|kind| word.strip_prefix(kind));
         rest.is_some_and(|rest| !rest.is_empty() && rest.chars().all(|c| c.is_ascii_alphanumeric()))
     };
-    // The first one is the path, unless it has a key.
+    // The first word is the path, unless it has a key.
     words
         .skip(usize::from(!disk.split(',').next()?.contains('=')))
         .take_while(|word| !word.starts_with("target="))
         .find(named)
 }
 
-/// The last assignment counts, so what the pair decides is written at the end.
+/// In an xl file the last assignment wins, so the pair's settings are appended.
 pub(super) fn adapt(text: &str, place: &Place<'_>) -> String {
     let guest = Assignments::read(text);
     // The guest's own configuration refers to its disks by these names. Disks that were added get the next free ones.
@@ -300,7 +300,7 @@ mod tests {
             let found = taken::describe(Language::Xl, &old.replace(part, new));
             assert!(found.is_err_and(|said| said.contains(why)), "{why}");
         }
-        // Such a guest may run on a pair already.
+        // A guest with this obstacle may already be running on a pair, so `read` still accepts it.
         assert!(taken::read(Language::Xl, &old.replace("hdb", "0x301")).is_ok_and(|guest| guest.obstacles.len() == 1));
     }
 }

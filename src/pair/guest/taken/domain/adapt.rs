@@ -9,7 +9,7 @@ use crate::pair::guest::domain::{child, content, memory};
 use crate::pair::guest::taken::Place;
 use crate::pair::guest::tree::Tree;
 
-/// The same processor, disks, network cards and TPM as in hapair's own domains.
+/// The templates for processor, disks, network interfaces and TPM that hapair's own domains also use.
 const CPU: &str = include_str!("../../../../../templates/kvm/cpu.xml.tera");
 const DISK: &str = include_str!("../../../../../templates/kvm/disk.xml.tera");
 const TPM: &str = include_str!("../../../../../templates/kvm/tpm.xml.tera");
@@ -20,7 +20,7 @@ pub(in crate::pair::guest) fn adapt(text: &str, place: &Place<'_>) -> Result<Str
 }
 
 fn edited(text: &str, place: &Place<'_>) -> Result<String> {
-    // Without the declaration, which may name another encoding.
+    // Take only the root element, because the XML declaration may name another encoding.
     let document = crate::pair::guest::xml::parse(text).map_err(anyhow::Error::msg)?;
     let root = document.root_element().range();
     let is_resized = size(document.root_element()) != (Some(place.memory_mib), Some(place.vcpus));
@@ -53,7 +53,7 @@ fn edited(text: &str, place: &Place<'_>) -> Result<String> {
     if let Some(os) = tree.child(domain, "os") {
         firmware(&mut tree, os, place)?;
     }
-    // libvirt turns this on by itself only for a firmware that it has chosen.
+    // libvirt enables SMM automatically only for a firmware that libvirt selected itself.
     let loader = tree.child(domain, "os").and_then(|os| tree.child(os, "loader"));
     if loader.is_some_and(|loader| tree.get(loader, "secure") == Some("yes")) {
         let features = tree.ensure(domain, "features")?;
@@ -61,7 +61,7 @@ fn edited(text: &str, place: &Place<'_>) -> Result<String> {
         tree.set(smm, "state", "on");
     }
     let devices = tree.child(domain, "devices").context("it has no <devices>")?;
-    // Another distribution has its emulator elsewhere; libvirt knows where it is.
+    // Other distributions install the emulator elsewhere; libvirt finds the local one.
     tree.prune(devices, &["emulator"])?;
     plain_memory(&mut tree, domain, devices, is_resized)?;
     disks(&mut tree, devices, place)?;
@@ -86,7 +86,7 @@ pub(super) fn cpu(common: Option<&[&str]>, windows: Option<u32>) -> Result<Strin
     render(CPU, &json!({"hypervisor": hypervisor, "windows": windows.is_some(), "vm": {"vcpus": windows}}))
 }
 
-/// Gives it the pair's processor model. Its topology and NUMA cells stay.
+/// Gives the domain the pair's processor model, preserving the topology and NUMA cells.
 pub(super) fn processor(tree: &mut Tree, domain: Node, common: Option<&[&str]>) -> Result<()> {
     let (old, new) = (tree.ensure(domain, "cpu")?, tree.element(&cpu(common, None)?)?);
     let mut gone = vec!["model", "vendor", "cache", "maxphysaddr"];
@@ -95,12 +95,13 @@ pub(super) fn processor(tree: &mut Tree, domain: Node, common: Option<&[&str]>) 
     Ok(tree.inherit(old, new, &gone)?)
 }
 
-/// Its memory in MiB, and its processors.
+/// The domain's memory in MiB and its number of vCPUs.
 fn size(domain: roxmltree::Node<'_, '_>) -> (Option<u64>, Option<u32>) {
     (memory(domain), child(domain, "vcpu").and_then(content).and_then(|number| number.parse().ok()))
 }
 
-/// Memory devices need `<maxMemory>`. And libvirt takes the size from the NUMA cells, whatever `<memory>` says.
+/// Removes memory devices, which need `<maxMemory>`. Also removes the NUMA cells if the guest had memory devices or is
+/// resized, because libvirt takes the memory size from the cells and ignores `<memory>`.
 fn plain_memory(tree: &mut Tree, domain: Node, devices: Node, is_resized: bool) -> Result<()> {
     let modules = tree.children(devices, &["memory"]);
     let numa = tree.child(domain, "cpu").and_then(|cpu| tree.child(cpu, "numa"));
@@ -117,7 +118,7 @@ fn plain_memory(tree: &mut Tree, domain: Node, devices: Node, is_resized: bool) 
 fn tpm(tree: &mut Tree, devices: Node, place: &Place<'_>) -> Result<()> {
     let old = tree.children(devices, &["tpm"]);
     if let Some(socket) = place.tpm {
-        // The guest's drivers know its old model.
+        // Preserve the TPM model, for which the guest has drivers.
         let model = old.first().map_or("tpm-crb", |tpm| tree.get(*tpm, "model").unwrap_or("tpm-tis")).to_owned();
         renew(tree, devices, old, TPM, vec![json!({"vm": {"tpm_socket": socket}})], &["backend", "alias"], "")?;
         if let Some(tpm) = tree.child(devices, "tpm") {
@@ -135,7 +136,8 @@ fn tpm(tree: &mut Tree, devices: Node, place: &Place<'_>) -> Result<()> {
     Ok(())
 }
 
-/// A topology has to match the number of CPUs. Otherwise they become one socket, since Windows uses only two.
+/// Makes the topology match the vCPU count. On a mismatch all vCPUs go into one socket, since Windows uses only two
+/// sockets.
 fn topology(tree: &mut Tree, topology: Node, vcpus: u32) {
     const LEVELS: [&str; 5] = ["cores", "sockets", "dies", "clusters", "threads"];
     let count = |level| tree.get(topology, level).and_then(|count| count.parse().ok()).unwrap_or(1);
@@ -151,7 +153,7 @@ fn topology(tree: &mut Tree, topology: Node, vcpus: u32) {
     }
 }
 
-/// Makes it a domain that QEMU emulates, without what only KVM offers.
+/// Converts the domain to QEMU emulation, removing KVM-only features.
 fn emulate(tree: &mut Tree, domain: Node) -> Result<()> {
     tree.set(domain, "type", "qemu");
     let inside = |parent, names| tree.child(domain, parent).map(|parent| tree.children(parent, names));
@@ -197,7 +199,8 @@ fn firmware(tree: &mut Tree, old: Node, place: &Place<'_>) -> Result<()> {
     Ok(tree.inherit(old, os, &gone)?)
 }
 
-/// Whether it is a PC's machine type that another distribution has added. QEMU's own have only a number after the chipset.
+/// Whether `machine` is a PC machine type added by another distribution. QEMU's own types have only a number after the
+/// chipset.
 pub(super) fn is_foreign(machine: &str) -> bool {
     let version = ["pc-i440fx-", "pc-q35-", "pc-"].iter().find_map(|chipset| machine.strip_prefix(chipset));
     version.is_some_and(|version| !version.chars().all(|c| c.is_ascii_digit() || c == '.'))
@@ -223,7 +226,7 @@ fn disks(tree: &mut Tree, devices: Node, place: &Place<'_>) -> Result<()> {
     let taken: Vec<&str> = drives.iter().filter_map(target).collect();
     let (old, removable): (Vec<Node>, Vec<Node>) =
         drives.iter().partition(|drive| matches!(tree.get(**drive, "device"), None | Some("disk")));
-    // The disks that it had keep their names; those that were added since get free ones.
+    // Existing disks keep their target names; disks added later get unused names.
     let free = ('a'..='z').filter(|letter| !taken.contains(&format!("vd{letter}").as_str()));
     let letters = old.iter().map(|_| 'a').chain(free);
     let storage = json!({"layout": if place.block { "drbd-per-vm" } else { "ocfs2" }});
@@ -233,14 +236,15 @@ fn disks(tree: &mut Tree, devices: Node, place: &Place<'_>) -> Result<()> {
     let (removed, old): (Vec<_>, Vec<_>) = old.into_iter().enumerate().partition(|(number, _)| is_removed(number));
     tree.remove(removed.into_iter().map(|(_, drive)| drive))?;
     let old = old.into_iter().map(|(_, drive)| drive).collect();
-    // A CD is on one node only.
+    // Empty the removable drives, because a CD exists on only one node.
     removable.into_iter().try_for_each(|drive| tree.prune(drive, &["source"]))?;
     let gone = ["driver", "source", "backingStore", "mirror", "alias", "auth", "encryption"];
     renew(tree, devices, old, DISK, volumes, &gone, "target")
 }
 
-/// Renders a device for each of `values`, in the place of the `old` ones, from which they keep all that isn't `gone`. The element
-/// `default` is only for devices that the guest did not have.
+/// Replaces the `old` devices with one device rendered from `template` for each of `values`. Each new device inherits
+/// the children of the old device, except those named in `gone`. The template's element named `default` is used only
+/// for added devices.
 fn renew(
     tree: &mut Tree,
     devices: Node,

@@ -1,7 +1,7 @@
 //! Names what a domain loses on the pair, by comparing it with the domain that the pair would run.
 //!
-//! The rule: each element, attribute and text that is missing or different afterwards is reported, unless [`EXPLAINED`] lists it. So a new
-//! edit of a domain can't go unreported.
+//! Every element, attribute and text that is missing or different afterwards is reported, unless [`EXPLAINED`] lists
+//! it. A new kind of edit therefore can't go unreported.
 
 use roxmltree::Node;
 
@@ -10,18 +10,18 @@ use crate::pair::guest::taken::ledger::{printable, shown};
 
 /// Paths of elements (`a/b`, with all that is in them) and of attributes (`a/b@c`, `a/b@c=value`, or `a/b@*` for all).
 const EXPLAINED: [&str; 3] = [
-    // The answers have these, or the pair has its own.
+    // Settings that move to the answers file, or that the pair provides.
     "name memory vcpu@placement os@firmware os/loader os/nvram os/firmware devices/emulator devices/disk@type devices/disk/source@file
      devices/disk/source@dev devices/disk/backingStore devices/interface/mac@address devices/interface/source@bridge
      devices/tpm/backend@type devices/tpm/backend@version=2.0 devices/tpm/backend@persistent_state",
-    // libvirt notes these while the guest runs.
+    // Runtime state that libvirt adds while the guest runs.
     "devices/disk/source@index devices/disk/alias devices/interface/alias devices/interface/source@portid devices/tpm/alias",
-    // These have sentences of their own.
+    // Settings that are reported by their own messages.
     "currentMemory maxMemory vcpus vcpu@current vcpu@cpuset seclabel os/type@machine cpu@* cpu/topology devices/memory
      devices/disk/driver@* devices/interface/vlan",
 ];
 
-/// A sentence for each part of `old` of which something is missing in `new`.
+/// One message for each part of `old` that loses something in `new`.
 pub(super) fn changes(old: Node<'_, '_>, new: Node<'_, '_>) -> Vec<String> {
     let mut lost = Vec::new();
     compare(old, Some(new), "", &mut lost);
@@ -36,7 +36,7 @@ fn is_explained(path: &str) -> bool {
     EXPLAINED.iter().flat_map(|list| list.split_whitespace()).any(|it| it == path)
 }
 
-/// Adds the owner and the description of each loss.
+/// Appends the owning device and a description of each loss to `lost`.
 fn compare(old: Node<'_, '_>, new: Option<Node<'_, '_>>, path: &str, lost: &mut Vec<(String, String)>) {
     if is_explained(path) {
         return;
@@ -56,7 +56,7 @@ fn compare(old: Node<'_, '_>, new: Option<Node<'_, '_>>, path: &str, lost: &mut 
     }
     for inner in old.children().filter(Node::is_element) {
         let is_alike = |other: &Node<'_, '_>| other.is_element() && other.tag_name() == inner.tag_name();
-        // Elements are replaced in their places, and new ones follow those of the same name.
+        // Match by position: elements are replaced in place, and new elements follow existing ones of the same name.
         let place = inner.prev_siblings().skip(1).filter(is_alike).count();
         let counterpart = new.and_then(|new| new.children().filter(is_alike).nth(place));
         let inner_path = format!("{path}/{}", inner.tag_name().name());

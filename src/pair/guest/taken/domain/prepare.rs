@@ -1,6 +1,6 @@
-//! The edits that a domain gets once, when its guest is taken over. The result is stored as the VM's definition, so the user can change it,
-//! and a later release does not change the hardware of a guest that is already on the pair. [`super::adapt`] has the edits that depend on
-//! the pair, and are made whenever the definition is installed.
+//! One-time edits made to a domain when its guest is imported. The result is stored as the VM's definition, so the user
+//! can change it, and a later release does not change the hardware of an already imported guest. [`super::adapt`]
+//! contains the edits that depend on the pair and are made whenever the definition is installed.
 
 use anyhow::{Context as _, Result};
 use serde_json::json;
@@ -13,12 +13,12 @@ use crate::pair::guest::taken::ledger::printable;
 use crate::pair::guest::tree::Tree;
 use crate::pair::guest::xml;
 
-/// The same enlightenments and timers as in hapair's own Windows domain.
+/// The enlightenments and timers that hapair's own Windows domain also uses.
 const WINDOWS: &str = include_str!("../../../../../templates/kvm/windows.xml.tera");
 
 type Element<'a, 'input> = roxmltree::Node<'a, 'input>;
 
-/// Whether it has Hyper-V's enlightenments, or virt-install has noted that it runs Windows.
+/// Whether the domain has Hyper-V enlightenments, or virt-install metadata that marks it as Windows.
 fn is_windows(domain: Element<'_, '_>) -> bool {
     let is_noted = |node: Element<'_, '_>| node.attribute("id").is_some_and(|id| id.contains("//microsoft.com/win"));
     domain.descendants().any(|node| node.has_tag_name("hyperv") || is_noted(node))
@@ -33,7 +33,8 @@ fn unnamed_processor<'a>(domain: Element<'a, '_>) -> Option<&'a str> {
     }
 }
 
-/// Whether its processors have to be put into one socket. NUMA cells depend on the sockets, and show that the user has chosen them.
+/// Whether the vCPUs must be put into one socket. NUMA cells depend on the sockets and show that the user chose the
+/// topology, so a domain with cells is left alone.
 fn needs_one_socket(domain: Element<'_, '_>) -> bool {
     let cpu = child(domain, "cpu");
     is_windows(domain)
@@ -41,8 +42,8 @@ fn needs_one_socket(domain: Element<'_, '_>) -> bool {
         && cpu.and_then(|cpu| child(cpu, "numa")).is_none()
 }
 
-/// Whether the guest has had a firmware with Secure Boot, although its domain does not say so in libvirt's terms: either libvirt has chosen
-/// the firmware, and prefers that kind for q35, or the name of the firmware's file tells.
+/// Whether the guest had a Secure Boot firmware although its domain does not declare one. Either libvirt selected the
+/// firmware, and prefers Secure Boot for q35, or the firmware's file name indicates Secure Boot.
 fn implies_secure_boot(os: Element<'_, '_>) -> bool {
     let is_chosen = os.attribute("firmware") == Some("efi") && child(os, "nvram").is_some();
     let loader = child(os, "loader");
@@ -76,7 +77,7 @@ pub(super) fn changes(domain: Element<'_, '_>) -> Vec<String> {
     changes
 }
 
-/// The domain with those edits.
+/// The domain with the one-time edits applied.
 pub(in crate::pair::guest::taken) fn edited(text: &str) -> Result<String> {
     let document = xml::parse(text).map_err(anyhow::Error::msg)?;
     let old = document.root_element();
@@ -99,11 +100,12 @@ pub(in crate::pair::guest::taken) fn edited(text: &str) -> Result<String> {
         tree.set(loader, "secure", "yes");
     }
     for card in tree.child(domain, "devices").map(|all| tree.children(all, &["interface"])).unwrap_or_default() {
-        // On a bridge of the same name, a tagged card would land in the untagged network. Without a bridge, the user has to name one.
+        // On a bridge of the same name, a tagged interface would end up in the untagged network. Removing the bridge
+        // forces the user to name one.
         if tree.child(card, "vlan").is_some() {
             tree.prune(card, &["source"])?;
         }
-        // The pair has plain bridges, on which libvirt refuses to start a card with these.
+        // The pair has plain bridges, on which libvirt refuses to start an interface with these elements.
         tree.prune(card, &["vlan", "virtualport"])?;
     }
     Ok(format!("{}\n", tree.text(domain)?.trim_end()))
@@ -123,7 +125,8 @@ fn windows(tree: &mut Tree, domain: Node, old: Element<'_, '_>) -> Result<()> {
             tree.append(clock, timer)?;
         }
     }
-    // Enlightenments depend on each other and on Hyper-V's clock, so none is added if the user has switched one off, or has chosen all.
+    // Enlightenments depend on each other and on Hyper-V's clock, so none is added if the user disabled one or enabled
+    // all.
     let is_chosen = |node: Element<'_, '_>| {
         node.has_tag_name("hyperv") && node.attribute("mode").is_some_and(|mode| mode != "custom")
             || node.attribute("state") == Some("off") && node.parent().is_some_and(|it| it.has_tag_name("hyperv"))

@@ -1,4 +1,4 @@
-//! Names the settings of an OVF descriptor that the guest does not get.
+//! Reports the settings of an OVF descriptor that the import does not preserve.
 
 use std::collections::HashMap;
 
@@ -16,8 +16,8 @@ const READ: &str = "References.* DiskSection.* OperatingSystemSection.* firmware
     processor#.VirtualQuantity memory#.VirtualQuantity card#.Address disk#.HostResource Network.Adapter.enabled Network.Adapter.MACAddress
     uefi.secureBoot.enabled bootOptions.efiSecureBootEnabled";
 
-/// Labels and texts for people; how the old hypervisor wires its devices, which are replaced; the same facts again in VirtualBox's own
-/// section; and VMware's defaults.
+/// Settings that need no report: labels and descriptions; the old hypervisor's wiring of devices that are replaced;
+/// duplicates in VirtualBox's own section; and VMware's defaults.
 const IRRELEVANT: &str = "id lang buildId schemaLocation Info *.Info Name *.Description *.Caption *.ElementName *.InstanceID *.ResourceType
     *.ResourceSubType *.AllocationUnits *.VirtualQuantityUnits *.Parent *.AddressOnParent *.AutomaticAllocation *.Reservation=0
     *.Limit=-1 required *.required System.* NetworkSection.* EulaSection.* AnnotationSection.* StorageGroupSection.* *.StorageSection.group
@@ -30,7 +30,7 @@ const IRRELEVANT: &str = "id lang buildId schemaLocation Info *.Info Name *.Desc
     cpuHotAddEnabled=false cpuHotRemoveEnabled=false memoryHotAddEnabled=false nestedHVEnabled=false virtualICH7MPresent=false
     virtualSMCPresent=false vPMCEnabled=false simultaneousThreads=1 cpuAllocation.shares.* memoryAllocation.shares.*";
 
-/// The sentences for the user.
+/// Messages for the user about settings that are not preserved.
 pub(super) fn changes(envelope: Node<'_, '_>) -> Vec<String> {
     let mut found = Found::default();
     found.add(envelope, "");
@@ -46,7 +46,7 @@ pub(super) fn changes(envelope: Node<'_, '_>) -> Vec<String> {
 struct Found {
     settings: Vec<(String, String)>,
     changes: Vec<String>,
-    /// How many devices of each kind there were so far.
+    /// How many devices of each kind have been seen so far.
     counts: HashMap<&'static str, usize>,
 }
 
