@@ -1,8 +1,8 @@
 //! A node over SSH, using the system's own `ssh` (with its agent, configuration and jump hosts).
 //!
-//! It uses the native-mux mode of the crate openssh: one master connection per node, and commands over its
-//! control socket. The master leaves our process group as soon as it is connected, and commands have no local
-//! process at all, so Ctrl-C in our terminal reaches neither. Every command goes through [`super::wrap`].
+//! Uses the native-mux mode of the openssh crate: one master connection per node, and commands over its control socket.
+//! The master leaves our process group as soon as it is connected, and commands have no local process at all, so Ctrl-C
+//! in our terminal reaches neither. Every command goes through [`super::wrap`].
 //!
 //! All async code of the crate is in this file, hidden from the callers.
 

@@ -37,7 +37,7 @@ pub struct Settings {
     pub shutdown_time: u64,
     /// Seconds that all guests need for live migration.
     pub move_time: u64,
-    /// Those of `own` and `peer` that are on a NUT server that hapair does not manage.
+    /// The UPSes, among `own` and `peer`, that are on a NUT server that hapair does not manage.
     #[serde(default)]
     pub foreign: Vec<String>,
     /// The peer's name, if the peer reads this node's UPS over its own connection, which may still work when this

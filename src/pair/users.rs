@@ -29,7 +29,7 @@ pub enum Role {
     /// Sees the pair, and changes nothing
     #[default]
     Viewer,
-    /// Also starts, stops, moves, snapshots and backs up the named VMs, and uses their consoles
+    /// Also starts, stops, migrates, snapshots and backs up the named VMs, and uses their consoles
     Operator,
     /// May do everything, and so is root on both nodes
     Administrator,

@@ -115,7 +115,7 @@ impl Device {
         self.consent(erase)
     }
 
-    /// Data that probably belongs to this cluster, although no record says so: what it is, and what to do.
+    /// The problem and remedy if the data probably belongs to this cluster, although no record confirms it.
     fn protected(&self, evidence: &Evidence) -> Option<(String, String)> {
         let name = self.name();
         let by_hand = format!("if you don't need its data, erase it by hand: `wipefs -a {}`", self.real);
