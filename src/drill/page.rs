@@ -11,7 +11,7 @@ use crate::run::setup::Setup;
 use crate::ui::report::drilled::precise;
 use crate::ui::report::words::duration;
 
-/// Width of the picture, in its own units.
+/// The width of the timeline picture, in its own units.
 const WIDTH: f64 = 1000.0;
 
 /// The head of the page.
@@ -27,19 +27,12 @@ pub struct Head {
     pub ground: Option<String>,
 }
 
-/// Writes the page atomically.
-///
-/// # Errors
-/// When it can't be rendered or written.
+/// Renders the page and writes it atomically.
 pub fn write(setup: &Setup, head: &Head, outcomes: &[Outcome], path: &Path) -> Result<()> {
     let text = render(setup, head, outcomes)?;
     atomic::write(path, text.as_bytes(), 0o644).with_context(|| format!("writing the report {}", path.display()))
 }
 
-/// The page as text.
-///
-/// # Errors
-/// When the template can't be rendered.
 pub fn render(setup: &Setup, head: &Head, outcomes: &[Outcome]) -> Result<String> {
     let answers = &setup.answers;
     let done = outcomes.iter().filter(|outcome| !matches!(outcome.verdict, Verdict::Skipped(_)));

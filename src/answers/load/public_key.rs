@@ -1,4 +1,4 @@
-//! A line of a `.pub` file. No error quotes it: it may be a private key.
+//! Validates a line of a `.pub` file. Errors never quote the line, because it may be a private key.
 
 use ssh_key::{Certificate, PublicKey};
 
@@ -13,7 +13,7 @@ fn is_whole(kind: &str, key: &str) -> bool {
 pub(crate) fn parse(text: &str) -> Result<String, String> {
     let line = text.trim().replace('\t', " ");
     let words: Vec<&str> = line.split_whitespace().collect();
-    // Where two files were joined, the type is the end of a longer word.
+    // If two files were concatenated without a line break, the second key's type is the end of a longer word.
     let begins_key = |pair: &&[&str]| TYPES.iter().any(|kind| pair[0].contains(kind)) && pair[1].starts_with("AAAA");
     let later_keys = words.windows(2).skip(1).filter(begins_key).count();
     let is_key = matches!(words[..], [kind, key, ..] if is_whole(kind, key));

@@ -1,11 +1,11 @@
-//! Faults caused by a hand at the machines.
+//! Faults that the injector causes by unplugging connections at the machines.
 
 use super::super::injector::Plug;
 use super::{Drill, Stop};
 use crate::run::outcome::Done;
 
 impl Drill<'_> {
-    /// Pulls these plugs, in this order. A failure ends the drill.
+    /// Unplugs these connections, in this order. A failure ends the drill.
     pub(super) fn pull(&self, plugs: &[Plug], commands: &mut Vec<Done>) -> Result<(), Stop> {
         for plug in plugs {
             commands.push(Done { node: "both".to_owned(), command: plug.to_string() });
