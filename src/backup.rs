@@ -1,6 +1,7 @@
-//! `hapair-backup`: the part of the backups that runs on a node, as root. A timer and `hapair backup` call it, and so does its peer.
+//! `hapair-backup`: the part of the backups that runs on a node, as root. It is called by a timer, by `hapair backup`,
+//! and by the node's peer.
 //!
-//! An error's text is its cause and, after the last `; `, what to do.
+//! An error message consists of the cause and, after the last `; `, what to do.
 
 mod base;
 mod boot;
@@ -43,7 +44,7 @@ use crate::answers::load::value::vm_name;
 use crate::exit;
 use crate::pair::backup::Which;
 
-/// The word after `hapair` that leads here.
+/// The hapair subcommand that runs this module.
 pub const COMMAND: &str = "backup-node";
 
 /// What a job does.
@@ -55,17 +56,17 @@ enum Kind {
     Import,
 }
 
-/// The backups' work on this node
+/// Backup tasks on this node
 #[derive(Debug, Parser)]
 #[command(name = "hapair-backup", bin_name = "hapair-backup", rename_all = "snake_case")]
 enum Verb {
-    /// restic, with the pair's repository and password
+    /// Run restic with the pair's repository and password
     #[command(disable_help_flag = true)]
     Restic {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
-    /// The same with backup.copy
+    /// Run restic with the repository and password of backup.copy
     #[command(disable_help_flag = true)]
     ResticCopy {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
@@ -79,11 +80,11 @@ enum Verb {
     Copy,
     /// Check the repositories, and read a tenth of their data
     Check {
-        /// Read all of it
+        /// Read all of the data
         #[arg(long)]
         all: bool,
     },
-    /// Make backups expire like this install's own
+    /// Treat other installs' backups as this install's own, so that they expire
     Adopt {
         /// A backup's id, an install's id, or `unknown`
         which: Vec<String>,
@@ -97,7 +98,7 @@ enum Verb {
     State {
         #[arg(value_parser = vm_name)]
         vm: String,
-        /// If it is running, wait some seconds for its end
+        /// If the job is running, wait a few seconds for it to end
         #[arg(long)]
         wait: bool,
     },
@@ -147,7 +148,7 @@ enum Verb {
     Note { name: String, text: Vec<String> },
 }
 
-/// Runs the command line that follows [`COMMAND`] or that of the imports, and returns the exit code.
+/// Runs the command line that follows [`COMMAND`] or the import subcommand, and returns the exit code.
 pub fn main() -> u8 {
     rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o077));
     match run(Verb::parse_from(std::env::args_os().skip(1))) {
@@ -160,7 +161,7 @@ pub fn main() -> u8 {
     }
 }
 
-/// Returns the answer to a question, and true for anything else.
+/// Runs a subcommand. Returns the result of a yes/no subcommand, and true for all others.
 fn run(verb: Verb) -> Result<bool> {
     let is_import = std::env::args_os().nth(1).is_some_and(|word| word != COMMAND);
     let host = &if is_import { Host::for_imports() } else { Host::load()? };
@@ -220,7 +221,8 @@ fn run(verb: Verb) -> Result<bool> {
     Ok(true)
 }
 
-/// Starts a job in a unit of its own, which outlasts hapair and its connection. systemd runs [`clean`] however it ends.
+/// Starts a job in its own systemd unit, which outlives hapair and its connection. systemd runs [`clean`] however the
+/// job ends.
 fn start(job: &Job<'_>, kind: Kind, token: &str, arguments: &[String], input: &str) -> Result<()> {
     let _alone = busy::exclusive(&format!("{}.lock", job.vm))?;
     while job.is_active() && job.has_only_to_tidy_up() {
@@ -233,7 +235,7 @@ fn start(job: &Job<'_>, kind: Kind, token: &str, arguments: &[String], input: &s
     job.start(&format!("{kind:?}").to_lowercase(), token, arguments, input)
 }
 
-/// Takes back whatever a job has done to its guest and its node.
+/// Reverts whatever a job has done to its guest and its node.
 fn clean(job: &Job<'_>) {
     let steps: [fn(&Job<'_>) -> Result<()>; 5] =
         [snapshot::release_guest, boot::stop_copy, restore::demote, save::clean, |job| job.clean()];

@@ -1,7 +1,8 @@
-//! `hapair-copies`, on a node: compares the two copies of the mirrors, repairs them, and lets their resyncs take turns.
+//! `hapair-copies`, run on a node: compares the two copies of each mirror, repairs them, and serialises the mirrors'
+//! resyncs.
 //!
-//! It reads the backing devices itself. `drbdadm verify` would mark what differs, and the next reconnect would then overwrite one copy
-//! with the other, whichever is right.
+//! The comparison reads the backing devices directly. `drbdadm verify` would mark the differing blocks, and the next
+//! reconnect would then overwrite one copy with the other, regardless of which is correct.
 
 mod compare;
 mod mirror;
@@ -21,7 +22,7 @@ use compare::Extent;
 use mirror::Mirror;
 use side::Sides;
 
-/// The command line; the script on the node gives the options.
+/// The command line. The wrapper script on the node supplies the options.
 #[derive(Debug, Args)]
 pub struct Options {
     /// The name of the other node
@@ -41,38 +42,36 @@ pub struct Options {
 enum Job {
     /// Compare both copies of each healthy mirror
     Compare {
-        /// What is compared
+        /// What to compare
         #[arg(value_enum, default_value = "all")]
         extent: Extent,
     },
-    /// Succeed if all that `drbdadm verify` has marked has been compared again
+    /// Succeed if all blocks that `drbdadm verify` has marked have been compared again
     IsExamined,
-    /// Write one node's version of what differs to both copies; `hapair recover copies` runs this on the Primary
+    /// Write one node's version of the differing blocks to both copies; `hapair recover copies` runs this on the
+    /// Primary
     Repair(repair::Options),
     /// Succeed if a mirror has been repaired since this revision of its record
     IsRepaired {
         /// The DRBD resource
         resource: String,
-        /// The revision
+        /// The revision of the mirror's record
         revision: u64,
     },
-    /// Drop what is recorded about a disk that has been deleted
+    /// Remove a deleted disk from a mirror's record
     Forget {
         /// The DRBD resource
         resource: String,
         /// The minor number that the disk had
         minor: u32,
     },
-    /// Let one mirror resynchronise from this node at a time, until all are done
+    /// Resynchronise the mirrors from this node one at a time, until all are done
     Resync,
     /// Answer the other node's requests
     Serve,
 }
 
-/// Does one job.
-///
-/// # Errors
-/// When a node or a disk does not answer.
+/// Runs one job. Fails if a node or a disk does not respond.
 pub fn run(options: &Options) -> Result<()> {
     let connect = || Sides::connect(if options.second { At::Second } else { At::First }, &options.peer);
     match &options.job {
@@ -102,16 +101,16 @@ pub fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// Those of the pair; a node may have other DRBD resources.
+/// Returns the pair's mirrors, without any other DRBD resources of the node.
 fn mirrors(options: &Options) -> Result<Vec<Mirror>> {
     let is_ours = |name: &&str| options.shared.as_deref().map_or(name.starts_with("vm-"), |own| own == *name);
-    // Without any resource, drbdadm fails.
+    // drbdadm fails if there is no resource at all, which is not an error here.
     let names = Process::new(["drbdadm", "sh-resources"]).output();
     ensure!(names.ok() || !mirror::proc()?.contains(" ds:"), "drbdadm: {}", names.errors().trim());
     names.text().split_whitespace().filter(is_ours).map(Mirror::find).collect()
 }
 
-/// For the journal. The work goes on if nobody reads it.
+/// Writes a line to stdout, for the journal. Write errors are ignored.
 fn log(text: &str) {
     let _ = writeln!(std::io::stdout(), "{text}");
 }

@@ -1,5 +1,5 @@
-//! What a node keeps of its last backup of a VM, so that the next one reads only what has changed: the thin snapshots that were read, and
-//! which backup they became. Losing any of it costs time, and nothing else.
+//! The base of an incremental backup: the thin snapshots that a node read for its last backup of a VM, and which backup
+//! they became. The next backup then reads only what has changed. Losing a base costs only time.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -13,21 +13,21 @@ use crate::run::atomic;
 
 const FOLDER: &str = "/var/lib/hapair/last-backup";
 
-/// No VM's name begins like this.
+/// The prefix of the snapshots' names. No VM name can start with it.
 const PREFIX: &str = "_backup+";
 
-/// From this percentage on, where `hapair status` would report the pool, no snapshot is kept.
+/// No snapshot is retained once the pool is this full, in percent. `hapair status` reports a pool from this level on.
 const TOO_FULL: u64 = 80;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Base {
-    /// restic's snapshot with the volumes.
+    /// The id of the restic snapshot that contains the volumes.
     pub(super) parent: String,
-    /// The latest date that a piece has in it.
+    /// The latest date of any piece in that restic snapshot.
     pub(super) date: u32,
-    /// When all data was read the last time.
+    /// When all data was last read, in Unix seconds.
     pub(super) read_whole: i64,
-    /// By their numbers.
+    /// The thin snapshots, by volume number.
     pub(super) volumes: BTreeMap<u32, Kept>,
 }
 
@@ -36,7 +36,7 @@ pub(super) struct Base {
 pub(super) struct Kept {
     pub(super) name: String,
     pub(super) uuid: String,
-    /// How many it has allocated.
+    /// The number of sectors that the snapshot has allocated.
     pub(super) sectors: u64,
     pub(super) dates: Dates,
 }
@@ -49,7 +49,7 @@ fn path(vm: &str) -> PathBuf {
     PathBuf::from(format!("{FOLDER}/{vm}"))
 }
 
-/// The VMs that have one.
+/// Returns the VMs that have a base.
 pub(super) fn vms() -> Vec<String> {
     host::names_in(FOLDER, "")
 }
@@ -59,7 +59,7 @@ impl Base {
         serde_json::from_slice(&std::fs::read(path(vm)).ok()?).ok()
     }
 
-    /// Takes the place of the earlier one, if there is room.
+    /// Replaces the VM's earlier base. If the pool is too full or there are no volumes, removes the base instead.
     pub(super) fn keep(&self, vm: &str) -> Result<()> {
         if self.volumes.is_empty() || thin::percent_used() >= TOO_FULL {
             return Ok(host::remove(&path(vm))?);
@@ -69,7 +69,7 @@ impl Base {
     }
 }
 
-/// The names of the snapshots that are kept for a VM.
+/// Returns the names of the snapshots in a VM's base.
 pub(super) fn snapshots(vm: &str) -> Vec<String> {
     Base::read(vm).into_iter().flat_map(|base| base.volumes.into_values()).map(|kept| kept.name).collect()
 }
@@ -86,7 +86,7 @@ pub(super) fn give_up(vm: &str) -> Result<()> {
 pub(super) fn sweep() -> Result<()> {
     for volume in thin::volumes()? {
         let Some((vm, _)) = volume.name.strip_prefix(PREFIX).and_then(|rest| rest.split_once('+')) else { continue };
-        // In this order: a job writes its base before it ends.
+        // The order of these checks matters: a job writes its base before it ends.
         if !host::is_active(&job::unit(vm)) && !snapshots(vm).contains(&volume.name) {
             thin::remove(&volume.name)?;
         }
@@ -94,7 +94,7 @@ pub(super) fn sweep() -> Result<()> {
     Ok(())
 }
 
-/// A kept snapshot grows with what its guest overwrites. The oldest go first.
+/// Discards bases, oldest first, until the pool has room. A retained snapshot grows as its guest overwrites data.
 pub(super) fn make_room() -> Result<()> {
     let mut all = vms();
     all.sort_by_cached_key(|vm| host::modified(&path(vm)));

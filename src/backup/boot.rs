@@ -19,8 +19,9 @@ use crate::pair::backup::manifest::Transfer;
 use crate::pair::guest::isolated;
 use crate::pair::lvm::{GROUP, POOL};
 
-/// The arguments are the seconds that the guest gets, whether it has to show an agent, and the volumes. Returns the seconds that it has
-/// taken, and how it has answered. A boot that the guest has not confirmed is an error.
+/// Runs the test boot. The arguments are the time limit in seconds, whether the guest agent must respond, and the
+/// volumes. Returns the seconds that the boot took, and how the guest responded. A boot that the guest has not
+/// confirmed is an error.
 pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     let [limit, needs_agent, volumes @ ..] = arguments else { bail!("verify takes SECONDS NEEDS_AGENT VOLUMES") };
     let transfers = Transfer::parse(volumes)?;
@@ -45,7 +46,7 @@ pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     }
 }
 
-/// Boots the definition that is the job's input, and waits for the guest to answer.
+/// Boots the definition that is the job's input, and waits for the guest to respond.
 pub(super) fn start(job: &Job<'_>, first_disk: &str, limit: u64, needs_agent: bool) -> Result<Boot> {
     let copy = isolated::name(job.vm);
     host::remove(Path::new(&isolated::console(&copy)))?;
@@ -56,19 +57,19 @@ pub(super) fn start(job: &Job<'_>, first_disk: &str, limit: u64, needs_agent: bo
         &["timeout", "300", "virsh", "-q", "-c", "qemu:///system"]
     };
     host::run(&[create, &["create", &definition]].concat()).context("the restored guest can't be started")?;
-    // Its QEMU has connected, and no other one may.
+    // Remove the TPM socket: the copy's QEMU has connected, and no other process may.
     host::remove(Path::new(&isolated::tpm_socket(&copy)))?;
     watch::run(job.host, &copy, first_disk, limit, needs_agent)
 }
 
-/// QEMU's user has to get there.
+/// Creates a folder and its missing parents, accessible to QEMU's user.
 fn open_folder(folder: &Path) -> std::io::Result<()> {
     let missing: Vec<&Path> = folder.ancestors().take_while(|folder| !folder.exists()).collect();
     fs::create_dir_all(folder)?;
     missing.into_iter().try_for_each(|folder| fs::set_permissions(folder, Permissions::from_mode(0o755)))
 }
 
-/// A temporary volume or file.
+/// Creates a temporary volume or file.
 pub(super) fn create(job: &Job<'_>, target: &str, bytes: u64) -> Result<()> {
     job.temporary(&[target.to_owned()])?;
     if let Some(name) = thin::name_of(target) {
@@ -85,7 +86,7 @@ pub(super) fn create(job: &Job<'_>, target: &str, bytes: u64) -> Result<()> {
     Ok(File::create(target)?.set_len(bytes)?)
 }
 
-/// If this volume is the state of a TPM.
+/// Starts swtpm if this volume contains the state of a TPM.
 pub(super) fn start_tpm_if_state(job: &Job<'_>, volume: &str) -> Result<()> {
     if volume.ends_with(".17") {
         start_tpm(job, &isolated::name(job.vm), volume).context("swtpm does not start")?;
@@ -102,7 +103,8 @@ fn start_tpm(job: &Job<'_>, copy: &str, state: &str) -> Result<()> {
     open_folder(&folder)?;
     host::remove(link)?;
     symlink(&folder, link)?;
-    // A VM of another pair has no copy of these scripts here. They are not rendered, so they must stay without variables.
+    // A VM from another pair has no copy of these scripts on this node. The templates are used unrendered, so they must
+    // not contain variables.
     host::run(&["sh", "-c", include_str!("../../templates/vm/apparmor.tera"), "sh", "allow"])?;
     host::run(&["perl", "-e", include_str!("../../templates/vm/tpm.pl.tera"), state, &socket, "detach"]).map(drop)
 }
@@ -112,15 +114,16 @@ pub(super) fn stop_copy(job: &Job<'_>) -> Result<()> {
     if guest::runs_here(job.host, &copy) { guest::order(job.host, ["destroy"; 2], &copy) } else { Ok(()) }
 }
 
-/// The test that the schedule asks for. It is the user's command, which chooses the node and the backup.
+/// Runs a scheduled test boot through `hapair backup verify`, which chooses the node and the backup.
 pub(super) fn scheduled(host: &Host, vm: &str) -> Result<()> {
     let began = host::now();
     let output = child::output(&["backup", "verify", vm, "--timeout", "900", "--format", "json"].map(str::to_owned))?;
-    // Somebody else is at work, and the next night will do.
+    // If another command holds the lock, the test can wait until the next night.
     if output.ok() || output.code == i32::from(exit::LOCKED) {
         return Ok(());
     }
-    // A guest without an agent or a serial console can never answer. `status` shows that, but it is no failure to alert about.
+    // A guest without an agent or a serial console can never respond. `status` shows that, but it is not a failure to
+    // alert about.
     if note::time(&format!("backup-unconfirmed-{vm}")) >= Some(began) {
         return Ok(());
     }

@@ -1,5 +1,5 @@
-//! Keeps a prune apart from whatever else uses the repository. Each takes its own lock, and then looks for the other's on both nodes. A job
-//! waits; a prune gives way.
+//! Mutual exclusion between a prune and everything else that uses the repository. Each side takes its own lock, and
+//! then checks for the other side's lock on both nodes. On a conflict, a job waits and a prune gives up.
 
 use std::fs::File;
 use std::time::Duration;
@@ -15,7 +15,7 @@ pub(super) const BACKUP: &str = "backup";
 pub(super) const READ: &str = "read";
 const PRUNE: &str = "prune";
 
-/// What a prune has given way to.
+/// The error of a prune that has yielded, with the kind of work that it yielded to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Busy(pub(super) &'static str);
 
@@ -36,13 +36,13 @@ fn lock(name: &str, how: FlockOperation) -> std::io::Result<File> {
     Ok(file)
 }
 
-/// Waits until nobody else on this node has that lock.
+/// Takes an exclusive lock on this node, waiting until the lock is free.
 pub(super) fn exclusive(name: &str) -> Result<File> {
     lock(name, FlockOperation::LockExclusive).with_context(|| format!("{RUN}/{name} can't be locked"))
 }
 
 pub(super) fn is_here(work: &str) -> bool {
-    // Whoever looks for a prune must not be taken for one.
+    // Probe the prune lock in shared mode, so that the probe itself is not mistaken for a prune.
     let how =
         if work == PRUNE { FlockOperation::NonBlockingLockShared } else { FlockOperation::NonBlockingLockExclusive };
     lock(&format!("{work}.busy"), how).is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
@@ -52,7 +52,7 @@ fn is_on_peer(host: &Host, work: &str) -> bool {
     host.ask_peer(&["is_busy", work]).line() == "busy"
 }
 
-/// Waits until neither node prunes, and keeps both from it as long as the result is kept.
+/// Waits until neither node prunes, and prevents prunes on both nodes until the returned file is dropped.
 pub(super) fn keep_from_pruning(host: &Host, work: &str) -> Result<File> {
     let held = lock(&format!("{work}.busy"), FlockOperation::LockShared)?;
     while is_here(PRUNE) || is_on_peer(host, PRUNE) {
@@ -61,7 +61,7 @@ pub(super) fn keep_from_pruning(host: &Host, work: &str) -> Result<File> {
     Ok(held)
 }
 
-/// Makes new jobs on both nodes wait as long as the result is kept. Fails with [`Busy`] if one runs.
+/// Makes new jobs on both nodes wait until the returned file is dropped. Fails with [`Busy`] if a job is running.
 pub(super) fn exclude_jobs(host: &Host) -> Result<File> {
     if is_here(PRUNE) {
         return Err(Busy(PRUNE).into());

@@ -1,4 +1,4 @@
-//! Checks the structure of the repositories, and reads a part of their data: another tenth each time.
+//! Checks the structure of the repositories, and reads a different tenth of their data each time.
 
 use anyhow::{Result, bail};
 
@@ -9,20 +9,21 @@ use crate::pair::backup::Which;
 
 const PARTS: u64 = 10;
 
-/// "TIME PART" of the last check that has come to its end.
+/// The note that contains "TIME PART" of the last completed check.
 pub(super) const CHECKED: &str = "backup-checked";
 
-/// Notes the outcome on both nodes.
+/// Checks the repositories, and records the outcome on both nodes.
 pub(super) fn run(host: &Host, all: bool) -> Result<()> {
     let _busy = busy::keep_from_pruning(host, busy::READ)?;
     let part = note::read(CHECKED).split(' ').nth(1).and_then(|part| part.parse::<u64>().ok()).unwrap_or(0) % PARTS + 1;
-    // Damage is over only when all has been read.
+    // Recorded damage is cleared only by a check that reads all data.
     let all = all || note::time("backup-damaged").is_some();
     let data = if all { "--read-data".to_owned() } else { format!("--read-data-subset={part}/{PARTS}") };
     let mut damage = Vec::new();
     for (which, key) in [(Which::First, "backup.repository"), (Which::Copy, "backup.copy")] {
         let Some(restic) = Restic::read("settings", which)? else { continue };
-        // restic's lock would keep all backups out for hours. Without it, another machine's prune looks like damage.
+        // Try without restic's lock first, because the lock would block all backups for hours. Repeat a failed check
+        // with the lock, because without it another machine's prune looks like damage.
         match restic.run(&["--no-lock", "check", &data]).or_else(|_| restic.patiently(|| restic.run(&["check", &data])))
         {
             Ok(_) => {}

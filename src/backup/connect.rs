@@ -1,5 +1,5 @@
-//! Opens the repositories for the first time. The install writes `wanted`. That becomes `settings` only when it works, so a typing mistake
-//! does not stop the backups.
+//! Opens the repositories for the first time. The install writes the file `wanted`, which becomes `settings` only once
+//! it works, so that a typo does not stop the backups.
 
 use std::fs;
 use std::io::Write as _;
@@ -22,12 +22,13 @@ pub(super) fn is_done() -> bool {
     wanted.is_some() && wanted == settings
 }
 
-/// Creates each repository that neither node finds, and makes sure that both see the same.
+/// Creates each repository that neither node finds, and checks that both nodes see the same repository.
 pub(super) fn run(host: &Host) -> Result<()> {
     let first = wanted(Which::First)?;
     connect(host, Which::First, &first, &["init"])?;
     if let Some(copy) = Restic::read("wanted", Which::Copy)? {
-        // Otherwise a pair that later backs up into the copy would share no data with what is there.
+        // Use the same chunker parameters. Otherwise a pair that later backs up into the copy would not deduplicate
+        // against the existing data.
         connect(host, Which::Copy, &copy.reading(&first), &["init", "--copy-chunker-params"]).context("backup.copy")?;
     }
     let before = Restic::read("settings", Which::Copy).ok().flatten();
@@ -47,7 +48,7 @@ fn connect(host: &Host, which: Which, restic: &Restic, init: &[&str]) -> Result<
     let ids = || {
         let own = repository_id(which)?;
         let peers = host.ask_peer(question);
-        // That node checks its own repository when it catches up.
+        // A peer that is down checks its own repository when it catches up.
         let is_down = peers.code == 255 && host::works_alone();
         anyhow::Ok([own.clone(), if is_down { own } else { host::succeeded("ssh", &peers)? }])
     };
@@ -64,7 +65,7 @@ fn connect(host: &Host, which: Which, restic: &Restic, init: &[&str]) -> Result<
     Ok(())
 }
 
-/// The id of a wanted repository, or `none` if there is none yet.
+/// Returns the id of a repository in `wanted`, or `none` if the repository does not exist yet.
 pub(super) fn repository_id(which: Which) -> Result<String> {
     let restic = wanted(which)?;
     trust_server(&restic)?;
@@ -83,7 +84,7 @@ pub(super) fn repository_id(which: Which) -> Result<String> {
     }
 }
 
-/// Adds the SFTP server's key to root's known hosts, if it has the fingerprint of the answers.
+/// Adds the SFTP server's key to root's known hosts, if the key matches the fingerprint in the answers.
 fn trust_server(restic: &Restic) -> Result<()> {
     let [Some(fingerprint), Some(server), Some(port)] =
         ["SFTP_HOST_KEY", "SFTP_HOST", "SFTP_PORT"].map(|name| restic.setting(name))

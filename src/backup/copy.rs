@@ -11,7 +11,7 @@ use super::{busy, diagnose, note, prune};
 use crate::pair::backup::Which;
 use crate::pair::backup::catalog::Snapshot;
 
-/// Notes the outcome on both nodes.
+/// Copies the backups, and records the outcome on both nodes.
 pub(super) fn run(host: &Host) -> Result<()> {
     let (first, copy) = (Restic::open(Which::First)?, Restic::open(Which::Copy)?);
     let _alone = busy::exclusive("copy.lock")?;
@@ -19,19 +19,19 @@ pub(super) fn run(host: &Host) -> Result<()> {
     let began = host::now();
     let result =
         transfer(host, &first, &copy).and_then(|()| note::write_on_both(host, "backup-copied", &began.to_string()));
-    // Also after a failure: the copy may be full.
+    // Expire even after a failure, whose cause may be that the copy is full.
     let result = result.and(expire(host, &copy));
     let failure = result.as_ref().err().map(|error| format!("{} {error:#}", host::now()));
     note::write_on_both(host, "backup-copy-failed", &failure.unwrap_or_default())?;
     result
 }
 
-/// The same in every repository.
+/// Identifies a snapshot across repositories, in which its ids differ.
 fn identity(snapshot: &Snapshot) -> ([&str; 3], bool, jiff::Timestamp) {
     (snapshot.run(), snapshot.is_manifest(), snapshot.time)
 }
 
-/// The ids of those that are not among the others.
+/// Returns the ids of the `wanted` snapshots that are missing from `there`.
 fn lacking<'a>(wanted: &[&'a Snapshot], there: &[Snapshot]) -> Vec<&'a str> {
     let there: BTreeSet<_> = there.iter().map(identity).collect();
     wanted.iter().filter(|it| !there.contains(&identity(it))).map(|it| it.id.as_str()).collect()
@@ -39,7 +39,7 @@ fn lacking<'a>(wanted: &[&'a Snapshot], there: &[Snapshot]) -> Vec<&'a str> {
 
 fn transfer(host: &Host, first: &Restic, copy: &Restic) -> Result<()> {
     let (source, mut there, is_own) = (first.snapshots()?, copy.snapshots()?, prune::owner(host));
-    // What the copy would remove again is left out.
+    // Skip the backups that would expire in the copy right away.
     let known: BTreeSet<_> = source.iter().map(identity).collect();
     let both: Vec<Snapshot> =
         source.iter().chain(there.iter().filter(|it| !known.contains(&identity(it)))).cloned().collect();
@@ -50,12 +50,12 @@ fn transfer(host: &Host, first: &Restic, copy: &Restic) -> Result<()> {
     let runs: BTreeSet<_> = manifests.iter().map(|it| it.run()).collect();
     let volumes: Vec<&Snapshot> = source.iter().filter(|it| !it.is_manifest() && runs.contains(&it.run())).collect();
     let copying = copy.reading(first);
-    // A backup counts once it has its manifest.
+    // Copy the manifests last, because a backup counts as complete once it has its manifest.
     for wanted in [volumes, manifests] {
         let ids = lacking(&wanted, &there);
         if !ids.is_empty() {
             copy.patiently(|| copying.run_for(&["copy"], &ids))?;
-            // restic only warns of a snapshot that it does not find.
+            // Verify the result: restic only warns about a snapshot that it does not find.
             there = copy.snapshots()?;
             ensure!(lacking(&wanted, &there).is_empty(), "a backup was removed while it was copied; try again");
         }
@@ -63,13 +63,14 @@ fn transfer(host: &Host, first: &Restic, copy: &Restic) -> Result<()> {
     Ok(())
 }
 
-/// Once a day, and not while a restore may read from it: then restic has a lock there.
+/// Prunes the copy, at most once a day. Skips the prune while a restore reads from the copy, which shows as a restic
+/// lock.
 fn expire(host: &Host, copy: &Restic) -> Result<()> {
     const NOTE: &str = "backup-copy-pruned";
     if host.pair.copy_append_only || note::time(NOTE).is_some_and(|time| host::now() - time < DAY - 1800) {
         return Ok(());
     }
-    // What a copy that was cut off has uploaded is of use to the next attempt, for a while.
+    // Postpone the prune for a while after an interrupted copy, because the next attempt can reuse the uploaded data.
     let failure = note::read("backup-copy-failed");
     let is_recent = note::time(NOTE).or_else(host::connected_since).is_some_and(|time| host::now() - time < 7 * DAY);
     if note::time("backup-copied").is_none_or(|time| host::now() - time > DAY)

@@ -1,4 +1,4 @@
-//! Makes one line of restic's errors: the cause, and what to do.
+//! Condenses restic's errors into one line: the cause, and what to do.
 
 use super::host;
 use crate::pair::backup::PROGRAM;
@@ -65,7 +65,7 @@ pub(super) fn explain(said: &str) -> String {
     }
 }
 
-/// The lines that matter, or else the last one.
+/// Extracts the relevant lines of restic's errors, or else the last line.
 fn reason(said: &str) -> String {
     let matters = |line: &&str| {
         ["Fatal", "subprocess ssh", "unable"].iter().any(|start| line.starts_with(start))

@@ -1,5 +1,5 @@
-//! Writes a volume from the repository to a device or a file. Only what differs is written, so zeros take no space in a thin pool,
-//! snapshots keep sharing what is equal, and a restore that was interrupted soon gets back to where it was.
+//! Writes a volume from the repository to a device or a file. Only blocks that differ are written, so zeros take no
+//! space in a thin pool, snapshots keep sharing unchanged blocks, and an interrupted restore catches up quickly.
 
 use std::fs::File;
 use std::io::{BufRead as _, Read};
@@ -18,19 +18,19 @@ use crate::pair::backup::manifest::Transfer;
 /// The smallest block of a thin pool.
 const BLOCK: usize = 64 << 10;
 
-/// Tells the job how much there is to read.
+/// Sets the job's total number of bytes to read.
 pub(super) fn expect(job: &Job<'_>, transfers: &[Transfer]) {
     let bytes = |it: &Transfer| it.pieces.map_or(it.bytes, |pieces| pieces.saturating_mul(PIECE).min(it.bytes));
     job.total.store(transfers.iter().map(bytes).sum(), Ordering::Relaxed);
 }
 
-/// `used`: the pieces of the target that may hold something else than zeros.
+/// Restores one volume to `target`. `used` contains the pieces of the target that may hold non-zero data.
 pub(super) fn run(job: &Job<'_>, transfer: &Transfer, target: &str, used: &PieceSet) -> Result<()> {
     let restic = Restic::open(transfer.which)?;
-    // restic's lock keeps the prune of any pair from moving the data. A repository that is full or read-only takes none, and must still be
-    // restored from.
+    // Test whether restic can take a lock, which keeps any pair's prune from moving the data. A full or read-only
+    // repository can't be locked, but restoring from it must still work.
     let locked = restic.patiently(|| restic::checked(restic.process(Some("60"), &["cat", "config"]).output()));
-    // Without --quiet, newer releases say on standard output that they wait for a lock.
+    // Without --quiet, newer restic releases print to standard output that they are waiting for a lock.
     let path = format!("/{}", transfer.name);
     let arguments: Vec<&str> = locked
         .is_err()
@@ -40,7 +40,7 @@ pub(super) fn run(job: &Job<'_>, transfer: &Transfer, target: &str, used: &Piece
         .collect();
     let file =
         File::options().read(true).write(true).open(target).with_context(|| format!("{target} can't be opened"))?;
-    // The other node may have written since this one has cached it.
+    // Drop the page cache: the other node may have written to the target since this node cached it.
     let _ = fadvise(&file, 0, None, Advice::DontNeed);
     let mut disk = Target {
         job,
@@ -58,7 +58,7 @@ pub(super) fn run(job: &Job<'_>, transfer: &Transfer, target: &str, used: &Piece
             Some(count) => disk.take_pieces(&mut dump.output, count),
             None => disk.take_image(&mut dump.output),
         };
-        // What restic says explains an early end.
+        // If the stream has ended early, restic's error explains why, so report that error first.
         if written.is_ok() || dump.output.fill_buf()?.is_empty() {
             let output = dump.finish()?;
             ensure!(disk.next == 0 || !diagnose::is_locked(&output.errors()), "restic has lost its lock; try again");
@@ -76,16 +76,16 @@ struct Target<'a> {
     file: File,
     bytes: u64,
     used: &'a PieceSet,
-    /// The first piece that has not been dealt with.
+    /// The first piece that has not been processed yet.
     next: u64,
-    /// What that had.
+    /// A buffer for the current piece's old content.
     old: Vec<u8>,
-    /// Pieces that are in the node's cache.
+    /// The number of pieces written since the last sync.
     unsynced: u32,
 }
 
 impl Target<'_> {
-    /// Format 2: a tar archive, without the holes.
+    /// Restores backup format 2: a tar archive of pieces, without the holes.
     fn take_pieces(&mut self, stream: impl Read, count: u64) -> Result<()> {
         let (mut data, mut found) = (vec![0; index(PIECE)], 0);
         for entry in tar::Archive::new(stream).entries()? {
@@ -111,7 +111,7 @@ impl Target<'_> {
         Ok(())
     }
 
-    /// Format 1: the whole disk.
+    /// Restores backup format 1: an image of the whole disk.
     fn take_image(&mut self, mut stream: impl Read) -> Result<()> {
         let mut data = vec![0; index(PIECE)];
         while self.next * PIECE < self.bytes {
@@ -131,7 +131,7 @@ impl Target<'_> {
         self.put(data)
     }
 
-    /// The holes before this piece.
+    /// Zeroes the pieces before `piece` that are holes in the backup.
     fn clear_until(&mut self, piece: u64) -> Result<()> {
         while self.next < piece {
             if self.used.has(self.next) {

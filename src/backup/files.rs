@@ -1,7 +1,9 @@
-//! Lists or fetches the files in a backup. No kernel of a node mounts a guest's file system: libguestfs does that, in a VM.
+//! Lists or fetches the files in a backup. A node's kernel never mounts a guest's file system: libguestfs mounts it in
+//! a VM.
 //!
-//! The answer is in lines, since it travels over SSH: `line TEXT` for a listing; `file` or `folder`, and then `data BASE64` for a file or a
-//! tar archive; at the end `done`, `missing TEXT` or `failed TEXT`.
+//! The reply is line-based, since it travels over SSH. A listing consists of `line TEXT` lines. A download starts with
+//! `file` or `folder`, followed by `data BASE64` lines with the file or a tar archive. The last line is `done`,
+//! `missing TEXT` or `failed TEXT`.
 
 mod images;
 
@@ -29,7 +31,7 @@ pub(super) struct Request {
     filesystem: Option<String>,
     #[arg(long)]
     fetch: bool,
-    /// As for a restore; the targets are not used.
+    /// The volumes, in the same form as for a restore; their targets are ignored.
     volumes: Vec<String>,
 }
 
@@ -39,7 +41,8 @@ fn say(line: &str) -> std::io::Result<()> {
 
 pub(super) fn run(request: &Request) -> Result<()> {
     const INSIDE: &str = "HAPAIR_FILES_INSIDE";
-    // In namespaces of its own, so that no mount and no process is left, however it ends. The cluster can still unmount its file system.
+    // Re-execute in new namespaces, so that no mount or process is left behind, however the command ends. The cluster
+    // can still unmount its file system.
     if std::env::var_os(INSIDE).is_none() {
         let begin = [
             "choom",
@@ -79,7 +82,7 @@ fn serve(request: &Request) -> Result<()> {
     host::run(&["mount", "-t", "tmpfs", "none", &folder])?;
     std::fs::create_dir(&repository)?;
     let restic = Restic::open(transfers.first().context("there is no disk")?.which)?;
-    // Without a lock, which a killed process would leave. A prune meanwhile can only make a read fail.
+    // Take no lock, because a killed process would leave it behind. A concurrent prune can at worst make a read fail.
     let mut mount = restic.process(None, &["--no-lock", "--quiet", "mount", &repository]).start()?;
     let began = Instant::now();
     while !Path::new(&repository).join("ids").exists() {
@@ -143,7 +146,8 @@ fn send(mut stream: impl Read) -> Result<()> {
     }
 }
 
-/// Mounts the file systems as the guest does, or only the one that is wanted. Returns whether it is one of Windows.
+/// Mounts the file systems as the guest does, or only the `wanted` one. Returns whether the result is a Windows file
+/// system.
 fn mount(fish: &mut Guestfish, wanted: Option<&str>) -> Result<bool> {
     let pairs = |lines: Vec<String>| -> Vec<(String, String)> {
         lines

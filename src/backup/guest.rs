@@ -1,4 +1,4 @@
-//! Makes a guest hold still for its snapshots, and lets it go on.
+//! Quiesces a guest for its snapshots, and resumes it.
 
 use std::fs;
 use std::path::Path;
@@ -10,10 +10,10 @@ use super::vm::Vm;
 use crate::node::process::Process;
 use crate::pair::backup::PROGRAM;
 
-/// After so many seconds a timer lets the guest go on, whatever has become of the job.
+/// After this many seconds, a timer resumes the guest, whatever has happened to the job.
 pub(super) const LONGEST_HOLD: i64 = 60;
 
-/// The last word of [`hold`] if something has to be taken back.
+/// The suffix of [`hold`]'s result if the guest has to be resumed afterwards.
 pub(super) const HELD: &str = " held";
 
 pub(super) fn runs_here(host: &Host, domain: &str) -> bool {
@@ -24,7 +24,7 @@ pub(super) fn runs_here(host: &Host, domain: &str) -> bool {
     }
 }
 
-/// Whether libvirt's state of a running domain has this text. Reading that takes no connection.
+/// Whether libvirt's state file of a running domain contains `text`. Reading the file needs no connection to libvirt.
 fn state_has(domain: &str, text: &str) -> bool {
     fs::read_to_string(format!("/run/libvirt/qemu/{domain}.xml")).is_ok_and(|state| state.contains(text))
 }
@@ -37,24 +37,26 @@ fn virsh(command: &str, domain: &str) -> Result<String> {
     host::run(&["timeout", "-k", "2", "40", "virsh", "-q", "-c", "qemu:///system", command, "--domain", domain])
 }
 
-/// A command that libvirt and xl both have, under these names.
+/// Runs a command on a domain, using the command's libvirt or xl name according to the hypervisor.
 pub(super) fn order(host: &Host, [libvirt, xl]: [&str; 2], domain: &str) -> Result<()> {
     if host.pair.hypervisor == "xen" { host::run(&["xl", xl, domain]) } else { virsh(libvirt, domain) }.map(drop)
 }
 
-/// Says what has been done to the guest.
+/// The path of the file that records what has been done to the guest.
 fn mark(vm: &str) -> String {
     format!("/run/hapair/backup-held-{vm}")
 }
 
-/// Returns `frozen` or `running` (no guest agent), and nothing if the guest does not run here. With several volumes it is also paused, so
-/// that all snapshots are of one moment. Suspending the volumes instead would make lvcreate damage the pool's metadata.
+/// Quiesces a guest. Returns `frozen`, `running` (no guest agent), or an empty string if the guest does not run on this
+/// node. A guest with several volumes is also paused, so that all snapshots are from the same moment. Suspending the
+/// volumes instead would make lvcreate damage the pool's metadata.
 pub(super) fn hold(host: &Host, vm: &Vm) -> Result<String> {
     let name = vm.name.as_str();
     if !runs_here(host, name) {
         return Ok(String::new());
     }
-    // One that an earlier job has left paused is not paused by the user.
+    // First resume a guest that an earlier job has left paused, so that it is not mistaken for one that the user has
+    // paused.
     let _ = unhold(host, name);
     let freezes = host.pair.freeze && has_agent(name);
     let pauses = vm.volumes.len() > 1 && !state_has(name, "<domstatus state='paused'");
@@ -64,7 +66,7 @@ pub(super) fn hold(host: &Host, vm: &Vm) -> Result<String> {
     let how = format!("{}{}", if freezes { "freeze" } else { "" }, if pauses { "+pause" } else { "" });
     fs::create_dir_all("/run/hapair")?;
     fs::write(mark(name), format!("{how}\n"))?;
-    // The timer is for the case that the node which does the backup dies.
+    // The timer resumes the guest if the node that runs the backup dies.
     let (unit, first) = (format!("--unit=hapair-unhold-{name}.service"), format!("--on-active={LONGEST_HOLD}"));
     let timer = [
         "systemd-run",
@@ -78,7 +80,7 @@ pub(super) fn hold(host: &Host, vm: &Vm) -> Result<String> {
     host::run(&[&timer[..], &[PROGRAM, "unhold", name]].concat())?;
     let is_frozen = freezes && virsh("domfsfreeze", name).is_ok();
     if pauses {
-        // So that `hapair status` does not take it for a fault.
+        // Record the pause, so that `hapair status` does not report it as a fault.
         fs::write(format!("/run/hapair/backup-paused-{name}"), format!("{}\n", host::now()))?;
         order(host, ["suspend", "pause"], name)?;
     }
@@ -89,7 +91,7 @@ pub(super) fn hold(host: &Host, vm: &Vm) -> Result<String> {
     Ok(format!("{}{HELD}", if is_frozen { "frozen" } else { "running" }))
 }
 
-/// Ends that, also for a guest that has moved meanwhile. The timer tries again until it has worked.
+/// Undoes [`hold`], even if the guest has migrated in the meantime. The timer retries until this succeeds.
 pub(super) fn unhold(host: &Host, vm: &str) -> Result<()> {
     let Ok(how) = fs::read_to_string(mark(vm)) else { return Ok(()) };
     if runs_here(host, vm) {

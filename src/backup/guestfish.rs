@@ -1,4 +1,4 @@
-//! A dialogue with guestfish, which opens a guest's file systems in a small VM of its own.
+//! An interactive session with guestfish, which opens a guest's file systems in a small VM of its own.
 
 use std::io::{BufRead as _, Read, Write as _};
 
@@ -7,16 +7,16 @@ use anyhow::{Context as _, Result, anyhow, bail};
 use crate::backup::host;
 use crate::node::process::{Process, Running};
 
-/// From a range that neither Debian nor systemd gives out, below those of `hapair-pygrub`.
+/// From an id range that neither Debian nor systemd assigns, below the ids of `hapair-pygrub`.
 const USER_AND_GROUP: &str = "2099999999:2099999999";
 
 pub(super) struct Guestfish {
     process: Running,
-    /// Ends each answer. A guest can't guess it.
+    /// A random string that marks the end of each reply, and that a guest can't guess.
     mark: String,
 }
 
-/// In guestfish's double quotes, any byte may be written in hexadecimal.
+/// Quotes an argument. Within guestfish's double quotes, any byte may be written in hexadecimal.
 fn quoted(text: &str) -> String {
     let byte =
         |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).to_string() } else { format!("\\x{byte:02x}") };
@@ -36,7 +36,8 @@ impl Guestfish {
         let process =
             Process::new(words).env([("LIBGUESTFS_BACKEND", "direct"), ("LIBGUESTFS_MEMSIZE", "512")]).start()?;
         let mut fish = Self { process, mark: crate::random::hex::<16>()? };
-        // The kernel in that VM parses what a guest has written, so QEMU gives up root's rights once it has opened its files.
+        // The kernel in libguestfs's VM parses data that a guest has written, so QEMU drops root privileges once it has
+        // opened its files.
         let qemu = fish.ask("get-hv", &[])?.concat();
         if host::run(&[&qemu, "-help"])?.contains("\n-runas ") {
             fish.ask("config", &["-runas", USER_AND_GROUP])?;
@@ -48,9 +49,9 @@ impl Guestfish {
         Ok(fish)
     }
 
-    /// The lines of its answer. A command with `-` before it may fail.
+    /// Runs a command and returns the lines of its reply. A command prefixed with `-` may fail.
     pub(super) fn ask(&mut self, command: &str, arguments: &[&str]) -> Result<Vec<String>> {
-        // If it has ended, its own words say why.
+        // Ignore a write error: if guestfish has exited, its own error message says why.
         let _ = writeln!(
             self.process.input.as_ref().context("guestfish has ended")?,
             "{}\necho {}",
@@ -73,7 +74,7 @@ impl Guestfish {
         Ok(self.ask(command, arguments)? == ["true"])
     }
 
-    /// The output of a last command, which writes a file to `-`.
+    /// Runs a final command that writes a file to `-`, and returns that output.
     pub(super) fn stream(&mut self, command: &str, path: &str) -> Result<impl Read> {
         writeln!(self.process.input.take().context("guestfish has ended")?, "{} -", line(command, &[path]))?;
         Ok(&mut self.process.output)

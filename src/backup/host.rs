@@ -24,7 +24,7 @@ pub(super) const RUN: &str = "/run/hapair-backup";
 /// In seconds.
 pub(super) const DAY: i64 = 24 * 3600;
 
-/// Whether this node's peer has not joined yet.
+/// Whether this node's peer has yet to join.
 pub(super) fn is_single() -> bool {
     fs::read_to_string(format!("{NOTES}/record")).is_ok_and(|record| record.lines().any(|line| line == "single=alone"))
 }
@@ -39,9 +39,9 @@ pub(super) struct Host {
     pub(super) peer: String,
     pub(super) is_first: bool,
     pub(super) pair: PairConfig,
-    /// The words that start this program.
+    /// The command line that starts this program.
     pub(super) program: &'static [&'static str],
-    /// The socket of a connection to the peer that is kept open.
+    /// The control socket of a persistent SSH connection to the peer.
     pub(super) connection: Option<String>,
 }
 
@@ -54,7 +54,7 @@ impl Host {
         Ok(Self { peer, is_first, pair, program: &[PROGRAM], connection: None })
     }
 
-    /// A pair need not have backups to import a guest.
+    /// A configuration for imports, which must work on a pair without backups.
     pub(super) fn for_imports() -> Self {
         let pair = PairConfig {
             cluster: String::new(),
@@ -73,9 +73,9 @@ impl Host {
         Self { peer: "the other node".to_owned(), is_first: true, pair, program: &import::PROGRAM, connection: None }
     }
 
-    /// This program on the peer. The code is 255 if that does not answer.
+    /// Runs this program on the peer. The exit code is 255 if the peer does not respond.
     pub(super) fn ask_peer(&self, words: &[&str]) -> Output {
-        // Two at a time would both log in.
+        // Two concurrent calls would each log in, instead of sharing the connection.
         static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
         if is_single() {
             return Output { code: 255, ..Output::default() };
@@ -101,7 +101,7 @@ impl Host {
         .output()
     }
 
-    /// Whether the shared file system is there, or the pair has none.
+    /// Whether the shared file system is mounted, or the pair has none.
     pub(super) fn is_mounted(&self) -> bool {
         self.pair
             .mount
@@ -109,7 +109,7 @@ impl Host {
             .is_none_or(|mount| Process::new(["findmnt", "--types", "ocfs2", "--mountpoint", mount]).output().ok())
     }
 
-    /// The most that a job may take.
+    /// The memory limit of a job.
     pub(super) fn memory_mib(&self) -> u64 {
         let storage = match &self.pair.mount {
             _ if !self.pair.memory_grows => None,
@@ -119,10 +119,11 @@ impl Host {
         self.pair.memory_mib.max(memory_for(storage.unwrap_or(0)))
     }
 
-    /// Starts this program in a unit of its own, where it gives way to the guests: in processor, disk and memory.
+    /// Starts this program in its own systemd unit, with lower priority than the guests for processor, disk and memory.
     pub(super) fn start_unit(&self, unit: &str, properties: &[String], words: &[&str]) -> Result<()> {
         let memory = format!("MemoryMax={}M", self.memory_mib());
-        // The job goes on if one of its programs is killed for memory: it can do without `thin_delta`, and says why restic has ended.
+        // The job continues if one of its programs is OOM-killed: it can do without `thin_delta`, and it reports why
+        // restic has ended.
         let usual =
             ["IOSchedulingPriority=7", "OOMPolicy=continue", "OOMScoreAdjust=1000", "KillSignal=SIGINT", &memory];
         let properties = usual
@@ -134,7 +135,8 @@ impl Host {
     }
 }
 
-/// MiB for so many bytes of storage. For each TiB, `thin_delta` needs up to 1.1 GiB, and a prune 0.45 GiB for each that the repository has.
+/// Returns the memory in MiB that a job needs for `storage` bytes. `thin_delta` needs up to 1.1 GiB per TiB of storage,
+/// and a prune 0.45 GiB per TiB in the repository.
 fn memory_for(storage: u64) -> u64 {
     (storage >> 30) * 3 / 2
 }
@@ -143,7 +145,7 @@ pub(super) fn is_active(unit: &str) -> bool {
     Path::new(&format!("/run/systemd/units/invocation:{unit}")).is_symlink()
 }
 
-/// For the journal.
+/// Writes a line to stderr, which ends up in the journal.
 pub(super) fn log(text: &str) {
     let _ = writeln!(io::stderr(), "{text}");
 }
@@ -156,7 +158,8 @@ pub(super) fn now() -> i64 {
     jiff::Timestamp::now().as_second()
 }
 
-/// What tells this pair from others of the same name. A pair that was built by hand has no record, but a key of its own.
+/// Returns the id that distinguishes this pair from others of the same name. A pair that was built by hand has no
+/// record, so its id is derived from its Corosync key.
 pub(super) fn install_id() -> String {
     let record = fs::read_to_string(format!("{NOTES}/record")).unwrap_or_default();
     let id = record.lines().find_map(|line| line.strip_prefix("install=")).filter(|id| !id.is_empty());
@@ -165,7 +168,7 @@ pub(super) fn install_id() -> String {
     id.map_or_else(of_key, str::to_owned)
 }
 
-/// The names in a folder that begin like this, without that beginning, sorted.
+/// Returns the sorted names in a folder that have the prefix `start`, with the prefix removed.
 pub(super) fn names_in(folder: &str, start: &str) -> Vec<String> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| Some(entry.file_name().to_str()?.strip_prefix(start)?.to_owned()));
@@ -174,12 +177,12 @@ pub(super) fn names_in(folder: &str, start: &str) -> Vec<String> {
     names
 }
 
-/// When a file was written.
+/// Returns a file's modification time, in Unix seconds.
 pub(super) fn modified(path: &Path) -> Option<i64> {
     Some(jiff::Timestamp::try_from(path.metadata().ok()?.modified().ok()?).ok()?.as_second())
 }
 
-/// Removes a file or a folder, if it is there.
+/// Removes a file or a folder, if it exists.
 pub(super) fn remove(path: &Path) -> io::Result<()> {
     match if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) } {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -187,7 +190,7 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Since when the node uses these repositories.
+/// Returns the time since which the node has used the current repositories.
 pub(super) fn connected_since() -> Option<i64> {
     modified(&Path::new(ETC).join("settings"))
 }

@@ -1,4 +1,5 @@
-//! The job that copies a guest of another host into its new mirror. It is a restore from another kind of source.
+//! The job that copies a guest from another host into its new mirror. It works like a restore from a different kind of
+//! source.
 
 mod card_names;
 pub(super) mod inventory;
@@ -24,7 +25,7 @@ use crate::pair::guest::isolated;
 use crate::pair::import::{Candidate, Goal, Order};
 use crate::plan::variables::{UEFI_VOLUME, backing};
 
-/// Returns the bytes that it has read, and a remark.
+/// Runs the job. Returns the number of bytes read, followed by a remark.
 pub(super) fn run(job: &Job<'_>) -> Result<String> {
     let order: Order = serde_json::from_slice(&fs::read(job.file("input"))?)?;
     let (source, guest) = (Source::connect(&order.import.host), &order.import.guest);
@@ -38,7 +39,7 @@ pub(super) fn run(job: &Job<'_>) -> Result<String> {
 
 fn copy(job: &Job<'_>, source: &Source, order: &Order) -> Result<String> {
     let (mut replica, guest) = (Replica::open(job, source, order), &order.import.guest);
-    // The guest may have run here since.
+    // Never overwrite a complete copy: the guest may have run on this pair since.
     if replica.is_complete() {
         return Ok("0 copied".to_owned());
     }
@@ -48,7 +49,7 @@ fn copy(job: &Job<'_>, source: &Source, order: &Order) -> Result<String> {
     if matches!(order.goal, Goal::CutOver) {
         replica.cut_over()?;
         let disks: Vec<String> = order.targets[..guest.disks.len()].iter().map(|(_, device)| device.clone()).collect();
-        // The guest can still be reached through its console.
+        // A failure is only a warning, because the guest can still be reached through its console.
         if !guest.card_names.is_empty()
             && let Err(why) = card_names::bind(&disks, &guest.card_names)
         {
@@ -71,7 +72,7 @@ fn release(source: &Source, guest: &Candidate) -> Result<()> {
     if source.ask(&["state", &guest.id])? != "running" {
         return Ok(());
     }
-    // A cut-over has been given up before the shutdown.
+    // A guest that runs but is disabled is left from a cut-over that was abandoned before the shutdown.
     if source.affirms("is_disabled", &guest.id)? {
         source.enable(&guest.id)?;
     }
@@ -83,7 +84,7 @@ fn remove_trackers(source: &Source, guest: &Candidate) -> Result<()> {
     source.ask(&["rm", "-f"].into_iter().chain(paths.iter().map(String::as_str)).collect::<Vec<_>>()).map(drop)
 }
 
-/// Boots snapshots, so that the copy stays as the source has it.
+/// Test-boots snapshots of the copy, so that the copy stays identical to the source.
 fn test(job: &Job<'_>, order: &Order, definition: &str) -> Result<String> {
     fs::write(job.file("input"), definition)?;
     for (number, device) in &order.targets {

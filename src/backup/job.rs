@@ -17,9 +17,9 @@ use super::thin;
 pub(super) struct Job<'a> {
     pub(super) host: &'a Host,
     pub(super) vm: &'a str,
-    /// Bytes that are done.
+    /// The bytes processed so far.
     pub(super) done: Arc<AtomicU64>,
-    /// Bytes in all.
+    /// The total bytes to process.
     pub(super) total: AtomicU64,
 }
 
@@ -40,28 +40,31 @@ impl<'a> Job<'a> {
         host::is_active(&self.unit())
     }
 
-    /// Its backup is safe, and what is left is to drop the snapshots of the one before, which takes long for large disks.
+    /// Whether the job is a finished backup that only has to remove the previous backup's snapshots, which is slow for
+    /// large disks.
     pub(super) fn has_only_to_tidy_up(&self) -> bool {
         let is_backup = self.recorded("").is_some_and(|head| head.ends_with(" backup"));
         self.host.pair.mount.is_none() && is_backup && self.recorded("done ").is_some()
     }
 
-    /// A file that lasts as long as the job, or until the next boot.
+    /// Returns the path of a file that exists until the job ends or the node reboots.
     pub(super) fn file(&self, name: &str) -> PathBuf {
         Path::new(RUN).join(self.vm).join(name)
     }
 
-    /// "TOKEN KIND" of the last job; then, once it has ended, "done TEXT" or "failed TEXT". A backup adds "read BYTES".
+    /// The path of the last job's record. It contains "TOKEN KIND" and, once the job has ended, "done TEXT" or "failed
+    /// TEXT". A backup adds "read BYTES".
     fn record(&self) -> PathBuf {
         note::path(&format!("job-{}", self.vm))
     }
 
-    /// What to remove afterwards. It is on disk, for the case of a power cut.
+    /// The path of the list of things to remove after the job. The list is on disk, so that it survives a power
+    /// failure.
     fn scratch(&self) -> PathBuf {
         note::path(&format!("scratch-{}", self.vm))
     }
 
-    /// The rest of the record's first line that begins like this.
+    /// Finds the record's first line with the prefix `start`, and returns the rest of that line.
     pub(super) fn recorded(&self, start: &str) -> Option<String> {
         fs::read_to_string(self.record()).ok()?.lines().find_map(|line| line.strip_prefix(start)).map(str::to_owned)
     }
@@ -70,7 +73,7 @@ impl<'a> Job<'a> {
         append(&self.record(), &host::one_line(line)).map(drop)
     }
 
-    /// `input` is kept for the job.
+    /// Starts the job's systemd unit. `input` is saved in a file for the job to read.
     pub(super) fn start(&self, kind: &str, token: &str, arguments: &[String], input: &str) -> Result<()> {
         host::remove(&self.file(""))?;
         fs::create_dir_all(self.file(""))?;
@@ -89,7 +92,8 @@ impl<'a> Job<'a> {
 
     /// Does the work, and records a failure.
     pub(super) fn run(self, work: impl FnOnce(&Job<'_>) -> Result<()>) -> Result<()> {
-        // A job keeps its connection: the guest holds still until a second call has got through.
+        // A job uses a persistent connection to the peer, because the guest stays quiesced until a second call has got
+        // through.
         let socket = format!("{RUN}/ssh-{}", std::process::id());
         let host = Host { connection: Some(socket.clone()), ..self.host.clone() };
         let job = &Job { host: &host, ..self };
@@ -110,7 +114,7 @@ impl<'a> Job<'a> {
         self.add_to_record(&format!("done {result}"))
     }
 
-    /// Notes the progress, and ends the process when room runs out.
+    /// Records the progress every second, and exits the process when storage runs out.
     fn watch(&self, ended: &mpsc::Receiver<()>) {
         let began = host::now();
         for second in 1_u64.. {
@@ -133,7 +137,7 @@ impl<'a> Job<'a> {
         self.is_active() && !self.has_only_to_tidy_up()
     }
 
-    /// Returns when it has ended, or when it is time to report its progress.
+    /// Waits until the job has ended, or until it is time to report its progress.
     pub(super) fn wait(&self) {
         let began = Instant::now();
         while self.is_running() && began.elapsed() < Duration::from_secs(12) {
@@ -143,7 +147,7 @@ impl<'a> Job<'a> {
 
     /// "TOKEN KIND", and then "running DONE ALL SECONDS", "done TEXT" or "failed TEXT"; empty if there has been no job.
     pub(super) fn state(&self) -> String {
-        // In this order: the job may end in between.
+        // Check this before reading the record, because the job may end in between.
         let is_running = self.is_running();
         let Some(head) = self.recorded("") else { return String::new() };
         if is_running {
@@ -162,7 +166,8 @@ impl<'a> Job<'a> {
         }
     }
 
-    /// A full pool or file system stops all VMs. What a job adds to it must go before that.
+    /// Fails if the pool or file system is nearly full. A full one stops all VMs, so the job must release its space
+    /// before that happens.
     pub(super) fn check_space(&self) -> Result<()> {
         let (place, is_full, next) = match &self.host.pair.mount {
             Some(mount) => {
@@ -180,7 +185,7 @@ impl<'a> Job<'a> {
         Ok(())
     }
 
-    /// Notes volumes or files that have to be removed afterwards, before they are created.
+    /// Records volumes or files for removal after the job. Call this before creating them.
     pub(super) fn temporary(&self, paths: &[String]) -> Result<()> {
         Ok(append(&self.scratch(), &paths.join("\n"))?.sync_all()?)
     }
@@ -189,10 +194,11 @@ impl<'a> Job<'a> {
         self.scratch().exists()
     }
 
-    /// Removes what was noted as temporary, except for the volumes in `kept`.
+    /// Removes everything that was recorded as temporary, except for the volumes in `kept`.
     pub(super) fn remove_leftovers(&self, kept: &[String]) -> Result<()> {
         let Ok(noted) = fs::read_to_string(self.scratch()) else { return Ok(()) };
-        // Both nodes use the same names on the shared mount, so what this one has left there may belong to a job of the other by now.
+        // Both nodes use the same names on the shared mount, so this node's leftover paths may since have been reused
+        // by a job on the peer.
         let peer_has_job = || self.host.ask_peer(&["state", self.vm]).text().contains("\nrunning ");
         if self.host.pair.mount.is_some() && (!self.host.is_mounted() || peer_has_job()) {
             return Ok(());
@@ -214,7 +220,7 @@ impl<'a> Job<'a> {
         Ok(host::remove(&self.scratch())?)
     }
 
-    /// Notes a backup that has not come to its end, and removes the job's own files.
+    /// Removes the job's own files, and records a failure if the job was a backup that did not finish.
     pub(super) fn clean(&self) -> Result<()> {
         let removed = host::remove(&self.file(""));
         if self.recorded("").is_some_and(|head| head.ends_with(" backup")) && self.recorded("done ").is_none() {

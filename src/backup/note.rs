@@ -1,4 +1,4 @@
-//! The one-line files in which a node keeps what `hapair status` and the next job have to know.
+//! Notes: the one-line files in which a node stores what `hapair status` and the next job have to know.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ pub(super) fn path(name: &str) -> PathBuf {
     Path::new(NOTES).join(name)
 }
 
-/// A line for `hapair status`; an empty one removes it.
+/// Writes a note. An empty `text` removes the note.
 pub(super) fn write(name: &str, text: &str) -> Result<()> {
     let file = path(name);
     let done = if text.is_empty() {
@@ -23,23 +23,23 @@ pub(super) fn write(name: &str, text: &str) -> Result<()> {
     done.with_context(|| format!("{} can't be written", file.display()))
 }
 
-/// [`write`] on both nodes, as far as the peer answers.
+/// Like [`write`], on both nodes. An unreachable peer is skipped.
 pub(super) fn write_on_both(host: &Host, name: &str, text: &str) -> Result<()> {
     host.ask_peer(&["note", "--", name, text]);
     write(name, text)
 }
 
-/// Empty if there is none.
+/// Returns a note's text, or an empty string if the note does not exist.
 pub(super) fn read(name: &str) -> String {
     fs::read_to_string(path(name)).unwrap_or_default().trim().to_owned()
 }
 
-/// The time with which a note begins.
+/// Returns the timestamp at the start of a note.
 pub(super) fn time(name: &str) -> Option<i64> {
     read(name).split(' ').next()?.parse().ok()
 }
 
-/// The names of those that begin like this, without that beginning, sorted.
+/// Returns the sorted names of the notes that have the prefix `start`, with the prefix removed.
 pub(super) fn names(start: &str) -> Vec<String> {
     host::names_in(NOTES, start)
 }

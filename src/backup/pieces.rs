@@ -1,5 +1,6 @@
-//! A disk as restic sees it: a folder with a file for every MiB that holds data. The date of a file is that of the last backup in which
-//! its piece had changed, so restic takes all others from the parent backup without opening them.
+//! A disk as restic sees it: a folder with one file (a *piece*) for every MiB that contains data. A file's date is that
+//! of the last backup in which the piece changed, so restic takes the unchanged pieces from the parent backup without
+//! opening them.
 
 use std::fs::File;
 use std::ops::Range;
@@ -8,13 +9,13 @@ use std::os::unix::fs::MetadataExt as _;
 use rustix::fs::{SeekFrom, seek};
 use serde::{Deserialize, Serialize};
 
-/// Larger pieces make each change cost more; smaller ones make restic walk more files.
+/// The size of a piece. Larger pieces make each change cost more; smaller pieces make restic walk more files.
 pub(super) const PIECE: u64 = 1 << 20;
 
-/// Of OCFS2.
+/// The largest cluster size of OCFS2.
 const LARGEST_CLUSTER: u64 = 1 << 20;
 
-/// The pieces in each folder.
+/// The number of pieces per folder.
 pub(super) const GROUP: u64 = 1024;
 
 /// The path of a piece below the folder of its disk.
@@ -22,17 +23,17 @@ pub(super) fn path(piece: u64) -> String {
     format!("{:05}/{piece:08}", piece / GROUP)
 }
 
-/// The size of a piece of a disk of so many bytes: only the last one is smaller.
+/// Returns the length of a piece on a disk of `bytes` bytes. Only the last piece can be shorter than [`PIECE`].
 pub(super) fn length(bytes: u64, piece: u64) -> u64 {
     bytes.saturating_sub(piece.saturating_mul(PIECE)).min(PIECE)
 }
 
-/// A size or an index in memory.
+/// Converts a size or an index to `usize`, saturating.
 pub(super) fn index(number: u64) -> usize {
     usize::try_from(number).unwrap_or(usize::MAX)
 }
 
-/// Some of the pieces of a disk.
+/// A subset of the pieces of a disk.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct PieceSet {
     bytes: u64,
@@ -48,14 +49,15 @@ impl PieceSet {
         Self { bytes, has: vec![true; index(bytes.div_ceil(PIECE))] }
     }
 
-    /// Those of a file that are no holes. All, if its file system can't tell, or has allocated more than it shows.
+    /// Returns the pieces of a file that are not holes. Returns all pieces if the file system can't report holes, or
+    /// has allocated more than it reports as data.
     pub(super) fn of_file(file: &File, bytes: u64) -> Self {
         let (mut set, mut at, mut shown) = (Self::none(bytes), 0, 0);
         while at < bytes {
             let data = seek(file, SeekFrom::Data(at)).and_then(|start| Ok(start..seek(file, SeekFrom::Hole(start))?));
             match data {
                 Ok(range) if range.end > at => {
-                    // The last cluster reaches beyond the end.
+                    // The last cluster extends beyond the end of the file.
                     at = if range.end < bytes { range.end } else { bytes.next_multiple_of(LARGEST_CLUSTER) };
                     shown += at - range.start;
                     set.add(range);
@@ -67,7 +69,8 @@ impl PieceSet {
         if file.metadata().is_ok_and(|it| it.blocks() * 512 <= shown) { set } else { Self::all(bytes) }
     }
 
-    /// Adds those that these bytes are in. What lies beyond the disk is DRBD's metadata, which always changes.
+    /// Adds the pieces that a byte range touches. Anything beyond the disk's end is ignored: it is DRBD's metadata,
+    /// which always changes.
     pub(super) fn add(&mut self, range: Range<u64>) {
         let end = range.end.min(self.bytes);
         if range.start < end {
@@ -88,7 +91,8 @@ pub(super) struct Dates {
     dates: Vec<u32>,
 }
 
-/// The size, and each date with the number of pieces in a row that have it.
+/// The run-length encoding of [`Dates`]: the disk's size, and each date with the number of consecutive pieces that have
+/// it.
 #[derive(Serialize, Deserialize)]
 struct Runs(u64, Vec<(u32, usize)>);
 
@@ -105,8 +109,9 @@ impl From<Runs> for Dates {
 }
 
 impl Dates {
-    /// Each allocated piece gets the date `now`, unless `earlier` has it with the same size and has not found it changed. `now` must be
-    /// later than every date in the parent backup.
+    /// Gives each allocated piece the date `now`, unless the piece is unchanged and has the same length as before.
+    /// `earlier` contains the previous dates and the changed pieces. `now` must be later than every date in the parent
+    /// backup.
     pub(super) fn new(allocated: &PieceSet, earlier: Option<(&Self, &PieceSet)>, now: u32) -> Self {
         let bytes = allocated.bytes;
         let kept = |piece: u64| {
@@ -117,7 +122,7 @@ impl Dates {
         Self { bytes, dates: (0..bytes.div_ceil(PIECE)).map(date).collect() }
     }
 
-    /// The same pieces, all with this date.
+    /// Sets the date of all allocated pieces to `now`.
     pub(super) fn renew(&mut self, now: u32) {
         self.dates.iter_mut().filter(|date| **date != 0).for_each(|date| *date = now);
     }
@@ -126,12 +131,12 @@ impl Dates {
         self.dates.get(index(piece)).copied().filter(|date| *date != 0)
     }
 
-    /// The pieces that are no holes.
+    /// Returns the pieces that are not holes.
     pub(super) fn pieces(&self) -> impl Iterator<Item = u64> {
         (0..).zip(&self.dates).filter_map(|(piece, date)| (*date != 0).then_some(piece))
     }
 
-    /// The size of those with this date or a later one.
+    /// Returns the total size of the pieces dated `date` or later.
     pub(super) fn bytes_since(&self, date: u32) -> u64 {
         self.pieces().filter(|piece| self.date(*piece) >= Some(date)).map(|piece| length(self.bytes, piece)).sum()
     }

@@ -1,4 +1,4 @@
-//! Removes the backups that have expired, and decides whose they are.
+//! Removes expired backups, and decides which backups belong to this install.
 
 use std::collections::BTreeSet;
 
@@ -18,20 +18,20 @@ pub(super) fn restoring() -> Vec<String> {
     note::names("restore-").into_iter().filter_map(id).collect()
 }
 
-/// The pair's own rules.
+/// Returns the pair's retention policy.
 pub(super) fn policy(host: &Host) -> Policy {
     let mut needed = restoring();
     needed.extend(host.ask_peer(&["restoring"]).text().split_whitespace().map(str::to_owned));
     Policy { keep: host.pair.keep, within_days: 0, needed }
 }
 
-/// Tells this install's snapshots from all others.
+/// Returns a predicate that recognises this install's snapshots.
 pub(super) fn owner(host: &Host) -> impl Fn(&Snapshot) -> bool {
     let install = host::install_id();
     move |snapshot| snapshot.cluster == host.pair.cluster && snapshot.tag("install") == Some(&install)
 }
 
-/// Prunes the pair's first repository, and notes the outcome on both nodes.
+/// Prunes the pair's first repository, and records the outcome on both nodes.
 pub(super) fn own(host: &Host) -> Result<()> {
     ensure!(
         !host.pair.append_only,
@@ -44,17 +44,15 @@ pub(super) fn own(host: &Host) -> Result<()> {
             note::write_on_both(host, "backup-prune-failed", "")?;
             note::write_on_both(host, "backup-pruned", &host::now().to_string())?;
         }
-        // Another pair is at work, which is no fault.
+        // Another pair is using the repository, which is not a failure.
         Err(error) if restic::has_said(error, diagnose::is_locked) => {}
         Err(error) => note::write("backup-prune-failed", &format!("{error:#}"))?,
     }
     result.map(drop)
 }
 
-/// Applies a policy to the snapshots for which `is_own` holds. Returns the manifests that are removed, or would be, and all snapshots.
-///
-/// # Errors
-/// When restic fails, or can't list all snapshots.
+/// Applies a policy to the snapshots for which `is_own` holds. Returns the manifests that are removed (or would be, in
+/// a dry run), and all snapshots. Fails if restic fails or can't list all snapshots.
 pub fn expire(
     restic: &Restic,
     policy: &Policy,
@@ -68,7 +66,7 @@ pub fn expire(
         forget(restic, &manifests)?;
         forget(restic, &volumes)?;
         match restic.run(&["--quiet", "prune"]) {
-            // Repacking takes room before it gives any.
+            // Repacking needs space before it frees any, so retry without repacking.
             Err(error) if restic::has_said(&error, diagnose::is_full) => {
                 restic.run(&["--quiet", "prune", "--max-repack-size", "0"])?
             }
@@ -84,7 +82,7 @@ fn forget(restic: &Restic, snapshots: &[&Snapshot]) -> Result<()> {
     }
     let ids: Vec<&str> = snapshots.iter().map(|it| it.id.as_str()).collect();
     restic.run_for(&["forget"], &ids)?;
-    // restic 0.18 ends with 0 even if the server has refused.
+    // Verify the removal: restic 0.18 exits with 0 even if the server has refused.
     let left = restic.run(&["--no-lock", "--quiet", "list", "snapshots"])?.text();
     let left: BTreeSet<&str> = left.lines().collect();
     ensure!(
@@ -94,8 +92,8 @@ fn forget(restic: &Restic, snapshots: &[&Snapshot]) -> Result<()> {
     Ok(())
 }
 
-/// Gives backups of this pair's name the tag of this install. That gives a snapshot a new id, so the volumes that a manifest names keep
-/// their tags, and expire with that manifest.
+/// Tags other installs' backups under this pair's name with this install's id. Retagging changes a snapshot's id, so
+/// the volumes that a manifest refers to keep their tags, and expire with that manifest.
 pub(super) fn adopt(host: &Host, words: &[String]) -> Result<String> {
     const LIST: &str = "hapair backup list shows them";
     ensure!(!words.is_empty(), "name the backups: their ids, the id of their install, or `unknown`; {LIST}");

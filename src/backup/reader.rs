@@ -1,5 +1,5 @@
-//! Which node reads a VM's disks: the Secondary as long as it has a good copy, so that the guest does not notice. A file on the shared mount
-//! is cloned where it is written.
+//! Decides which node reads a VM's disks: the Secondary as long as it has a good copy, so that the guest is not
+//! affected. A file on the shared mount is cloned on the node that writes to it.
 
 use super::guest;
 use super::host::Host;
@@ -14,7 +14,7 @@ pub(super) enum Side {
     Peer,
 }
 
-/// `None` unless this node is the one to read.
+/// Returns where the guest is, or `None` if this node should not read the VM's disks.
 pub(super) fn side(host: &Host, vm: &Vm) -> Option<Side> {
     if super::host::is_single() {
         return is_up_to_date(vm).then_some(Side::Here);
@@ -26,7 +26,7 @@ pub(super) fn side(host: &Host, vm: &Vm) -> Option<Side> {
     (host.is_mounted() && (guest::runs_here(host, &vm.name) || is_off())).then_some(Side::Here)
 }
 
-/// What the cluster says of where a VM runs.
+/// Returns the output of `crm_resource --locate` for a VM.
 pub(super) fn locate(vm: &str) -> String {
     let output = Process::new(["crm_resource", "--resource", vm, "--locate"]).output();
     output.text() + &output.errors()
@@ -40,7 +40,7 @@ pub(super) fn drbd() -> Proc {
     drbd::proc(&std::fs::read_to_string("/proc/drbd").unwrap_or_default())
 }
 
-/// The device of each of its volumes.
+/// Returns the DRBD device of each of the VM's volumes.
 fn devices<'a>(drbd: &'a Proc, vm: &Vm) -> Option<Vec<&'a Device>> {
     vm.volumes.iter().map(|volume| drbd.minor(volume.minor?)).collect()
 }
@@ -52,7 +52,8 @@ fn of_mirror(devices: &[&Device], is_first: bool) -> Option<Side> {
     } else if devices.iter().all(|it| it.peer_disk == DiskState::UpToDate) {
         is_secondary_of(Role::Primary) || is_first && devices.iter().all(|it| it.role != Role::Primary)
     } else {
-        // The peer has no good copy. A Secondary that is alone may be the one that is behind.
+        // The peer has no good copy, so this node reads, unless it is a disconnected Secondary, which may be out of
+        // date.
         !is_secondary_of(Role::Unknown)
     };
     reads.then_some(if is_secondary_of(Role::Primary) { Side::Peer } else { Side::Here })
@@ -81,7 +82,7 @@ mod tests {
             ("WFConnection ro:Secondary/Unknown ds:UpToDate/DUnknown", "", false),
             ("Connected ro:Secondary/Primary ds:UpToDate/Diskless", "", true),
             ("Connected ro:Primary/Secondary ds:Diskless/UpToDate", "", false),
-            // The first node does it.
+            // With both nodes Secondary, the first node reads.
             ("Connected ro:Secondary/Secondary ds:UpToDate/UpToDate", "", false),
             ("Unconfigured", "", false),
         ] {

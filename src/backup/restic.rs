@@ -1,4 +1,4 @@
-//! restic, with a repository and what opens it.
+//! Runs restic with a repository and its credentials.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,11 +19,11 @@ use crate::pair::backup::config::COPY;
 #[derive(Clone)]
 pub struct Restic {
     variables: BTreeMap<String, String>,
-    /// The host name in its locks; `None` on a machine that is no node.
+    /// The host name that restic writes into its locks; `None` on a machine that is not a node.
     host: Option<String>,
 }
 
-/// What restic has said when it failed. It is shown as its cause and what to do.
+/// The output of a failed restic run. Displayed as the cause and what to do.
 #[derive(Debug)]
 pub(super) struct Failed(pub(super) Output);
 
@@ -39,7 +39,7 @@ impl std::fmt::Display for Failed {
 
 impl std::error::Error for Failed {}
 
-/// Whether that is an error of restic, and its words pass this test.
+/// Whether `error` comes from restic and its message passes `test`.
 pub(super) fn has_said(error: &anyhow::Error, test: impl Fn(&str) -> bool) -> bool {
     error.downcast_ref::<Failed>().is_some_and(|failed| test(&failed.0.errors()))
 }
@@ -49,24 +49,26 @@ pub(super) fn checked(output: Output) -> Result<Output> {
 }
 
 impl Restic {
-    /// A repository that is opened from some other machine, with restic's own variables for whatever is not given.
+    /// A repository that is opened from a machine other than a node. restic's own environment variables supply whatever
+    /// is not given.
     pub fn elsewhere(repository: &str, password_file: Option<&str>) -> Self {
         let variables = [("RESTIC_REPOSITORY", Some(repository)), ("RESTIC_PASSWORD_FILE", password_file)];
         let given = variables.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.to_owned())));
         Self { variables: given.collect(), host: None }
     }
 
-    /// One of the pair's.
+    /// Opens one of the pair's repositories.
     pub(super) fn open(which: Which) -> Result<Self> {
         Self::read("settings", which)?.context("there is no backup.copy; add it to the answers, and run hapair install")
     }
 
-    /// From a file in `/etc/hapair/backup`; `None` if that has no such repository.
+    /// Reads a repository's settings from a file in `/etc/hapair/backup`. Returns `None` if the file has no such
+    /// repository.
     pub(super) fn read(file: &str, which: Which) -> Result<Option<Self>> {
         let text = std::fs::read_to_string(format!("{ETC}/{file}"))
             .map_err(|why| anyhow!("{ETC}/{file}: {why}; run hapair install"))?;
-        // `unlock` takes a lock for dead if it has this host's name and its process is not here, and another pair may have a node of this
-        // name. So restic sees a name that no other machine has.
+        // `unlock` treats a lock as stale if it carries this host's name and its process does not exist here. Another
+        // pair may have a node with the same name, so restic is given a host name that no other machine has.
         let record = std::fs::read_to_string(note::path("record")).unwrap_or_default();
         let own = format!("{:x}", Sha256::digest(format!("{}\n{record}", host::install_id())));
         let host = Some(format!("{:.40}-{own:.16}", host::name()));
@@ -77,7 +79,7 @@ impl Restic {
         self.variables.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    /// For the commands that also read another repository.
+    /// Returns these settings plus `source` as the repository to read from, for commands that use two repositories.
     pub(super) fn reading(&self, source: &Self) -> Self {
         let mut variables = source.variables.clone();
         for name in ["REPOSITORY", "PASSWORD"] {
@@ -90,7 +92,8 @@ impl Restic {
         Self { variables, host: self.host.clone() }
     }
 
-    /// From 0.17 on, restic tries for a quarter of an hour before it reports an error; `patience` is in seconds.
+    /// Builds a restic process. `patience` is a timeout in seconds: from 0.17 on, restic retries for 15 minutes before
+    /// it reports an error.
     pub(super) fn process(&self, patience: Option<&str>, arguments: &[&str]) -> Process {
         let limit = patience.into_iter().flat_map(|seconds| ["timeout", seconds]);
         let variables = self.variables.iter().map(|(name, value)| (name.as_str(), value.as_str()));
@@ -98,7 +101,8 @@ impl Restic {
             return Process::new(limit.chain(["restic"]).chain(arguments.iter().copied())).env(variables);
         };
         let script = r#"hostname "$0" && PATH=/usr/local/lib/hapair/backup:$PATH exec restic "$@""#;
-        // restic's buffers grow with the processors that it uses, more threads than processors slow it down, and Go would let its heap double.
+        // Limit memory: restic's buffers grow with the processors that it uses, and by default Go lets the heap double.
+        // More threads than processors also slow restic down.
         let processors = if std::thread::available_parallelism().is_ok_and(|it| it.get() == 1) { "1" } else { "2" };
         let usual = [("RESTIC_CACHE_DIR", "/var/cache/hapair-backup"), ("GOMAXPROCS", processors), ("GOGC", "25")];
         Process::new(limit.chain(["unshare", "--uts", "sh", "-c", script, host]).chain(arguments.iter().copied()))
@@ -106,7 +110,7 @@ impl Restic {
             .env(usual)
     }
 
-    /// Becomes restic. The variable PATIENCE limits its time.
+    /// Replaces this process with restic. The environment variable `PATIENCE` sets a timeout.
     pub(super) fn take_over(&self, arguments: &[String]) -> Result<()> {
         let patience = std::env::var("PATIENCE").ok().filter(|seconds| !seconds.is_empty());
         Err(self
@@ -119,19 +123,20 @@ impl Restic {
         checked(self.process(None, arguments).output())
     }
 
-    /// A command for each of these snapshots. Without an id restic would take them all.
+    /// Runs a command on the snapshots `ids`. Does nothing if `ids` is empty, because restic would then apply the
+    /// command to all snapshots.
     pub(super) fn run_for(&self, arguments: &[&str], ids: &[&str]) -> Result<()> {
         ids.chunks(1000).try_for_each(|ids| self.run(&[&["--quiet"], arguments, ids].concat()).map(drop))
     }
 
-    /// Tries again for as long as somebody else has the repository to themselves.
+    /// Retries `attempt` for as long as somebody else has locked the repository exclusively.
     pub(super) fn patiently<T>(&self, mut attempt: impl FnMut() -> Result<T>) -> Result<T> {
         loop {
             match attempt() {
                 Err(error) if has_said(&error, diagnose::is_locked) => host::log("waiting: the repository is locked"),
                 result => return result,
             }
-            // Whoever holds it may have died.
+            // Remove stale locks, since the lock's holder may have died.
             checked(self.process(Some("60"), &["--quiet", "unlock"]).output())?;
             std::thread::sleep(Duration::from_secs(10));
         }
@@ -143,11 +148,11 @@ impl Restic {
         Ok(found.context("what was just saved is gone from the repository; try again")?.tree)
     }
 
-    /// All of hapair's snapshots. restic skips one that it can't read, and only warns; whoever relied on that list would take the rest of
-    /// that backup for rubbish.
+    /// Lists all of hapair's snapshots. Fails on any warning: restic skips an unreadable snapshot with only a warning,
+    /// and a caller would then treat the rest of that backup as garbage.
     pub(super) fn snapshots(&self) -> Result<Vec<Snapshot>> {
         let output = self.run(&[&["--no-lock"], &LIST[..]].concat())?;
-        // What a server says at the login is no warning.
+        // The server's login banner is not a warning.
         let errors = output.errors();
         if let Some(warning) =
             errors.lines().find(|line| !line.trim().is_empty() && !line.starts_with("subprocess ssh"))

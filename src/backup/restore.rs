@@ -1,4 +1,5 @@
-//! The job that writes a backup into a VM's own disks. A mirror is written through DRBD; files are replaced when all are complete.
+//! The job that writes a backup into a VM's own disks. A mirror is written through DRBD. Files are replaced only once
+//! all of them are complete.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -39,12 +40,13 @@ pub(super) fn run(job: &Job<'_>, arguments: &[String]) -> Result<String> {
     Ok("written".to_owned())
 }
 
-/// The pieces of a mirror's volume that may hold something else than zeros.
+/// Returns the pieces of a mirror's volume that may contain non-zero data.
 pub(super) fn used(vm: &str, number: &str, bytes: u64) -> PieceSet {
     allocated(vm, number, bytes).unwrap_or_else(|| PieceSet::all(bytes))
 }
 
-/// What is allocated below a mirror. Elsewhere the peer's copy has zeros too, or gets them with its resync.
+/// Returns the allocated pieces of a mirror's local backing volume. In all other pieces, the peer's copy has zeros too,
+/// or gets them with its resync.
 fn allocated(vm: &str, number: &str, bytes: u64) -> Option<PieceSet> {
     let volume = format!("{}/{number}", mirror(vm));
     let is_good = host::run(&["drbdadm", "dstate", &volume]).ok()?.starts_with("UpToDate/");
@@ -66,7 +68,7 @@ fn write_beside(job: &Job<'_>, transfer: &Transfer) -> Result<()> {
         || target.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| File::create(&new)?.set_len(bytes));
     create().with_context(|| format!("{new} can't be created"))?;
     fetch::run(job, transfer, &new, &PieceSet::none(transfer.bytes))?;
-    // As the step vms does.
+    // Set the same attribute as the step `vms` does.
     if is_disk && job.host.pair.hypervisor == "kvm" {
         host::run(&["chattr", "+S", &new]).with_context(|| format!("{new} can't be given the attribute S"))?;
     }
@@ -76,7 +78,7 @@ fn write_beside(job: &Job<'_>, transfer: &Transfer) -> Result<()> {
 /// Makes the mirror writable, until [`demote`] or the job's end.
 pub(super) fn promote(job: &Job<'_>) -> Result<()> {
     let (vm, mirror) = (job.vm, mirror(job.vm));
-    // Else the job's end would demote a mirror that somebody else has promoted.
+    // Otherwise the job's cleanup would demote a mirror that somebody else has promoted.
     ensure!(
         !host::run(&["drbdadm", "role", &mirror])?.contains("Primary"),
         "the mirror of {vm} is in use; stop it: hapair vm stop {vm}"
@@ -86,11 +88,11 @@ pub(super) fn promote(job: &Job<'_>) -> Result<()> {
     Ok(())
 }
 
-/// If this job has promoted the mirror.
+/// Demotes the mirror if this job has promoted it.
 pub(super) fn demote(job: &Job<'_>) -> Result<()> {
     let (mark, mirror) = (job.file("promoted"), mirror(job.vm));
     let mut attempts = 0..60;
-    // udev still scans the device after a write.
+    // Retry, because udev keeps the device open while it scans it after a write.
     while mark.exists() && host::run(&["drbdadm", "secondary", &mirror]).is_err() {
         ensure!(attempts.next().is_some(), "{mirror} stays Primary: something has it open");
         std::thread::sleep(Duration::from_secs(1));

@@ -1,4 +1,4 @@
-//! Which backups expire. Days, weeks and months are those of this machine's clock.
+//! Decides which backups expire. Days, weeks and months follow this machine's clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,40 +8,42 @@ use super::host::DAY;
 use crate::pair::backup::catalog::{Snapshot, is_future};
 use crate::pair::vm_id;
 
-/// What is kept of each VM.
+/// The retention rules, which apply to each VM separately.
 #[derive(Debug, Clone, Default)]
 pub struct Policy {
-    /// So many of the latest backups, and the last one of so many days, weeks and months.
+    /// How many of the latest, daily, weekly and monthly backups to keep, in this order. Of each period, the last
+    /// backup is kept.
     pub keep: [u16; 4],
-    /// All of so many days.
+    /// All backups younger than this many days are kept.
     pub within_days: u16,
-    /// The backups with these short ids.
+    /// The backups with these short ids are always kept.
     pub needed: Vec<String>,
 }
 
 /// The snapshots to remove.
 #[derive(Debug, Default)]
 pub struct Expired<'a> {
-    /// These go first, so that no backup is listed whose volumes are gone.
+    /// Removed first, so that no backup is listed whose volumes are gone.
     pub manifests: Vec<&'a Snapshot>,
-    /// Theirs, and those of backups that were cut off.
+    /// The volumes of the expired backups, and those of interrupted backups.
     pub volumes: Vec<&'a Snapshot>,
 }
 
-/// The backups of one VM of one install. A later VM of the same name has a series of its own.
+/// Returns the key of a snapshot's series: the backups of one VM of one install. A later VM of the same name has its
+/// own series.
 fn series(snapshot: &Snapshot) -> [&str; 4] {
     let [install, name, id] = ["install", "vm", vm_id::TAG].map(|key| snapshot.tag(key).unwrap_or_default());
     [&snapshot.cluster, install, name, id]
 }
 
 impl Policy {
-    /// Judges the snapshots for which `is_own` holds.
+    /// Evaluates the snapshots for which `is_own` holds, and returns the expired ones.
     pub fn apply<'a>(&self, all: &'a [Snapshot], is_own: impl Fn(&Snapshot) -> bool, now: &Zoned) -> Expired<'a> {
         let age = |snapshot: &Snapshot| now.timestamp().as_second() - snapshot.taken().as_second();
         let (manifests, volumes): (Vec<_>, Vec<_>) = all.iter().partition(|it| it.is_manifest());
         let has_volumes: BTreeSet<_> = volumes.iter().map(|it| it.run()).collect();
         let mut of_series = BTreeMap::<_, Vec<&Snapshot>>::new();
-        // A backup from the future would push out all real ones.
+        // Ignore backups dated in the future, which would push out all real backups.
         for manifest in manifests.iter().filter(|it| is_own(it) && !is_future(it.taken(), now.timestamp())) {
             of_series.entry(series(manifest)).or_default().push(manifest);
         }
@@ -60,7 +62,7 @@ impl Policy {
                 ];
                 let mut stays = age(backup) < i64::from(self.within_days) * DAY
                     || self.needed.iter().any(|id| backup.id.starts_with(id));
-                // One that can't be restored takes the place of no other.
+                // A backup without volumes can't be restored, so it does not count towards any rule.
                 for rule in (0..4).filter(|_| has_volumes.contains(&backup.run())) {
                     if left[rule] > 0 && last_periods[rule].replace(periods[rule]) != Some(periods[rule]) {
                         left[rule] -= 1;
@@ -74,7 +76,7 @@ impl Policy {
         let gone: BTreeSet<_> = expired.manifests.iter().map(|it| it.run()).collect();
         let stays: BTreeSet<_> =
             manifests.iter().filter(|it| !removed.contains(it.id.as_str())).map(|it| it.run()).collect();
-        // The manifest of a long backup may be a moment away, but not once there is a later backup.
+        // Volumes without a manifest may belong to a long backup that is about to finish, unless a later backup exists.
         let is_rubbish = |volume: &Snapshot| {
             let is_replaced = of_series.get(&series(volume)).is_some_and(|backups| backups[0].taken() > volume.time);
             is_own(volume) && age(volume) > if is_replaced { 2 * DAY } else { 30 * DAY }
@@ -96,8 +98,9 @@ mod tests {
         "2026-03-04T12:00:00Z".parse::<jiff::Timestamp>().unwrap().to_zoned(jiff::tz::TimeZone::UTC)
     }
 
-    /// Each word is a backup of so many hours ago: `m` after it has only a manifest, `v` only volumes, `o` is of another install, `n` of a
-    /// later VM of the same name. Returns the words of the manifests and of the volumes that expire.
+    /// Each word is a backup, given as its age in hours. The suffix `m` means only a manifest, `v` only volumes, `o`
+    /// another install, and `n` a later VM of the same name. Returns the words of the manifests and of the volumes that
+    /// expire.
     fn expired(policy: &Policy, backups: &str) -> [String; 2] {
         let mut all = Vec::new();
         for word in backups.split(' ') {

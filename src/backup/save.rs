@@ -1,4 +1,5 @@
-//! The job that backs up a VM: one snapshot of restic with all its volumes, and then one with the manifest.
+//! The job that backs up a VM: one restic snapshot with all of the VM's volumes, and then a second one with the
+//! manifest.
 
 mod folders;
 
@@ -31,25 +32,26 @@ use crate::pair::backup::manifest::{Manifest, Volume};
 use crate::pair::vm_id;
 use crate::run::config::store::Replica;
 
-/// After this time all data is read again, so that no mistake of the pool's tools would last.
+/// After this time, all data is read again, so that an error of the thin pool's tools can't persist in the backups.
 const TRUSTED_FOR: i64 = 30 * DAY;
 
 /// A snapshot with the dates of its pieces.
 struct Source {
     taken: Taken,
     dates: Dates,
-    /// Its thin volume and its allocated sectors, if the next backup can be compared with it.
+    /// The snapshot's thin volume and its allocated sectors, if the next backup can be compared with it.
     thin: Option<(Thin, u64)>,
 }
 
-/// Its result is the backup's id, and how the guest was.
+/// Backs up a VM. The job's result is the backup's id and the guest's state during the snapshot.
 pub(super) fn run(job: &Job<'_>) -> Result<()> {
     let (vm, restic) = (Vm::read(job.vm)?, Restic::open(Which::First)?);
     let is_half_written = ["restore", "rollback"]
         .iter()
         .any(|work| note::read(&format!("{work}-{}", job.vm)).split(' ').any(|word| word == "begun"));
     ensure!(!is_half_written, "its disks are half restored; see hapair status");
-    // The login to the peer takes as long as the snapshots, and only restic has to wait for it.
+    // Take the lock in the background: logging in to the peer takes as long as the snapshots, and only restic has to
+    // wait for it.
     let host = job.host.clone();
     let busy = std::thread::spawn(move || busy::keep_from_pruning(&host, busy::BACKUP));
     let replica = std::thread::spawn(|| Local::new().exec(&Replica::read(false)));
@@ -93,7 +95,7 @@ pub(super) fn run(job: &Job<'_>) -> Result<()> {
     };
     let (volumes, tree) = (sources.iter().map(volume).collect::<Vec<_>>(), restic.tree(&snapshot)?);
     let manifest = Manifest::text(&vm.description, &vm::names(), &volumes, &tree, &config);
-    // What no restore would accept must not be reported as done.
+    // A backup that no restore would accept must not be reported as done.
     Manifest::parse(&manifest)
         .map_err(|why| anyhow::anyhow!("it could not be restored: {why:#}; run hapair install"))?;
     let bytes: u64 = sources.iter().map(|it| it.taken.bytes).sum();
@@ -118,7 +120,8 @@ pub(super) fn run(job: &Job<'_>) -> Result<()> {
     Ok(())
 }
 
-/// In any doubt, every piece counts as changed; and if the pool can't be asked at all, as allocated.
+/// Determines the dates of a snapshot's pieces. In case of doubt, every piece counts as changed. If the pool can't be
+/// queried at all, every piece also counts as allocated.
 fn source(taken: Taken, pool: &[Thin], base: Option<&Base>, date: u32) -> Result<Source> {
     let Some(own) = pool.iter().find(|volume| thin::path(&volume.name) == taken.path) else {
         let dates = Dates::new(&PieceSet::of_file(&File::open(&taken.path)?, taken.bytes), None, date);
@@ -152,7 +155,8 @@ fn source(taken: Taken, pool: &[Thin], base: Option<&Base>, date: u32) -> Result
     )
 }
 
-/// restic ends with 3 when the parent lacks data that it has then read again.
+/// Whether restic failed because of the parent backup. restic exits with 3 when the parent lacks data, which it has
+/// then read again.
 fn is_about_parent(error: &anyhow::Error) -> bool {
     let words = ["no matching ID", "invalid id", "parent snapshot", "failed to load snapshot"];
     error.downcast_ref::<Failed>().is_some_and(|failed| failed.0.code == 3)
@@ -177,7 +181,8 @@ fn store_volumes(
     let names: Vec<String> = disks.iter().map(|disk| disk.name.clone()).collect();
     let folder = job.file("view");
     let view = View::mount(Folders { disks, read: Arc::clone(&job.done) }, &folder)?;
-    // With part of an id, restic looks for it; with a whole one that is missing, some releases try for a long time.
+    // Pass only a prefix of the id, which restic looks up. Given a full id that is missing, some releases retry for a
+    // long time.
     let parent = base.map_or_else(|| "--force".to_owned(), |base| format!("--parent={:.16}", base.parent));
     let arguments: Vec<&str> =
         ["--ignore-inode", &parent, "--tag", tags].into_iter().chain(names.iter().map(String::as_str)).collect();
@@ -189,7 +194,7 @@ fn store_volumes(
     summary.checked(expected)
 }
 
-/// Beside the manifest are the pair's answers, without their secrets.
+/// Stores the manifest, together with the pair's answers without their secrets.
 fn store_manifest(job: &Job<'_>, restic: &Restic, replica: &Replica, manifest: &str, tags: &str) -> Result<String> {
     let answers = replica.head().map(|revision| ("answers.yaml".to_owned(), revision.document().redacted()));
     let files: Vec<_> = [(format!("{}.manifest", job.vm), manifest.to_owned())].into_iter().chain(answers).collect();
@@ -213,7 +218,7 @@ struct Summary {
 }
 
 impl Summary {
-    /// The snapshot's id, if it has so many files and bytes.
+    /// Returns the snapshot's id if the snapshot has the `expected` numbers of files and bytes.
     fn checked(self, expected: (u64, u64)) -> Result<String> {
         let saved = (self.files_new + self.files_changed + self.files_unmodified, self.total_bytes_processed);
         ensure!(
@@ -230,9 +235,9 @@ impl Summary {
 
 fn store(job: &Job<'_>, restic: &Restic, folder: &Path, arguments: &[&str], view: Option<&View>) -> Result<Summary> {
     let arguments = [&["backup", "--json", "--host", &job.host.pair.cluster], arguments].concat();
-    // A line every few seconds, at which a read that has failed is noticed.
+    // Have restic print a line every few seconds. At each line, the loop below checks for a failed read.
     let progress = ("RESTIC_PROGRESS_FPS", "0.3");
-    // Collecting garbage early is worth its time only near the job's limit.
+    // Early garbage collection is worth its cost only near the job's memory limit.
     let limit = format!("{}MiB", job.host.memory_mib() * 3 / 5);
     let variables = [progress, ("GOGC", "100"), ("GOMEMLIMIT", &limit)];
     let mut process = restic.process(None, &arguments).env(variables).folder(folder).start()?;

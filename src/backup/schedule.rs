@@ -1,4 +1,4 @@
-//! What the timer does every hour, so that whatever has failed or was missed is made up for.
+//! The timer's hourly work. Running every hour makes up for anything that has failed or was missed.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -29,7 +29,7 @@ pub(super) fn run(host: &Host) {
     }
 }
 
-/// Removes what a power cut has left, and what belongs to VMs that are gone.
+/// Removes the leftovers of a power failure, and everything that belongs to removed VMs.
 fn tidy(host: &Host) -> Result<()> {
     for vm in note::names("scratch-") {
         let (job, _alone) = (Job::of(host, &vm), busy::exclusive(&format!("{vm}.lock"))?);
@@ -49,7 +49,7 @@ fn tidy(host: &Host) -> Result<()> {
     if host.pair.mount.is_none() { base::sweep() } else { Ok(()) }
 }
 
-/// When a backup was due the last time.
+/// Returns the most recent time at which a backup was due.
 fn last_due(schedule: Schedule, (hour, minute): (u16, u16), now: &Zoned) -> Option<i64> {
     let on_day = |back: i32| {
         let day = now.date().checked_sub(back.days()).ok()?;
@@ -72,7 +72,7 @@ fn is_older(note: &str, seconds: i64) -> bool {
 fn back_up(host: &Host) -> Result<()> {
     let (now, mut has_waited) = (Zoned::now(), false);
     let mut tried = BTreeSet::new();
-    // Twice: a VM that was moving at first may have come to rest while the others were saved.
+    // Go through the VMs twice: a VM that was migrating at first may have settled while the others were backed up.
     for name in vm::names().into_iter().chain(vm::names()) {
         let (Ok(vm), job) = (Vm::read(&name), Job::of(host, &name)) else { continue };
         let Some(due) = last_due(vm.schedule.unwrap_or(host.pair.schedule), host.pair.at, &now) else { continue };
@@ -97,7 +97,7 @@ fn back_up(host: &Host) -> Result<()> {
     Ok(())
 }
 
-/// Whether a backup on this node has failed, for another reason than a full repository.
+/// Whether a backup on this node has failed for a reason other than a full repository.
 pub(super) fn has_failed() -> bool {
     note::names("backup-failed-")
         .iter()
@@ -109,7 +109,8 @@ fn unpruned_for() -> i64 {
     note::time(PRUNED).or_else(host::connected_since).map_or(0, |time| host::now() - time)
 }
 
-/// The next attempt at a backup that was cut off goes on from what it has uploaded, unless a prune removes that.
+/// Whether a prune may run. After a failed backup, the prune is postponed for up to a week, because it would remove the
+/// uploaded data that the next attempt can reuse.
 fn may_prune(host: &Host) -> bool {
     !host.pair.append_only && (unpruned_for() > 7 * DAY || !(has_failed() || host.ask_peer(&["has_failed"]).ok()))
 }
@@ -118,12 +119,13 @@ fn is_prune_overdue(host: &Host) -> bool {
     unpruned_for() > 2 * DAY && may_prune(host)
 }
 
-/// If both nodes are always at some backup, no prune ever gets its turn. So both start no new one until it has.
+/// Holds back new backups until a prune has run. Otherwise a prune would never get its turn on a pair whose nodes are
+/// always busy with backups.
 fn wait_for_prune(host: &Host) {
     let began = Instant::now();
     while unpruned_for() > 2 * DAY && began.elapsed() < Duration::from_secs(6 * 3600) {
         match prune::own(host) {
-            // At different times, or each would always see the other's lock.
+            // The nodes retry at different intervals. Otherwise each would always see the other's lock.
             Err(error) if error.downcast_ref::<Busy>().is_some_and(|busy| busy.0 != busy::READ) => {
                 std::thread::sleep(Duration::from_secs(if host.is_first { 20 } else { 33 }));
             }
@@ -137,13 +139,13 @@ fn prune_daily(host: &Host) -> Result<()> {
     if is_older(PRUNED, DAILY) && may_prune(host) { prune::own(host) } else { Ok(()) }
 }
 
-/// Counts each VM's backups for `hapair status`, and gives up the snapshots whose backup has expired.
+/// Counts each VM's backups for `hapair status`, and discards the bases whose backup has expired.
 fn take_stock(host: &Host) -> Result<()> {
     const NOTE: &str = "backup-counted";
     if !is_older(NOTE, DAILY) && note::time(NOTE) > note::time(PRUNED) {
         return Ok(());
     }
-    // Before the list, which a later base would not be in.
+    // Read the bases before listing the snapshots, because a newer base would be missing from that list.
     let bases: Vec<(String, Option<Base>)> = base::vms().into_iter().map(|vm| (vm.clone(), Base::read(&vm))).collect();
     let (now, all, is_own) = (host::now(), Restic::open(Which::First)?.snapshots()?, prune::owner(host));
     for vm in vm::names() {
@@ -167,7 +169,8 @@ fn take_stock(host: &Host) -> Result<()> {
     note::write(NOTE, &now.to_string())
 }
 
-/// The copy and the tests may take days, so each gets a unit of its own. They are the first node's work while that answers.
+/// Starts the copy, the check and the test boots. They may take days, so each gets its own unit. The first node runs
+/// them as long as it is reachable.
 fn start_long_work(host: &Host) -> Result<()> {
     if !host.is_first && host.ask_peer(&["install_id"]).ok() {
         return Ok(());
@@ -183,7 +186,8 @@ fn start_long_work(host: &Host) -> Result<()> {
     {
         start(&["copy"])?;
     }
-    // In the hours after `backup.at`, which the user has chosen as quiet. What fails is tried again the next night.
+    // Run the tests only in the hours after `backup.at`, which the user has chosen as a quiet time. A failed test is
+    // retried the next night.
     let is_night = last_due(Schedule::Daily, host.pair.at, &Zoned::now()).is_some_and(|at| host::now() - at < 6 * 3600);
     let Some(period) =
         host.pair.verify.days().filter(|_| is_night && latest.is_some()).map(|days| (days - 1) * DAY + DAILY)
@@ -201,7 +205,7 @@ fn start_long_work(host: &Host) -> Result<()> {
             && note::time(&format!("backup-done-{vm}")).is_some()
             && ["booted", "unconfirmed"].iter().all(|result| is_older(&format!("backup-{result}-{vm}"), period))
     };
-    // Whichever has waited longest, so that some that fail keep no other from its turn.
+    // Pick the VM that has waited longest, so that failing VMs don't starve the others.
     let next = vms.iter().filter(is_due).min_by_key(|vm| note::time(&format!("backup-tested-{vm}")));
     match next.filter(|_| {
         host.is_first && host.pair.hypervisor != "stand-in" && !host::is_active("hapair-backup-test-boot.service")

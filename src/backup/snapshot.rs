@@ -1,4 +1,4 @@
-//! Snapshots of all volumes of a VM, at one moment.
+//! Takes snapshots of all volumes of a VM at the same moment.
 
 use std::fs;
 use std::path::Path;
@@ -17,11 +17,11 @@ use crate::plan::variables::UEFI_VOLUME;
 pub(super) struct Taken {
     pub(super) number: u32,
     pub(super) path: String,
-    /// Without DRBD's metadata.
+    /// The volume's size, without DRBD's metadata.
     pub(super) bytes: u64,
 }
 
-/// Also returns how the guest was: `frozen`, `running` or `off`.
+/// Takes the snapshots. Also returns the guest's state at that moment: `frozen`, `running` or `off`.
 pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<Taken>, &'static str)> {
     let (host, name) = (job.host, job.vm);
     let side =
@@ -33,7 +33,7 @@ pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<Taken>, &'s
         }
         Some(_) => job.file(&format!("volume.{}", volume.number)).display().to_string(),
     };
-    // Those of the last backup stay only as long as its base names them.
+    // Record the previous backup's snapshots as temporary too: they stay only as long as the base refers to them.
     let earlier = base::snapshots(name).into_iter().map(|name| thin::path(&name));
     job.temporary(&vm.volumes.iter().map(path).chain(earlier).collect::<Vec<_>>())?;
 
@@ -67,7 +67,7 @@ pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<Taken>, &'s
         !is_held || host::now() - began < LONGEST_HOLD,
         "the snapshots have taken more than a minute; try again when {here} is less busy"
     );
-    // Windows ends a freeze after ten seconds, and says so only at the thaw.
+    // Windows ends a freeze after ten seconds, and reports that only at the thaw.
     let has_lasted = release_guest(job).inspect_err(|error| host::log(&format!("{error:#}"))).is_ok();
     let guest = match condition.trim_end_matches(HELD) {
         "" => "off",
@@ -80,7 +80,8 @@ pub(super) fn take(job: &Job<'_>, vm: &Vm, run: &str) -> Result<(Vec<Taken>, &'s
 fn of_mirror(volume: &Volume, minor: u32, path: &str) -> Result<u64> {
     let sectors: u64 = fs::read_to_string(format!("/sys/block/drbd{minor}/size"))?.trim().parse()?;
     let (name, source) = (thin::name_of(path).unwrap_or_default(), volume.source.trim_start_matches("/dev/"));
-    // Active now, and not again after a boot. The guest may be waiting, and its pool is monitored already.
+    // Activate the snapshot for this boot only. Skip monitoring: the guest may be waiting, and the pool is already
+    // monitored.
     let options = ["-q", "--snapshot", "--ignoreactivationskip", "--ignoremonitoring", "--permission", "r", "--name"];
     host::run(&[&["lvcreate"], &options[..], &[name, source]].concat())
         .with_context(|| format!("no snapshot of {}", volume.source))?;
@@ -97,7 +98,7 @@ fn of_file(volume: &Volume, path: &str, is_shared: bool) -> Result<Option<u64>> 
     Ok(Some(fs::metadata(path)?.len()))
 }
 
-/// Lets the guest go on, on the node that this job has asked to hold it.
+/// Resumes the guest, on the node that this job has asked to quiesce it.
 pub(super) fn release_guest(job: &Job<'_>) -> Result<()> {
     let Ok(holder) = fs::read_to_string(job.file("holder")) else { return Ok(()) };
     if holder.trim() == "peer" {

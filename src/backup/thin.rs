@@ -1,4 +1,4 @@
-//! The thin pool: its volumes, and what its metadata says of their blocks.
+//! The thin pool: its volumes, and what its metadata says about their blocks.
 
 use std::io::BufRead;
 use std::path::Path;
@@ -16,7 +16,7 @@ use crate::pair::lvm::{GROUP, POOL, usage};
 #[derive(Debug, Clone)]
 pub(super) struct Thin {
     pub(super) name: String,
-    /// Its number in the pool, which a later volume may get again.
+    /// The volume's thin id in the pool, which a later volume may reuse.
     id: String,
     pub(super) uuid: String,
 }
@@ -38,13 +38,13 @@ pub(super) fn volumes() -> Result<Vec<Thin>> {
     Ok(text.lines().filter_map(volume).collect())
 }
 
-/// Removes a volume, if it is there.
+/// Removes a volume, if it exists.
 pub(super) fn remove(name: &str) -> Result<()> {
     let mut attempts = 1..5;
     loop {
         match host::run(&["lvremove", "-q", "-y", &format!("{GROUP}/{name}")]) {
             Err(error) if error.to_string().contains("Failed to find logical volume") => return Ok(()),
-            // udev may still have it open.
+            // udev may still have the volume open.
             Err(_) if attempts.next().is_some() => std::thread::sleep(Duration::from_secs(2)),
             result => return result.map(drop),
         }
@@ -55,24 +55,25 @@ fn pool() -> String {
     format!("{GROUP}-{POOL}-tpool")
 }
 
-/// Of the pool's data or its metadata, whichever is fuller. A pool that has failed counts as empty: using it gives the better error.
+/// Returns the usage of the pool's data or metadata, whichever is fuller. A failed pool counts as empty, because trying
+/// to use it gives a better error.
 pub(super) fn percent_used() -> u64 {
     usage::parse(&Process::new(["dmsetup", "status", &pool()]).output()).map_or(0, |room| room.data.max(room.metadata))
 }
 
-/// The blocks of a volume beside those of an earlier one.
+/// The result of comparing a volume's blocks with those of an earlier volume.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Difference {
-    /// Of the later one.
+    /// The allocated pieces of the later volume.
     pub(super) allocated: PieceSet,
-    /// Where the two don't share their blocks. What they share is equal, whatever their history.
+    /// The pieces in which the two volumes don't share their blocks. Shared blocks are equal, whatever their history.
     pub(super) changed: PieceSet,
-    /// The allocated sectors of the earlier one, and of the later.
+    /// The allocated sectors of the earlier and of the later volume.
     pub(super) sectors: [u64; 2],
 }
 
-/// Compares the first so many bytes of an active volume with an earlier one, or with itself. thin_delta has had bugs, so its ranges have
-/// to add up to what the kernel has counted.
+/// Compares the first `bytes` bytes of an active volume with an earlier volume, or with itself. `thin_delta` has had
+/// bugs, so its ranges must add up to the kernel's count.
 pub(super) fn compare(earlier: &Thin, later: &Thin, bytes: u64) -> Result<Difference> {
     let status = host::run(&["dmsetup", "status", &format!("{GROUP}-{}", later.name.replace('-', "--"))])?;
     let counted: u64 = status
@@ -82,7 +83,7 @@ pub(super) fn compare(earlier: &Thin, later: &Thin, bytes: u64) -> Result<Differ
         .with_context(|| format!("dmsetup says {status}"))?;
     let _alone = busy::exclusive("metadata.lock")?;
     std::fs::write(reserved(), "")?;
-    // A pool has one such snapshot, and a crash may have left it.
+    // A pool can have only one metadata snapshot, and a crash may have left one behind.
     message("reserve_metadata_snap")
         .or_else(|_| message("release_metadata_snap").and_then(|()| message("reserve_metadata_snap")))?;
     let read = || {
@@ -101,7 +102,7 @@ pub(super) fn compare(earlier: &Thin, later: &Thin, bytes: u64) -> Result<Differ
     Ok(found)
 }
 
-/// Exists while the snapshot of the metadata is ours.
+/// The path of a file that exists while hapair holds the pool's metadata snapshot.
 fn reserved() -> String {
     format!("{RUN}/metadata.reserved")
 }
@@ -115,13 +116,13 @@ fn release() -> Result<()> {
     message("release_metadata_snap")
 }
 
-/// After a job that was killed: that snapshot would keep old blocks of the metadata.
+/// Releases a metadata snapshot that a killed job has left, because it would pin old metadata blocks.
 pub(super) fn release_metadata() -> Result<()> {
     let _alone = busy::exclusive("metadata.lock")?;
     if Path::new(&reserved()).exists() { release() } else { Ok(()) }
 }
 
-/// Line by line, since a disk of some TiB may have millions.
+/// Parses the output of `thin_delta` line by line, since a disk of a few TiB may produce millions of lines.
 fn parse(text: &mut impl BufRead, bytes: u64) -> Result<Difference> {
     let mut found = Difference { allocated: PieceSet::none(bytes), changed: PieceSet::none(bytes), sectors: [0; 2] };
     let mut block_sectors = None;

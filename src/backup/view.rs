@@ -1,5 +1,5 @@
-//! A read-only file system that this process serves. restic reads only files, and libguestfs only whole disks; so each is shown what it
-//! needs, and nothing has to be copied first.
+//! A read-only FUSE file system that this process serves. restic reads only files, and libguestfs only whole disks. The
+//! file system presents the data in the form that each needs, so nothing has to be copied first.
 
 use std::ffi::OsStr;
 use std::io;
@@ -20,7 +20,7 @@ use super::pieces::index;
 /// The inode of the top folder.
 pub(super) const ROOT: u64 = 1;
 
-/// Nothing changes while it is mounted.
+/// How long the kernel may cache attributes. Nothing changes while the file system is mounted.
 const VALID: Duration = Duration::from_secs(3600);
 
 /// The files and folders, by their inodes.
@@ -31,11 +31,11 @@ pub(super) trait Content: Send + Sync + 'static {
     /// The inodes in a folder, in the same order each time.
     fn list(&self, folder: u64) -> Vec<u64>;
     fn name(&self, inode: u64) -> String;
-    /// Fills the buffer, which does not reach beyond the file.
+    /// Fills `buffer`, which never extends beyond the end of the file.
     fn read(&self, inode: u64, offset: u64, buffer: &mut [u8]) -> io::Result<()>;
 }
 
-/// It is unmounted when this is dropped.
+/// A mounted file system, which is unmounted on drop.
 pub(super) struct View {
     session: Option<BackgroundSession>,
     folder: PathBuf,
@@ -59,7 +59,7 @@ impl View {
         Ok(Self { session: Some(session), folder: folder.to_owned(), failure })
     }
 
-    /// The first read that has failed.
+    /// Returns the error of the first failed read.
     pub(super) fn failure(&self) -> Option<&str> {
         self.failure.get().map(String::as_str)
     }
@@ -72,7 +72,7 @@ impl Drop for View {
     }
 }
 
-/// After the process that served it was killed.
+/// Unmounts a view whose serving process was killed.
 pub(super) fn unmount(folder: &Path) -> Result<()> {
     match std::fs::remove_dir(folder) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -85,7 +85,7 @@ pub(super) fn unmount(folder: &Path) -> Result<()> {
 struct Server<C> {
     content: C,
     failure: Arc<OnceLock<String>>,
-    /// Fresh memory for each read would cost more than the read.
+    /// Reused, because allocating memory for each read would cost more than the read.
     buffer: Mutex<Vec<u8>>,
 }
 
@@ -130,7 +130,7 @@ impl<C: Content> Filesystem for Server<C> {
         reply.attr(&VALID, &self.attributes(inode.0));
     }
 
-    /// Past the cache, where it would push out what the node needs.
+    /// Uses direct I/O, so that the data does not evict what the node needs from the page cache.
     fn open(&self, _: &Request, _: INodeNo, _: OpenFlags, _: bool, reply: ReplyOpen) {
         reply.opened(FileHandle(0), FopenFlags::FOPEN_DIRECT_IO);
     }
@@ -158,7 +158,7 @@ impl<C: Content> Filesystem for Server<C> {
         }
     }
 
-    /// With the attributes, which the kernel would otherwise ask for one by one.
+    /// Lists a folder together with its entries' attributes, which the kernel would otherwise request one by one.
     fn readdirplus(&self, _: &Request, folder: INodeNo, _: FileHandle, offset: u64, mut reply: ReplyDirectoryPlus) {
         for (next, inode) in (1..).zip(self.content.list(folder.0)).skip(index(offset)) {
             let name = self.content.name(inode);

@@ -1,4 +1,4 @@
-//! What `install` has written down about a VM, in `/etc/hapair/backup/vms`: see `templates/backup/vm.tera`.
+//! The backup settings that `install` writes for each VM to `/etc/hapair/backup/vms`: see `templates/backup/vm.tera`.
 
 use anyhow::{Context as _, Result};
 
@@ -10,11 +10,11 @@ use crate::pair::vm_id::{RECORD, VmId};
 #[derive(Debug, Clone)]
 pub(super) struct Vm {
     pub(super) name: String,
-    /// JSON, for the manifest.
+    /// The VM's description as JSON, for the manifest.
     pub(super) description: String,
-    /// The file with its definition.
+    /// The path of the VM's definition file.
     pub(super) config: String,
-    /// `None`: like the others.
+    /// The VM's own schedule; `None` if it follows the pair's schedule.
     pub(super) schedule: Option<Schedule>,
     pub(super) volumes: Vec<Volume>,
 }
@@ -22,18 +22,18 @@ pub(super) struct Vm {
 #[derive(Debug, Clone)]
 pub(super) struct Volume {
     pub(super) number: u32,
-    /// The thin volume below its mirror, or its file.
+    /// The thin volume that backs the mirror, or the volume's file.
     pub(super) source: String,
-    /// That of its DRBD device.
+    /// The DRBD minor number.
     pub(super) minor: Option<u32>,
 }
 
-/// All that are backed up.
+/// Returns the names of all VMs that are backed up.
 pub(super) fn names() -> Vec<String> {
     host::names_in(&format!("{ETC}/vms"), "")
 }
 
-/// The id of the VM that has this name now.
+/// Returns the id of the VM that currently has this name.
 pub(super) fn id(name: &str) -> VmId {
     VmId::parse(&note::read(&format!("{RECORD}{name}")))
 }

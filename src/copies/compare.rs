@@ -1,4 +1,4 @@
-//! Finds the blocks that differ while the guests go on writing, and records them.
+//! Finds and records the blocks that differ between the copies, while the guests keep writing.
 
 use std::ops::{ControlFlow, Range};
 use std::thread::sleep;
@@ -17,11 +17,11 @@ use crate::node::At;
 use crate::node::process::Process;
 use crate::pair::copies::{BLOCK, Comparison};
 
-/// Bytes that are read at once; a guest's request may have to wait for them.
+/// The number of bytes read at once. A guest's request may have to wait for such a read.
 const CHUNK: u64 = 2 << 20;
-/// DRBD gives up a peer that needs longer for a write.
+/// DRBD disconnects a peer that takes longer than this for a write.
 const LONGEST_WRITE: Duration = Duration::from_secs(70);
-/// The record is written whole, so not more often than this.
+/// The minimum time between two updates of the record, each of which rewrites the whole record.
 const RECORD_INTERVAL: Duration = Duration::from_secs(30);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -75,7 +75,7 @@ pub(super) fn run(mirror: &Mirror, extent: Extent, connect: &dyn Fn() -> Result<
     scanned
 }
 
-/// Records blocks. If there are too many, a VM's whole copies are kept as snapshots.
+/// Records differing blocks. If there are too many to record, both copies of a VM's disks are preserved as snapshots.
 fn keep(
     sides: &mut Sides,
     mirror: &Mirror,
@@ -90,7 +90,7 @@ fn keep(
         note(&mut record.state);
         for at in At::BOTH.into_iter().filter(|_| record.state.is_partial && !was_partial && mirror.vm().is_some()) {
             let label = format!("differs-{}-{}", record.state.revision, at.index() + 1);
-            // A failing disk may take none, and the finding must be recorded all the same.
+            // A snapshot may fail on a failing disk, and the finding must be recorded anyway.
             if let Err(why) = sides.tell_one(at, &Request::Snapshot(label)) {
                 log(&format!("no snapshot of {}: {why:#}", mirror.resource));
             }
@@ -99,7 +99,8 @@ fn keep(
     })
 }
 
-/// Calls `found` after each chunk of these devices, with its blocks that differ.
+/// Compares `ranges`, each on the device with the given minor number. Calls `found` after each chunk, with the chunk's
+/// differing blocks.
 pub(super) fn scan(
     sides: &mut Sides,
     ranges: &[(u32, Range<u64>)],
@@ -116,7 +117,7 @@ pub(super) fn scan(
             if found(sides, blocks)?.is_break() {
                 return Ok(());
             }
-            // While guests use the disks, they have them to themselves three quarters of the time.
+            // While guests use the disks, leave the disks to them for three quarters of the time.
             if gives_way && std::mem::replace(&mut counters, mirror::proc()?) != counters {
                 sleep(3 * took.min(Duration::from_secs(1)));
             }
@@ -129,7 +130,7 @@ fn steps(range: &Range<u64>, length: u64) -> impl Iterator<Item = u64> {
     (0..range.end.saturating_sub(range.start).div_ceil(length)).map(move |index| range.start + index * length)
 }
 
-/// The offsets at which so many bytes differ, or can't be read.
+/// Returns the offsets at which the next `length` bytes differ between the nodes, or can't be read.
 fn unequal(sides: &mut Sides, minor: u32, offsets: Vec<u64>, length: u64) -> Result<Vec<u64>> {
     let sums = side_by_side(sides, &Request::Checksums { minor, offsets: offsets.clone(), length })?;
     Ok(offsets.into_iter().zip(sums).filter(|(_, sums)| differ(sums)).map(|(offset, _)| offset).collect())
@@ -144,12 +145,13 @@ fn side_by_side(sides: &mut Sides, request: &Request) -> Result<Vec<Versions>> {
     Ok(first.into_iter().zip(second).map(Versions::from).collect())
 }
 
-/// What the nodes have in these blocks now.
+/// Reads the current content of these blocks on both nodes.
 pub(super) fn read(sides: &mut Sides, minor: u32, offsets: impl Iterator<Item = u64>) -> Result<Vec<Versions>> {
     side_by_side(sides, &Request::Blocks { minor, offsets: offsets.collect() })
 }
 
-/// A write that is under way makes a difference too. So a block counts only if neither version has changed once all writes have arrived.
+/// Returns the blocks of a chunk that really differ. A write in flight also causes a difference, so a block counts only
+/// if neither version has changed once all writes have arrived.
 fn confirm(sides: &mut Sides, minor: u32, chunk: &Range<u64>) -> Result<Vec<Block>> {
     let offsets = unequal(sides, minor, steps(chunk, BLOCK).collect(), BLOCK)?;
     let versions = read(sides, minor, offsets.iter().copied())?;
@@ -168,7 +170,7 @@ fn confirm(sides: &mut Sides, minor: u32, chunk: &Range<u64>) -> Result<Vec<Bloc
     Ok(Vec::new())
 }
 
-/// Whether there is a moment within a second at which no write is under way.
+/// Whether, within one second, there is a moment at which no write is in flight.
 pub(super) fn comes_to_rest(sides: &mut Sides, minor: u32) -> Result<bool> {
     for _ in 0..50 {
         if sides.ask::<bool>(&Request::IsBusy(minor))? == [false; 2] {
@@ -179,7 +181,7 @@ pub(super) fn comes_to_rest(sides: &mut Sides, minor: u32) -> Result<bool> {
     Ok(false)
 }
 
-/// The start of the last second Sunday of a month: mdadm checks its arrays on the first.
+/// Returns the start of the most recent second Sunday of a month. mdadm checks its arrays on the first Sunday.
 fn last_date(now: &Zoned) -> Result<Timestamp> {
     let date = |month: &Zoned| month.nth_weekday_of_month(2, Weekday::Sunday)?.start_of_day();
     let own = date(now)?;
@@ -190,7 +192,8 @@ fn kernel_log() -> String {
     Process::new(["journalctl", "-q", "-k", "-o", "cat", "--grep", "Out of sync: start="]).output().text()
 }
 
-/// The bytes of a device that DRBD has logged as out of sync; `None` if the log lacks some of the `kib`.
+/// Returns the byte ranges of a device that DRBD has logged as out of sync, or `None` if the log covers less than `kib`
+/// KiB.
 fn logged_ranges(log: &str, minor: u32, kib: u64) -> Option<Vec<Range<u64>>> {
     let words = format!(" drbd{minor}: Out of sync: start=");
     let range = |line: &str| {

@@ -35,18 +35,18 @@ impl Mirror {
         self.minors().map(marked_kib).sum()
     }
 
-    /// `None` for the shared file system.
+    /// Returns the VM that the mirror belongs to, or `None` for the shared file system.
     pub(super) fn vm(&self) -> Option<&str> {
         self.resource.strip_prefix("vm-").filter(|_| self.minors().all(|minor| minor != drbd::MINOR))
     }
 }
 
-/// The states and counters of all devices.
+/// Reads `/proc/drbd`, which contains the states and counters of all devices.
 pub(super) fn proc() -> Result<String> {
     fs::read_to_string("/proc/drbd").context("DRBD is not loaded")
 }
 
-/// The device, if both its copies ought to be equal.
+/// Returns the device, or fails unless it is in a state in which both copies should be equal.
 pub(super) fn healthy(minor: u32) -> Result<Device> {
     let device = drbd::proc(&proc()?).minor(minor).cloned().with_context(|| format!("drbd{minor} is not up"))?;
     let Device { connection, disk, peer_disk, .. } = &device;
@@ -54,12 +54,12 @@ pub(super) fn healthy(minor: u32) -> Result<Device> {
     Ok(device)
 }
 
-/// What `drbdadm verify` has found since the last connect.
+/// Returns the KiB that `drbdadm verify` has marked as out of sync since the last connect.
 pub(super) fn marked_kib(minor: u32) -> u64 {
     healthy(minor).ok().and_then(|device| device.out_of_sync_kib).unwrap_or(0)
 }
 
-/// Without DRBD's metadata.
+/// Returns the device's size, without DRBD's metadata.
 pub(super) fn bytes(minor: u32) -> Result<u64> {
     Ok(fs::read_to_string(format!("/sys/block/drbd{minor}/size"))?.trim().parse::<u64>()? * 512)
 }

@@ -1,4 +1,5 @@
-//! The record of a mirror, which both nodes keep: a line with its state, and one for each block that differs.
+//! The record of a mirror, stored on both nodes: one line with the mirror's state, and one line for each differing
+//! block.
 
 use std::fs::File;
 use std::io::{BufRead as _, BufReader};
@@ -12,7 +13,7 @@ use crate::node::At;
 use crate::pair::copies::{Comparison, RECORD};
 
 const FORMAT: u32 = 1;
-/// 4 MiB of a disk, which take 11 MB of each node's root file system.
+/// The most blocks in a record: 4 MiB of a disk, which take 11 MB on each node's root file system.
 pub(super) const MOST_BLOCKS: usize = 1024;
 
 /// The content of a block on each node, in Base64; `None` if it can't be read.
@@ -23,7 +24,7 @@ pub(super) type Versions = [Option<String>; 2];
 pub(super) struct Block {
     pub(super) minor: u32,
     pub(super) offset: u64,
-    /// Each node's generation of the data when it was found.
+    /// Each node's DRBD data generation at the time when the difference was found.
     pub(super) generation: [String; 2],
     pub(super) versions: Versions,
 }
@@ -34,7 +35,7 @@ pub(super) struct Record {
     pub(super) blocks: Vec<Block>,
 }
 
-/// What this node has of a mirror's state.
+/// Reads a mirror's state from this node's record.
 pub(super) fn own_state(resource: &str) -> Comparison {
     let first_line = |file| BufReader::new(file).lines().next()?.ok();
     let line = File::open(format!("{FOLDER}/{RECORD}{resource}")).ok().and_then(first_line);
@@ -46,7 +47,7 @@ pub(super) fn update(
     sides: &mut Sides,
     change: impl FnOnce(&mut Sides, &mut Record) -> Result<()>,
 ) -> Result<Comparison> {
-    // Only on one node, or two jobs could each get one lock.
+    // Lock only on the first node. Otherwise two jobs could deadlock, each holding one node's lock.
     sides.tell_one(At::First, &Request::Lock(true))?;
     let [first, second] = sides.ask::<String>(&Request::Load(RECORD.to_owned()))?.map(|text| Record::parse(&text));
     let mut record = std::cmp::max_by_key(first?, second?, |record| record.state.revision);
@@ -57,7 +58,7 @@ pub(super) fn update(
     Ok(record.state)
 }
 
-/// Drops the blocks of a deleted disk, which a later one of that number would inherit.
+/// Drops the blocks of a deleted disk, which a later disk with the same minor number would otherwise inherit.
 pub(super) fn forget(sides: &mut Sides, resource: &str, minor: u32) -> Result<()> {
     sides.tell(&Request::Select(resource.to_owned()))?;
     let forgotten = update(sides, |_, record| {
@@ -83,7 +84,7 @@ impl Record {
         lines.map(|line| Ok(line? + "\n")).collect()
     }
 
-    /// A block that differs in another way now keeps its earlier versions too.
+    /// Adds a block. If the block is already recorded with other content, the earlier versions are retained too.
     pub(super) fn add(&mut self, block: Block) {
         let is_same = |known: &&mut Block| {
             (known.minor, known.offset, &known.versions) == (block.minor, block.offset, &block.versions)

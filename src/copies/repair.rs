@@ -16,9 +16,10 @@ use crate::node::At;
 use crate::node::process::run as output_of;
 use crate::pair::drbd::Role;
 
-/// Blocks for one pause of the guest: less than a second even on a disk that has to seek for each.
+/// The number of blocks repaired per pause of the guest. This takes less than a second, even on a disk that has to seek
+/// for each block.
 const BATCH: usize = 32;
-/// The name under which the last record stays after its repair.
+/// The file name prefix under which the last record is retained after its repair.
 const REPAIRED: &str = "repaired-";
 
 #[derive(Debug, Args)]
@@ -28,7 +29,7 @@ pub(super) struct Options {
     /// The node whose version is right: 1 or 2
     #[arg(value_parser = clap::value_parser!(u8).range(1..=2))]
     keep: u8,
-    /// What runs the guest here
+    /// The hypervisor that runs the guest on this node, or `off`
     #[arg(value_enum)]
     guest: Guest,
     /// The revision of the record that the user has seen
@@ -48,12 +49,12 @@ impl Options {
     }
 }
 
-/// The record is cleared last, so that an interrupted repair can be repeated.
+/// Repairs a mirror. The record is cleared last, so that an interrupted repair can be repeated.
 pub(super) fn run(sides: &mut Sides, options: &Options) -> Result<()> {
     let mirror = Mirror::find(&options.resource)?;
     sides.tell(&Request::Select(mirror.resource.clone()))?;
     let repair = |sides: &mut Sides, blocks: &[Block]| {
-        // A disk may have been removed since.
+        // Skip disks that have been removed since the comparison.
         let volumes = blocks.chunk_by(|a, b| a.minor == b.minor).filter(|it| mirror.backing(it[0].minor).is_ok());
         volumes
             .flat_map(|it| it.chunks(BATCH))
@@ -77,17 +78,17 @@ pub(super) fn run(sides: &mut Sides, options: &Options) -> Result<()> {
     repaired.map(drop)
 }
 
-/// Returns how many of the blocks the guest has rewritten.
+/// Repairs a batch of blocks. Returns how many of them the guest has rewritten since the comparison.
 fn repair_batch(sides: &mut Sides, mirror: &Mirror, batch: &[Block], options: &Options) -> Result<u64> {
     let (minor, offsets) = (batch[0].minor, || batch.iter().map(|block| block.offset));
-    // The VM's agent begins no migration meanwhile.
+    // This lock keeps the VM's resource agent from starting a live migration.
     let _lock = mirror.vm().map(|vm| side::lock(&format!("mend-{vm}"))).transpose()?;
     let device = mirror::healthy(minor)?;
     let is_only_writer = device.role == Role::Primary && (mirror.vm().is_none() || device.peer_role == Role::Secondary);
     ensure!(is_only_writer, "{} is used on the other node now; run the command again", mirror.resource);
     let generation = sides.ask::<String>(&Request::Generation(minor))?;
     let mut rewritten = 0;
-    // A write of the guest between the read and the write would be lost.
+    // Pause the guest, because a guest write between the read and the write below would be lost.
     while_paused(options.guest, mirror.vm().unwrap_or_default(), || {
         ensure!(compare::comes_to_rest(sides, minor)?, "something keeps writing to drbd{minor}; stop it first");
         let mut disk = Disk::open(&format!("/dev/drbd{minor}"), OFlags::WRONLY)?;
@@ -99,19 +100,19 @@ fn repair_batch(sides: &mut Sides, mirror: &Mirror, batch: &[Block], options: &O
             }
         }
         disk.sync()?;
-        // Also asks DRBD whether both copies have got it.
+        // This request also checks with DRBD that both copies have received the writes.
         sides.ask::<bool>(&Request::IsBusy(minor)).map(drop)
     })?;
     Ok(rewritten)
 }
 
-/// What is to be written to a block that has these versions `now`.
+/// Returns the content to write to a block whose current versions are `now`, or `None` if nothing has to be written.
 fn wanted<'a>(block: &'a Block, now: &'a Versions, was_resynced: bool, keep: At) -> Result<Option<&'a str>> {
     let (good, bad) = (&block.versions[keep], &block.versions[keep.peer()]);
     let content = if was_resynced && good != bad && now[keep] == *bad && now[keep.peer()] == *bad {
         good
     } else if now[0] != now[1] {
-        // Whatever the guest has written since has reached that copy too.
+        // Use the current content of the chosen copy, which includes whatever the guest has written since.
         &now[keep]
     } else {
         return Ok(None);
@@ -121,7 +122,7 @@ fn wanted<'a>(block: &'a Block, now: &'a Versions, was_resynced: bool, keep: At)
     content.as_deref().with_context(unreadable).map(Some)
 }
 
-/// A guest that was paused before stays so.
+/// Runs `work` with the guest paused. A guest that was already paused stays paused.
 fn while_paused(guest: Guest, vm: &str, work: impl FnOnce() -> Result<()>) -> Result<()> {
     let virsh = ["virsh", "-q", "-c", "qemu:///system"];
     let order = |tool: &[&str], verb: &str| output_of(&[tool, &[verb, vm]].concat());
@@ -147,9 +148,9 @@ mod tests {
         for (now, was_resynced, written) in [
             (["bad", "good"], false, Some("good")),
             (["", "good"], true, Some("good")),
-            // A resync has spread the bad one.
+            // A resync has spread the bad version.
             (["bad", "bad"], true, Some("good")),
-            // The guest has written a part of it, all of it, or just what the bad copy had.
+            // The guest has overwritten part of the block, all of it, or has written exactly what the bad copy had.
             (["bad+new", "good+new"], false, Some("good+new")),
             (["new", "new"], true, None),
             (["bad", "bad"], false, None),

@@ -1,6 +1,8 @@
-//! Lets one mirror resynchronise at a time. DRBD's rates hold for each device alone, so twelve would take twelve shares from the guests.
+//! Lets only one mirror resynchronise at a time. DRBD's rate limits apply per device, so twelve concurrent resyncs
+//! would take twelve times the bandwidth from the guests.
 //!
-//! `resync-after` would keep a few blocks waiting for hours behind a whole disk, and tie each VM's file to another VM.
+//! `resync-after` would keep a few blocks waiting for hours behind a whole disk, and tie each VM's resource file to
+//! another VM.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,9 +14,10 @@ use crate::node::process::run;
 use crate::pair::drbd::{self, Connection, Device};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// DRBD starts this before the resync, and the next mirror may connect a little later.
+/// The number of rounds without a resync before the program exits. DRBD starts the program before the resync, and the
+/// next mirror may connect a little later.
 const IDLE_ROUNDS: u32 = 20;
-/// A resync of so little is over before it could be paused.
+/// A resync of at most this size is over before it could be paused.
 const SHORT_KIB: u64 = 4 << 10;
 
 pub(super) fn take_turns() -> Result<()> {
@@ -30,8 +33,8 @@ pub(super) fn take_turns() -> Result<()> {
                 (false, true) => "resume-sync",
                 _ => continue,
             };
-            // One by one: the kernel takes no other command for DRBD until this mirror has sent what the peer has asked for.
-            // Somebody else may have been faster.
+            // One device at a time: the kernel accepts no other DRBD command until this mirror has sent what the peer
+            // has requested. A failure is only logged, because somebody else may already have made the change.
             if let Err(why) = run(&["drbdsetup", verb, &minor.to_string()]) {
                 log(&format!("{verb} of drbd{minor}: {why}"));
             }
@@ -42,7 +45,8 @@ pub(super) fn take_turns() -> Result<()> {
     Ok(())
 }
 
-/// All but the one with the least to copy. One that a person has paused, or that has stalled, holds up no other.
+/// Returns the resyncs that have to wait: all except the one with the least to copy. A resync that has stalled, or that
+/// an administrator has paused, does not block the others.
 fn waiting(devices: &[Device], paused: &BTreeSet<u32>) -> BTreeSet<u32> {
     let in_queue = |device: &Device| {
         let (minor, kib) = (device.minor?, device.out_of_sync_kib?);
@@ -77,7 +81,7 @@ mod tests {
         assert_eq!(waits(&[("SyncSource", 900), ("SyncSource", 50), ("SyncSource", 1), ("SyncTarget", 70)], &[]), [1]);
         assert_eq!(waits(&[("SyncSource", 50); 12], &[]).len(), 11);
         assert_eq!(waits(&[("PausedSyncS", 900), ("Connected", 0), ("PausedSyncS", 80)], &[1, 3]), [1]);
-        // Paused by a person, and cut off.
+        // A resync that an administrator has paused, and one that is disconnected.
         assert!(waits(&[("PausedSyncS", 50), ("SyncSource", 900), ("WFConnection", 950)], &[3]).is_empty());
     }
 }

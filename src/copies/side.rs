@@ -1,4 +1,5 @@
-//! Asks the same of both nodes at once. The peer runs this program too, with one line of JSON for each request and answer.
+//! Sends the same request to both nodes at once. The peer runs this program too; each request and each reply is one
+//! line of JSON.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead as _, Write as _};
@@ -23,35 +24,35 @@ use crate::run::atomic;
 
 pub(super) const FOLDER: &str = "/var/lib/hapair";
 
-/// Each but `Select` is about the mirror that was selected last.
+/// Every request except `Select` applies to the mirror that was selected last.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum Request {
     Select(String),
-    /// The checksum of so many bytes at each offset; none for what can't be read.
+    /// The checksum of `length` bytes at each offset; null for data that can't be read.
     Checksums {
         minor: u32,
         offsets: Vec<u64>,
         length: u64,
     },
-    /// The same with the content of a block, in Base64.
+    /// The content of the block at each offset, in Base64; null for a block that can't be read.
     Blocks {
         minor: u32,
         offsets: Vec<u64>,
     },
     /// Whether a write may have reached only one copy so far.
     IsBusy(u32),
-    /// DRBD's identifiers of the data, which change with every resync.
+    /// DRBD's data generation identifiers, which change with every resync.
     Generation(u32),
-    /// Takes the lock of the records, or gives it back.
+    /// Takes (`true`) or releases (`false`) the lock of the records.
     Lock(bool),
-    /// The text of the file whose name is this and the resource; empty if there is none.
+    /// The text of the file whose name is this prefix followed by the resource name; empty if the file does not exist.
     Load(String),
     Store(String, String),
     /// Takes a snapshot of the VM, with this label.
     Snapshot(String),
 }
 
-/// This node.
+/// Handles requests on the local node.
 #[derive(Default)]
 struct Side {
     mirror: Mirror,
@@ -99,7 +100,8 @@ impl Side {
     }
 }
 
-/// Most of a thin volume is zeros, which take less time to recognise than to hash.
+/// Returns the checksum of `bytes`, or an empty string for zeros. Most of a thin volume is zeros, which are faster to
+/// detect than to hash.
 fn checksum(bytes: &[u8]) -> String {
     static ZEROS: [u8; 4096] = [0; 4096];
     let is_empty = bytes.chunks(ZEROS.len()).all(|block| ZEROS.starts_with(block));
@@ -114,7 +116,7 @@ pub(super) fn lock(name: &str) -> Result<File> {
     Ok(file)
 }
 
-/// Answers until the peer hangs up.
+/// Serves requests until the peer disconnects.
 pub(super) fn serve() -> Result<()> {
     let mut side = Side::default();
     for line in io::stdin().lock().lines() {
@@ -140,7 +142,7 @@ impl Sides {
         Ok(Self { at, own: Side::default(), peer, peer_name: peer_name.to_owned() })
     }
 
-    /// The answers, the first node's first.
+    /// Sends a request to both nodes, and returns the replies in node order.
     pub(super) fn ask<T: DeserializeOwned>(&mut self, request: &Request) -> Result<[T; 2]> {
         self.send(request)?;
         let (own, peer) = (self.own.answer(request), self.receive());
@@ -148,7 +150,7 @@ impl Sides {
         Ok(if self.at == At::First { [own, peer] } else { [peer, own] })
     }
 
-    /// For a request without an answer.
+    /// Sends both nodes a request that returns no value.
     pub(super) fn tell(&mut self, request: &Request) -> Result<()> {
         self.ask::<()>(request).map(drop)
     }
@@ -166,7 +168,7 @@ impl Sides {
     }
 
     fn receive(&mut self) -> Result<Value> {
-        // The login's profile may print lines of its own.
+        // Skip lines that are not replies: the login shell's profile may print its own.
         for line in (&mut self.peer.output).lines() {
             if let Ok(answer) = serde_json::from_str::<Result<Value, String>>(&line?) {
                 return answer.map_err(|why| anyhow!("on {}: {why}", self.peer_name));

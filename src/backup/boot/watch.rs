@@ -1,6 +1,7 @@
-//! Watches a guest that boots as a test, and decides what its boot has shown.
+//! Watches a guest during a test boot, and evaluates the result.
 //!
-//! A guest counts as booted only if it answers. Writes to its disk prove nothing: a system that is stuck in its boot may keep writing.
+//! A guest counts as booted only if it responds. Writes to its disk prove nothing: a system that is stuck in its boot
+//! may keep writing.
 
 use std::fmt;
 use std::fs::{self, File, OpenOptions};
@@ -17,12 +18,12 @@ use crate::backup::{guest, reader};
 use crate::pair::drbd::Role;
 use crate::pair::guest::isolated;
 
-/// What a guest has shown that is still running at the end of its test.
+/// The result for a guest that is still running at the end of its test.
 #[derive(Debug, PartialEq, Eq)]
 pub(in crate::backup) enum Boot {
-    /// The guest has answered after `seconds`; `sign` says how.
+    /// The guest responded after `seconds`; `sign` says how.
     Answered { seconds: u64, sign: &'static str },
-    /// The guest has kept writing to its disk for `seconds`, without an answer.
+    /// The guest kept writing to its disk for `seconds`, without responding.
     Unconfirmed { seconds: u64 },
 }
 
@@ -45,7 +46,7 @@ struct Seen {
     seconds: u64,
     has_agent: bool,
     console: String,
-    /// The number of looks at which its first disk had been written to since the look before.
+    /// The number of polls that found new writes to the guest's first disk.
     writes: u32,
 }
 
@@ -59,14 +60,14 @@ impl Seen {
         signs.into_iter().find_map(|(is_seen, sign)| is_seen.then_some(Boot::Answered { seconds: self.seconds, sign }))
     }
 
-    /// The result when the time is up. A boot loader may write once, but only a kernel does so again and again. A guest whose agent
-    /// answered at the time of the backup has failed if that agent stays silent now.
+    /// Returns the result when the time is up. A boot loader may write once, but only a kernel writes repeatedly. A
+    /// guest whose agent responded at the time of the backup has failed if the agent does not respond in the test.
     fn without_answer(&self, needs_agent: bool) -> Option<Boot> {
         (self.writes >= 4 && !needs_agent).then_some(Boot::Unconfirmed { seconds: self.seconds })
     }
 }
 
-/// Changes with each write to a disk.
+/// Returns a value that changes with each write to a disk.
 fn writes(disk: &str) -> Option<String> {
     let real = fs::canonicalize(disk).ok()?;
     match real.strip_prefix("/dev") {
@@ -81,7 +82,8 @@ fn writes(disk: &str) -> Option<String> {
     }
 }
 
-/// libvirt writes a guest's console to a file. Xen only offers a terminal, which this copies to that file.
+/// Copies a Xen guest's console to a file. libvirt logs the console to that file itself, but Xen offers only a
+/// terminal.
 struct XenConsole {
     terminal: File,
     log: File,
@@ -97,12 +99,12 @@ impl XenConsole {
     }
 
     fn copy_output(&mut self) {
-        // The copy always ends with an error, when nothing is left to read.
+        // The non-blocking copy always ends with an error, once nothing is left to read.
         let _ = io::copy(&mut self.terminal, &mut self.log);
     }
 }
 
-/// Waits up to `limit` seconds for an answer.
+/// Waits up to `limit` seconds for the guest to respond.
 pub(super) fn run(host: &Host, copy: &str, disk: &str, limit: u64, needs_agent: bool) -> Result<Boot> {
     let (began, console) = (Instant::now(), isolated::console(copy));
     let lost = || reader::drbd().devices.iter().filter(|it| it.peer_role == Role::Unknown).count();
@@ -110,7 +112,7 @@ pub(super) fn run(host: &Host, copy: &str, disk: &str, limit: u64, needs_agent: 
     while seen.seconds < limit {
         for _ in 0..5 {
             std::thread::sleep(Duration::from_secs(1));
-            // A takeover needs the memory of the copy.
+            // Abort if the peer is lost: a failover needs the memory that the copy uses.
             ensure!(
                 lost() <= lost_before,
                 "{} was lost meanwhile, so the test has given way to its VMs; see hapair status",

@@ -1,4 +1,5 @@
-//! The disks of a backup as whole images, joined from the pieces that `restic mount` shows. Only what is asked for is fetched.
+//! Presents the disks of a backup as whole images, assembled from the pieces that `restic mount` shows. Data is fetched
+//! on demand.
 
 use std::fs::File;
 use std::io;
@@ -8,11 +9,11 @@ use std::path::PathBuf;
 use crate::backup::pieces::{self, PIECE, index};
 use crate::backup::view::{Content, ROOT};
 
-/// Each is named after its place in this list.
+/// The images. Each image's file name is its index in this list.
 pub(super) struct Images(pub(super) Vec<Image>);
 
 pub(super) struct Image {
-    /// Its folder of pieces, or in format 1 its one file.
+    /// The image's folder of pieces or, in backup format 1, its single file.
     pub(super) path: PathBuf,
     pub(super) has_pieces: bool,
     pub(super) bytes: u64,
@@ -50,7 +51,7 @@ impl Content for Images {
             let (part, rest) = buffer.split_at_mut(buffer.len().min(index(PIECE - offset % PIECE)));
             match File::open(image.path.join(pieces::path(offset / PIECE))) {
                 Ok(piece) => piece.read_exact_at(part, offset % PIECE)?,
-                // A hole, unless restic has ended and taken all files along.
+                // A missing piece is a hole, unless restic has exited and the whole mount is gone.
                 Err(error) if error.kind() == io::ErrorKind::NotFound && image.path.is_dir() => part.fill(0),
                 Err(error) => return Err(error),
             }

@@ -1,10 +1,10 @@
-//! Keeps the names of a Linux guest's network cards where no hardware of QEMU would.
+//! Preserves the names of a Linux guest's network interfaces in cases where no QEMU hardware would reproduce them.
 
 use anyhow::{Result, ensure};
 
 use crate::backup::guestfish::Guestfish;
 
-/// The guest's own rules come before it.
+/// Returns the path and content of a systemd link file. The guest's own link files take precedence over it.
 fn rule(mac: &str, name: &str) -> (String, String) {
     let text = format!(
         "# Written by hapair: the name that this card had under VMware.\n\
@@ -13,7 +13,7 @@ fn rule(mac: &str, name: &str) -> (String, String) {
     (format!("/etc/systemd/network/98-hapair-{name}.link"), text)
 }
 
-/// Adds a rule for each card to the system on these disks.
+/// Adds a naming rule for each network interface to the Linux system on these disks.
 pub(super) fn bind(disks: &[String], cards: &[(String, String)]) -> Result<()> {
     let (mut fish, mut is_found) = (Guestfish::start("--rw", disks)?, false);
     for root in fish.ask("inspect-os", &[])? {
@@ -22,7 +22,7 @@ pub(super) fn bind(disks: &[String], cards: &[(String, String)]) -> Result<()> {
         }
         is_found = true;
         fish.ask("mount", &[&root, "/"])?;
-        // An administrator has switched such names off.
+        // This symlink means that an administrator has switched predictable interface names off.
         let is_off = fish.holds("is-symlink", &["/etc/systemd/network/99-default.link"])?;
         let has_selinux = fish.holds("exists", &["/etc/selinux/config"])?;
         for (path, text) in cards.iter().filter(|_| !is_off).map(|(mac, name)| rule(mac, name)) {

@@ -1,4 +1,4 @@
-//! The guests of a source, and what stands in the way of each.
+//! Lists the guests of a source host, with the obstacles to importing each.
 
 use anyhow::{Context as _, Result, anyhow, bail, ensure};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -12,10 +12,10 @@ use crate::pair::guest::Language;
 use crate::pair::guest::taken::{self, UEFI_VARIABLES, proxmox, vmx};
 use crate::pair::import::Candidate;
 
-/// What a link of 1 Gbit/s carries through SSH.
+/// The throughput of SSH over a 1 Gbit/s link.
 const BYTES_PER_MINUTE: u64 = 60 * 110_000_000;
 
-/// All, or those with these names or ids.
+/// Lists the guests whose name or id is in `wanted`, or all guests if `wanted` is empty.
 pub(in crate::backup) fn list(node: &Host, host: &str, wanted: &[String]) -> Result<Vec<Candidate>> {
     limit_memory(node)?;
     let source = Source::connect(host)?;
@@ -40,15 +40,16 @@ pub(in crate::backup) fn list(node: &Host, host: &str, wanted: &[String]) -> Res
     Ok(guests)
 }
 
-/// The source decides how many guests there are, and how long their definitions. So this process gets no more memory than a job,
-/// and the kernel ends it before any guest.
+/// Limits this process to a job's memory, and makes the OOM killer choose it before any guest. The untrusted source
+/// decides how many guests there are, and how long their definitions are.
 fn limit_memory(node: &Host) -> Result<()> {
     let most = getrlimit(Resource::Data).current.unwrap_or(u64::MAX).min(node.pair.memory_mib << 20);
     setrlimit(Resource::Data, Rlimit { current: Some(most), maximum: Some(most) })?;
     Ok(std::fs::write("/proc/self/oom_score_adj", "1000")?)
 }
 
-/// The name that ESXi shows, from the line `displayName = "…"`. The files of a guest keep their names when the guest is renamed.
+/// Extracts the name that ESXi shows from the line `displayName = "…"`. A guest's files keep their names when the guest
+/// is renamed.
 fn display_name(setting: &str) -> Option<String> {
     let name = setting.split('"').nth(1).filter(|name| !name.is_empty())?;
     let escapes = [("|22", "\""), ("|23", "#"), ("|7C", "|"), ("%2f", "/"), ("%5c", "\\"), ("%25", "%")];

@@ -1,4 +1,4 @@
-//! Reads chosen parts of a disk from an NBD server. QEMU's tools can list such parts, but copy only whole disks.
+//! Reads selected ranges of a disk from an NBD server. QEMU's tools can list such ranges, but copy only whole disks.
 
 use std::io::{self, Read as _, Write as _};
 use std::ops::Range;
@@ -15,10 +15,10 @@ const REQUEST: u32 = 0x2560_9513;
 const REPLY: u32 = 0x6744_6698;
 const BROKEN: &str = "the connection to the source has broken, or its guest has ended; the same command continues";
 
-/// A disk that a server offers.
+/// A disk that an NBD server exports.
 #[derive(Debug, Clone)]
 pub(super) struct Export {
-    /// On this node.
+    /// The socket on this node.
     pub(super) socket: String,
     /// The server's own socket, if the server runs on the source.
     pub(super) remote_socket: Option<String>,
@@ -34,12 +34,12 @@ struct Extent {
 }
 
 impl Export {
-    /// Where it may have something else than zeros.
+    /// Returns the ranges that may contain non-zero data.
     pub(super) fn allocated(&self) -> Result<Vec<Range<u64>>> {
         self.map("", |extent| !extent.zero)
     }
 
-    /// What a bitmap has marked.
+    /// Returns the ranges that a dirty bitmap has marked.
     pub(super) fn marked(&self, bitmap: &str) -> Result<Vec<Range<u64>>> {
         self.map(&format!(",x-dirty-bitmap=qemu:dirty-bitmap:{bitmap}"), |extent| !extent.data)
     }
@@ -52,7 +52,7 @@ impl Export {
         Ok(extents.into_iter().filter(is_wanted).map(|it| it.start..it.start + it.length).collect())
     }
 
-    /// Fails unless the disk has this size.
+    /// Connects to the export. Fails unless the disk's size is `bytes`.
     pub(super) fn open(&self, bytes: u64) -> Result<Reader> {
         let mut reader = Reader(UnixStream::connect(&self.socket).ok().context(BROKEN)?);
         let size = reader.greet(&self.name).ok().context(BROKEN)?;
@@ -79,7 +79,7 @@ impl Reader {
         Ok(u64::from_be_bytes(size))
     }
 
-    /// Asks for all these parts at once, so that the link never waits. They arrive in any order.
+    /// Requests all `parts` at once, so that the link is never idle. They are passed to `put` in any order.
     pub(super) fn read(&mut self, parts: &[Range<u64>], mut put: impl FnMut(u64, &[u8]) -> Result<()>) -> Result<()> {
         let mut requests = Vec::new();
         for (handle, part) in (0_u64..).zip(parts) {

@@ -1,7 +1,9 @@
-//! The QEMU of a guest that runs while it is copied. It only marks what the guest writes, so the guest never waits for the link.
+//! Controls the QEMU of a guest that runs while it is copied. QEMU only marks the blocks that the guest writes, so the
+//! guest never waits for the link.
 //!
-//! Each disk has two bitmaps: one records, and [`PENDING`] has what is being copied. Bitmaps end with QEMU. So for the shutdown the writes
-//! are also mirrored into a *tracker*, an image that drops the data, and whose bitmap QEMU saves at its end.
+//! Each disk has two dirty bitmaps: one records new writes, and [`PENDING`] contains the blocks that are being copied.
+//! Bitmaps are lost when QEMU exits. For the shutdown, the writes are therefore also mirrored into a *tracker*: an
+//! image that discards the data, and whose bitmap QEMU saves on exit.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -13,7 +15,7 @@ use super::nbd::Export;
 use super::source::{FOLDER, Kind, Source};
 use crate::pair::import::Candidate;
 
-/// All names that hapair gives inside QEMU begin like this.
+/// The prefix of all names that hapair creates inside QEMU.
 pub(super) const PREFIX: &str = "hapair-";
 pub(super) const PENDING: &str = "hapair-pending";
 const GRANULARITY: u64 = 64 << 10;
@@ -21,14 +23,14 @@ const GRANULARITY: u64 = 64 << 10;
 pub(super) struct Qemu<'a> {
     source: &'a Source,
     guest: &'a Candidate,
-    /// Where it may have files.
+    /// The folder in which QEMU may have files.
     folder: String,
     /// The block node of each disk, and hapair's bitmaps on it.
     nodes: Vec<(String, Vec<String>)>,
 }
 
 impl<'a> Qemu<'a> {
-    /// Also ends the server that an interrupted job has left.
+    /// Queries the guest's disks. Also stops the NBD server that an interrupted job has left running.
     pub(super) fn attach(source: &'a Source, guest: &'a Candidate) -> Result<Self> {
         let mut qemu = Self { source, guest, folder: source.ask(&["folder", &guest.id])?, nodes: Vec::new() };
         if source.output(&["test", "-S", &qemu.socket()])?.ok() {
@@ -55,7 +57,8 @@ impl<'a> Qemu<'a> {
         execute(self.source, self.guest, command, arguments)
     }
 
-    /// Changes the bitmaps of all disks at one moment. `each` gets a disk's number and node, and gives verbs with their arguments.
+    /// Changes the bitmaps of all disks atomically. `each` receives a disk's number and block node, and returns bitmap
+    /// commands with their arguments.
     fn change(&self, each: impl Fn(usize, &str) -> Vec<(&'static str, Value)>) -> Result<()> {
         let actions = self.nodes.iter().enumerate().flat_map(|(number, (node, _))| each(number, node));
         let actions = actions.map(|(verb, data)| json!({"type": format!("block-dirty-bitmap-{verb}"), "data": data}));
@@ -73,7 +76,7 @@ impl<'a> Qemu<'a> {
         self.change(|_, node| vec![("add", add(node, bitmap)), ("add", add(node, PENDING))])
     }
 
-    /// Removes all that earlier jobs have added.
+    /// Removes everything that earlier jobs have added to QEMU.
     pub(super) fn forget(&self) -> Result<()> {
         self.untrack()?;
         self.change(|number, node| {
@@ -81,7 +84,8 @@ impl<'a> Qemu<'a> {
         })
     }
 
-    /// Offers the disks to `copy`, with what was written so far in [`PENDING`]. That stays marked unless `copy` succeeds.
+    /// Exports the disks over NBD and calls `copy`, with the writes so far marked in [`PENDING`]. The marks are cleared
+    /// only if `copy` succeeds.
     pub(super) fn offer<T>(&self, bitmap: &str, copy: impl FnOnce(&[Export]) -> Result<T>) -> Result<T> {
         let clear = |node: &str, name: &str| ("clear", json!({"node": node, "name": name}));
         self.change(|_, node| {
@@ -108,7 +112,7 @@ impl<'a> Qemu<'a> {
         self.nodes.iter().enumerate().map(add).collect()
     }
 
-    /// From now on, all that has not been copied is marked in the trackers too.
+    /// Starts the trackers. From then on, they also mark every block that has not been copied.
     pub(super) fn track(&self, bitmap: &str) -> Result<()> {
         self.untrack()?;
         for (number, ((node, _), disk)) in self.nodes.iter().zip(&self.guest.disks).enumerate() {
@@ -134,7 +138,7 @@ impl<'a> Qemu<'a> {
         })
     }
 
-    /// Takes [`Self::track`] back.
+    /// Undoes [`Self::track`].
     pub(super) fn untrack(&self) -> Result<()> {
         let own = |query: &str, arguments: Value, key: &str| -> Result<Vec<String>> {
             Ok(items(&self.run(query, arguments)?)
@@ -165,24 +169,25 @@ fn execute(source: &Source, guest: &Candidate, command: &str, arguments: Value) 
     reply.get_mut("return").map(Value::take).context("its QEMU has not replied")
 }
 
-/// QEMU's word for the state of the guest, such as `running`, `paused` or `suspended`.
+/// Returns QEMU's run state of the guest, such as `running`, `paused` or `suspended`.
 pub(super) fn run_state(source: &Source, guest: &Candidate) -> Result<String> {
     Ok(text(&execute(source, guest, "query-status", json!({}))?["status"]))
 }
 
-/// What a guest that is off now has written last. It fails if QEMU was killed, since the bitmap is then missing.
+/// Returns the ranges that a guest wrote last before it shut down. Fails if QEMU was killed, since the bitmap is then
+/// missing.
 pub(super) fn last_writes(source: &Source, guest: &Candidate, number: usize, bitmap: &str) -> Result<Vec<Range<u64>>> {
     let image = tracker(&tracker_path(source, guest, number), guest.disks[number].bytes);
     source.serve_file(image, &["-B", bitmap])?.export.marked(bitmap)
 }
 
-/// On the file system of QEMU's own folder.
+/// Returns the path of a disk's tracker, which is on the same file system as QEMU's own folder.
 pub(super) fn tracker_path(source: &Source, guest: &Candidate, number: usize) -> String {
     let folder = if source.kind == Kind::Libvirt { "/var/lib/libvirt/qemu" } else { FOLDER };
     format!("{folder}/{PREFIX}{}.{number}", guest.id)
 }
 
-/// AppArmor allows no lock there.
+/// Returns a tracker's block device options. Locking is off, because AppArmor does not allow QEMU to lock the file.
 fn tracker(file: &str, bytes: u64) -> Value {
     let file = json!({"driver": "file", "filename": file, "locking": "off"});
     json!({"driver": "qcow2", "file": file, "data-file": {"driver": "null-co", "size": bytes, "read-zeroes": true}})

@@ -1,6 +1,6 @@
 //! The copy of a guest on this node, and how it is brought up to date.
 //!
-//! The rule: what was copied earlier counts only if the source can tell every write since then. Otherwise all is read again.
+//! Earlier copies are reused only if the source has tracked every write since. Otherwise everything is read again.
 
 mod cut_over;
 
@@ -25,9 +25,9 @@ use crate::plan::variables::{TPM_VOLUME, UEFI_VOLUME};
 use crate::random;
 use crate::run::atomic;
 
-/// After a pass of so few bytes, another one would not shorten the outage.
+/// After a pass that copies fewer bytes than this, another pass would not shorten the outage.
 const LITTLE: u64 = 32 << 20;
-/// A guest may write faster than the link is.
+/// The passes are limited because a guest may write faster than the link can copy.
 const MOST_PASSES: usize = 6;
 
 pub(super) struct Replica<'a> {
@@ -79,7 +79,7 @@ impl<'a> Replica<'a> {
 
     pub(super) fn update(&mut self) -> Result<()> {
         if self.is_running()? {
-            // So that the user learns it long before the day of the cut-over.
+            // Test this early, so that the user learns of a problem long before the cut-over.
             self.try_disks()?;
             self.follow()?;
         } else {
@@ -88,7 +88,7 @@ impl<'a> Replica<'a> {
         self.copy_firmware_state()
     }
 
-    /// Opens each disk in the way of [`Self::copy_stopped`], and reads its first and its last sector.
+    /// Opens each disk as [`Self::copy_stopped`] would, and reads its first and last sector.
     fn try_disks(&self) -> Result<()> {
         let attempt = |disk| {
             let server = self.source.serve_disk(disk)?;
@@ -97,7 +97,7 @@ impl<'a> Replica<'a> {
         self.guest.disks.iter().try_for_each(attempt).context("a cut-over could not read the disks after the shutdown")
     }
 
-    /// From now on the guest may run here.
+    /// Marks the copy as complete. From then on, the guest may run on this pair.
     pub(super) fn complete(&mut self) -> Result<()> {
         self.record.is_complete = true;
         self.save()
@@ -151,19 +151,21 @@ impl<'a> Replica<'a> {
         Ok(())
     }
 
-    /// Adds all that has never been copied to the job's progress. [`Self::copy`] corrects that estimate for its disk.
+    /// Adds everything that has never been copied to the job's total. [`Self::copy`] corrects this estimate for each
+    /// disk.
     fn expect_first_copies(&self) {
         let rest = self.guest.disks.iter().zip(&self.record.copied).map(|(disk, copied)| disk.bytes - copied);
         self.job.total.fetch_add(rest.sum(), Ordering::Relaxed);
     }
 
-    /// Copies what was `written` to a disk, and what has never been copied of it. Returns the bytes.
+    /// Copies the `written` ranges of a disk, and the part that has never been copied. Returns the number of bytes.
     fn copy(&mut self, number: usize, export: &Export, written: Vec<Range<u64>>) -> Result<u64> {
         let (job, source, order) = (self.job, self.source, self.order);
         let (copied, bytes) = (self.record.copied[number], self.guest.disks[number].bytes);
         let (mut parts, mut scanner) = (transfer::parts(written, &(0..copied)), None);
         if copied < bytes {
-            // An earlier copy may have data where the source has a hole by now.
+            // Also copy the pieces that are in use locally: an earlier copy may have data where the source has since
+            // got a hole.
             let (used, allocated) = (restore::used(job.vm, &number.to_string(), bytes), export.allocated()?);
             let tells_holes = transfer::length(&allocated) < bytes;
             let stale =
@@ -190,7 +192,7 @@ impl<'a> Replica<'a> {
         Ok(total)
     }
 
-    /// Copies the UEFI variables and the state of the TPM, where the guest keeps them.
+    /// Copies the UEFI variables and the TPM state, if the imported guest retains them.
     fn copy_firmware_state(&self) -> Result<()> {
         if let Some((volume, target)) = self.guest.uefi_variables.as_ref().zip(self.order.target(UEFI_VOLUME)) {
             let variables = self.source.contents(volume, UEFI_VARIABLES)?;

@@ -1,4 +1,5 @@
-//! The host that guests come from, over one SSH connection. It is not trusted: it gets no way into the node, and its replies have limits.
+//! The host that guests are imported from, reached over one SSH connection. The host is not trusted: it gets no access
+//! to the node, and its replies are limited in size.
 
 use std::io::{BufRead as _, Read as _};
 use std::path::Path;
@@ -36,7 +37,8 @@ pub(super) struct Source {
     sockets: TempDir,
 }
 
-/// An NBD server, as long as this exists. It holds an SSH session, and sshd allows ten by default, so only one exists at a time.
+/// An NBD server that runs until this value is dropped. Each server holds an SSH session, and sshd allows ten by
+/// default, so only one server exists at a time.
 pub(super) struct Server {
     pub(super) export: Export,
     process: Running,
@@ -44,7 +46,7 @@ pub(super) struct Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // The session should be over before the next one begins. A server whose storage hangs is interrupted instead.
+        // Wait for the session to end before the next one starts. A server whose storage hangs is interrupted instead.
         self.process.input = None;
         let began = Instant::now();
         while !self.process.has_ended() && began.elapsed() < Duration::from_secs(10) {
@@ -53,7 +55,8 @@ impl Drop for Server {
     }
 }
 
-/// Lets this node log in to a host, and asks for that host's password. The key is ECDSA, because ESXi accepts no Ed25519.
+/// Authorises this node's SSH key on a host, prompting for the host's password. The key is ECDSA, because ESXi does not
+/// accept Ed25519.
 pub(in crate::backup) fn authorize(name: &str) -> Result<()> {
     let folder = std::env::home_dir().context("there is no home folder")?.join(".ssh");
     let key = folder.join("id_ecdsa").display().to_string();
@@ -88,7 +91,8 @@ impl Source {
         Ok(source)
     }
 
-    /// Programs that use the connection know only its sockets on this node, and blame those.
+    /// Adds context to an error if the SSH connection has broken. Programs that use the connection see only its local
+    /// sockets, and blame those.
     pub(super) fn explain(&mut self, error: anyhow::Error) -> anyhow::Error {
         if !self.connection.has_ended() {
             return error;
@@ -96,13 +100,14 @@ impl Source {
         error.context(format!("the connection to {} has broken, and the same command continues", self.name))
     }
 
-    /// Without the connection ssh would open one of its own. Only the sockets would then fail, which looks like a lost bitmap, and
-    /// all would be read again while the guest is off.
+    /// Builds an ssh command line that works only through the shared connection. If that connection is lost, ssh would
+    /// otherwise open a new one. Only the forwarded sockets would then fail, which looks like a lost bitmap, and
+    /// everything would be read again while the guest is off.
     fn ssh(&self, options: &[&str]) -> Vec<String> {
         ssh(&self.name, self.sockets.path(), &[&["-o", "ProxyCommand=false"], options].concat())
     }
 
-    /// The words that run a function of this host's scripts there.
+    /// Builds the command line that runs a function of hapair's scripts on the host.
     fn request(&self, words: &[&str]) -> Vec<String> {
         let own = match self.kind {
             Kind::Libvirt => include_str!("libvirt.sh"),
@@ -112,7 +117,8 @@ impl Source {
         [self.ssh(&[]), vec![remote_command(own, words)]].concat()
     }
 
-    /// Fails only if the host does not answer.
+    /// Runs a script function on the host. A non-zero exit code is not an error; an unresponsive host or an oversized
+    /// reply is.
     pub(super) fn output(&self, words: &[&str]) -> Result<Output> {
         let mut running = Process::new([owned(&["timeout", "180"]), self.request(words)].concat()).start_untrusted()?;
         running.input = None;
@@ -135,7 +141,7 @@ impl Source {
         Ok(self.output(&[question, guest])?.ok())
     }
 
-    /// The command for the host that lets a disabled guest start again.
+    /// Returns the command, to be run on the host, that lets a disabled guest start again.
     pub(super) fn enabling(&self, guest: &str) -> String {
         let guest = quote::word(guest);
         match self.kind {
@@ -149,10 +155,10 @@ impl Source {
         self.ask(&["sh", "-c", &self.enabling(guest)]).map(drop)
     }
 
-    /// Calls `open` with the path of a volume that is active.
+    /// Activates a volume and calls `open` with its path.
     ///
-    /// Proxmox VE deactivates a guest's volumes shortly after its QEMU has ended, which may be between the activation and `open`. So
-    /// both are repeated there. A volume that is open can't be deactivated.
+    /// Proxmox VE deactivates a guest's volumes shortly after its QEMU has exited, which may happen between the
+    /// activation and `open`. On Proxmox VE, both are therefore retried. An open volume can't be deactivated.
     pub(super) fn with_volume<T>(&self, volume: &str, open: impl Fn(&str) -> Result<T>) -> Result<T> {
         if self.kind != Kind::Proxmox {
             return open(volume);
@@ -165,7 +171,7 @@ impl Source {
         attempt().or_else(again).or_else(again)
     }
 
-    /// The first bytes of a small volume or file; fewer if it is shorter.
+    /// Reads the first `bytes` bytes of a small volume or file, or fewer if it is shorter.
     pub(super) fn contents(&self, volume: &str, bytes: u64) -> Result<Vec<u8>> {
         self.with_volume(volume, |path| {
             let output = self.output(&["contents", path, &bytes.to_string()])?;
@@ -184,7 +190,7 @@ impl Source {
         Ok(format!("{}/{}", self.sockets.path().display(), random::hex::<4>()?))
     }
 
-    /// A socket on this node that leads to this one of the host.
+    /// Forwards a socket of the host, and returns the path of the local socket.
     pub(super) fn forward(&self, socket: &str) -> Result<String> {
         ensure!(
             socket.starts_with('/') && !socket.contains(':'),
@@ -195,20 +201,21 @@ impl Source {
         Ok(near)
     }
 
-    /// Offers a disk for reading without the help of the guest's own QEMU.
+    /// Exports a disk read-only, without using the guest's own QEMU.
     pub(super) fn serve_disk(&self, disk: &Disk) -> Result<Server> {
         let serve = |path: &str| match self.kind {
             Kind::Esxi => self.serve_vmdk(path),
             _ if path.starts_with('/') => {
                 self.serve_file(json!({"driver": disk.format, "file": {"filename": path}}), &[])
             }
-            // Inside `json:`, QEMU takes an address such as `rbd:` or `iscsi://` for the name of a file.
+            // Inside `json:`, QEMU would treat an address such as `rbd:` or `iscsi://` as a file name.
             _ => self.serve(&["-f", &disk.format, "--", path]),
         };
         self.with_volume(&disk.volume, serve).with_context(|| format!("{} can't be read", disk.volume))
     }
 
-    /// Offers an image of the host for reading. It takes no lock: one that a broken link leaves behind would keep the guest off.
+    /// Exports an image on the host read-only. The image is not locked, because a lock left behind by a broken link
+    /// would keep the guest from starting.
     pub(super) fn serve_file(&self, mut image: Value, options: &[&str]) -> Result<Server> {
         image["force-share"] = true.into();
         self.serve(&[options, &[&format!("json:{image}")]].concat())
@@ -221,7 +228,7 @@ impl Source {
         Ok(Server { export, process })
     }
 
-    /// ESXi has no QEMU, so this node reads the files.
+    /// Exports an ESXi disk. ESXi has no QEMU, so this node reads the files itself.
     fn serve_vmdk(&self, path: &str) -> Result<Server> {
         let (folder, ssh) = (self.new_socket()?, quote::line(&self.ssh(&["-s"])));
         let script = include_str!("vmdk.sh");
@@ -251,8 +258,9 @@ fn ssh(name: &str, sockets: &Path, options: &[&str]) -> Vec<String> {
     owned(&[&["ssh", "-S", &socket], OPTIONS.map(|option| ["-o", option]).as_flattened(), options, &[&login]].concat())
 }
 
-/// An option that reorders the ciphers in the output of `ssh -G`. Servers do AES-GCM in hardware, unlike the usual first choice.
-/// `Ciphers=^…` would replace the owner's list with OpenSSH's own.
+/// Takes the output of `ssh -G`, and returns an option that puts the AES-GCM ciphers first. Servers run AES-GCM in
+/// hardware, unlike OpenSSH's usual first choice. `Ciphers=^…` would replace the administrator's list with OpenSSH's
+/// default list.
 fn fastest_ciphers_first(settings: &str) -> Option<String> {
     let mut ciphers: Vec<_> = settings.lines().find_map(|line| line.strip_prefix("ciphers "))?.split(',').collect();
     ciphers.sort_by_key(|cipher| !cipher.contains("-gcm@"));

@@ -1,7 +1,7 @@
-//! The state of a guest's TPM: where its host keeps it, and the form in which the nodes' swtpm reads it.
+//! The state of a guest's TPM: where its host stores it, and the format in which the nodes' swtpm reads it.
 //!
-//! libvirt keeps swtpm's permanent state as a file. Proxmox VE and the pair keep the same bytes in swtpm's *linear store*, a volume that
-//! begins with a table of its files (swtpm's `swtpm_nvstore_linear.h`).
+//! libvirt stores swtpm's permanent state as a file. Proxmox VE and the pair store the same bytes in swtpm's *linear
+//! store*, a volume that starts with a table of its files (swtpm's `swtpm_nvstore_linear.h`).
 
 use anyhow::{Context as _, Result, anyhow, ensure};
 use roxmltree::{Document, Node};
@@ -11,18 +11,20 @@ use crate::pair::backup::tpm_file;
 use crate::pair::guest::taken::EMPTY_TPM;
 use crate::pair::import::Candidate;
 
-/// A state has less than 200 KiB.
+/// The most that is read. A TPM state is smaller than 200 KiB.
 const MOST_BYTES: u64 = 1 << 20;
 /// `swtpmlin` as a little-endian number.
 const STORE_MAGIC: &[u8] = b"nilmptws";
-/// The magic, version, padding and size, and an entry of 12 bytes for each of 15 files. The first file is the permanent state.
+/// The header's size: magic, version, padding and size, and a 12-byte entry for each of 15 files. The first file is the
+/// permanent state.
 const STORE_HEADER: u16 = 192;
-/// Of `PERSISTENT_ALL` in libtpms, which only a TPM 2.0 has.
+/// The magic number of `PERSISTENT_ALL` in libtpms, which only a TPM 2.0 has.
 const STATE_MAGIC: [u8; 4] = [0xab, 0x36, 0x47, 0x23];
 /// The newest version of `PERSISTENT_ALL` that libtpms 0.9 reads.
 const NEWEST_STATE: u16 = 3;
 
-/// Decides whether the guest's TPM keeps its state, and says so among its changes. `config` is the guest's configuration on its host.
+/// Decides whether the guest's TPM state can be imported, and notes the result in `guest.changes`. `config` is the
+/// guest's configuration on its host.
 pub(super) fn describe(source: &Source, guest: &mut Candidate, config: &str) -> Result<()> {
     let usable = match place(source.kind, &guest.id, config) {
         Some(volume) => store(&source.contents_if_any(&volume, MOST_BYTES)?).map(|_| volume),
@@ -39,7 +41,8 @@ pub(super) fn describe(source: &Source, guest: &mut Candidate, config: &str) -> 
     Ok(())
 }
 
-/// The state in this volume or file of the source, as the beginning of the VM's own volume.
+/// Reads the TPM state from a volume or file of the source, and returns the bytes to write at the start of the VM's TPM
+/// volume.
 pub(super) fn read(source: &Source, volume: &str) -> Result<Vec<u8>> {
     store(&source.contents(volume, MOST_BYTES)?)
 }
@@ -68,7 +71,8 @@ fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
     bytes.get(offset..)?.first_chunk().copied()
 }
 
-/// A linear store with only the permanent state, from either form. The error says why the nodes' swtpm could not use the state.
+/// Converts either format to a linear store that contains only the permanent state. The error says why the nodes' swtpm
+/// could not use the state.
 fn store(bytes: &[u8]) -> Result<Vec<u8>> {
     const NONE: &str = "its host has no state of a TPM 2.0 for it";
     let start = if bytes.starts_with(STORE_MAGIC) { field(bytes, 12).map_or(0, u32::from_le_bytes) } else { 0 };

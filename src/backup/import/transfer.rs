@@ -1,4 +1,4 @@
-//! Copies parts of a disk to a mirror, so that it stays thin.
+//! Copies ranges of a disk to a mirror, keeping the mirror thin.
 
 use std::io;
 use std::ops::Range;
@@ -13,10 +13,10 @@ use crate::disk::{ALIGNMENT, Disk};
 /// The smallest block of a thin pool.
 const BLOCK: usize = 64 << 10;
 static ZEROS: [u8; BLOCK] = [0; BLOCK];
-/// So many parts are asked for at once, and then synced. An interruption loses no more.
+/// The number of parts that are requested at once and then synced. An interruption loses at most one batch.
 const BATCH: usize = 256;
 
-/// What these ranges have within `bounds`: in order, nothing twice, and none longer than a piece.
+/// Splits the ranges into parts within `bounds` that are sorted, don't overlap, and are at most one piece long.
 pub(super) fn parts(mut ranges: Vec<Range<u64>>, bounds: &Range<u64>) -> Vec<Range<u64>> {
     ranges.sort_by_key(|range| range.start);
     let (mut parts, mut at) = (Vec::new(), bounds.start);
@@ -31,16 +31,16 @@ pub(super) fn parts(mut ranges: Vec<Range<u64>>, bounds: &Range<u64>) -> Vec<Ran
     parts
 }
 
-/// The bytes in ranges that do not overlap.
+/// Returns the total length of ranges that do not overlap.
 pub(super) fn length(ranges: &[Range<u64>]) -> u64 {
     ranges.iter().map(|range| range.end - range.start).sum()
 }
 
-/// What has to be done for some parts. A part that is empty on both sides is in neither list.
+/// The work for a batch of parts. A part that is empty on both sides is in neither list.
 #[derive(Debug, Default)]
 pub(super) struct Work {
     pub(super) to_read: Vec<Range<u64>>,
-    /// These have only zeros at the source.
+    /// The parts that contain only zeros at the source.
     pub(super) to_clear: Vec<Range<u64>>,
 }
 
@@ -50,8 +50,8 @@ impl Work {
     }
 }
 
-/// `sift` gets each batch of parts before it is read, `count` the bytes of each part that was read, and `safe` the place up to which all is
-/// on the disk.
+/// Copies `parts` to `target`. `sift` decides for each batch which parts to read or clear, `count` receives the length
+/// of each part that was read, and `safe` receives the offset up to which everything has been synced to disk.
 pub(super) fn run(
     reader: &mut Reader,
     parts: &[Range<u64>],
@@ -60,7 +60,7 @@ pub(super) fn run(
     count: impl Fn(u64),
     mut safe: impl FnMut(u64) -> Result<()>,
 ) -> Result<()> {
-    // Through the page cache, DRBD would get a request for every 4 KiB.
+    // Use direct I/O: through the page cache, DRBD would get a request for every 4 KiB.
     let mut disk = Disk::open(target, OFlags::RDWR)?;
     let unwritable = || format!("{target} can't be written");
     for batch in parts.chunks(BATCH) {
@@ -68,7 +68,7 @@ pub(super) fn run(
         for part in to_clear {
             put(&mut disk, part.start, &vec![0; index(part.end - part.start)]).with_context(unwritable)?;
         }
-        // Meanwhile ssh receives the next parts.
+        // While one part is written, ssh already receives the next parts.
         reader.read(&to_read, |start, data| {
             count(data.len() as u64);
             put(&mut disk, start, data).with_context(unwritable)
@@ -79,7 +79,7 @@ pub(super) fn run(
     Ok(())
 }
 
-/// Zeros are written only over something else.
+/// Writes `data` at `start`. Blocks of zeros are written only where the disk has non-zero data.
 fn put(disk: &mut Disk, start: u64, data: &[u8]) -> io::Result<()> {
     // The mirror's sectors may be larger than the source's.
     let lead = index(start % ALIGNMENT as u64);

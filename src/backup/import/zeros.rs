@@ -1,6 +1,7 @@
 //! Finds the empty pieces of a disk on the source, so that their zeros do not cross the link.
 //!
-//! QEMU sees no holes in a block device, such as a thin volume of LVM or a zvol. So `qemu-io` compares the pieces with zeros there.
+//! QEMU sees no holes in a block device, such as an LVM thin volume or a zvol. `qemu-io` therefore runs on the source
+//! and compares the pieces with zeros.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -14,7 +15,8 @@ use super::transfer::Work;
 use crate::backup::host;
 use crate::backup::pieces::{PIECE, PieceSet};
 
-/// Most pieces with data have some in their first bytes. Looking there first spares the source from reading its data twice.
+/// The number of bytes at the start of a piece that are checked first. Most non-empty pieces have data there, so the
+/// source rarely reads its data twice.
 const SAMPLE: u64 = 4096;
 
 pub(super) struct Scanner<'a> {
@@ -27,14 +29,15 @@ pub(super) struct Scanner<'a> {
 }
 
 impl<'a> Scanner<'a> {
-    /// `None` unless the source itself serves the disk.
+    /// Returns `None` unless the NBD server runs on the source.
     pub(super) fn new(source: &'a Source, export: &Export, used: PieceSet) -> Option<Self> {
         let server = json!({"type": "unix", "path": export.remote_socket.as_ref()?});
         let image = format!("json:{}", json!({"driver": "nbd", "server": server, "export": export.name}));
         Some(Self { source, image, used, has_failed: false })
     }
 
-    /// A scan only saves time. So after a failure all further parts are simply read.
+    /// Sorts parts into those to read and those to clear. A scan only saves time, so after a failed scan all further
+    /// parts are simply read.
     pub(super) fn sift(&mut self, parts: &[Range<u64>]) -> Work {
         let whole = parts.iter().filter(|part| !self.has_failed && part.end - part.start == PIECE);
         let candidates = self.empty_among(&whole.map(|part| part.start).collect(), SAMPLE);
@@ -55,7 +58,7 @@ impl<'a> Scanner<'a> {
         }
         let commands: Vec<String> = starts.iter().map(|start| format!("-cread -P 0 {start} {bytes}")).collect();
         let words = ["qemu-io", "-r"].into_iter().chain(commands.iter().map(String::as_str)).chain([&*self.image]);
-        // Its exit code is also 1 if it has found data.
+        // qemu-io also exits with 1 if it has found data.
         let output = self.source.output(&words.collect::<Vec<_>>())?;
         if output.stdout.is_empty() {
             host::succeeded("qemu-io", &output)?;
@@ -64,8 +67,8 @@ impl<'a> Scanner<'a> {
     }
 }
 
-/// The offsets of the reads that have found only zeros. Any other line of `qemu-io` than its usual two casts doubt on the next read,
-/// so that a complaint in other words can never make data count as zeros.
+/// Returns the offsets of the reads that found only zeros. Any line other than `qemu-io`'s usual two disqualifies the
+/// next read, so that a reworded error message can never make data count as zeros.
 fn empty_reads(output: &str, bytes: u64) -> BTreeSet<u64> {
     let (success, mut is_doubtful) = (format!("read {bytes}/{bytes} bytes at offset "), false);
     let mut starts = BTreeSet::new();

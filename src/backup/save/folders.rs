@@ -1,5 +1,5 @@
-//! The snapshots of a VM as folders of pieces. A piece always has the snapshot's own data, whatever its date says: if restic has no use
-//! for the parent backup, it reads more, and never something else.
+//! Presents the snapshots of a VM as folders of pieces. A piece always contains the snapshot's own data, whatever its
+//! date: if restic can't use the parent backup, it reads more data, but never wrong data.
 
 use std::fs::File;
 use std::io;
@@ -15,7 +15,7 @@ use crate::backup::view::{Content, ROOT};
 
 /// One snapshot.
 pub(super) struct Disk {
-    /// Its folder.
+    /// The name of the snapshot's folder.
     pub(super) name: String,
     pub(super) file: File,
     pub(super) dates: Dates,
@@ -27,7 +27,8 @@ pub(super) struct Folders {
     pub(super) read: Arc<AtomicU64>,
 }
 
-// An inode has the disk, one of these, and the number of the group or the piece. It is the same in every backup.
+// An inode number encodes the disk, one of these kinds, and the number of the group or piece. It is the same in every
+// backup.
 const DISK: u64 = 1;
 const GROUP_OF_PIECES: u64 = 2;
 const ONE_PIECE: u64 = 3;

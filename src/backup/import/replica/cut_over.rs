@@ -1,8 +1,9 @@
-//! The end of the original, and the last copy.
+//! The cut-over: shuts the original down, and makes the final copy.
 //!
-//! The rule: each thing that a cut-over does while the guest is off is first done once while the guest still runs, by the same code.
-//! Only then is the original kept from starting, and asked to shut down. If the host refuses that, the original is released again.
-//! The trackers of the last writes need no rehearsal: if they fail, all is read again.
+//! Everything that a cut-over does while the guest is off is first rehearsed, by the same code, while the guest still
+//! runs. Only then is the original disabled (kept from starting) and asked to shut down. If the host refuses the
+//! shutdown, the original is enabled again. The trackers of the last writes need no rehearsal: if they fail, everything
+//! is read again.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -37,7 +38,8 @@ impl Replica<'_> {
         self.copy_firmware_state()
     }
 
-    /// `is_resumed`: an earlier job has prepared the guest for its shutdown, and may have asked for it.
+    /// Prepares the original for its shutdown, and shuts it down. `is_resumed` is true if an earlier job has already
+    /// prepared the guest, and may have requested the shutdown.
     fn end_original(&mut self, is_resumed: bool) -> Result<()> {
         let (source, id) = (self.source, self.guest.id.as_str());
         if is_resumed {
@@ -49,11 +51,11 @@ impl Replica<'_> {
         }
         self.record.is_tracked = false;
         self.save()?;
-        // This may take hours, so the rehearsal comes after it.
+        // Catching up may take hours, so the rehearsal comes afterwards.
         self.follow()?;
         self.rehearse()?;
         let qemu = self.follow()?;
-        // First, or the tracked QEMU might not be the guest's last one.
+        // Disable the guest first. Otherwise it could be started again, and the tracked QEMU would not be its last.
         source.ask(&["disable", id])?;
         let tracked = qemu.track(&self.record.basis).and_then(|()| {
             self.record.is_tracked = true;
@@ -63,7 +65,7 @@ impl Replica<'_> {
         self.shut_down(false)
     }
 
-    /// Tries all that follows the shutdown, and changes nothing of the original.
+    /// Tries everything that follows the shutdown, without changing the original.
     fn rehearse(&self) -> Result<()> {
         let rehearsal = || {
             self.try_disks()?;
@@ -86,7 +88,7 @@ impl Replica<'_> {
         let definition = fs::read_to_string(&path).with_context(|| format!("{path} can't be read"))?;
         fs::write(&input, as_test_copy(&definition, vm)?)?;
         if let Some(device) = self.order.target(TPM_VOLUME) {
-            // swtpm writes to its state, and could keep the mirror open.
+            // Use a copy of the TPM state: swtpm writes to its state, and could keep the mirror open.
             let copy = isolated::volume(vm, TPM_VOLUME, false);
             boot::create(job, &copy, 0)?;
             fs::write(&copy, fs::read(device)?)?;
@@ -96,13 +98,13 @@ impl Replica<'_> {
         host::run(&[&virsh[..], &["create", "--paused", &input.to_string_lossy()]].concat())
             .map_err(|why| anyhow!("{vm} would not start on {}: {why}; change that in the original", host::name()))?;
         boot::stop_copy(job)?;
-        // The VM itself will use the same folder for the socket of its TPM.
+        // Clean up right away, because the real VM will use the same folder for its TPM socket.
         job.remove_leftovers(&base::snapshots(vm))
     }
 
-    /// A guest that is paused or asleep does not react to its power button.
+    /// Fails if the guest is paused or suspended, since it would not react to its power button.
     fn require_awake(&self) -> Result<()> {
-        // A guest that is off has no QEMU to ask.
+        // A guest that is off has no QEMU to query.
         let state = (self.source.kind != Kind::Esxi).then(|| qemu::run_state(self.source, self.guest).ok()).flatten();
         match state.as_deref() {
             None | Some("running" | "shutdown") => Ok(()),
@@ -112,7 +114,7 @@ impl Replica<'_> {
         }
     }
 
-    /// Asks the original to shut down, and waits for its end.
+    /// Asks the original to shut down, and waits until it is off.
     fn shut_down(&self, is_resumed: bool) -> Result<()> {
         let (source, id, limit) = (self.source, self.guest.id.as_str(), self.order.timeout);
         let began = Instant::now();
@@ -123,7 +125,8 @@ impl Replica<'_> {
                 Ok(_) if source.kind == Kind::Proxmox => host::one_line(&source.ask(&["refusal", id])?),
                 Ok(_) => String::new(),
             };
-            // The guest may still be on its way down, so it stays disabled: otherwise all would have to be read again.
+            // On a timeout, the guest may still be shutting down, so it stays disabled. Otherwise everything would have
+            // to be read again.
             ensure!(
                 began.elapsed().as_secs() < limit,
                 "the original still runs after {limit} s, and is kept from starting again{}; shut it down from inside and repeat \
@@ -131,7 +134,7 @@ impl Replica<'_> {
                 if refusal.is_empty() { String::new() } else { format!(" ({refusal})") },
                 source.enabling(id)
             );
-            // A second request may be refused only because the first one is still at work.
+            // A repeated request may be refused merely because the first request is still in progress.
             if !refusal.is_empty() && !is_resumed && self.is_running()? {
                 let next = "correct that there, and repeat the command";
                 return Err(self.release_original(anyhow!("{} refuses the shutdown: {refusal}; {next}", source.name)));
@@ -141,20 +144,20 @@ impl Replica<'_> {
         Ok(())
     }
 
-    /// Takes back what was done to an original that has not received a request to shut down, and adds the outcome to the error.
+    /// Reverts the changes to an original that has not received a shutdown request, and adds the outcome to the error.
     fn release_original(&self, why: anyhow::Error) -> anyhow::Error {
         let (source, id) = (self.source, self.guest.id.as_str());
         if source.enable(id).is_err() {
             return why
                 .context(format!("the original runs on, but can't start again before `{}`", source.enabling(id)));
         }
-        // The next job removes a tracker that is left.
+        // If this fails, the next job removes the leftover tracker.
         let _ = Qemu::attach(source, self.guest).and_then(|qemu| qemu.untrack());
         why.context("the original runs on as before")
     }
 }
 
-/// The definition under the name of a test copy, which the job's end destroys in any case.
+/// Returns the definition under the name of a test copy, which is always destroyed when the job ends.
 fn as_test_copy(definition: &str, vm: &str) -> Result<String> {
     let (document, copy) = (Document::parse(definition)?, isolated::name(vm));
     let name = document.root_element().children().find(|node| node.has_tag_name("name"));
