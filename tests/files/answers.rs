@@ -1,4 +1,4 @@
-//! The answers file: golden files that load, golden files that do not, and what must never happen.
+//! Tests of the answers file: valid and invalid golden files, and invariants of the loader.
 //!
 //! `UPDATE_GOLDEN=1` rewrites the expected results, `UPDATE_DOCS=1` rewrites `docs/answers.md`; read
 //! the difference before committing it.
@@ -16,7 +16,7 @@ use hapair::answers::{Answers, FencingMethod, LoadError, Loaded, Problems, Secre
 use hapair::command::plan;
 use hapair::run::setup::{GlobalOptions, Setup};
 
-/// What a good file is compared with; a struct, so that the order of keys is the types' own.
+/// The golden output for a valid file. A struct, so that the keys keep the order in which the types declare them.
 #[derive(serde::Serialize)]
 struct Golden<'a> {
     answers: &'a Answers,
@@ -68,7 +68,8 @@ fn good_files_load_as_expected() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// A diff of two plans. Places are counted from the title of their step, so a new action in one step changes no other step's diff.
+/// A diff of two plans. Line numbers count from the title of each step, so a new action in one step changes no other
+/// step's diff.
 fn differences(base: &str, plan: &str) -> String {
     let (mut text, mut step, mut line, mut in_hunk) = (String::new(), "top", 0, false);
     let diff = similar::TextDiff::from_lines(base, plan);
@@ -90,7 +91,7 @@ fn differences(base: &str, plan: &str) -> String {
     text
 }
 
-/// One plan of each layout is kept whole, and the others as their differences from it.
+/// One plan of each layout is stored in full; the other plans are stored as diffs against it.
 #[test]
 fn good_files_give_the_expected_plan() {
     let state = tempfile::tempdir().unwrap();
@@ -130,9 +131,9 @@ fn no_plan_shows_the_password_of_a_guests_screen() {
     assert!(plan(plan::Format::Sh).contains("<graphics type=\"vnc\""));
 }
 
-/// Bad files that the schema takes are listed in `beyond-the-schema.txt`: what is wrong there is no matter of structure. Two
-/// values are compared, a value has the right form and is impossible all the same, or an editor reads YAML in another way
-/// than hapair, which takes what was typed.
+/// Invalid files that the schema accepts are listed in `beyond-the-schema.txt`. Their problems are not structural: two
+/// values conflict, a well-formed value is impossible, or an editor parses the YAML differently from hapair, which uses
+/// the text as typed.
 #[test]
 fn the_schema_agrees_with_the_loader() {
     let mut compiler = boon::Compiler::new();
@@ -164,7 +165,7 @@ fn bad_files_are_refused_in_the_expected_words() {
             Ok(source) => {
                 let name = Path::new("answers.yaml");
                 let base = folder("bad");
-                // A file whose name begins so is about secrets that cannot be read.
+                // Files named `secret-*` test secrets that cannot be read.
                 let about = path.file_name().unwrap().to_string_lossy().starts_with("secret-");
                 let secrets = if about { Secrets::Resolve } else { Secrets::Leave };
                 load::text(source, name, &base, &no_env, secrets).err()
@@ -198,7 +199,7 @@ fencing: { method: ssh }
 vms: [{ name: vm01 }]
 ";
 
-/// The fencing of [`SMALL`] replaced.
+/// [`SMALL`] with a different `fencing` section.
 fn fenced(fencing: &str) -> String {
     SMALL.replace("fencing: { method: ssh }", &format!("fencing: {fencing}"))
 }
@@ -403,7 +404,7 @@ fn fencing_by_ssh_is_refused_outside_a_rehearsal() {
     assert!(rehearsed.refusals().is_empty());
     let accepted = read(&fenced("{ method: ssh, accept_unsafe: ssh }")).unwrap().answers;
     assert!(accepted.refusals().is_empty());
-    // In levels it is refused whoever accepts it.
+    // As one of several levels, `ssh` is refused even with `accept_unsafe`.
     assert!(read(&fenced("{ method: levels, levels: [{ method: ssh }], accept_unsafe: ssh }")).is_err());
     let sbd = read(&fenced("{ method: sbd, devices: [/dev/sdb] }")).unwrap().answers;
     assert!(sbd.refusals().is_empty());

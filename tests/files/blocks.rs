@@ -1,29 +1,29 @@
-//! Commands that the manual tells people to type: each block names the test that runs it, or says that none does, and why.
+//! Checks the commands in the manual: each code block must name the test that runs it, or explain why no test does.
 #![allow(clippy::unwrap_used)]
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// What a line of a block without a language begins with when it is a command.
+/// In a code block without a language, a line that begins with one of these words is a command.
 const COMMANDS: [&str; 10] =
     ["hapair", "sudo", "make", "cargo", "apt-get", "systemctl", "drbdadm", "cibadmin", "crm_resource", "crm_standby"];
 
-/// Blocks of commands in a page.
+/// A code block with commands in a page.
 pub(crate) struct Block {
-    /// The last line of text before it.
+    /// The last line of text before the block.
     pub(crate) before: String,
     pub(crate) commands: String,
 }
 
 impl Block {
-    /// The test that is said to run it with success, or only to see that hapair understands it.
+    /// The test that the block's label names, which either runs the commands or only checks that hapair parses them.
     pub(crate) fn test(&self) -> Option<&str> {
         let label = ["<!-- run by: ", "<!-- parsed by: "].iter().find_map(|label| self.before.strip_prefix(label));
         label?.strip_suffix(" -->")
     }
 }
 
-/// Those of a page, in order.
+/// The command blocks of a page, in order.
 pub(crate) fn blocks(page: &str) -> Vec<Block> {
     let mut found = Vec::new();
     let mut before = String::new();
@@ -44,7 +44,7 @@ pub(crate) fn blocks(page: &str) -> Vec<Block> {
     found
 }
 
-/// The pages that people write; two are made of what an install does.
+/// The pages that are not generated. The tutorial and the walk-through are generated from the install's steps.
 fn pages() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let manual = fs::read_dir(root.join("docs")).unwrap().map(|entry| entry.unwrap().path());
@@ -56,7 +56,7 @@ fn pages() -> Vec<PathBuf> {
     ["README.md", "CONTRIBUTING.md"].map(|name| root.join(name)).into_iter().chain(written).collect()
 }
 
-/// Whether there is such a test: a target of make, or a file below tests/.
+/// Whether the test exists, as a make target or as a file below tests/.
 fn there(test: &str) -> bool {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let Some(target) = test.strip_prefix("make ") else { return root.join(test).is_file() };

@@ -1,4 +1,4 @@
-//! The whole CIB of the answers files, put together and read by Pacemaker's own `crm_verify`.
+//! Assembles the complete CIB of each answers file, and validates it with Pacemaker's own `crm_verify`.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,7 +75,7 @@ fn ids(text: &str) -> BTreeSet<String> {
     text.split(" id=\"").skip(1).filter_map(|rest| rest.split('"').next()).map(str::to_owned).collect()
 }
 
-/// Each object that is loaded is known to the rule that keeps VMs from having its id.
+/// Every id that the plan loads must be reserved, so that no VM can be given that name.
 #[test]
 fn every_id_is_reserved() {
     for example in METHODS.into_iter().chain([
@@ -115,7 +115,7 @@ fn every_id_is_reserved() {
     }
 }
 
-/// Heartbeat 2 reads no escapes and writes none: what it was given stands in its CIB as it is.
+/// Heartbeat 2 neither parses nor writes XML escapes, so its CIB contains values verbatim.
 #[test]
 fn heartbeat_finds_a_password_with_an_apostrophe_again() {
     const FENCING: &str = "fencing: { method: ipmi, node1: { address: 203.0.113.1, user: admin, password: \"it's\" }, \
@@ -144,7 +144,7 @@ fn heartbeat_finds_a_password_with_an_apostrophe_again() {
     assert_eq!(code, 0, "{said}");
 }
 
-/// One for each fencing method.
+/// One example for each fencing method.
 const METHODS: [&str; 5] =
     ["examples/tutorial", "examples/everything", "answers/good/sbd", "answers/good/agent", "answers/good/levels"];
 
@@ -206,7 +206,7 @@ fn a_bmc_is_asked_at_the_level_of_the_answers() {
     assert_eq!((asked("answers/good/operator"), asked("examples/tutorial")), ((2, 2), (0, 0)));
 }
 
-/// The step's own command, and Pacemaker's own tools on a CIB in a file.
+/// Runs the step's real command with Pacemaker's tools on a file-based CIB.
 #[test]
 fn who_is_not_root_does_not_get_to_see_the_password_of_a_new_pair() {
     let tree = Tree::get();
@@ -224,7 +224,7 @@ fn who_is_not_root_does_not_get_to_see_the_password_of_a_new_pair() {
     let fresh = |cib: &str| fs::write(folder.path().join("cib.xml"), cib).unwrap();
     let run = |argv: &[String]| on(&hapair::node::quote::line(argv));
     let seen_by_others = || on("cibadmin -Q --user nobody").1.contains("name=\"passwd\"");
-    // A pair that has its devices keeps its rights.
+    // A pair that already has its fencing devices keeps its permissions.
     fresh(&whole(&setup));
     assert_eq!(run(&closing.unless).0, 0);
     assert!(seen_by_others());
@@ -233,15 +233,15 @@ fn who_is_not_root_does_not_get_to_see_the_password_of_a_new_pair() {
     let (code, said) = run(&closing.run);
     assert_eq!(code, 0, "{said}");
     assert!(!seen_by_others() && on("cibadmin -Q").1.contains("name=\"passwd\""));
-    // What a proof holds for is not touched by it.
+    // The command does not change the configuration that the fencing test applies to.
     assert_eq!(hash(), before);
-    // A new one has none.
+    // A new pair has no fencing devices.
     fresh(&whole(&setup).replace("class=\"stonith\"", "class=\"ocf\" provider=\"pacemaker\""));
     assert_eq!(run(&closing.unless).0, 1);
     assert_eq!((run(&closing.run).0, run(&closing.unless).0), (0, 0));
 }
 
-/// From a BMC to an agent and back, by the orders themselves and the cluster's own cibadmin, on a CIB in a file.
+/// Switches from a BMC to an agent and back, using the real write commands and cibadmin on a file-based CIB.
 #[test]
 fn a_device_that_became_another_one_keeps_nothing_of_the_one_before() {
     let tree = Tree::get();
@@ -271,7 +271,7 @@ fn a_device_that_became_another_one_keeps_nothing_of_the_one_before() {
             let line = order.cmd.argv.iter().map(|word| format!("\"{word}\"")).collect::<Vec<_>>().join(" ");
             let (code, said) = on(&format!("{line} < /files/in.xml"));
             assert_eq!(code, 0, "{line}: {said}");
-            // Never without a device for each of the two, and never with fencing off.
+            // At every point each node has a fencing device, and fencing is enabled.
             let between = look().text();
             assert_eq!(between.matches("class=\"stonith\"").count(), 2, "{between}");
             assert!(between.contains("name=\"stonith-enabled\" value=\"true\""), "{between}");
@@ -303,14 +303,17 @@ fn a_survivor_outlives_the_fencing_of_its_peer() {
         for at in At::BOTH {
             let files = plan.files(at);
             let o2cb = files.iter().find(|file| file.path == "/etc/default/o2cb").unwrap();
-            // o2hb writes through DRBD, which stands still while the peer is fenced (o2cb(7): 2 seconds each, less one).
+            // o2hb writes through DRBD, which suspends I/O while the peer is fenced. o2cb(7): the timeout is (threshold
+            // - 1) * 2 seconds.
             let patience = (number(&String::from_utf8_lossy(&o2cb.content), "\nO2CB_HEARTBEAT_THRESHOLD=") - 1) * 2;
-            // The handler takes a silent peer for dead after its own time, and then this side would write again.
+            // After its own timeout the fence handler assumes that a silent peer is dead, and this node would resume
+            // writing.
             let drbd = files.iter().find(|file| file.path == "/etc/drbd.d/fencing.res").unwrap();
             let handler = number(&String::from_utf8_lossy(&drbd.content), " --timeout ");
             assert!(handler > patience, "{example}: the handler gives up after {handler} s, o2cb after {patience} s");
-            // o2net calls a silent node cut off after this time. Unless its heartbeat, which nobody can look at while fencing
-            // lasts, has been found dead by then, this one is reset when the other's heartbeat comes back.
+            // After this timeout o2net considers a silent peer disconnected. The peer's disk heartbeat can't be read
+            // during fencing. Unless that heartbeat has been declared dead by then, this node is reset when the peer's
+            // heartbeat returns.
             let idle = number(&String::from_utf8_lossy(&o2cb.content), "\nO2CB_IDLE_TIMEOUT_MS=") / 1000;
             assert!(
                 idle >= fencing + patience,
@@ -348,12 +351,13 @@ fn a_node_that_comes_back_stops_nothing_on_the_other_one() {
     for word in ["Move", "Stop", "Restart", "Demote"] {
         assert!(!now.contains(word), "{now}");
     }
-    // As sticky as the VMs: the file system would be moved away from under them.
+    // If the file system were as sticky as the VMs, it would be moved away from under them.
     let sticky = summary(&cib.replace(stickiness, "name=\"resource-stickiness\" value=\"INFINITY\""));
     assert!(sticky.lines().any(|line| line.contains("Move") && line.contains("fs-r0:0")), "{sticky}");
 }
 
-/// What the steps and the manual tell people to type: without a cluster the tools find nothing, but they must know the words.
+/// Runs the commands that the steps and the manual recommend. Without a cluster the tools find nothing, but they must
+/// accept the options.
 #[test]
 fn pacemakers_tools_know_the_orders_that_are_told() {
     const TOOLS: [&str; 4] = ["crm_resource ", "crm_standby ", "crm_attribute ", "stonith_admin "];
@@ -376,7 +380,8 @@ fn pacemakers_tools_know_the_orders_that_are_told() {
     assert!(!said.to_lowercase().contains("option"), "{said}");
 }
 
-/// What Pacemaker's scheduler does to the VMs at each event, an option of crm_simulate or a command before it.
+/// What Pacemaker's scheduler does to the VMs after each event. An event is an option of crm_simulate, or a command
+/// that runs before crm_simulate.
 fn simulated(vms: &str, events: &[&str]) -> Vec<String> {
     let folder = tempfile::tempdir().unwrap();
     let answers = folder.path().join("answers.yaml");

@@ -1,4 +1,4 @@
-//! The pages that people write name files, headings and troubles that are there.
+//! Checks that the files, headings and problems that the documentation refers to exist.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ pub(crate) fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// `make docs` writes a generated page anew.
+/// Asserts that a generated page is up to date. `make docs` regenerates the page.
 pub(crate) fn current(name: &str, page: &str) {
     let path = root().join(name);
     if std::env::var_os("UPDATE_DOCS").is_some() {
@@ -21,7 +21,7 @@ pub(crate) fn current(name: &str, page: &str) {
     assert!(written == page, "{name} is stale: run `make docs`");
 }
 
-/// Everything that a page puts in backquotes and that begins with one of these folders.
+/// The paths that a page mentions in backquotes and that begin with one of the project's folders.
 fn named(page: &str) -> BTreeSet<String> {
     page.split('`')
         .skip(1)
@@ -83,7 +83,7 @@ fn the_pages_name_files_and_pages_that_are_there() {
     }
 }
 
-/// A path, or the beginning of one and a star: `src/node/*.rs`, `src/plan/action/fencing*`.
+/// Whether a path exists. The path may contain a star after a prefix: `src/node/*.rs`, `src/plan/action/fencing*`.
 fn there(name: &str) -> bool {
     let Some((begins, _)) = name.split_once('*') else { return root().join(name).exists() };
     let (folder, begins) = begins.rsplit_once('/').unwrap();
@@ -91,7 +91,7 @@ fn there(name: &str) -> bool {
     all.is_ok_and(|mut all| all.any(|entry| entry.unwrap().file_name().to_string_lossy().starts_with(begins)))
 }
 
-/// As GitHub makes an anchor of a heading.
+/// The anchor that GitHub generates for a heading.
 fn heading(line: &str) -> String {
     let text = line.trim_start_matches('#').trim().to_lowercase();
     text.replace(|c: char| !c.is_alphanumeric() && c != ' ' && c != '-' && c != '_', "").replace(' ', "-")
@@ -113,12 +113,12 @@ fn the_manual_tells_of_each_trouble_that_status_names() {
     assert_eq!(listed.collect::<BTreeSet<_>>(), known, "docs/troubles.md lists them all");
 }
 
-/// What a rehearsal calls is named in one line for apt, and suggested by the package.
+/// The README's apt command must list, and the package must suggest, every tool that a rehearsal runs.
 #[test]
 fn the_readme_and_the_package_name_all_that_a_rehearsal_calls() {
     use hapair::lab::uml::{TOOLS, TOOLS_WITHOUT_ROOT};
 
-    // On every Debian.
+    // Installed on every Debian system.
     const ESSENTIAL: [&str; 7] = ["apt", "coreutils", "dpkg", "mount", "perl-base", "tar", "util-linux"];
     let packages = TOOLS.iter().chain(TOOLS_WITHOUT_ROOT).flat_map(|(_, packages)| packages.split(' '));
     let wanted: BTreeSet<&str> = packages.filter(|package| !ESSENTIAL.contains(package)).collect();

@@ -1,4 +1,5 @@
-//! Names and paths in DRBD's files, by the real drbdadm of each line: what it would misread is between quotes, and nothing else.
+//! Checks names and paths in DRBD's files against the real drbdadm of each release series: exactly the words that
+//! drbdadm would misread are quoted.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::fmt::Write as _;
@@ -11,14 +12,14 @@ use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::parsers::Tree;
 
-/// What may read a file of each dialect, and what stands after `device` and in `on` there.
+/// For each dialect: the parsers that may read it, the text after `device`, and the text inside each `on` section.
 const READERS: [(&str, &[&str], &str, [&str; 2]); 3] = [
     ("8.0", &["/usr/lib/drbd/drbdadm-83"], "", ["", ""]),
     ("8.4", &["/usr/lib/drbd/drbdadm-84", "drbdadm"], "minor 0", ["", ""]),
     ("9", &["drbdadm"], "minor 0", ["node-id 0;", "node-id 1;"]),
 ];
 
-/// Known to versions after that of the parsers' Debian.
+/// Keywords that only versions newer than the test's Debian release know.
 const LATER: [&str; 2] = ["outside-address", "tiebreaker"];
 
 fn file(resource: &str, host: &str, disk: &str, minor: &str, [own, peer]: [&str; 2]) -> String {
@@ -35,7 +36,7 @@ fn drbdadm_takes_every_word_as_a_name() {
     let disks = ["/dev/sda3", "/dev/disk/by-id/md-name-node1:0", "/dev/mapper/a+b=c@d"];
     for (dialect, readers, minor, numbers) in READERS {
         let out = tempfile::tempdir().unwrap();
-        // Whether every reader has to take the file of that number, and what is tried with it.
+        // For each numbered file: whether every parser must accept it, and a description of the case.
         let mut tried: Vec<(bool, String)> = Vec::new();
         let mut add = |own: &str, text: String, taken: bool, why: String| {
             fs::write(out.path().join(tried.len().to_string()), text).unwrap();
@@ -62,7 +63,7 @@ fn drbdadm_takes_every_word_as_a_name() {
         for (number, _) in tried.iter().enumerate() {
             let _ = write!(line, "{number} ");
         }
-        // Numbers of the files that a reader does not take.
+        // Prints the numbers of the files that a parser rejects.
         let line = format!(
             "for file in {line}; do for reader in {}; do __DRBD_NODE__=$(cat /files/$file.own) $reader -c /files/$file dump >/dev/null 2>&1 || \
              {{ echo \"refused $file\"; break; }}; done; done",

@@ -1,4 +1,4 @@
-//! What the step `health` puts on a node for the checks of guests, and takes away again.
+//! The files that the step `health` installs on a node for guest health checks, and later removes.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -13,7 +13,7 @@ const CHECKED: &str = "  - { name: db, check: '192.0.2.7:5432', on_hang: restart
   - { name: web, check: agent, after: [db] }
 ";
 
-/// The step's actions, for a pair with these VMs beside one that has no check.
+/// The step's actions, for a pair with these VMs plus one VM without a check.
 fn health(vms: &str, has_checks: bool) -> Vec<Action> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("answers.yaml");
@@ -25,7 +25,7 @@ fn health(vms: &str, has_checks: bool) -> Vec<Action> {
     plan.step("health").unwrap().actions.iter().map(|action| action.any().unwrap().clone()).collect()
 }
 
-/// Path and content of the files that only a check brings, in the order in which they are written.
+/// Path and content of the files that are only installed if a VM has a check, in the order in which they are written.
 fn files() -> Vec<(String, String)> {
     let of = |vms: &str| {
         health(vms, false).into_iter().filter_map(|action| match action {

@@ -1,7 +1,7 @@
-//! No files of `src/` import each other in a circle, and none imports from a layer further up: each can be read and understood after
-//! those that it names.
+//! Checks that the files of `src/` have no import cycles and never import from a higher layer, so that each file can be
+//! understood after reading its imports.
 //!
-//! A module imports the modules inside it. They may name it in turn.
+//! A module counts as importing its submodules. Submodules may refer to their parent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -9,13 +9,14 @@ use std::path::Path;
 /// A file of `src/` as its path in the crate: `["plan", "action", "file"]`.
 type Module = Vec<String>;
 
-/// The layers from the keyboard to the node's disk. What is in none of them is a small leaf that everybody may use.
+/// The layers, from the user interface down to the node's disk. Any other module is a small leaf that every layer may
+/// use.
 const LAYERS: [&str; 14] = [
     "cli", "web", "lab", "command", "backup", "copies", "drill", "ui", "judge", "run", "plan", "pair", "node",
     "answers",
 ];
 
-/// For each file the others that it names.
+/// Maps each file to the files that it imports.
 fn imports() -> BTreeMap<String, BTreeSet<String>> {
     let mut sources: BTreeMap<Module, String> = BTreeMap::new();
     read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), &[], &mut sources);
@@ -30,7 +31,7 @@ fn imports() -> BTreeMap<String, BTreeSet<String>> {
 
 #[test]
 fn no_file_imports_from_a_layer_further_up() {
-    // Leaves lie under the last layer.
+    // Leaf modules rank below the last layer.
     let floor = |module: &str| {
         let layer = module.split("::").next().unwrap_or(module);
         LAYERS.iter().position(|name| *name == layer).unwrap_or(LAYERS.len())
@@ -63,7 +64,7 @@ fn a_circle_through_an_inner_module_is_seen() {
     );
 }
 
-/// The modules that are on a circle, with what they import there.
+/// The modules that are part of an import cycle, with their imports inside the cycle.
 fn circles(files: BTreeMap<String, BTreeSet<String>>) -> BTreeMap<String, BTreeSet<String>> {
     let mut imports = files.clone();
     for inner in files.into_keys() {
@@ -71,7 +72,7 @@ fn circles(files: BTreeMap<String, BTreeSet<String>>) -> BTreeMap<String, BTreeS
             imports.entry(outer.to_owned()).or_default().insert(inner);
         }
     }
-    // Whoever imports nothing that is left is on no circle, and neither is whoever nobody imports.
+    // Repeatedly drop the modules that import no remaining module or that no module imports: they can't be in a cycle.
     loop {
         let imported: BTreeSet<String> = imports.values().flatten().cloned().collect();
         let before = imports.len();
@@ -103,7 +104,7 @@ fn read(folder: &Path, module: &[String], sources: &mut BTreeMap<Module, String>
     }
 }
 
-/// A source without comments and without what is built for tests alone.
+/// Strips comments and test-only items from a source.
 fn code(text: &str) -> String {
     let mut lines = text.lines().map(|line| line.split("//").next().unwrap_or_default());
     let mut code = String::new();
@@ -119,7 +120,7 @@ fn code(text: &str) -> String {
     code
 }
 
-/// Every path of the crate that a source names, in `use` or elsewhere.
+/// Every crate path that a source refers to, in `use` or elsewhere.
 fn paths(module: &[String], code: &str) -> Vec<Module> {
     let parent = &module[..module.len() - 1];
     let mut found = Vec::new();
@@ -135,7 +136,8 @@ fn paths(module: &[String], code: &str) -> Vec<Module> {
     found
 }
 
-/// Adds the paths of a tree such as `a::{b, c::{d, e}}`, with which the text begins; gives what follows it.
+/// Adds the paths of the use tree at the start of the text, such as `a::{b, c::{d, e}}`, and returns the rest of the
+/// text.
 fn tree<'a>(base: &[String], text: &'a str, found: &mut Vec<Module>) -> &'a str {
     let text = text.trim_start();
     if let Some(mut inner) = text.strip_prefix('{') {
@@ -160,7 +162,7 @@ fn tree<'a>(base: &[String], text: &'a str, found: &mut Vec<Module>) -> &'a str 
     }
 }
 
-/// The file that has what a path names.
+/// The file that defines the item at a path.
 fn file(mut path: Module, sources: &BTreeMap<Module, String>) -> Option<Module> {
     while !path.is_empty() && !sources.contains_key(&path) {
         path.pop();

@@ -1,4 +1,5 @@
-//! What is read and written: answers, rendered files, generated pages; with the parsers of the programs that read them.
+//! Tests of the files that hapair reads and writes: answers, rendered files and generated pages. Rendered files are
+//! checked with the parsers of the programs that read them.
 #![allow(missing_docs)]
 
 mod answers;

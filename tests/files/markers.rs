@@ -1,4 +1,5 @@
-//! The manual's table of the files through which a VM's agent, the fence handler and `migrate.sh` talk.
+//! Checks the manual's table of the marker files through which a VM's agent, the fence handler and `migrate.sh`
+//! communicate.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,4 +1,4 @@
-//! What docs/operate.md tells people to do to the cluster is done to the CIB of the tutorial's pair, by Pacemaker's own tools.
+//! Runs the commands in docs/operate.md against the CIB of the tutorial's pair, with Pacemaker's own tools.
 #![allow(clippy::unwrap_used)]
 
 use std::fs;
@@ -11,7 +11,7 @@ use crate::blocks::blocks;
 use crate::cib::whole;
 use crate::parsers::Tree;
 
-/// The tools work on a file in place of a cluster; nothing there could be waited for.
+/// Makes the tools work on a file instead of a cluster. `--wait` is skipped, because a file has nothing to wait for.
 const ON_A_FILE: &str = r#"
 set -e
 export CIB_file=/files/cib.xml
@@ -21,7 +21,7 @@ crm_resource() {
 }
 "#;
 
-/// The CIB after each block that names this file, in the order of the page.
+/// The CIB after each code block that is labelled with this test file, in page order.
 fn after_each() -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let setup =

@@ -1,4 +1,4 @@
-//! The real parsers, in a Debian tree of their own below `target/`: nothing is installed on this machine.
+//! Runs the real parsers in a separate Debian tree below `target/`, so that nothing is installed on this machine.
 #![allow(dead_code, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 use std::fs::{self, File};
@@ -9,14 +9,14 @@ use std::sync::OnceLock;
 use hapair::lab::{repository, rootfs};
 use rustix::fs::{FlockOperation, flock};
 
-/// Packages with a parser in them.
+/// The packages that contain the parsers.
 const PACKAGES: [&str; 5] = ["corosync", "drbd-utils", "ocfs2-tools", "pacemaker", "pacemaker-cli-utils"];
 
-/// A Debian tree that has them.
+/// A Debian tree with [`PACKAGES`] installed.
 pub(crate) struct Tree(PathBuf);
 
 impl Tree {
-    /// Made at the first call; kept between runs by the name of what it was made from.
+    /// Builds the tree on first use. The tree is cached between runs, under a name derived from its inputs.
     pub(crate) fn get() -> &'static Tree {
         static TREE: OnceLock<Tree> = OnceLock::new();
         TREE.get_or_init(|| {
@@ -47,8 +47,8 @@ impl Tree {
         })
     }
 
-    /// Runs a line of shell in the tree, on a machine of this name with these addresses; `files` is its `/files`. Others use the tree at
-    /// the same time, so whatever a line writes has to be in memory.
+    /// Runs a shell command in the tree, with this host name and these addresses; `files` is mounted at `/files`. Other
+    /// tests use the tree concurrently, so the command may only write to in-memory file systems.
     pub(crate) fn run(&self, files: &Path, name: &str, addresses: &[String], line: &str) -> (i32, String) {
         let script = r#"
             set -e
@@ -82,7 +82,7 @@ fn cache() -> PathBuf {
     cache
 }
 
-/// Exit code, and all that it said.
+/// Runs a program, and returns its exit code and combined output.
 pub(crate) fn command(program: &str, words: &[&str]) -> (i32, String) {
     let output = Command::new(program).args(words).output().unwrap_or_else(|error| panic!("{program}: {error}"));
     let mut said = String::from_utf8_lossy(&output.stdout).into_owned();

@@ -1,5 +1,5 @@
-//! The files of the tutorial's own platform, by the grammar of its time: drbdadm's parser of that line as each node, the
-//! statements that 8.0.3 had, the rules of Heartbeat 2's CIB.
+//! Checks the files for the tutorial's original platform (Ubuntu 7.10) against the grammars of that time: drbdadm's 8.3
+//! parser run as each node, the statements that DRBD 8.0.3 had, and the rules of Heartbeat 2's CIB.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
@@ -14,7 +14,8 @@ use crate::parsers::{self, Tree};
 
 const TUTORIAL: &str = include_str!("../examples/ubuntu-7.10.yaml");
 
-/// With everything that the platform can do: fencing by IPMI, a second link, VMs that prefer a node, no given rate.
+/// Answers that use every feature of the platform: fencing by IPMI, a second link, preferred nodes, and an automatic
+/// sync rate.
 fn wide() -> String {
     TUTORIAL
         .replace("address: 192.0.2.1 }", "address: 192.0.2.1, second_address: 198.51.100.1 }")
@@ -50,7 +51,7 @@ fn the_legacy_parser_of_drbdadm_reads_it_as_each_node() {
     let tree = Tree::get();
     for (setup, out) in rendered() {
         for (node, peer) in setup.answers.nodes.iter().zip(setup.answers.nodes.iter().rev()) {
-            // The parser itself, and not drbdadm's choice by the module's version.
+            // Call the parser directly, because drbdadm would choose one by the kernel module's version.
             let line = "/usr/lib/drbd/drbdadm-83 -c /files/etc/drbd.conf";
             let run = |words: &str| {
                 tree.run(
@@ -74,8 +75,8 @@ fn the_legacy_parser_of_drbdadm_reads_it_as_each_node() {
     }
 }
 
-/// Statements that drbdadm 8.0.3 takes, by section: tried one by one with the real one. What came later is not here
-/// (become-primary-on, fence-peer, split-brain, verify-alg, values `yes`).
+/// The statements that drbdadm 8.0.3 accepts, by section, each tested against the real program. Later additions are not
+/// listed (become-primary-on, fence-peer, split-brain, verify-alg, values `yes`).
 const OF_8_0_3: &[(&str, &[&str])] = &[
     ("global", &["usage-count", "minor-count", "dialog-refresh", "disable-ip-verification"]),
     ("resource", &["protocol"]),
@@ -119,7 +120,7 @@ fn complaints(text: &str) -> Vec<String> {
         } else {
             let section = open.last().map_or("", String::as_str);
             let known = OF_8_0_3.iter().find(|(name, _)| *name == section).map_or(&[][..], |(_, words)| *words);
-            // A value came to these with 8.4.
+            // These statements take a value only since DRBD 8.4.
             let bare = ["allow-two-primaries", "always-asbp", "use-bmbv"].contains(&word) && line != format!("{word};");
             if !known.contains(&word) || !line.ends_with(';') || bare {
                 found.push(format!("{section}: {line}"));
@@ -140,7 +141,7 @@ fn every_statement_is_one_of_8_0_3() {
             assert_eq!(complaints(&text), Vec::<String>::new());
         }
     }
-    // The page's own file lost its braces; later releases' words are refused.
+    // The file in the original tutorial lacks closing braces. Statements of later releases are refused.
     let page = "global {\nusage-count yes;\ncommon {\nsyncer { rate 10M; }\n";
     assert!(!complaints(page).is_empty());
     assert_eq!(
@@ -150,7 +151,7 @@ fn every_statement_is_one_of_8_0_3() {
     assert_eq!(complaints("resource r0 {\nnet {\nallow-two-primaries yes;\n}\n}\n"), ["net: allow-two-primaries yes;"]);
 }
 
-/// The CIB that the files below /root/cluster make, with two nodes as Heartbeat enters them.
+/// The CIB assembled from the files below /root/cluster, plus two nodes as Heartbeat would add them.
 fn cib(files: &Path) -> String {
     let mut sections: BTreeMap<&str, String> = BTreeMap::new();
     let mut names: Vec<_> = fs::read_dir(files).unwrap().map(|entry| entry.unwrap().path()).collect();

@@ -19,7 +19,7 @@ use crate::parsers::Tree;
 const PER_VM: &str = "tests/answers/good/kvm-per-vm.yaml";
 const SPLIT_BRAIN: &str =
     concat!(include_str!("../../src/plan/recover/functions.sh"), include_str!("../../src/plan/recover/split_brain.sh"));
-/// `settle` lets the cluster carry out what it has to do.
+/// `settle` simulates the cluster's pending actions.
 const PRELUDE: &str = r#"
 export CIB_file=/files/cib.xml CIB_shadow_dir=/tmp
 settle() { crm_simulate -x "$CIB_file" -S -O /tmp/next.xml "$@" >/dev/null && cp /tmp/next.xml "$CIB_file"; }

@@ -1,6 +1,8 @@
-//! People copy steps and templates to change them (`--steps-dir`, `--templates-dir`), and keep their copies over an upgrade.
+//! People copy steps and templates to change them (`--steps-dir`, `--templates-dir`), and keep their copies across
+//! upgrades. These tests check that old copies keep working.
 //!
-//! `tests/fixtures/released.tar.gz` has those of the first release, with its answers and what it rendered from them. It never changes:
+//! `tests/fixtures/released.tar.gz` contains the steps and templates of the first release, with its answers and
+//! rendered files. The archive never changes, and was made with:
 //! `git archive --format=tar.gz -9 fd1e3de steps templates tests/examples tests/rendered 'tests/answers/good/*.yaml'`.
 #![allow(clippy::unwrap_used)]
 
@@ -26,7 +28,7 @@ fn release() -> TempDir {
     let archive = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/released.tar.gz");
     let (code, said) = parsers::command("tar", &["-xzf", archive, "-C", folder.path().to_str().unwrap()]);
     assert_eq!(code, 0, "{said}");
-    // No node is asked here, so the answers have to name the design that the release gave them.
+    // No node is contacted here, so the answers must state the design that was the release's default.
     for answers in ["tests/examples", "tests/answers/good"].map(|name| folder.path().join(name)) {
         for (name, bytes) in files(&answers) {
             let mut text = String::from_utf8(bytes).unwrap();
@@ -41,7 +43,7 @@ fn release() -> TempDir {
     folder
 }
 
-/// The files of both nodes, with the keys that the release showed.
+/// Renders the files of both nodes, with the placeholder keys that the release used.
 fn render(answers: &Path, places: GlobalOptions) -> anyhow::Result<BTreeMap<PathBuf, Vec<u8>>> {
     let keys = Keys {
         drbd_shared_secret: "made-by-hapair-at-install".to_owned(),
@@ -51,7 +53,7 @@ fn render(answers: &Path, places: GlobalOptions) -> anyhow::Result<BTreeMap<Path
     let setup = Setup::load(answers, places, Secrets::Leave)?;
     let (platform, found) = setup.offline()?;
     let mut plan = setup.plan(&platform, &found, &keys)?;
-    // Later steps that every pair has.
+    // Leave out the steps that later releases added for every pair.
     plan.steps.retain(|step| {
         !["shutdown-limits", "order", "health", "firewall", "copies", "move-proof"].contains(&step.step.id.as_str())
     });
@@ -74,7 +76,7 @@ fn answers(release: &Path) -> Vec<PathBuf> {
     installed
 }
 
-/// A folder with nothing but this file.
+/// A folder that contains only this file.
 fn alone(name: &Path, content: &[u8]) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join(name);
@@ -117,7 +119,7 @@ fn its_steps_and_its_templates_each_work_with_the_built_in_rest() {
     }
 }
 
-/// Without the keys that were added since, Debian 13 would get no fence handler that works.
+/// Without the keys that were added after that release, Debian 13 would not get a working fence handler.
 #[test]
 fn a_copy_of_one_of_its_platforms_gets_the_keys_that_it_lacks() {
     let release = release();

@@ -1,4 +1,5 @@
-//! Every file as it would be written, for the answers files of `tests/examples/`: golden, and read by the real parsers.
+//! Renders every file for the answers in `tests/examples/`, compares the result with golden files, and runs the real
+//! parsers on it.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
@@ -83,7 +84,7 @@ fn the_port_of_the_peers_sshd_is_told_to_root() {
     assert!(text.contains("\nHost node2 10.0.0.2\n    Port 2222\n"), "{text}");
 }
 
-/// The highest rate that DRBD knows is 4194304k, whatever the link carries.
+/// DRBD accepts a rate of at most 4194304k, however fast the link is.
 #[test]
 fn a_fast_link_gives_a_rate_that_drbd_takes() {
     let answers = root().join("tests/examples/tutorial.yaml");
@@ -109,7 +110,7 @@ fn drbdadm_reads_the_resource_as_each_node() {
             let config = if files.join("etc/drbd.conf").exists() {
                 "/files/etc/drbd.conf".to_owned()
             } else {
-                // As Debian's /etc/drbd.conf includes them.
+                // Include the files the way Debian's /etc/drbd.conf does.
                 fs::write(
                     files.join("drbd.conf"),
                     "include \"/files/etc/drbd.d/global_common.conf\";\ninclude \"/files/etc/drbd.d/*.res\";\n",
@@ -117,7 +118,8 @@ fn drbdadm_reads_the_resource_as_each_node() {
                 .unwrap();
                 "/files/drbd.conf".to_owned()
             };
-            // The dry run of `up` under the node's own name: `dump` accepts a resource that is not for this host.
+            // Use a dry run of `up` under the node's own name, because `dump` accepts a resource that is not for this
+            // host.
             let (code, said) = tree.run(
                 &files,
                 &node.name,
@@ -151,7 +153,7 @@ fn corosync_reads_its_configuration() {
                     format!("cp {key} /etc/corosync/authkey && corosync -t -c /files/etc/corosync/corosync.conf");
                 tree.run(&files, &node.name, &addresses, &line)
             };
-            // What is rendered in the place of the key everybody can read: no cluster comes up with it.
+            // The rendered placeholder for the key is public, so Corosync must refuse to start with it.
             let (code, said) = run("/files/etc/corosync/authkey");
             assert!(code != 0 && said.contains("Could only read"), "{example}, {}: {said}", node.name);
             fs::write(files.join("key"), [7; 256]).unwrap();
@@ -168,7 +170,7 @@ fn o2cb_reads_the_cluster() {
         let (setup, out) = rendered(example);
         let files = out.path().join(&setup.answers.nodes[0].name);
         let text = fs::read_to_string(files.join("etc/ocfs2/cluster.conf")).unwrap();
-        // Jukka's comment: an attribute without a tab in front is not one.
+        // As Jukka's comment on the tutorial points out, an attribute is only recognised after a tab.
         let odd =
             |line: &&str| !line.is_empty() && !line.starts_with('\t') && !line.ends_with(':') && !line.starts_with('#');
         assert_eq!(text.lines().find(odd), None);

@@ -1,4 +1,4 @@
-//! An import keeps every setting of a guest, or names it.
+//! Checks that an import either preserves or reports every setting of a guest.
 #![allow(clippy::unwrap_used)]
 
 mod libvirt;
@@ -51,7 +51,7 @@ fn assert_lacks(text: &str, parts: &[&str]) {
     }
 }
 
-/// What hapair's own Windows domain has, with eight processors.
+/// The elements of hapair's own Windows domain with eight processors.
 const WINDOWS: [&str; 5] = [
     "<topology sockets='1' cores='8' threads='1'/>",
     "<genid",

@@ -1,4 +1,4 @@
-//! ESXi can't run in the lab, so virt-v2v is asked whether a `.vmx` means what hapair takes it to mean.
+//! ESXi can't run in the lab, so these tests compare hapair's reading of a `.vmx` file with virt-v2v's.
 #![allow(clippy::disallowed_methods)]
 
 use hapair::pair::guest::taken::vmx;
@@ -36,7 +36,7 @@ fn virt_v2v_reads_the_same_machine() {
         std::fs::write(&path, &text).unwrap();
         let own = vmx::describe(path.to_str().unwrap(), &text).unwrap();
 
-        // Only its debug output has the disks' files.
+        // virt-v2v lists the disk files only in its debug output.
         let other = duct::cmd!("virt-v2v", "-v", "-i", "vmx", &path, "-o", "null", "--print-source");
         let said = other.stderr_to_stdout().read().unwrap();
         let all = |label: &str| -> Vec<&str> {

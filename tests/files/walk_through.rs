@@ -1,4 +1,4 @@
-//! The pages that repeat the steps are generated from them; this fails when they are stale.
+//! The tutorial and the walk-through are generated from the steps. These tests fail when those pages are stale.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::fmt::Write as _;
@@ -14,7 +14,7 @@ use hapair::run::setup::{GlobalOptions, Setup};
 
 use crate::docs::{current, root};
 
-/// The plan of an answers file, for a platform, without asking a node.
+/// The offline plan of an example answers file, and its platform.
 fn plan(example: &str) -> (Plan, Platform) {
     let answers = root().join(format!("tests/examples/{example}.yaml"));
     let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
@@ -113,13 +113,13 @@ fn section(index: usize, step: &Step, remark: Option<&str>, work: &str) -> Strin
     text
 }
 
-/// As GitHub makes it from the heading.
+/// The anchor that GitHub generates for the step's heading.
 fn anchor(index: usize, step: &Step) -> String {
     let plain = step.title.to_lowercase().replace(|c: char| !c.is_alphanumeric() && c != ' ' && c != '-', "");
     format!("{}-{}", index + 1, plain.replace(' ', "-"))
 }
 
-/// What a step takes on one platform: whole files as they are, everything else as the printed script has it.
+/// A step's content on one platform: whole files verbatim, and everything else as in the printed script.
 fn side(step: &PlannedStep, shell: &mut Shell) -> String {
     if let Some(why) = &step.skipped {
         return format!("left out: {why}\n");

@@ -1,9 +1,10 @@
-//! The guard matrix: what a device may hold, the three destructive actions, and the answers' consent.
+//! The guard matrix: every combination of a device's content, the three destructive actions, and the consent in the
+//! answers.
 //!
-//! Everything in it is real: the contents come from the real mkfs tools, the actions are run by the engine, and their
-//! shell text runs on real block devices, with the kernel's DRBD under the file system. For that the test starts a User-Mode
-//! Linux kernel on the host's own file system: a machine of its own, so that no device of the host is touched and no
-//! privilege is needed. `make guards` prints the table.
+//! Nothing is mocked: the contents come from the real mkfs tools, the engine runs the actions, and their scripts run on
+//! real block devices, with the kernel's DRBD under the file system. The test boots a User-Mode Linux kernel on the
+//! host's file system, so that no device of the host is touched and no privileges are needed. `make guards` prints the
+//! table.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stdout)]
 
 mod content;
@@ -16,10 +17,11 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// Five minutes on an idle machine of two cores; much more on a busy one.
+/// A run takes five minutes on an idle two-core machine, and much longer on a busy machine.
 const LIMIT: Duration = Duration::from_secs(3000);
 
-/// What is met most often on a disk that somebody takes for free, at the two actions that write to it first.
+/// The most common contents of a disk that is wrongly assumed to be free, against the two actions that write to it
+/// first.
 #[test]
 fn a_filesystem_lvm_raid_a_table_and_old_drbd_metadata_are_not_overwritten() {
     machine("often", 5 * 2 * 3);
@@ -31,7 +33,8 @@ fn nothing_is_overwritten_without_consent_that_names_it() {
     machine("all", 13 * 3 * 3);
 }
 
-/// Starts the machine, in which [`inside`] runs, for these rows of the matrix; `least` cells are to be seen.
+/// Boots the machine that runs [`inside`] for these rows of the matrix, and expects at least `least` cells in its
+/// output.
 fn machine(rows: &str, least: usize) {
     let scratch = tempfile::tempdir().unwrap();
     let console = scratch.path().join("console");
@@ -44,7 +47,7 @@ fn machine(rows: &str, least: usize) {
         .arg(format!("init={}", init.display()))
         .arg(format!("HAPAIR_TEST={}", std::env::current_exe().unwrap().display()))
         .arg(format!("HAPAIR_ROWS={rows}"))
-        // Its control socket goes to $HOME and its memory to $TMPDIR.
+        // User-Mode Linux puts its control socket in $HOME and its memory in $TMPDIR.
         .env("HOME", scratch.path())
         .env("TMPDIR", scratch.path())
         .env("LD_PRELOAD", tracer)

@@ -1,7 +1,9 @@
-//! Heartbeat itself, on two User-Mode Linux machines, with the files that are rendered for the tutorial's own platform.
+//! Runs the real Heartbeat on two User-Mode Linux machines, with the files rendered for the tutorial's original
+//! platform.
 //!
-//! Debian still has Heartbeat 3.0.6, the last of its line: its messaging layer reads the same ha.cf and authkeys as 2.1 did.
-//! It can't run a cluster manager any more, so `crm` is off here, and the interfaces have the machines' own names.
+//! Debian still ships Heartbeat 3.0.6, the last release, whose messaging layer reads the same ha.cf and authkeys as
+//! 2.1. That release can't run a cluster manager, so `crm` is off here. The interface names are those of the test
+//! machines.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 use std::ffi::OsString;
@@ -157,7 +159,7 @@ fn run(pair: &Pair, at: At, cmd: &Cmd) {
     assert!(output.ok(), "{}: {}\n{}", pair.at(at).name, output.errors(), log(pair));
 }
 
-/// What Heartbeat said.
+/// Heartbeat's log on both nodes.
 fn log(pair: &Pair) -> String {
     let read = Cmd::read(["journalctl", "--no-pager", "-q", "-o", "cat", "-n", "40", "-u", "heartbeat"]);
     At::BOTH.map(|at| pair.at(at).exec(&read).map(|output| output.text()).unwrap_or_default()).join("\n---\n")

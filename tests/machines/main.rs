@@ -1,4 +1,4 @@
-//! Real kernels: machines of User-Mode Linux that a test starts for itself.
+//! Tests on real kernels: each test starts its own User-Mode Linux machines.
 #![allow(missing_docs)]
 
 mod guards;

@@ -1,4 +1,5 @@
-//! The whole `hapair check` on scripted nodes: a pair that is broken in every way, told in one go, and one that is sound.
+//! Runs `hapair check` on scripted nodes: a healthy pair, and a pair that is broken in every way, whose problems must
+//! all be reported at once.
 //!
 //! `UPDATE_GOLDEN=1` rewrites the expected texts; read the difference before committing it.
 #![allow(missing_docs, clippy::unwrap_used)]
@@ -28,7 +29,8 @@ fencing:
 vms: [{ name: vm01, bridge: br0, memory: 512M }, { name: vm02 }]
 ";
 
-/// What a node says: a text that a command must contain, its exit code and its standard output; the first that fits.
+/// A node's scripted replies: a text that the command must contain, the exit code and the standard output. The first
+/// match wins.
 type Says = Vec<(&'static str, i32, String)>;
 
 fn node(name: &str, says_: Says, ahead: u64) -> (Node, Scripted) {
@@ -56,7 +58,7 @@ fn os(release: &str, codename: &str) -> String {
     format!("PRETTY_NAME=\"Debian GNU/Linux {release} ({codename})\"\nVERSION_ID=\"{release}\"\nID=debian\n")
 }
 
-/// The first lines of the files that are looked at.
+/// The reply to the command that reads the first lines of the system files.
 fn head(os: &str, id: &str, dmi: &str, cpu: &str, kilobytes: u64) -> (&'static str, i32, String) {
     let text = format!(
         "==> /etc/os-release <==\n{os}\n==> /etc/machine-id <==\n{id}\n\n\
@@ -94,7 +96,7 @@ fn blocks(sectors: u64) -> (&'static str, i32, String) {
     )
 }
 
-/// A menu of GRUB that has no Xen yet, as Debian makes it.
+/// Debian's GRUB menu before Xen is installed.
 const GRUB: &str = "set default=\"0\"\nmenuentry 'Debian GNU/Linux' --class debian $menuentry_id_option 'gnulinux-simple-1' {\n\tlinux\t/boot/vmlinuz-6.1.0-56-amd64 root=UUID=1 ro\n}\n";
 
 fn free_device() -> String {
@@ -114,15 +116,17 @@ fn checked(setup: &Setup, nodes: [(Says, u64); 2]) -> Checked {
     let [(first, ahead), (second, behind)] = nodes;
     let ((node1, one), (node2, two)) = (node("node1", first, ahead), node("node2", second, behind));
     let checked = check::on(setup, &Pair([node1, node2])).unwrap();
-    // Facts, what depends on the answers, the clock twice, one node listens and talks, what the steps look at.
+    // Expected round trips: the facts, the queries that depend on the answers, the clock twice, the link test's
+    // listener and sender, and the steps' queries.
     for scripted in [one, two] {
-        // What does not pass is tried twice, and a listener that heard no farewell is told to end.
+        // A failed probe is tried twice, and a listener that received no final message is stopped explicitly.
         assert!(scripted.trips() <= 11, "{} trips: {:?}", scripted.trips(), scripted.shown());
     }
     checked
 }
 
-/// The clocks' distance is measured, here as anywhere: with much else to do a machine's answer is late by some tenths of a second.
+/// Normalises the reported clock skew. The skew is really measured, so on a busy machine it is off by some tenths of a
+/// second.
 fn steady(text: &str) -> String {
     const BEFORE: &str = "the clock of node1 is ";
     let Some((before, rest)) = text.split_once(BEFORE) else { return text.to_owned() };
@@ -141,7 +145,7 @@ fn golden(name: &str, checked: &Checked, setup: &Setup) {
     assert!(expected == found, "{name}: expected\n{expected}\nfound\n{found}");
 }
 
-/// A pair on which everything is as it should be.
+/// The replies of a node in a healthy pair.
 fn sound(number: u8) -> Says {
     let peer = 3 - number;
     let mut says = vec![
@@ -186,12 +190,12 @@ fn a_sound_pair_is_quiet() {
     let setup = setup(ANSWERS, state.path(), &[]);
     let checked = checked(&setup, [(sound(1), 0), (sound(2), 0)]);
     golden("sound.txt", &checked, &setup);
-    // What is said of each pair that only BMCs can fence.
+    // Every pair that is fenced only by BMCs gets this warning.
     let names: Vec<&str> = checked.findings.iter().map(|finding| finding.name).collect();
     assert_eq!((checked.code(), names), (0, vec!["fencing-power"]));
 }
 
-/// A node was installed anew and has lost its record; the disk still has this pair's own mirror on it.
+/// A reinstalled node has lost its record, but its disk still contains this pair's mirror.
 #[test]
 fn a_preview_knows_what_the_install_knows() {
     let state = tempfile::tempdir().unwrap();
@@ -202,7 +206,7 @@ fn a_preview_knows_what_the_install_knows() {
         first[0] = lines(" sh /dev/sda3 ", &free_device().replace("head=zero\ntail=zero\n", drbd));
         [(first, 0), (sound(2), 0)]
     };
-    // Whose it is, nobody knows.
+    // Without the install's state, the mirror's owner is unknown.
     assert_eq!(checked(&setup, nodes()).code(), 6);
     let install = Install { drbd: [Some("895CB231B972C31A".to_owned()), None], ..Install::new(None).unwrap() };
     hapair::run::state::make(&setup.state).unwrap();
@@ -336,7 +340,7 @@ fn two_releases_and_one_machine_are_refused() {
     assert_eq!(found.code(), 4);
 }
 
-/// Of all checks only these are in none of the texts above; each has its unit tests, on both sides.
+/// The checks listed here are the only ones missing from the golden texts. Each has unit tests for passing and failing.
 #[test]
 fn the_golden_texts_show_nearly_every_check() {
     const ELSEWHERE: [&str; 31] = [

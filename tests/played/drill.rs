@@ -1,4 +1,4 @@
-//! A drill on a pair that is played: what is ordered in which order, what is judged, what is taken back.
+//! Runs drills on a simulated pair, and checks the order of the commands, the verdicts and the cleanup.
 #![allow(missing_docs, unreachable_pub, clippy::unwrap_used)]
 
 mod command;
@@ -30,7 +30,7 @@ fn a_standby_is_measured_and_taken_back_and_what_can_not_be_done_is_skipped() {
     assert!(standby.redundant_after.is_some());
     assert!(standby.story.iter().any(|moment| moment.lane == "node1" && moment.state == "standby"));
     assert_eq!(kept.outcomes[1].verdict, Verdict::Skipped("over the links".to_owned()));
-    // The switch of a dead man before the harm, and everything mended after it.
+    // The dead man's switch is set before the fault, and everything is repaired afterwards.
     let written = stage.written();
     let from = written.iter().position(|line| line == "node1: start the counter").unwrap();
     let back = ["node1: unlink", "node2: unlink", "node1: mend", "node2: mend", "node1: unban"];
@@ -54,7 +54,7 @@ fn a_move_goes_there_and_back() {
     stage.drill(|drill| drill.all(&[Part::Migrate], &mut kept)).unwrap();
     assert_eq!(kept.outcomes[0].verdict, Verdict::Passed, "{:?}", kept.outcomes[0]);
     assert_eq!(kept.outcomes[0].served_by, ["node1", "node2", "node1"]);
-    // The VM was on the other node than the counter: it goes the other way, and comes back too.
+    // The VM started on the other node than the counter, so it moves in the opposite direction, and also returns.
     let vm = kept.outcomes[0].story.iter().filter(|moment| moment.lane == "vm01");
     assert_eq!(vm.map(|moment| moment.state.as_str()).collect::<Vec<_>>(), ["node2", "node1", "node2"]);
     let how = "stopped and started again";
@@ -80,7 +80,7 @@ fn a_vm_that_could_move_live_and_was_stopped_instead_has_not_passed() {
     assert!(drilled::lines(&live).contains(&"  moved: vm01 from node2 to node1: live".to_owned()));
     let Verdict::Failed(why) = &stopped.verdict else { panic!("{stopped:?}") };
     assert!(why[0].contains("vm01 did not move live from node2 to node1: it was stopped"), "{why:?}");
-    // It came back all the same.
+    // The service returned despite the failure.
     assert!(why.len() == 2 && why[1].contains("from node1 to node2"), "{why:?}");
     assert_eq!(stopped.served_by, ["node1", "node2", "node1"]);
 }
@@ -108,7 +108,7 @@ fn what_a_killed_drill_left_is_taken_back_before_anything_else() {
     let stage = Stage::new();
     stage.model.lock().unwrap().standby = Some(1);
     let mut kept = Unfinished { running: Some(Part::Standby), ..Unfinished::new() };
-    // The pair has no counter then; it is mended without one.
+    // The pair has no counter at that point, and is repaired without one.
     let restored = stage.drill(|drill| drill.restore(&mut kept));
     assert!(restored.is_ok(), "{restored:?}");
     assert_eq!(kept.running, None);
@@ -146,7 +146,8 @@ fn what_the_cluster_only_remembers_is_forgotten() {
     let restored = stage.drill(|drill| drill.restore(&mut kept));
     assert!(restored.is_ok(), "{restored:?}");
     let written = stage.written();
-    // The constraint first: while it is there the pair is not well, and nothing is only a memory.
+    // The constraint is lifted first: while it exists the pair is unhealthy, so no failure can be cleared as mere
+    // history.
     assert_eq!(written[5..], ["node1: lift", "node1: forget"], "{written:?}");
 }
 
@@ -158,7 +159,7 @@ fn cut_links_come_back_on_a_node_that_answers_while_the_other_one_does_not() {
     let restored = stage.drill(|drill| drill.restore(&mut kept));
     assert!(restored.is_ok(), "{restored:?}");
     let written = stage.written();
-    // Once at once, and once more when the other one answers.
+    // The links are restored immediately, and again once the other node responds.
     assert_eq!(written[..4], ["node1: unlink", "node1: unlink", "node2: unlink", "node1: mend"], "{written:?}");
 }
 

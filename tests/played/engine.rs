@@ -1,4 +1,4 @@
-//! The engine on scripted nodes: order, resume, refusals, and what a second run costs.
+//! Tests the engine on scripted nodes: ordering, resuming, refusals, and the cost of a second run.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::collections::BTreeSet;
@@ -14,14 +14,15 @@ use hapair::run::engine::{Ended, Engine};
 use hapair::run::event::{Event, Sink};
 use hapair::run::journal::{self, Journal};
 
-/// A machine that knows files by name only: `test -e X`, `touch X`, `mv X Y`. What is loaded into its CIB counts as such a name.
+/// A machine that tracks only file names: `test -e X`, `touch X`, `mv X Y`. Objects loaded into its CIB count as file
+/// names too.
 #[derive(Clone, Default)]
 struct World {
     files: Arc<Mutex<BTreeSet<String>>>,
-    /// The so-manieth write ends the connection: before (even) or after (odd) it took effect.
+    /// Drops the connection at the n-th write: before the write takes effect (even values) or after it (odd values).
     cut: Arc<Mutex<Option<usize>>>,
     writes: Arc<Mutex<usize>>,
-    /// A path of which the next answers have no time to come, and how many.
+    /// A path whose next queries time out, and how many of them.
     late: Arc<Mutex<Option<(String, usize)>>>,
 }
 
@@ -66,7 +67,7 @@ impl World {
                 Ok(says(""))
             }
             ["false"] => Ok(fails(3, "first line\nno such thing\n")),
-            // What the engine asks between two nodes: no cluster runs here.
+            // The engine queries the cluster between the two nodes; no cluster runs here.
             ["sh", "-c", script, ..] if script.contains("crm_mon") => Ok(fails(7, "")),
             _ if cmd.effect == Effect::Read => Ok(says("")),
             other => panic!("an order that nobody gave: {other:?}"),
@@ -254,7 +255,7 @@ fn cut_at_every_write_before_and_after_it_took_effect_a_second_run_reaches_the_s
             *rig.worlds[node].cut.lock().unwrap() = None;
             rig.run(&plan()).expect("the second run");
             assert_eq!(rig.files(), [ALL.map(str::to_owned).to_vec(), ALL.map(str::to_owned).to_vec()]);
-            // Nothing was done twice but what nobody could know of.
+            // Only a write whose outcome could not be known was repeated.
             let writes = *rig.worlds[node].writes.lock().unwrap();
             assert_eq!(writes, if cut % 2 == 0 { ALL.len() + 1 } else { ALL.len() });
             cuts += 1;
@@ -339,7 +340,7 @@ fn a_journal_that_cannot_be_written_stops_everything() {
     assert_eq!(At::First.peer(), At::Second);
 }
 
-/// One step that does `action` for each of so many VMs, whose name stands in it as `VM`.
+/// One step that runs `action` for each of `count` VMs. `VM` in `action` is replaced by the VM's name.
 fn for_vms(count: usize, action: &str) -> Plan {
     let names: Vec<String> = (1..=count).map(|number| format!("vm{number:02}")).collect();
     let lines: Vec<String> = names.iter().map(|name| format!("  - {}\n", action.replace("VM", name))).collect();

@@ -1,4 +1,4 @@
-//! Every command's own code on machines that are played: no process, no network.
+//! Runs the real code of every command against simulated machines, without processes or a network.
 #![allow(missing_docs)]
 
 mod check;

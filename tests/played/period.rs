@@ -1,4 +1,5 @@
-//! The tutorial's own platform, from two fresh machines to the end, on a stage: what runs there reads like the tutorial.
+//! A complete install on two simulated machines of the tutorial's original platform. The commands that run there should
+//! match the tutorial.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 mod stage;
@@ -32,7 +33,7 @@ fn plan() -> Plan {
     setup.plan(&platform, &found, &Secrets::placeholders()).unwrap()
 }
 
-/// The journal, and a heading in what the machines have done.
+/// Writes events to the journal, and adds a heading for each step to the machines' command logs.
 struct Told {
     journal: Journal,
     stage: Arc<Stage>,
@@ -71,12 +72,12 @@ impl Rig {
         Engine::new(&self.pair, &sink, &cancel, "hapair install --answers a.yaml".to_owned()).run(plan, None)
     }
 
-    /// How often a command with these words was run on both machines together.
+    /// How often a command that contains `words` was run, on both machines together.
     fn count(&self, words: &str) -> usize {
         ["node1", "node2"].iter().map(|name| self.stage.log(name).matches(words).count()).sum()
     }
 
-    /// What both did; a line of both only once.
+    /// The merged command log of both machines. A line that both machines ran appears once.
     fn transcript(&self) -> String {
         let (first, second) = (self.stage.log("node1"), self.stage.log("node2"));
         let mut text = String::new();
@@ -130,7 +131,7 @@ fn two_fresh_machines_of_2007_become_a_pair() {
     assert_eq!(after, Vec::<&str>::new(), "a second run changed something");
 }
 
-/// `ssh` of the printed script: whoever calls it is answered by the machines of the stage.
+/// A replacement for `ssh` in the printed script, which forwards each call to the simulated machines.
 const SSH: &str = r#"#!/bin/sh
 while [ "$1" = -o ]; do shift 2; done
 call=$(mktemp -d "$CALLS/call.XXXXXX")
@@ -145,7 +146,7 @@ cat "$call/err" >&2
 exit "$code"
 "#;
 
-/// Runs a printed script as its reader would, who types `typed`.
+/// Runs a printed script as a user would, with `typed` as its input.
 #[allow(clippy::disallowed_methods)]
 fn by_hand(rig: &Rig, script: &str, typed: &str) -> std::process::Output {
     use std::io::{BufRead as _, BufReader, Write as _};
@@ -166,7 +167,7 @@ fn by_hand(rig: &Rig, script: &str, typed: &str) -> std::process::Output {
         .spawn()
         .unwrap();
     reader.stdin.take().unwrap().write_all(typed.as_bytes()).unwrap();
-    // Open for both, so that it does not end between two calls.
+    // Open the FIFO for reading and writing, so that it does not reach EOF between two calls.
     let calls = std::fs::OpenOptions::new().read(true).write(true).open(path("calls")).unwrap();
     let mut end = calls.try_clone().unwrap();
     std::thread::scope(|scope| {
@@ -188,7 +189,8 @@ fn by_hand(rig: &Rig, script: &str, typed: &str) -> std::process::Output {
     })
 }
 
-/// What a machine did, without hapair's own headings and without whole files, which the two ways send under other words.
+/// A machine's command log without hapair's headings and without whole-file writes, which an install and the printed
+/// script send differently.
 fn done(rig: &Rig, name: &str) -> Vec<String> {
     let own = |line: &&str| !line.is_empty() && !line.starts_with("===") && !line.starts_with("(writes ");
     rig.stage.log(name).lines().filter(own).map(str::to_owned).collect()
@@ -203,7 +205,8 @@ fn the_printed_script_builds_the_pair_that_an_install_builds() {
     let output = by_hand(&typed, &script, "yes\n");
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{said}\n{}", typed.transcript());
-    // Every order of the install, in its order; and those that the install found needless.
+    // The script contains every write command of the install in the same order, plus the commands that the install
+    // could skip.
     for name in ["node1", "node2"] {
         let all = done(&typed, name);
         let mut rest = all.iter();
@@ -212,7 +215,7 @@ fn the_printed_script_builds_the_pair_that_an_install_builds() {
         }
     }
 
-    // Its keys are its own, and the next install takes them over and has nothing to do.
+    // The script generates its own keys. The next install adopts them and has nothing to do.
     let answers = root().join("tests/examples/ubuntu-7.10.yaml");
     let setup = Setup::load(&answers, GlobalOptions::default(), Values::Leave).unwrap();
     let (platform, found) = setup.offline().unwrap();
@@ -236,7 +239,7 @@ fn the_offline_script_is_the_tutorial_corrected() {
     for shell in ["dash", "bash"] {
         assert_cmd::Command::new(shell).args(["-n", "tests/period/tutorial.sh"]).current_dir(root()).assert().success();
     }
-    // Every command of the page is there, as it should have been.
+    // Every command of the original tutorial is present, in its corrected form.
     for line in [
         "ubuntu-xen-server",
         "m-a --text-mode --non-inter -l",
@@ -260,7 +263,8 @@ fn cut_again_and_again_it_still_comes_to_the_same_end() {
     let plan = plan();
     let mut runs = 0;
     loop {
-        // Now before and now after the write took effect, and never at the same distance.
+        // Alternate between cutting before and after the write takes effect, and vary the number of writes between
+        // cuts.
         *rig.cut.lock().unwrap() = Some((3 + runs % 7, runs % 2 == 1));
         runs += 1;
         assert!(runs < 120, "it does not come to an end\n{}", rig.transcript());
@@ -274,7 +278,7 @@ fn cut_again_and_again_it_still_comes_to_the_same_end() {
         }
     }
     assert!(runs > 6, "it was cut only {runs} times");
-    // What can't be taken back was done once.
+    // Each irreversible command ran only once.
     assert_eq!(rig.count("create-md r0"), 2, "{}", rig.transcript());
     assert_eq!(rig.count("--overwrite-data-of-peer"), 1, "{}", rig.transcript());
     assert_eq!(rig.count("mkfs.ocfs2"), 1, "{}", rig.transcript());

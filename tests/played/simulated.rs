@@ -1,4 +1,4 @@
-//! The real plan with the real actions on a simulated pair: killed at every event, taken back, single steps, secrets.
+//! Runs the real plan and actions on a simulated pair: kills at every event, undo, single steps, and secrets.
 #![allow(missing_docs, unreachable_pub, clippy::unwrap_used, clippy::print_stdout, clippy::cast_precision_loss)]
 
 mod clock;
@@ -18,7 +18,7 @@ use hapair::plan::secrets::Secrets;
 use model::Model;
 use tempfile::TempDir;
 
-/// The command that continues.
+/// The command that resumes an interrupted run.
 const RESUME: &str = "hapair install --answers pair.yaml";
 
 /// The plan of the tutorial's pair with a demo guest.
@@ -31,7 +31,7 @@ fn plan() -> Arc<Plan> {
     Arc::clone(&PLAN)
 }
 
-/// A pair that is installed, and its state folder: copies of one that all tests have.
+/// An installed pair and its state folder, copied from one install that all tests share.
 fn installed() -> (Model, TempDir) {
     static INSTALLED: LazyLock<(Model, Vec<u8>)> = LazyLock::new(|| {
         let (model, state) = (Model::new(&plan()), folder());
@@ -43,7 +43,7 @@ fn installed() -> (Model, TempDir) {
     (model, state)
 }
 
-/// In memory where there is such a place: each event is a sync.
+/// A temporary folder, in memory if possible, because the journal syncs after each event.
 fn folder() -> TempDir {
     tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap()
 }

@@ -1,4 +1,4 @@
-//! The command line as a script sees it: output, exit codes, what a refusal says.
+//! The command line as a script sees it: output, exit codes and error messages.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::net::TcpListener;
@@ -44,7 +44,7 @@ fn example(name: &str) -> String {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/examples").join(name).to_str().unwrap().to_owned()
 }
 
-/// Two nodes where nobody listens.
+/// Answers for two nodes at a port where nothing listens.
 fn nobody(fencing: &str) -> String {
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     format!(
@@ -127,7 +127,7 @@ fn a_proof_is_left_out_only_for_the_cluster_that_is_named() {
     let (code, _, err) = rig.hapair(&[&words[..], &["yes"]].concat());
     assert_eq!(code, 2);
     assert!(err.contains("give the name of this cluster: --skip-fencing-proof c"), "{err}");
-    // With the right name it goes on, to nodes that are not there.
+    // With the correct name, the command proceeds and fails on the unreachable nodes.
     assert_eq!(rig.hapair(&[&words[..], &["c"]].concat()).0, 5);
 }
 
@@ -289,9 +289,9 @@ vms: [{ name: vm01, image: \"file:/srv/Anna's & Tom's.img\" }]
         .unwrap();
     let script = String::from_utf8(output.stdout).unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    // The file is open to others: that is told, as elsewhere.
+    // The file is readable by others, which gives the usual warning.
     assert!(String::from_utf8_lossy(&output.stderr).contains("chmod 600"));
-    // Where a tool's own output is masked on the node, the mask is no answer.
+    // This mask hides a tool's output on the node, and does not stand for a secret of the answers.
     let script = script.replace("--shared-secret=********", "");
     for hidden in
         ["canary-in-clear", "********", "env:BMC1\"", "file:second", "made-by-hapair", "made by hapair at install"]

@@ -45,7 +45,7 @@ fn a_step_alone_is_done_and_told_by_steps_and_status() {
     let (code, said) = pair.hapair(&["status"]);
     assert_eq!(code, 1, "{said}");
     assert!(said.contains("web: degraded") && said.contains("Pacemaker is not installed"), "{said}");
-    // What is left is told by the nodes, not by this machine's journal.
+    // The remaining work is determined from the nodes, not from this machine's journal.
     assert!(
         said.contains("partition, node1: ") && !said.contains("hosts, node1") && !said.contains("checkpoints"),
         "{said}"
@@ -81,7 +81,6 @@ fn undo_asks_first_and_takes_back_what_was_done() {
     assert_eq!(hosts(), fresh);
 }
 
-/// What the program writes is what the golden files hold.
 #[test]
 fn render_writes_no_secret_of_the_answers() {
     let folder = tempfile::tempdir().unwrap();
@@ -127,7 +126,8 @@ fn render_writes_every_file_and_asks_no_node() {
     assert!(now == golden && !now.is_empty(), "look at `cargo test --test files render`");
 }
 
-/// What `render` says for a pair with a mirror for each VM and these lines, and those lines of its files that are no comments.
+/// Runs `render` for a `drbd-per-vm` pair with these extra lines. Returns the messages, and the rendered files' lines
+/// without comments.
 fn rendered_with(lines: &str) -> (String, String) {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("hapair.yaml"), include_str!("../examples/per-vm.yaml").to_owned() + lines).unwrap();
@@ -136,7 +136,7 @@ fn rendered_with(lines: &str) -> (String, String) {
     (said, duct::cmd!("grep", "-rIhv", "^ *#", "out").dir(folder.path()).read().unwrap())
 }
 
-/// No small pair would miss them, and the golden files have neither this layout nor Windows.
+/// A small pair would work without these settings, and the golden files cover neither this layout nor Windows.
 #[test]
 fn render_has_the_settings_that_large_servers_need() {
     let (_, files) = rendered_with(

@@ -1,4 +1,5 @@
-//! The configuration that the pair keeps, with two administrators. `step hosts` stands for an install: it stores the answers in the same way.
+//! Tests the configuration stored on the pair, with two administrators. `step hosts` stands in for an install, because
+//! it stores the answers in the same way.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -27,7 +28,7 @@ impl<'a> Workstation<'a> {
         Self { pair, folder }
     }
 
-    /// With the first answers.
+    /// A workstation with the pair's initial answers.
     pub(crate) fn new(pair: &'a Pair, name: &str) -> Self {
         let new = Self::empty(pair, name);
         fs::copy(pair.place().join("web.yaml"), new.folder.join("hapair.yaml")).unwrap();
@@ -57,7 +58,7 @@ impl<'a> Workstation<'a> {
         (output.status.code().unwrap(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     }
 
-    /// Expects this exit code and these words, and no secret.
+    /// Runs a command, and asserts its exit code, that its output contains `parts`, and that it shows no secret.
     #[track_caller]
     pub(crate) fn says(&self, words: &str, code: i32, parts: &[&str]) -> String {
         let (ended, said) = self.run(words);
@@ -147,10 +148,10 @@ fn a_file_that_would_take_back_a_change_is_refused_until_it_is_brought_up_to_dat
     assert_eq!(fs::read_to_string(desk.folder.join("restic")).unwrap(), "geheim-eins\n");
     desk.install();
     laptop.says("config show", 0, &["name: mail", "name: db", "/mnt/backup", "'********'"]);
-    // What it has seen, it may take back.
+    // A workstation may revert a change that it has seen.
     desk.edit(BACKUP, "");
     desk.install();
-    // Both have changed the same key.
+    // Both workstations change the same key.
     laptop.says("config export hapair.yaml", 0, &[]);
     desk.edit("512M", "1G");
     desk.install();
@@ -215,7 +216,7 @@ fn a_node_that_lacks_revisions_gets_them_and_two_histories_are_never_merged() {
         desk.says("step hosts", 0, &["lacks revision 2", "has got the configuration"]);
         assert!(are_equal(&pair) && revisions(&pair, 1).len() == 2);
     }
-    // The first node was away with a revision that the second has never got.
+    // The first node was offline with a revision that the second node never received.
     let away = (last(1), fs::read(last(1)).unwrap());
     for node in [1, 2] {
         fs::remove_file(last(node)).unwrap();
@@ -266,7 +267,7 @@ fn a_node_can_name_no_file_or_variable_of_the_workstation() {
             .unwrap();
         }
         new.says(&format!("check {}", host(&pair, 1)), 3, &["the pair keeps nothing for"]);
-        // Nor does an export make the name the user's own.
+        // An export must not turn the reference into one that is resolved on the user's machine.
         new.says(&format!("config export {name} {}", host(&pair, 1)), 0, &[]);
         new.says(&format!("check --answers {name}"), 3, &["the secret is empty"]);
     }
@@ -342,7 +343,7 @@ fn two_pairs_of_one_name_from_one_state_folder_share_neither_id_nor_keys() {
     second.install();
     let before = pairs.each_ref().map(identity);
     assert!(before[0].iter().zip(&before[1]).all(|(one, other)| one != other));
-    // The folder goes on serving both.
+    // The folder continues to work for both pairs.
     for desk in [&first, &second] {
         desk.edit("vms: []", MAIL);
         desk.install();

@@ -1,4 +1,5 @@
-//! Answers that leave out the layout or the hypervisor. `step hosts` stands for an install: it leaves the same records.
+//! Tests answers that omit the layout or the hypervisor. `step hosts` stands in for an install, because it writes the
+//! same records.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -10,14 +11,14 @@ use crate::pair::Pair;
 
 const NAMED: &str = ", layout: ocfs2 }\nhypervisor: { kind: xen }";
 
-/// A workstation with an empty state folder, whose answers have `instead` in the place of the design.
+/// A workstation with an empty state folder, whose answers have the design replaced by `instead`.
 fn workstation<'a>(pair: &'a Pair, name: &str, instead: &str) -> Workstation<'a> {
     let new = Workstation::new(pair, name);
     new.edit(NAMED, instead);
     new
 }
 
-/// Tells the design by the packages and files in the plan that a command prints.
+/// Infers the design from the packages and files in the plan that a command prints.
 #[track_caller]
 fn planned(desk: &Workstation<'_>, command: &str) -> (&'static str, &'static str) {
     let plan = desk.says(command, 0, &[]);
@@ -25,7 +26,7 @@ fn planned(desk: &Workstation<'_>, command: &str) -> (&'static str, &'static str
     (layout, if plan.contains("xen-system-amd64") { "xen" } else { "kvm" })
 }
 
-/// Leaves on the nodes and in the state folder what release 0.3.0 wrote for the workstation's answers: nothing names the design.
+/// Rewrites the nodes' records and the state folder as release 0.3.0 wrote them, without any mention of the design.
 fn as_released(pair: &Pair, desk: &Workstation<'_>) {
     let content: Content = serde_json::from_slice(&fs::read(&revisions(pair, 1)[0]).unwrap()).unwrap();
     let answers = fs::read_to_string(desk.folder.join("hapair.yaml")).unwrap();

@@ -1,4 +1,4 @@
-//! The program as a person or a script meets it: real processes, a real terminal, a real sshd on loopback.
+//! End-to-end tests of the binary, with real processes, a real terminal and a real sshd on loopback.
 #![allow(missing_docs)]
 
 mod cli;

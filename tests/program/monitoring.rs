@@ -1,4 +1,4 @@
-//! Metrics as promtool judges them, and alerts as a mail server and a webhook receive them.
+//! Validates the metrics with promtool, and the alerts with a test mail server and webhook.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::io::{BufRead, BufReader, Read as _, Write};
@@ -43,7 +43,7 @@ fn metrics_and_rules_pass_promtool() {
     }
 }
 
-/// A server for one connection: its port, and what it has received.
+/// Serves one connection. Returns the port, and a thread that yields what the server received.
 fn serve(talk: fn(BufReader<&TcpStream>) -> String) -> (u16, JoinHandle<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -59,7 +59,7 @@ fn read_until(client: &mut impl BufRead, end: &str) -> String {
 /// The server's side of a mail, from the greeting on.
 const MAIL: [&str; 6] = ["220 test", "250 test", "250 sender", "250 recipient", "354 go on", "250 queued"];
 
-/// Says each reply, and returns what the client says after them.
+/// Sends each reply, and returns the client's responses.
 fn dialogue(client: &mut impl BufRead, mut server: impl Write, replies: &[&str]) -> String {
     let mut heard = String::new();
     for reply in replies {
@@ -87,7 +87,7 @@ fn http_with<const STATUS: u16>(mut client: BufReader<&TcpStream>) -> String {
     heard
 }
 
-/// Sends the test message as the first node would; the other one does not exist.
+/// Sends the test message as the first node would. The second node does not exist.
 fn send(alerts: &str) -> (i32, String) {
     let folder = tempfile::tempdir().unwrap();
     let answers = format!(
@@ -158,7 +158,7 @@ fn only_a_status_of_2xx_counts_as_delivered() {
 
 const OFFERS_TLS: [&str; 2] = ["220 test", "250-test\r\n250 STARTTLS"];
 
-/// A mail server with a self-signed certificate. Returns what it has received through TLS, which openssl speaks for it.
+/// A mail server with a self-signed certificate, with openssl handling TLS. Returns what the server received over TLS.
 fn smtp_with_tls(mut client: BufReader<&TcpStream>) -> String {
     let (folder, mut stream) = (tempfile::tempdir().unwrap(), *client.get_ref());
     let openssl = |words: &str| {
@@ -199,7 +199,7 @@ fn mail_without_a_login_uses_starttls_if_that_works() {
     assert_eq!(code, 0, "{said}");
     assert!(server.join().unwrap().contains("Subject: office: a test"));
 
-    // It offers TLS, and then does not speak it.
+    // This server offers TLS, and then fails to negotiate it.
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     let server = std::thread::spawn(move || {

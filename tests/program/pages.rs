@@ -1,4 +1,4 @@
-//! The commands of the manual are typed as they stand there, on two machines that are reached by SSH.
+//! Runs the commands of the manual verbatim, on two machines that are reached by SSH.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
@@ -7,7 +7,8 @@ use std::process::{Command, Stdio};
 
 use crate::pair::{Pair, assert_no_secret};
 
-/// `hapair` is the program with the test's own places after what was typed; how each ended goes to a file. Nobody gets a mail.
+/// Defines `hapair` as a shell function that appends the test's own options and logs each exit code to a file. No mail
+/// is sent.
 const SHELL: &str = r#"
 hapair() {
     "$HAPAIR" "$@" --state-dir "$PLACE/state" --identity "$PLACE/user" --ssh-config "$PLACE/client"
@@ -18,14 +19,15 @@ hapair() {
 mail() { cat >/dev/null; }
 "#;
 
-/// The blocks of a page that name this file, and whether each has to succeed: `run by`, and not only `parsed by`.
+/// The code blocks of a page that are labelled with this test file, and whether each must succeed (`run by`, as opposed
+/// to `parsed by`).
 fn blocks(page: &str) -> Vec<(&str, bool)> {
     const LABEL: &str = " by: tests/program/pages.rs -->\n```sh\n";
     let block = |at: usize| page[at + LABEL.len()..].split("```").next().unwrap();
     page.match_indices(LABEL).map(|(at, _)| (block(at), page[..at].ends_with("<!-- run"))).collect()
 }
 
-/// Types the commands of a page, which has its own pair, and returns how many there were.
+/// Runs the commands of a page on a fresh pair, and returns their number.
 fn typed(page: &Path) -> usize {
     let text = fs::read_to_string(page).unwrap();
     let blocks = blocks(&text);
@@ -56,7 +58,7 @@ fn typed(page: &Path) -> usize {
         for line in codes.lines() {
             count += 1;
             assert!(!succeeds || line.starts_with("0 "), "{}: {line}\n{said}", page.display());
-            // `undo` has nobody to ask for consent, and says so.
+            // `undo` exits with 2 because it can't ask for confirmation.
             let usage = line.starts_with("2 ") && !line.starts_with("2 undo");
             assert!(!usage && !line.starts_with("3 "), "{}: {line}\n{said}", page.display());
         }
@@ -64,13 +66,13 @@ fn typed(page: &Path) -> usize {
     count
 }
 
-/// Each is understood and does its work, or says what these machines lack: they have no disk, no cluster and no BMC.
+/// Each command must parse, and either succeed or report what these machines lack: a disk, a cluster or a BMC.
 #[test]
 fn the_commands_of_the_manual_are_understood() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let manual = fs::read_dir(root.join("docs")).unwrap().map(|entry| entry.unwrap().path());
     let pages = manual.filter(|path| path.extension().is_some_and(|it| it == "md")).chain([root.join("README.md")]);
-    // Most of the time is waiting for a connection.
+    // Run the pages in parallel, since most of the time is spent waiting for connections.
     let readers: Vec<_> = pages.map(|page| std::thread::spawn(move || typed(&page))).collect();
     let count: usize = readers.into_iter().map(|reader| reader.join().unwrap()).sum();
     assert!(count > 20, "{count}");

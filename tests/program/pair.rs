@@ -1,5 +1,5 @@
-//! Two fresh Debian machines, as far as a login by SSH sees them: each is a folder behind a real sshd, with this machine's programs, and a
-//! host name, a network and processes of its own. What is written there stays in the folder.
+//! Two fresh Debian machines, as far as an SSH login can tell. Each is a folder behind a real sshd, with the host's
+//! programs and its own host name, network and processes. Writes stay inside the folder.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use std::process::{Child, Command, Output, Stdio};
 
 use crate::sshd::{Sshd, free_port, until, whoami};
 
-/// Makes a machine of its folder: a host name, a network and processes of its own, until it is ended.
+/// Turns a folder into a machine with its own host name, network and processes, which runs until it is killed.
 const BOOT: &str = r#"
 set -e
 mount --rbind "$1" "$1"
@@ -42,7 +42,7 @@ ip addr add "$(cat address)/24" dev eth1
 exec chroot . sleep infinity
 "#;
 
-/// Runs what SSH was asked for on one of the machines, told apart by their ports.
+/// Runs an SSH command on one of the machines, selected by the port.
 const ENTER: &str = r#"#!/bin/sh
 root=${0%/*}/${SSH_CONNECTION##* }
 # Without power, a connection that exists falls silent, and a new one fails.
@@ -59,13 +59,13 @@ exec nsenter --preserve-credentials --user="$machine/ns/user" --mount="$machine/
     PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin SSH_CONNECTION="$SSH_CONNECTION" sh -c "$SSH_ORIGINAL_COMMAND"
 "#;
 
-/// Passwords of the BMCs: nothing that is printed may hold them.
+/// The BMC passwords, which must not appear in any output.
 const SECRETS: [&str; 2] = ["geheim-eins", "geheim-zwei"];
 
 pub(crate) struct Pair {
     sshd: Sshd,
     ports: [u16; 2],
-    /// What keeps each machine up.
+    /// The process that keeps each machine running.
     machines: Vec<Child>,
 }
 
@@ -141,7 +141,7 @@ impl Pair {
         for link in ["bin", "sbin", "lib", "lib64"] {
             symlink(format!("usr/{link}"), root.join(link)).unwrap();
         }
-        // Debian finds it by way of /etc/alternatives, which is not there.
+        // Debian provides awk through /etc/alternatives, which these machines lack.
         symlink(fs::canonicalize("/usr/bin/awk").unwrap(), root.join("local/bin/awk")).unwrap();
         let release =
             "PRETTY_NAME=\"Debian GNU/Linux 12 (bookworm)\"\nID=debian\nVERSION_ID=\"12\"\nVERSION_CODENAME=bookworm\n";
@@ -159,7 +159,7 @@ impl Pair {
             fs::write(root.join(name), text).unwrap();
         }
         let port = self.ports[number - 1];
-        // The kernel has all modules; whoever is not root here is so there.
+        // Pretend that the kernel has all modules. `sudo` is a no-op, because every user is root inside.
         self.program(&format!("{port}/local/bin/modinfo"), "#!/bin/sh\necho 8.4.11\n");
         self.program(&format!("{port}/local/bin/sudo"), "#!/bin/sh\nshift\nexec \"$@\"\n");
     }
@@ -189,13 +189,14 @@ impl Pair {
         until("the machine is up", || booted.exists());
     }
 
-    /// Its /run, which is seen from within only.
+    /// The machine's /run, which is only visible inside its mount namespace.
     fn run_folder(&self, number: usize) -> PathBuf {
         let pid = fs::read_to_string(self.root(number).with_extension("pid")).unwrap();
         format!("/proc/{pid}/root{}/run", self.root(number).display()).into()
     }
 
-    /// Writes a program by a process of its own: what this one writes may still be open in what another test starts, and can't be run then.
+    /// Writes an executable in a separate process: a file that this process writes may be inherited open by another
+    /// test's child, and then can't be executed.
     pub(crate) fn program(&self, name: &str, text: &str) {
         fs::write(self.sshd.path("text"), text).unwrap();
         let (from, to) = (self.sshd.path("text"), self.sshd.path(name));
@@ -221,7 +222,7 @@ impl Pair {
         all
     }
 
-    /// hapair with these words and the pair's answers, not started yet.
+    /// Prepares a hapair command with these arguments and the pair's answers.
     pub(crate) fn command(&self, words: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_hapair"));
         command.args(words).arg("--answers").arg(self.sshd.path("web.yaml"));
@@ -236,7 +237,8 @@ impl Pair {
     }
 }
 
-/// Runs hapair without a terminal: exit code, and all that it said, in which there is no secret.
+/// Runs hapair without a terminal, and returns the exit code and all output. Asserts that the output contains no
+/// secret.
 pub(crate) fn run(mut command: Command) -> (i32, String) {
     let Output { status, stdout, stderr } = command.stdin(Stdio::null()).output().unwrap();
     let said = format!("{}{}", String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));

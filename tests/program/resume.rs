@@ -1,5 +1,5 @@
-//! What a person does to a running install, and what the state folder may be: Ctrl-C, a full disk, no permission, journals
-//! of earlier releases. With real processes.
+//! Interrupted installs and unusual state folders, with real processes: Ctrl-C, a full disk, missing permissions, and
+//! journals of earlier releases.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
@@ -35,7 +35,7 @@ impl Sink for Both {
     }
 }
 
-/// Each action notes that it began, takes as long as there is a file `hold`, and leaves a file.
+/// A plan in which each action records its start, blocks while the file `hold` exists, and creates a file.
 fn plan(folder: &Path) -> Plan {
     let mut yaml = "id: own\ntitle: T\nsection: s\nwhy: w\nactions:\n".to_owned();
     for name in ACTIONS {
@@ -58,7 +58,7 @@ fn plan(folder: &Path) -> Plan {
     Plan { steps: vec![PlannedStep { step, skipped: None, actions }], hash: String::new() }
 }
 
-/// An install in a process of its own; see below.
+/// The entry point of the child process that runs an install.
 #[test]
 #[ignore = "only as the child of the tests of Ctrl-C"]
 fn child_that_installs() {
@@ -75,7 +75,7 @@ fn child_that_installs() {
     std::process::exit(i32::from(code));
 }
 
-/// Starts it; what it says goes to the file `said`.
+/// Starts the install in a child process, whose output goes to the file `said`.
 fn begin(folder: &Path) -> Child {
     let said = fs::File::create(folder.join("said")).unwrap();
     Command::new(std::env::current_exe().unwrap())
@@ -93,7 +93,7 @@ fn has_said(folder: &Path) -> String {
     fs::read_to_string(folder.join("said")).unwrap()
 }
 
-/// The first press of Ctrl-C: it is told that what runs is finished first.
+/// Presses Ctrl-C once, and waits for the message that the current action will finish first.
 fn press(folder: &Path, child: &Child) {
     kill_process_group(pid(child), Signal::INT).unwrap();
     until("it says what comes now", || has_said(folder).contains("again to quit at once"));
@@ -103,7 +103,7 @@ fn pid(child: &Child) -> Pid {
     Pid::from_raw(i32::try_from(child.id()).unwrap()).unwrap()
 }
 
-/// Every action lasts from now on, until this file is removed.
+/// Makes every action block until the returned file is removed.
 fn hold(folder: &Path) -> PathBuf {
     let hold = folder.join("hold");
     fs::write(&hold, "").unwrap();
@@ -122,7 +122,7 @@ fn said(output: &Output) -> String {
     format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
 }
 
-/// Runs it to its end, and sees that each action was begun this often.
+/// Runs the install to completion, and asserts how often each action was started.
 fn ends(folder: &Path, begun: [usize; 3]) {
     let status = begin(folder).wait().unwrap();
     assert!(status.success(), "{}", has_said(folder));
@@ -164,7 +164,7 @@ fn ctrl_c_twice_leaves_at_once_and_the_next_run_goes_on() {
     kill_process_group(pid(&child), Signal::INT).unwrap();
     assert_eq!(child.wait().unwrap().code(), Some(130), "{}", has_said(folder.path()));
     assert!(matches!(events(folder.path()).last(), Some(Event::Command { .. })), "the action was not waited for");
-    // What ran on the node goes on; the next run finds it done, or does it again.
+    // The command on the node keeps running. The next run either finds it done or repeats it.
     fs::remove_file(hold).unwrap();
     until("the command ends by itself", || is(folder.path(), "two"));
     ends(folder.path(), [0, 1, 1]);
@@ -186,7 +186,7 @@ fn sigkill_in_mid_action_and_the_next_run_goes_on() {
     ends(folder.path(), [0, 1, 1]);
 }
 
-/// A journal of each format that was ever written, and how many lines it holds.
+/// Uses a fixture for each journal format ever released, with its number of lines.
 #[test]
 fn journals_of_earlier_formats_are_read_and_continued() {
     for (name, count) in [("journal-1.jsonl", 33), ("journal-2.jsonl", 33)] {
@@ -207,7 +207,7 @@ fn journals_of_earlier_formats_are_read_and_continued() {
 fn answers(folder: &Path) -> PathBuf {
     let path = folder.join("pair.yaml");
     let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/examples/tutorial.yaml")).unwrap();
-    // Nobody answers there, and at once.
+    // Connections to these ports are refused immediately.
     fs::write(&path, text.replace("192.0.2.1", "127.0.0.1:1").replace("192.0.2.2", "127.0.0.1:2")).unwrap();
     path
 }
@@ -247,10 +247,11 @@ fn a_state_folder_that_cannot_be_used_is_told_in_words() {
     assert!(words.contains("journal.jsonl") && words.contains("first line"), "{words}");
     assert_eq!(fs::read(state.join("xencluster/journal.jsonl")).unwrap(), b"this is a shopping list\n");
 
-    // Root may write anywhere: as somebody else, into a folder of root's.
+    // Root may write anywhere, so run as another user with a folder that belongs to root.
     if rustix::process::geteuid().is_root() {
         let program = folder.path().join("hapair");
-        // By a process of its own: what this one writes may still be open in what another test starts, and can't be run then.
+        // Copy in a separate process: a file that this process writes may be inherited open by another test's child,
+        // and then can't be executed.
         let copied = Command::new("install").args(["-m", "755", env!("CARGO_BIN_EXE_hapair")]).arg(&program).status();
         assert!(copied.unwrap().success());
         fs::set_permissions(folder.path(), std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
@@ -271,7 +272,7 @@ fn a_state_folder_that_cannot_be_used_is_told_in_words() {
     }
 }
 
-/// Runs in a name space of its own, on a disk of 16 KiB; see below.
+/// The entry point of a child process that runs in its own namespace, on a 16 KiB disk.
 #[test]
 #[ignore = "only as the child of a_full_disk_in_mid_run_loses_nothing"]
 fn child_on_a_small_disk() {
@@ -286,7 +287,7 @@ fn child_on_a_small_disk() {
         }
     };
     assert!(error.contains("journal.jsonl") && error.contains("No space left"), "{error}");
-    // There is room again, but what was announced is not known to be on the disk: this run is over.
+    // There is space again, but the failed event may not be on disk, so this run must not continue.
     fs::remove_file(folder.join("ballast")).unwrap();
     assert!(journal.event(&note(kept)).is_err());
     let (mut journal, lines) = Journal::open(&folder, "x").unwrap();

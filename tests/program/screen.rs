@@ -1,4 +1,4 @@
-//! A terminal with somebody in front of it: a program in a pseudo-terminal, its screen as it is seen, keys that are typed.
+//! Drives a program in a pseudo-terminal: sends keys, and reads the screen as a user would see it.
 #![allow(dead_code, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::io::{Read as _, Write as _};
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use ptyprocess::{PtyProcess, WaitStatus};
 
-/// How long anything is waited for: only what never comes takes as long, however busy the machine is.
+/// The timeout for every wait. Even on a busy machine, only a real failure takes this long.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(300);
 
 pub(crate) const ESC: &str = "\x1b";
@@ -24,9 +24,9 @@ pub(crate) struct Screen {
     process: PtyProcess,
     input: std::fs::File,
     seen: Arc<Mutex<vt100::Parser>>,
-    /// Ends when the terminal is closed and all that was written to it is read.
+    /// Ends when the terminal is closed and all its output has been read.
     reader: std::thread::JoinHandle<()>,
-    /// All that was written.
+    /// The program's raw output.
     pub(crate) raw: Arc<Mutex<Vec<u8>>>,
 }
 
@@ -36,7 +36,7 @@ impl Screen {
         Self::begin(command, rows, columns)
     }
 
-    /// One without colours and without characters beyond ASCII.
+    /// Starts the program without colours and with ASCII only.
     pub(crate) fn plain(mut command: Command, rows: u16, columns: u16) -> Self {
         command.env("NO_COLOR", "1").env("LANG", "C");
         Self::begin(command, rows, columns)
@@ -54,7 +54,7 @@ impl Screen {
         let reader = std::thread::spawn(move || {
             let mut bytes = [0; 4096];
             while let Ok(count @ 1..) = output.read(&mut bytes) {
-                // Locked until both have the bytes, so that neither is ever seen ahead of the other.
+                // Hold the lock until both the parser and the raw buffer have the bytes, so that they always agree.
                 let mut parser = parser.lock().unwrap();
                 parser.process(&bytes[..count]);
                 all.lock().unwrap().extend_from_slice(&bytes[..count]);
@@ -67,7 +67,7 @@ impl Screen {
         self.seen.lock().unwrap().screen().contents()
     }
 
-    /// All that can still be read, scrolled away or not, without what was drawn over.
+    /// The program's raw output so far, including what has scrolled off the screen.
     pub(crate) fn all(&self) -> String {
         String::from_utf8_lossy(&self.raw.lock().unwrap()).into_owned()
     }
@@ -81,12 +81,12 @@ impl Screen {
         self.until(text, |screen| screen.text().contains(text));
     }
 
-    /// Waits until something is so.
+    /// Waits until a condition is true.
     pub(crate) fn until(&self, what: &str, so: impl Fn(&Self) -> bool) {
         self.within(PATIENCE, what, so);
     }
 
-    /// The same, for what takes longer by itself.
+    /// Like [`Self::until`], with a custom timeout for slow operations.
     pub(crate) fn within(&self, limit: Duration, what: &str, so: impl Fn(&Self) -> bool) {
         let began = Instant::now();
         while !so(self) {
@@ -105,17 +105,18 @@ impl Screen {
         self.input.flush().unwrap();
     }
 
-    /// Types something and Enter.
+    /// Waits for a question, then types the text and Enter.
     pub(crate) fn answer(&mut self, question: &str, text: &str) {
         self.wait(question);
         self.press(text);
         self.press(ENTER);
     }
 
-    /// Makes the window another size and waits until a text on the screen has been written anew, and is seen once.
+    /// Resizes the window, and waits until the text `once` has been redrawn and is on the screen exactly once.
     ///
-    /// Other output doesn't show that the program has noticed the size. It must notice each: most terminals rewrap their lines when
-    /// they get wider, and hapair counts on that, but this one doesn't.
+    /// Only a redraw shows that the program has noticed the new size. The program must notice every resize, because
+    /// hapair relies on the terminal rewrapping its lines when it gets wider. Most terminals do, but this emulator
+    /// doesn't.
     pub(crate) fn resize(&mut self, rows: u16, columns: u16, once: &str) {
         let written = |screen: &Self| screen.all().matches(once).count();
         self.seen.lock().unwrap().screen_mut().set_size(some(rows), some(columns));
@@ -127,7 +128,7 @@ impl Screen {
         });
     }
 
-    /// Exit code, as soon as it has ended and its last words are on the screen.
+    /// Waits until the program has exited and all its output is on the screen, and returns the exit code.
     pub(crate) fn code(&mut self) -> i32 {
         let began = Instant::now();
         loop {
@@ -144,7 +145,7 @@ impl Screen {
         }
     }
 
-    /// The terminal is as a shell wants it: keys are signals, lines are edited, and the cursor is seen.
+    /// Asserts that the terminal has been restored for a shell: signal keys, line editing, echo and a visible cursor.
     pub(crate) fn assert_as_before(&self, when: &str) {
         use rustix::termios::{LocalModes, tcgetattr};
         let modes = tcgetattr(&self.input).unwrap().local_modes;
@@ -153,8 +154,8 @@ impl Screen {
     }
 }
 
-/// A terminal of a person shows what is typed. The child of [`PtyProcess`] turns that off before it becomes the program, at
-/// a moment that nobody else knows: so the program's own process turns it on again.
+/// Wraps the command so that it turns echo on, as on a user's terminal. The child of [`PtyProcess`] turns echo off at
+/// an unknown moment before exec, so only the program's own process can reliably turn it on again.
 fn with_echo(command: &Command) -> Command {
     let mut whole = Command::new("sh");
     whole.args(["-c", "stty echo && exec \"$0\" \"$@\""]).arg(command.get_program()).args(command.get_args());

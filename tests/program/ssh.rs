@@ -16,7 +16,7 @@ use crate::sshd::{self, Sshd, until};
 
 const NONE: [&str; 0] = [];
 
-/// A command that notes that it has begun, and lasts as long as the folder.
+/// A command that records its start, and runs as long as the folder exists.
 fn lasting(sshd: &Sshd) -> Cmd {
     let script = r#": >"$1/begun"; while [ -d "$1" ]; do sleep 0.1; done"#;
     Cmd::write_sh(script, [sshd.dir.path().to_str().unwrap()])
@@ -34,13 +34,13 @@ fn exit_codes_come_with_their_output() {
     assert!(out.code == 127 && out.errors().contains("no-such-program"));
     let out = ssh.exec(&Cmd::read_sh("echo a; kill -9 $$", NONE)).unwrap();
     assert_eq!((out.code, out.line()), (137, "a".to_owned()));
-    // A busy machine may need longer to come as far as that.
+    // A busy machine may need a longer timeout to print the first line.
     let late = Cmd::read_sh("echo a; sleep 1000", NONE);
     let mut outs =
         [1, 4, 16, 64].into_iter().map(|limit| ssh.exec(&late.clone().timeout(Duration::from_secs(limit))).unwrap());
     let out = outs.find(|out| !out.stdout.is_empty()).expect("it begins");
     assert_eq!((out.code, out.line()), (124, "a".to_owned()));
-    // What a command leaves running does not keep us waiting: this ends with the folder.
+    // A background process must not block the command's result. This process ends when the folder is removed.
     let daemon = Cmd::read_sh(r#"while [ -d "$1" ]; do sleep 0.1; done & echo b"#, [sshd.dir.path().to_str().unwrap()]);
     assert_eq!(ssh.exec(&daemon).unwrap().line(), "b");
 }
@@ -48,7 +48,7 @@ fn exit_codes_come_with_their_output() {
 #[test]
 fn at_its_other_address_a_node_has_to_show_the_same_key() {
     let (sshd, stranger) = (Sshd::start(""), Sshd::start(""));
-    // Nothing listens at this one.
+    // Nothing listens at this address.
     let first = Target { host: "127.0.0.2".to_owned(), ..sshd.target() };
     let line = |of: &Sshd| format!("[127.0.0.2]:{} {}", sshd.port, fs::read_to_string(of.path("host.pub")).unwrap());
     let log_in = |known: String| {
@@ -119,7 +119,7 @@ fn a_port_that_was_not_typed_is_that_of_the_ssh_configuration() {
     let real = host_key::scan("127.0.0.1", sshd.port, Duration::from_secs(5)).unwrap()[0].fingerprint.clone();
     host_key::settle(&target, Some(&real)).unwrap();
     assert!(Ssh::new(target.clone()).exec(&Cmd::read(["true"])).unwrap().ok());
-    // One that was typed is the one that is tried: nobody answers there.
+    // An explicit port is the port that is tried, and nothing listens there.
     assert!(matches!(host_key::settle(&Target { port: Some(1), ..target }, Some(&real)), Err(Lost::Unreachable(_))));
 }
 
@@ -180,7 +180,7 @@ fn a_cut_in_mid_command_is_dropped_and_the_next_one_works() {
     });
     assert!(matches!(lost, Err(Lost::Dropped(_))), "{lost:?}");
     assert!(ssh.exec(&Cmd::read(["true"])).unwrap().ok());
-    // And between two commands nothing is lost at all.
+    // A connection that is cut between two commands causes no error.
     assert!(sshd.cut() > 0);
     assert!(ssh.exec(&Cmd::read(["true"])).unwrap().ok());
     ssh.reset();
@@ -233,7 +233,7 @@ fn forty_reads_in_one_round_trip() {
     println!("40 reads: {one_by_one:?} one by one, {batched:?} in a batch: {ratio:.0} times");
 }
 
-/// Runs in a process of its own; see below.
+/// The entry point of the child process that receives the Ctrl-C.
 #[test]
 #[ignore = "only as the child of ctrl_c_does_not_reach_a_running_command"]
 fn child_that_gets_the_ctrl_c() {
@@ -282,7 +282,7 @@ fn ctrl_c_does_not_reach_a_running_command() {
     wait_for("connected").expect("a connection");
     let masters = sshd::with_argument(&format!("{}/c/.ssh-connection", sshd.dir.path().display()));
     assert_eq!(masters.len(), 1);
-    // State, parent, group, session: the master has a group and a session of its own.
+    // The fields are state, parent, group and session. The SSH master has its own group and session.
     assert_ne!(sshd::stat(masters[0]).unwrap()[2], child.id().to_string());
     until("the command begins", || sshd.path("begun").exists());
     rustix::process::kill_process_group(group, rustix::process::Signal::INT).unwrap();
@@ -292,7 +292,7 @@ fn ctrl_c_does_not_reach_a_running_command() {
     assert!(child.wait().unwrap().success());
 }
 
-/// A wire between us and sshd that can go silent without being cut: what a pulled cable or a dead switch looks like.
+/// A TCP proxy in front of sshd that can stall without closing the connection, like a pulled cable or a dead switch.
 struct Wire {
     port: u16,
     silent: std::sync::Arc<std::sync::atomic::AtomicBool>,
@@ -320,7 +320,7 @@ impl Wire {
         self.silent.store(silent, std::sync::atomic::Ordering::SeqCst);
     }
 
-    /// The way to sshd over this wire.
+    /// The target that reaches sshd through this proxy.
     fn target(&self, sshd: &Sshd) -> Target {
         let known = sshd.path(&format!("known-{}", self.port));
         fs::write(&known, sshd.known_line().replace(&sshd.port.to_string(), &self.port.to_string())).unwrap();
@@ -333,7 +333,7 @@ fn carry(mut from: std::net::TcpStream, mut to: std::net::TcpStream, silent: &st
     let mut buffer = [0; 16384];
     loop {
         let count = from.read(&mut buffer).unwrap_or(0);
-        // What is on its way stays on its way.
+        // Data in transit is delayed, not dropped.
         while silent.load(std::sync::atomic::Ordering::SeqCst) {
             std::thread::sleep(Duration::from_millis(20));
         }
@@ -372,7 +372,7 @@ fn minutes_of_silence_are_told_as_a_broken_connection_and_then_it_works_again() 
     let start = Instant::now();
     let (lost, took) = std::thread::scope(|threads| {
         let running = threads.spawn(|| {
-            // Its own time is up much later.
+            // The command's own timeout is much longer.
             let lost = ssh.exec(&lasting(&sshd).timeout(PATIENCE * 4));
             (lost, start.elapsed())
         });
@@ -384,7 +384,7 @@ fn minutes_of_silence_are_told_as_a_broken_connection_and_then_it_works_again() 
     assert!(!why.contains("no answer for"), "only its own time was up: {why}");
     println!("a silent link is noticed after {:.0} s", took.as_secs_f64());
 
-    // While it is silent: a node that can be reached and whose SSH says nothing.
+    // While the proxy stalls, the node accepts connections but its SSH server never responds.
     let deaf = Ssh::new(Target { connect_timeout: Duration::from_secs(2), ..wire.target(&sshd) });
     let Err(Lost::Unreachable(why)) = deaf.exec(&Cmd::read(["true"])) else { panic!("reached") };
     assert!(why.to_lowercase().contains("timed out") || why.contains("no answer"), "{why}");
@@ -401,7 +401,7 @@ fn a_command_is_timed_by_the_pace_and_the_clock_of_its_node() {
     let sleep = Cmd::read(["sleep", "3"]).timeout(Duration::from_secs(1));
     let slow = Ssh::new(Target { pace: 600, ..wire.target(&sshd) });
     assert!(slow.exec(&sleep).unwrap().ok());
-    // A fast clock shows the same rule as a slow one, without the wait.
+    // A fast clock tests the same rule without the wait.
     let fast = Ssh::new(Target { clock_rate: 1000.0, ..wire.target(&sshd) });
     let result = fast.exec(&sleep);
     assert!(matches!(&result, Err(Lost::Dropped(why)) if why.contains("no answer for")), "{result:?}");

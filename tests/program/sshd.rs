@@ -1,4 +1,4 @@
-//! A real sshd on loopback, with everything of its own in a temporary folder.
+//! A real sshd on loopback, with all its files in a temporary folder.
 #![allow(dead_code, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ use hapair::node::target::Target;
 
 use crate::screen::PATIENCE;
 
-/// It ends, with its sessions, when it goes out of scope.
+/// A running sshd. Dropping it kills the server and its sessions.
 pub(crate) struct Sshd {
     pub(crate) dir: tempfile::TempDir,
     pub(crate) port: u16,
@@ -21,9 +21,9 @@ pub(crate) struct Sshd {
 }
 
 impl Sshd {
-    /// Starts it; `extra` are lines of its configuration, in which HERE is its folder.
+    /// Starts sshd. `extra` contains additional configuration lines, in which HERE stands for the temporary folder.
     pub(crate) fn start(extra: &str) -> Self {
-        // Under /tmp whatever TMPDIR says: the path of a control socket must be short.
+        // Use /tmp regardless of TMPDIR, because the path of a control socket must be short.
         let dir = tempfile::Builder::new().prefix("sshd").tempdir_in("/tmp").unwrap();
         let port = free_port();
         let mut sshd = Self { dir, port, child: None };
@@ -31,8 +31,8 @@ impl Sshd {
         sshd.keygen("user");
         sshd.keygen("stranger");
         fs::copy(sshd.path("user.pub"), sshd.path("authorized")).unwrap();
-        // The usual key exchange takes more processor time than everything else in these tests. So can the user's own
-        // ~/.bashrc, which bash reads for each command that comes by SSH.
+        // Choose a cheap key exchange, since the default costs more CPU time than the rest of these tests. Set HOME to
+        // skip the user's ~/.bashrc, which bash reads for each SSH command and which can be just as slow.
         let config = format!(
             "KexAlgorithms curve25519-sha256\nPort {port}\nListenAddress 127.0.0.1\nHostKey {0}/host\nPidFile {0}/pid\nAuthorizedKeysFile {0}/authorized\n\
              StrictModes no\nUsePAM no\nPasswordAuthentication no\nPermitRootLogin prohibit-password\nSetEnv HOME={0}\n{1}\n",
@@ -40,7 +40,7 @@ impl Sshd {
             extra.replace("HERE", &sshd.dir.path().display().to_string())
         );
         fs::write(sshd.path("config"), config).unwrap();
-        // Nothing of the user's own configuration has a say in these tests.
+        // Isolate the tests from the user's own SSH configuration.
         fs::write(
             sshd.path("client"),
             format!(
@@ -69,7 +69,7 @@ impl Sshd {
         format!("[127.0.0.1]:{} {}", self.port, fs::read_to_string(self.path("host.pub")).unwrap())
     }
 
-    /// How hapair gets there, with a key that is let in.
+    /// The target with which hapair logs in to this sshd, using an authorized key.
     pub(crate) fn target(&self) -> Target {
         Target {
             user: whoami(),
@@ -94,10 +94,10 @@ impl Sshd {
             (PathBuf::from("/usr/sbin/sshd"), Vec::new())
         };
         assert!(program.exists(), "no {}: run tests/tools test, as `make test` does", program.display());
-        // As root, sshd wants /run/sshd: it gets one that nobody else sees.
+        // As root, sshd needs /run/sshd, so create that folder in a private mount namespace.
         let mut command = if rustix::process::getuid().is_root() {
             let mut command = Command::new("unshare");
-            // An sshd that was only unpacked has no user of its own: it finds one in a list that nobody else sees.
+            // An sshd that was only unpacked lacks the user `sshd`, so add the user to a private copy of /etc/passwd.
             let script = "mount -t tmpfs tmpfs /run && mkdir /run/sshd && if ! grep -q ^sshd: /etc/passwd; then \
                           cp /etc/passwd /run/passwd && echo sshd:x:65533:65534::/run/sshd:/bin/false >>/run/passwd && \
                           mount --bind /run/passwd /etc/passwd; fi && exec \"$@\"";
@@ -107,7 +107,8 @@ impl Sshd {
         } else {
             Command::new(program)
         };
-        // OpenSSH since 9.8, which came with this program, refuses who knocks without a login as often as these tests do.
+        // OpenSSH 9.8, which introduced sshd-session, blocks clients that connect without logging in as often as these
+        // tests do.
         let session = "usr/lib/openssh/sshd-session";
         if unpacked.join(session).exists() || Path::new("/").join(session).exists() {
             command.args(["-o", "PerSourcePenalties=no"]);
@@ -132,11 +133,11 @@ impl Sshd {
         }
     }
 
-    /// Cuts every connection; the listener stays.
+    /// Kills every connection, but not the listener.
     pub(crate) fn cut(&self) -> usize {
         let sessions = children(self.child.as_ref().unwrap().id());
         let count = sessions.len();
-        // The unprivileged half of a session holds the socket too, and goes first.
+        // The unprivileged half of a session also holds the socket, so kill that process first.
         sessions.iter().flat_map(|pid| children(*pid)).filter(|pid| is_sshd(*pid)).for_each(kill);
         sessions.into_iter().for_each(kill);
         count
@@ -149,7 +150,7 @@ impl Drop for Sshd {
     }
 }
 
-/// Where newer servers find their second programs when they are not installed.
+/// The options that tell a newer sshd where its helper programs are when they are not installed.
 fn helpers(unpacked: &Path) -> Vec<String> {
     [("SshdSessionPath", "sshd-session"), ("SshdAuthPath", "sshd-auth")]
         .into_iter()
@@ -159,9 +160,10 @@ fn helpers(unpacked: &Path) -> Vec<String> {
         .collect()
 }
 
-/// A port that is free, and none that the system gives to whoever wants any.
+/// A free port outside the ephemeral range.
 pub(crate) fn free_port() -> u16 {
-    // A port is also free while the test that got it has not started its server, or has stopped it for a moment.
+    // Remember the ports handed out: a port also looks free before its test has started the server, or while the server
+    // is stopped.
     static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     loop {
         let port = 10000 + u16::from_ne_bytes(hapair::random::bytes().unwrap()) % 10000;
@@ -171,7 +173,7 @@ pub(crate) fn free_port() -> u16 {
     }
 }
 
-/// Waits until something is so.
+/// Waits until a condition is true.
 pub(crate) fn until(what: &str, mut so: impl FnMut() -> bool) {
     let start = Instant::now();
     while !so() {
@@ -204,7 +206,7 @@ fn is_sshd(pid: u32) -> bool {
     fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.starts_with("sshd"))
 }
 
-/// Processes whose command line holds this text.
+/// The processes whose command line contains this text.
 pub(crate) fn with_argument(text: &str) -> Vec<u32> {
     let holds = |pid: &u32| {
         fs::read(format!("/proc/{pid}/cmdline")).is_ok_and(|line| String::from_utf8_lossy(&line).contains(text))

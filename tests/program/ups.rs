@@ -1,4 +1,5 @@
-//! The UPS in the answers, and the watcher against a foreign NUT server: Debian's own upsd, upsmon and dummy-ups, on loopback.
+//! Tests the UPS section of the answers, and the watcher against an external NUT server: Debian's upsd, upsmon and
+//! dummy-ups, on loopback.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -54,7 +55,8 @@ fn only_a_serial_cable_opens_the_serial_ports_to_nut() {
     }
 }
 
-/// Gives a program the folder's `etc`, `lib` and `run` as the system's, and its files `drbd` and `uptime` as those of /proc.
+/// Runs a program with the folder's `etc`, `lib` and `run` mounted over the system's, and with the files `drbd` and
+/// `uptime` in /proc.
 const AS_NODE: &str = r#"
 cp /etc/passwd /etc/group etc && mkdir -p proc && mount --rbind /proc proc || exit
 mount --bind etc /etc && mount --bind lib /var/lib && mount --bind run /run && mount -t tmpfs none /proc || exit
@@ -70,7 +72,7 @@ struct Room {
 }
 
 impl Room {
-    /// The node has a wrong password. What it logs and starts goes to `run/log`.
+    /// Sets up a node with a wrong password. The node's log messages and the commands that it starts go to `run/log`.
     fn new() -> Self {
         let room = Self { processes: Vec::new(), folder: tempfile::tempdir().unwrap(), port: free_port() };
         for name in ["hapair", "logger", "wall"] {
@@ -115,7 +117,7 @@ impl Room {
         self.start(&duct::cmd("unshare", wrapper.iter().chain(words)));
     }
 
-    /// Empty while the server does not answer.
+    /// Sends a request to the NUT server. The result is empty if the server does not respond.
     fn ask(&self, request: &str) -> String {
         let Ok(mut stream) = TcpStream::connect(("127.0.0.1", self.port)) else { return String::new() };
         stream.write_all(format!("{request}\n").as_bytes()).unwrap();
@@ -180,7 +182,7 @@ fn a_foreign_nut_server_waits_until_the_guests_are_off() {
     room.install("a \"#1");
     until("the monitor and the node are logged in", || room.has_logins(2) && room.read(failure).is_empty());
 
-    // The monitor's order, while the runtime alone would stop nothing.
+    // The shutdown is forced by upsmon; the remaining runtime alone would not trigger it.
     room.write("ups.seq", "ups.status: OB LB\nbattery.charge: 80\nbattery.runtime: 2000\n");
     until("the guests are told to stop", || room.read("run/log").contains("hapair ups stop"));
     assert!(room.ask("GET VAR ups ups.status").contains("\"FSD OB"));

@@ -1,4 +1,4 @@
-//! The wizard as a person meets it: in a pseudo-terminal, with keys and a screen.
+//! Tests the wizard as a user sees it, in a pseudo-terminal.
 #![allow(
     missing_docs,
     unreachable_pub,
@@ -27,7 +27,7 @@ use toys::Toys;
 
 use crate::screen::Screen;
 
-/// The program that the tests start in their pseudo-terminals: the wizard with its real terminal and toy machines.
+/// The entry point that the tests start in their pseudo-terminals: the wizard with a real terminal and mock machines.
 #[test]
 #[ignore = "it is started by the other tests"]
 fn the_wizard_with_toys() {

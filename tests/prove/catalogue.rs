@@ -38,7 +38,7 @@ pub(crate) struct Proof {
     pub(crate) claim: String,
     pub(crate) pair: String,
     pub(crate) command: String,
-    /// Once loaded: paths only, with those of its groups, its pair and its command.
+    /// After loading, this contains only paths, including the paths from the proof's groups, pair and command.
     pub(crate) inputs: Vec<String>,
     pub(crate) minutes: u64,
 }
@@ -61,7 +61,8 @@ impl Catalogue {
         Ok(catalogue)
     }
 
-    /// The proofs that have one of these words as their name, part, pair or command; each once, in the order of the words.
+    /// The proofs whose name, part, pair or command is one of these words, without duplicates and in the order of the
+    /// words.
     pub(crate) fn named(&self, words: &[String]) -> Result<Vec<&Proof>> {
         let mut found: Vec<&Proof> = Vec::new();
         for word in words {
@@ -86,7 +87,8 @@ fn files_named_in(command: &str, root: &Path) -> Vec<String> {
     command.split([' ', '\n', '=', '\'', '"']).map(path).filter(|path| root.join(path).is_file()).collect()
 }
 
-/// Whether an input stands for a file: `src/web` for `src/web.rs` and all in `src/web/`, `steps/00*` for all that begins so.
+/// Whether an input covers a file: `src/web` covers `src/web.rs` and everything in `src/web/`, and `steps/00*` covers
+/// every path with that prefix.
 pub(crate) fn covers(input: &str, file: &str) -> bool {
     match input.strip_suffix('*') {
         Some(start) => file.starts_with(start),

@@ -1,4 +1,4 @@
-//! What git says of the repository at one moment.
+//! A snapshot of the git repository's state.
 
 use std::path::Path;
 
@@ -10,9 +10,9 @@ use crate::{page, passes};
 
 pub(crate) struct Checkout {
     pub(crate) commit: String,
-    /// The path of each file of that commit, with its mode and the hash of its content.
+    /// The path of each file in the commit, with its mode and the hash of its content.
     files: Vec<(String, String)>,
-    /// Files that are new, changed or deleted since.
+    /// Files that were added, changed or deleted since the commit.
     pub(crate) uncommitted: Vec<String>,
 }
 
@@ -22,7 +22,7 @@ impl Checkout {
             let command = duct::cmd("git", words.split(' ')).dir(root).env("GIT_OPTIONAL_LOCKS", "0");
             command.read().context("passes are recorded by commit, so this needs a git clone")
         };
-        // Otherwise recording a pass would make it stale.
+        // Ignore the files that record passes; otherwise recording a pass would make the pass stale.
         let counts = |path: &str| path != page::FILE && path != passes::FILE;
         let tree = git("ls-tree -r -z HEAD")?;
         let files = tree.split('\0').filter_map(|line| line.split_once('\t')).filter(|(_, path)| counts(path));

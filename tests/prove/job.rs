@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 
-/// The options of the make that has started this program are not meant for the one that a command starts.
+/// Variables of the calling make, which must not reach a make that a command starts.
 const OF_THE_CALLER: [&str; 6] = ["MAKEFLAGS", "MAKEOVERRIDES", "MAKELEVEL", "MINUTES", "NAME", "PART"];
 
 pub(crate) struct Ended {
@@ -20,7 +20,7 @@ pub(crate) struct Ended {
 pub(crate) fn run(root: &Path, name: &str, command: &duct::Expression, follow: bool) -> Result<Ended> {
     let folder = root.join("target/logs");
     let path = folder.join(format!("{}.log", name.replace([' ', '/'], "-")));
-    // Not a pipe, which a process that the command leaves behind would keep open.
+    // Use a file, not a pipe, because a process that the command leaves behind would keep a pipe open.
     let log = fs::create_dir_all(&folder).and_then(|()| File::create(&path));
     let log = log.with_context(|| format!("creating {}", path.display()))?;
     let mut written = File::open(&path)?;

@@ -1,4 +1,5 @@
-//! Generates `docs/proofs.md`. The page names the commit with which it has compared the inputs, so later commits leave it true.
+//! Generates `docs/proofs.md`. The page names the commit that the inputs were compared with, so it stays correct after
+//! later commits.
 
 use std::path::Path;
 

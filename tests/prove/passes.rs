@@ -1,4 +1,4 @@
-//! The last pass of each proof, and whether it still counts.
+//! The last pass of each proof, and whether that pass is still valid.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,7 +13,7 @@ use crate::checkout::Checkout;
 
 pub(crate) const FILE: &str = "tests/passes.yaml";
 
-/// No list of inputs is complete, and Debian's packages change too.
+/// Passes expire, because no list of inputs is complete and Debian's packages change too.
 const EXPIRY: SignedDuration = SignedDuration::from_hours(90 * 24);
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -72,7 +72,7 @@ impl Passes {
         self.0.get(&proof.name)
     }
 
-    /// All proofs by state, then by the date of their pass, then as the catalogue lists them.
+    /// All proofs, sorted by state, then by the date of their pass, then in catalogue order.
     pub(crate) fn stalest_first<'a>(&self, catalogue: &'a Catalogue, checkout: &Checkout) -> Vec<(State, &'a Proof)> {
         let state = |proof: &Proof| match self.get(proof) {
             None => State::NoRecord,

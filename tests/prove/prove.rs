@@ -60,7 +60,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Returns whether all that was run has passed.
+/// Returns whether everything that ran has passed.
 fn run(cli: Cli) -> Result<bool> {
     let root = &std::env::current_dir()?;
     let mut summary = Summary::new(cli.began);

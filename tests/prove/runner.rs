@@ -13,7 +13,7 @@ use crate::passes::{self, Pass, Passes, State};
 use crate::summary::{Counts, Phase, Summary};
 use crate::{job, page};
 
-/// What hapair is built from. With any of it uncommitted, a proof has not run the program of its commit.
+/// The sources of hapair. If any of them has uncommitted changes, a proof has not tested the program of its commit.
 const SOURCES: [&str; 5] = ["src", "steps", "templates", "Cargo", "build.rs"];
 
 static RECORDING: Mutex<()> = Mutex::new(());
@@ -22,10 +22,10 @@ static RECORDING: Mutex<()> = Mutex::new(());
 pub(crate) struct Selection {
     /// Proofs to run one after the other, by name, part, pair or command [default: the stalest]
     pub(crate) names: Vec<String>,
-    /// Without names: start only what is expected to end within this time
+    /// Without names: start only the proofs that are expected to finish within this time
     #[arg(long, default_value_t = 60)]
     pub(crate) minutes: u64,
-    /// A proof to run meanwhile, at a low priority
+    /// A proof to run in parallel, at a low priority
     #[arg(long, value_name = "NAME")]
     pub(crate) beside: Vec<String>,
 }
@@ -33,7 +33,7 @@ pub(crate) struct Selection {
 pub(crate) struct Runner<'a> {
     pub(crate) root: &'a Path,
     pub(crate) catalogue: &'a Catalogue,
-    /// A variable of the environment that makes the commands do something other than the catalogue claims.
+    /// An environment variable that is set and makes the commands do something other than the catalogue claims.
     pub(crate) altered_by: Option<&'a str>,
 }
 
@@ -93,7 +93,7 @@ impl Runner<'_> {
         Ok(Phase { name: name.clone(), seconds: ended.seconds, counts: Some(counts) })
     }
 
-    /// The checkout, or why a pass would say nothing of its commit.
+    /// The checkout, or the reason why a pass would not be valid for its commit.
     fn committed(&self, proof: &Proof) -> Result<Checkout> {
         if let Some(variable) = self.altered_by {
             bail!("{variable} is set");

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::job;
 use crate::summary::{Counts, Phase, Summary};
 
-/// `commands` are shell commands that run beside the programs. Only the output of what fails is shown.
+/// Runs the test programs, and the shell `commands` in parallel with them. Only the output of failures is shown.
 pub(crate) fn run(root: &Path, commands: &[String], summary: &mut Summary) -> Result<()> {
     let mut jobs = programs()?;
     println!("running {} test programs; their output goes to target/logs", jobs.len());
@@ -28,7 +28,8 @@ pub(crate) fn run(root: &Path, commands: &[String], summary: &mut Summary) -> Re
     })
 }
 
-/// Each with its name. They are started without cargo, which would wait while clippy holds its lock.
+/// The test programs with their names. They are started without cargo, which would wait while clippy holds the build
+/// lock.
 fn programs() -> Result<Vec<(String, duct::Expression)>> {
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned());
     let build = duct::cmd!(cargo, "build", "--quiet", "--tests", "--message-format=json-render-diagnostics");

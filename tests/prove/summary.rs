@@ -13,14 +13,15 @@ pub(crate) struct Counts {
 }
 
 impl Counts {
-    /// The last counts that a command has printed; without any it is one test. One that fails has at least one failure.
+    /// The last counts that a command has printed. A command that prints none counts as one test, and a failed command
+    /// counts at least one failure.
     pub(crate) fn of(ended: &Ended) -> Self {
         let printed = ended.output.lines().rev().find_map(Self::parse);
         let counts = printed.unwrap_or(Self { passed: ended.success.into(), failed: 0 });
         Self { failed: counts.failed.max((!ended.success).into()), ..counts }
     }
 
-    /// Reads the closing line of a Rust test program, or of this one.
+    /// Parses the closing line of a Rust test program, or of this program.
     fn parse(line: &str) -> Option<Self> {
         match line.split(' ').collect::<Vec<_>>()[..] {
             ["test", "result:", _, passed, "passed;", failed, "failed;", ..]

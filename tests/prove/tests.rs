@@ -1,4 +1,4 @@
-//! The project's catalogue is complete; and the runner, on a small repository.
+//! Checks that the project's catalogue is complete, and tests the runner on a small repository.
 
 use std::fs;
 use std::path::Path;
@@ -21,7 +21,7 @@ fn files(folders: &[&str]) -> Vec<String> {
     find.read().unwrap().lines().map(str::to_owned).collect()
 }
 
-/// A proof of everything, such as `make test`, does not count.
+/// A proof whose input is everything, such as `make test`, does not count.
 #[test]
 fn every_file_of_the_product_and_every_scenario_is_the_input_of_a_proof() {
     let proofs = Catalogue::load(project()).unwrap().proofs;
@@ -49,7 +49,7 @@ fn only_proofs_under_xen_take_over_an_hour() {
     }
 }
 
-/// The last column is left out: it speaks of the commit that the page names.
+/// The last column is ignored, because it refers to the commit that the page names.
 #[test]
 fn the_page_is_current() {
     let (catalogue, passes) = (Catalogue::load(project()).unwrap(), Passes::load(project()).unwrap());
@@ -60,7 +60,7 @@ fn the_page_is_current() {
 
 const COMMIT: &str = "git add -A; git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false commit -qm a";
 
-/// A repository with the proofs `web` of 5 minutes, which has the given command, and `backup` of 30.
+/// A repository with two proofs: `web` (5 minutes, with the given command) and `backup` (30 minutes).
 struct Repository(tempfile::TempDir);
 
 impl Repository {

@@ -1,6 +1,6 @@
-//! The pair built by hand: the script that `hapair plan --offline --format sh` prints is pasted into a shell part by
-//! part, as its reader would do. It uses the keys that earlier releases printed: `status` must report such a pair, and
-//! its keys must be replaced while its VM keeps running.
+//! Builds a pair manually: the script that `hapair plan --offline --format sh` prints is pasted into a shell part by
+//! part, as a user would. The pair gets the keys that earlier releases printed. `status` must report those keys, and
+//! they must be replaceable while the VM keeps running.
 
 use std::fmt::Write as _;
 
@@ -117,8 +117,8 @@ cat /proc/sys/kernel/random/boot_id",
     }
     proof::prove_health(stage)?;
     print("proof: a pair with publicly known keys got its own on both nodes, and its VM kept running\n")?;
-    // The install that follows proves the fencing by rebooting each node, which now has the new keys. It refuses while
-    // a VM runs, because the proof would kill it.
+    // The following install tests the fencing by rebooting each node, with the new keys. It refuses while a VM runs,
+    // because the test would kill the VM.
     set_role(stage, &vm.name, "Stopped")
 }
 
@@ -132,10 +132,7 @@ fn set_role(stage: &proof::Stage<'_>, vm: &str, role: &str) -> Result<()> {
     Ok(())
 }
 
-/// Restarts the VM that was stopped for the fencing proof.
-///
-/// # Errors
-/// When it does not start.
+/// Restarts the VM that was stopped for the fencing test.
 pub(super) fn restart_vm(stage: &proof::Stage<'_>) -> Result<()> {
     let vm = stage.setup.answers.vms.first().context("the answers have no VM")?;
     set_role(stage, &vm.name, "Started")

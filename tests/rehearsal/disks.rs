@@ -48,7 +48,8 @@ pub(super) fn prove(stage: &Stage<'_>, name: &str) -> Result<()> {
     vm_command(stage, &["rollback", name, LABEL, "--confirm", &stage.setup.answers.cluster])?;
     vm_command(stage, &["start", name])?;
     let back = tick(stage, name)?;
-    // It continues to count from what is on its disk: the value at the snapshot, not the one at the stop.
+    // The guest continues counting from the value on its disk, which must be the value at the snapshot, not at the
+    // stop.
     if back.count >= later.count {
         bail!(
             "{name} continues from tick {} after the rollback to tick {}; before that it had reached tick {}",

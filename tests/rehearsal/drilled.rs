@@ -34,8 +34,8 @@ impl FaultInjector for AtTheMachines<'_> {
         }
     }
 
-    /// With fencing by SSH, switches a machine on again that has stopped, as a User-Mode Linux kernel does when it
-    /// panics: otherwise only a BMC could start it again.
+    /// With fencing by SSH, powers a stopped machine on again, because there is no BMC to do so. A User-Mode Linux
+    /// machine stops when its kernel panics.
     fn meanwhile(&mut self) -> Result<()> {
         for machine in Machine::BOTH {
             if self.setup.answers.fencing.method.uses_ssh() && !self.lab.is_on(machine) {
@@ -48,9 +48,6 @@ impl FaultInjector for AtTheMachines<'_> {
 }
 
 /// Runs the drill on the machines.
-///
-/// # Errors
-/// The same as for the drill itself.
 pub(super) fn run(only: &[Part], report: Option<PathBuf>, format: Format, stage: &mut Stage<'_>) -> Result<()> {
     let Stage { lab, setup, cancel, .. } = stage;
     let ground = format!(

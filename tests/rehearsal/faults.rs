@@ -2,9 +2,9 @@
 //! every step, or a machine is unreachable for a while. The same command is run again until the pair is complete. For
 //! `make matrix`; see CONTRIBUTING.md.
 //!
-//! The installer is a separate process here: only a real SIGKILL leaves nothing behind but the state folder and the
-//! nodes. A place counts as hit if an action there had been announced and had no result yet when the failure was
-//! caused.
+//! The installer is a separate process here, because only a real SIGKILL leaves nothing behind but the state folder and
+//! the nodes. A "place" is a step or an action in which a fault is to be injected. A place counts as hit if one of its
+//! actions had been announced and had no result yet when the fault was injected.
 
 // The lab's own programs run on this host and never on a node, so there is no transport for them to go through.
 #![allow(clippy::disallowed_methods)]
@@ -37,31 +37,33 @@ pub(crate) enum Fault {
     Power,
     /// Cut the connection between the installer and a machine in each step, for five seconds
     Silence,
-    /// The same, for five minutes
+    /// Cut the connection between the installer and a machine in each step, for five minutes
     LongSilence,
 }
 
 /// How long one run of the installer may take, by the nodes' clocks.
 const LIMIT: Duration = Duration::from_secs(3600);
 
-/// How long the first machine that loses power in a place stays off at most. An installer that hears nothing from it
-/// has ended by then; one that waits for it to come back (from a fencing proof) gets it back.
+/// The longest time that the first machine to lose power in a place stays off. By then an installer that gets no
+/// response has exited, and an installer that waits for the machine to return (from a fencing test) can continue.
 const DARK: Duration = Duration::from_secs(180);
 
-/// How long the second one stays off: it boots before anyone has noticed that it was gone.
+/// How long the second machine stays off. It boots before anyone has noticed that it was gone.
 const BLINK: Duration = Duration::from_secs(2);
 
 /// How long a machine is off at most while its BMC resets it.
 const RESET: Duration = Duration::from_secs(5);
 
-/// How many runs in a row may begin while a machine is unreachable: it reboots because of the previous failure, or because it was fenced.
+/// How many consecutive runs may start while a machine is unreachable, because it is rebooting after the previous fault
+/// or after being fenced.
 const AWAY: usize = 3;
 
-/// Milliseconds from the intent to the kill: at once or later, but before the result. On these machines a command takes longer than that.
+/// Delays in milliseconds between an action's announcement and the kill. All are shorter than a command takes on these
+/// machines, so the kill comes before the result.
 const KILL_AFTER: [u64; 4] = [0, 5, 20, 50];
 
-/// Milliseconds from the intent to the power cut. The first cut in a place comes at once: the work that it interrupts
-/// has to be repeated, which gives the cut of the other machine something to interrupt.
+/// Delays in milliseconds between an action's announcement and the power failure. The first failure in a place comes at
+/// once: the interrupted work has to be repeated, which gives the other machine's failure something to interrupt.
 const CUT_AFTER: [u64; 3] = [0, 40, 150];
 
 /// Runs a command and causes `fault` in all its places, until a run finishes; prints the table. `steps` restricts the
@@ -81,13 +83,13 @@ pub(super) fn run(stage: &mut Stage<'_>, fault: Fault, steps: &[String], words: 
         watch.begin()?;
         let began = Instant::now();
         let child = stage.hapair.begin(words)?;
-        // The last power cut in this run, until we know how the run reacted to it.
+        // The last power failure in this run, until the run's reaction to it is known.
         let mut cut: Option<String> = None;
         loop {
             let ended = child.try_wait().context("the installer's process")?.map(|output| output.status.code());
             tally.learn(&watch.look()?);
             match (ended, cut.take()) {
-                // Success, a failed step or an unreachable node: a power cut must not have any other result.
+                // Success, a failed step or an unreachable node: a power failure must not have any other result.
                 (Some(Some(code)), Some(line))
                     if [exit::DONE, exit::STEP_FAILED, exit::UNREACHABLE].map(i32::from).contains(&code) =>
                 {
@@ -202,7 +204,8 @@ fn wait(child: &duct::Handle, stage: &Stage<'_>, limit: Duration) -> Result<Opti
     }
 }
 
-/// Kills the installer and waits until it is gone, and its locks with it: while it writes to a disk, it may outlive the signal.
+/// Kills the installer, and waits until it has exited and released its locks. A process that is writing to a disk may
+/// outlive the signal.
 fn end(child: &duct::Handle) -> Result<()> {
     child.kill().and_then(|()| child.wait().map(drop)).context("killing the installer")
 }

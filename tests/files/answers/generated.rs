@@ -1,4 +1,4 @@
-//! Answers files that are made up, and those that people have with a slip in them: none makes the loader panic.
+//! Property tests: neither random answers files nor valid files with typos make the loader panic.
 
 use std::fs;
 
@@ -8,7 +8,7 @@ use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
 
 use super::{folder, read};
 
-/// A good file, changed in some places.
+/// A valid file with a few random changes.
 fn mutated() -> impl Strategy<Value = String> {
     let files: Vec<String> = ["everything", "tutorial", "levels", "agent"]
         .iter()
@@ -69,8 +69,8 @@ fn mutated() -> impl Strategy<Value = String> {
     })
 }
 
-/// Tries `test` with inputs that are made up, and says how many there were: always the same few hundred, or as many new ones as
-/// `GENERATED` says.
+/// Runs `test` on generated inputs and prints their number. The inputs are a fixed few hundred, or `$GENERATED` fresh
+/// ones if that variable is set.
 fn generated<S: Strategy>(kind: &str, strategy: &S, test: impl Fn(S::Value) -> Result<(), TestCaseError>) {
     let wanted: Option<u32> = std::env::var("GENERATED").ok().map(|count| count.parse().unwrap());
     let count = wanted.unwrap_or(300);

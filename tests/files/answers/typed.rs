@@ -1,4 +1,5 @@
-//! Answers as people type them: what YAML reads in another way is told at its place, with no part of a secret.
+//! Answers as people type them: text that YAML would misread is reported at its position, without revealing any part of
+//! a secret.
 
 use std::path::Path;
 
@@ -40,7 +41,7 @@ fn passwords(loaded: &Loaded) -> [String; 2] {
     nodes.each_ref().map(|bmc| bmc.password.reveal().to_owned())
 }
 
-/// Where each problem stands, and its words.
+/// The line, column and message of each problem.
 fn problems(source: &str) -> Vec<(usize, usize, String)> {
     let problems = read(source).expect_err(source);
     problems.list.iter().map(|problem| (problem.line, problem.column, problem.message.clone())).collect()
@@ -173,7 +174,7 @@ fn a_login_with_a_password_tells_nothing_of_it() {
     }
 }
 
-/// Passwords without a quote around them, rich in what means something in YAML. Words of capital letters tell a leak.
+/// Unquoted passwords with many characters that are special in YAML. Upper-case words in them make a leak detectable.
 fn password() -> impl Strategy<Value = String> {
     let pieces = "!,&,*,|,>,%,@,`,{,},[,],#,?,-,:,\\,',\",=,$,~,.,/, ,: , #,\u{a0},“,”";
     let mut pieces: Vec<&str> = pieces.split(',').collect();
@@ -188,7 +189,7 @@ fn whatever_a_password_is_it_is_read_as_typed_or_told_without_a_word_of_it() {
     let mut wrong = Vec::new();
     for number in 0..400 {
         let typed = password().new_tree(&mut runner).unwrap().current();
-        // In a line of its own, and between brackets.
+        // Alternate between block style and flow style.
         let (from, node, line) = [("first", 0, 13), ("second", 1, 14)][number % 2];
         let told = match read(&changed(&format!("password: {from}"), &format!("password: {typed}"))) {
             Ok(loaded) => {

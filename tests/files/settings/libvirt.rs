@@ -11,7 +11,7 @@ pub(super) fn domain(elements: &str, devices: &str) -> String {
     )
 }
 
-/// The domain on the pair, and what the import says.
+/// The domain on the pair, and the changes that the import reports.
 fn imported(text: &str) -> (String, String) {
     let (stored, changes) = taken::prepare(Language::Libvirt, text).unwrap();
     let more = taken::describe(Language::Libvirt, &stored).unwrap().changes;

@@ -10,7 +10,7 @@ fn described(config: &str) -> Candidate {
     guest
 }
 
-/// The domain on the pair, and what the import says, of a guest with one more disk than these settings have.
+/// The domain on the pair, and the changes that the import reports, for a guest with these settings plus a system disk.
 fn imported(config: &str) -> (String, String) {
     let guest = described(&format!("virtio0: lvm:system\n{config}"));
     assert_eq!(guest.obstacles, [""; 0]);

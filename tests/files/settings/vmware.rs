@@ -14,7 +14,7 @@ fn remote(more: &str) -> Candidate {
     guest
 }
 
-/// What `vm import` and `vm add --from` say.
+/// The messages of `vm import` and of `vm add --from`.
 fn said(more: &str) -> [String; 2] {
     let guest = remote(more);
     let local = vmx::describe("a.vmx", &format!("{USUAL}{more}")).unwrap();

@@ -1,10 +1,10 @@
-//! What a device may hold, made by the real tools.
+//! The contents that a device may have, created with the real tools.
 
 use std::path::PathBuf;
 
 use super::machine::{Disk, sh};
 
-/// Name, the script that makes it on `$1`, and a word by which the refusal must call it.
+/// Each content's name, the script that creates it on `$1`, and the words that the refusal must use for it.
 pub(crate) const CONTENTS: [(&str, &str, &str); 12] = [
     ("ext4", "mkfs.ext4 -q -F -L home \"$1\"", "ext4 labelled \"home\""),
     ("xfs", "mkfs.xfs -q -f \"$1\"", "xfs"),
@@ -52,7 +52,7 @@ pub(crate) const CONTENTS: [(&str, &str, &str); 12] = [
     ),
 ];
 
-/// The word by which the same is called in the free space of a disk, where it has no name of its own: `blkid`'s.
+/// `blkid`'s name for a content, which the refusal uses when the content is in a disk's free space.
 pub(crate) fn kind(name: &str) -> &str {
     match name {
         "LVM PV" => "LVM2_member",
@@ -67,12 +67,12 @@ pub(crate) fn kind(name: &str) -> &str {
     }
 }
 
-/// xfs needs 300 MiB; of everything else 136 MiB hold the whole.
+/// The device size for a content: xfs needs 300 MiB, and everything else fits in 136 MiB.
 pub(crate) fn bytes(name: &str) -> u64 {
     if name == "xfs" { 320 << 20 } else { 136 << 20 }
 }
 
-/// An image of so many bytes with this content; made once.
+/// An image of the given size with this content. The image is cached.
 pub(crate) fn image(name: &str, script: &str, bytes: u64) -> PathBuf {
     let path = PathBuf::from(format!("/tmp/guards/{}-{bytes}.image", name.replace(' ', "-")));
     if !path.exists() {

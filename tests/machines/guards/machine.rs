@@ -1,4 +1,4 @@
-//! Two nodes in one kernel: each has its own /var/lib and its own name; disks are files behind loop devices.
+//! Two nodes in one kernel, each with its own /var/lib and host name. Disks are files behind loop devices.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use hapair::run::engine::{Ended, Engine};
 use hapair::run::event::{Event, Sink};
 use hapair::run::failure::Failure;
 
-/// Runs a shell script as the machine's root; what it prints.
+/// Runs a shell script as the machine's root, and returns its output.
 pub(crate) fn sh(script: &str, args: &[&str]) -> String {
     let out = Command::new("sh").args(["-euc", script, "sh"]).args(args).output().unwrap();
     let (said, errors) = (String::from_utf8_lossy(&out.stdout), String::from_utf8_lossy(&out.stderr));
@@ -23,7 +23,7 @@ pub(crate) fn sh(script: &str, args: &[&str]) -> String {
     said.trim().to_owned()
 }
 
-/// Commands of one node: its own /var/lib and its own name.
+/// A transport that runs commands with one node's /var/lib and host name.
 struct Own {
     local: Local,
     lib: PathBuf,
@@ -33,8 +33,8 @@ struct Own {
 impl Transport for Own {
     fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
         const ENTER: &str = "mount --bind \"$1\" /var/lib && hostname \"$2\" && shift 2 && exec \"$@\"";
-        // The two nodes share one kernel here: what one opens to look at it is open for the other too. Real nodes have
-        // a kernel each.
+        // Run one command at a time: the two nodes share a kernel here, so a device that one node opens would look busy
+        // to the other.
         static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
         let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         let mut argv: Vec<String> = ["unshare", "-m", "-u", "sh", "-c", ENTER, "sh"].map(str::to_owned).to_vec();
@@ -44,7 +44,7 @@ impl Transport for Own {
     }
 }
 
-/// Keeps what was said.
+/// Records all events.
 #[derive(Default)]
 struct Kept(Vec<Event>);
 
@@ -55,7 +55,6 @@ impl Sink for Kept {
     }
 }
 
-/// The two nodes.
 pub(crate) struct Nodes {
     folder: PathBuf,
     pair: Pair,
@@ -77,7 +76,7 @@ impl Nodes {
         self.folder.join(&self.pair.at(at).name).join("hapair")
     }
 
-    /// Nobody has ever made anything here.
+    /// Deletes both nodes' records, as if hapair had never run.
     pub(crate) fn forget(&self) {
         for at in At::BOTH {
             let _ = fs::remove_dir_all(self.record(at));
@@ -98,7 +97,7 @@ impl Nodes {
             Ok(Ended::Done { changed }) => Ok(changed),
             Ok(Ended::Interrupted | Ended::Rebooting) => panic!("nobody interrupted it"),
             Err(failure) => {
-                // What was refused was refused before any order.
+                // A refusal must come before any write command.
                 let orders =
                     sink.lock().unwrap().0.iter().filter(|event| matches!(event, Event::Command { .. })).count();
                 assert!(failure.exit == 1 || orders == 0, "{orders} orders before {failure}");
@@ -108,7 +107,7 @@ impl Nodes {
     }
 }
 
-/// A disk: a file behind a loop device, with a name under /dev/disk/by-id as udev gives it.
+/// A disk: a file behind a loop device, with a udev-style name under /dev/disk/by-id.
 pub(crate) struct Disk {
     file: PathBuf,
     pub(crate) device: String,
@@ -116,12 +115,12 @@ pub(crate) struct Disk {
 }
 
 impl Disk {
-    /// A disk of so many bytes that is all zero, or a copy of an image.
+    /// A disk of the given size, filled with zeros or copied from an image.
     pub(crate) fn new(name: &str, bytes: u64, image: Option<&Path>) -> Self {
         Self::attached(name, bytes, image, "")
     }
 
-    /// A disk of zeros on which the kernel looks for partitions, and forgets them with the disk.
+    /// A zeroed disk that the kernel scans for partitions. The partitions are removed together with the disk.
     pub(crate) fn with_partitions(name: &str, bytes: u64) -> Self {
         Self::attached(name, bytes, None, "--partscan")
     }
@@ -144,7 +143,7 @@ impl Disk {
         sh("sync; blockdev --flushbufs \"$1\"; b2sum <\"$1\"", &[&self.device])
     }
 
-    /// So many bytes from a place.
+    /// Reads `count` bytes at offset `from`.
     pub(crate) fn bytes(&self, from: u64, count: usize) -> Vec<u8> {
         read(&self.device, from, count)
     }

@@ -1,4 +1,4 @@
-//! The matrix: prints a line for each content, and fails at the first cell that is not as promised.
+//! Runs the guard matrix: prints a line for each content, and fails a row at its first cell with an unexpected result.
 
 use hapair::exit;
 use hapair::node::At;
@@ -8,11 +8,11 @@ use super::content::{CONTENTS, bytes, image};
 use super::machine::{Disk, Nodes, read, sh, size};
 use super::space;
 
-/// In this order: the right one writes.
+/// The correct consent comes last, because it lets the action write.
 pub(crate) const CONSENTS: [&str; 3] = ["none", "wrong", "right"];
 pub(crate) const MIB: usize = 1 << 20;
 
-/// The wrong one names another disk that is there: the one of the peer.
+/// The value of `erase` for a kind of consent. The wrong consent names another existing disk: the peer's.
 pub(crate) fn erase(consent: &str, disk: &Disk, other: &Disk) -> String {
     match consent {
         "none" => String::new(),
@@ -21,7 +21,7 @@ pub(crate) fn erase(consent: &str, disk: &Disk, other: &Disk) -> String {
     }
 }
 
-/// The consents of both nodes, each about its own disk.
+/// The `erase` values of both nodes, each for its own disk.
 fn erase_both(consent: &str, disks: &[Disk; 2]) -> [String; 2] {
     [erase(consent, &disks[0], &disks[1]), erase(consent, &disks[1], &disks[0])]
 }
@@ -78,7 +78,7 @@ pub(crate) fn refused(result: Result<usize, Box<Failure>>, words: &[&str]) -> Fa
     failure
 }
 
-/// The two files that were kept of what was erased.
+/// The saved head and tail of the erased device.
 fn kept(nodes: &Nodes, name: &str) -> [Vec<u8>; 2] {
     ["head", "tail"].map(|end| std::fs::read(nodes.record(At::First).join(format!("erased-{name}-1.{end}"))).unwrap())
 }
@@ -87,10 +87,10 @@ pub(crate) fn line(row: &str, action: &str, cells: &[String]) {
     println!("| {row:22} {action:14} {}", cells.join("  "));
 }
 
-/// Contents of which a part of the matrix is run with each change.
+/// The contents of the short matrix, which runs on every change.
 const OFTEN: [&str; 5] = ["ext4", "LVM PV", "mdraid", "GPT", "foreign DRBD"];
 
-/// Runs all of it, or the part that is run often.
+/// Runs the whole matrix, or only the short matrix.
 pub(crate) fn run(all: bool) {
     let nodes = Nodes::new();
     println!("| {:22} {:14} {:42}  {:42}  {:42}", "content", "action", "no consent", "wrong consent", "right consent");
@@ -124,7 +124,7 @@ pub(crate) fn run(all: bool) {
     println!("| all cells as promised");
 }
 
-/// The partition and the metadata actions: `name` is on node1's backing device.
+/// Tests the partition and metadata actions, with the content `name` on node1's backing device.
 fn on_backing(nodes: &Nodes, name: &str, script: &str, word: &str) {
     let size = bytes(name);
     let image = image(name, script, size);
@@ -169,7 +169,7 @@ fn on_backing(nodes: &Nodes, name: &str, script: &str, word: &str) {
     }
 }
 
-/// A Primary DRBD device with `name` on it.
+/// A Primary DRBD device with the content `name`.
 fn drbd(nodes: &Nodes, name: &str, script: &str) -> [Disk; 2] {
     nodes.forget();
     // Metadata of so small a device takes a few dozen KiB.
@@ -192,7 +192,7 @@ fn hash_of_drbd() -> String {
     sh("sync; blockdev --flushbufs /dev/drbd0; b2sum </dev/drbd0", &[])
 }
 
-/// The file system action: `name` is on the DRBD device.
+/// Tests the file system action, with the content `name` on the DRBD device.
 fn on_drbd(nodes: &Nodes, name: &str, script: &str, word: &str) {
     let mut cells = Vec::new();
     let disks = drbd(nodes, name, script);
@@ -221,7 +221,8 @@ fn on_drbd(nodes: &Nodes, name: &str, script: &str, word: &str) {
     line(name, "filesystem", &cells.iter().map(|cell| format!("{cell:42}")).collect::<Vec<_>>());
 }
 
-/// DRBD metadata of ours: never written to, whatever the answers say, attached or not, with its record or without.
+/// hapair's own DRBD metadata is never overwritten, regardless of the answers, of whether it is attached, and of
+/// whether its record exists.
 fn ours(nodes: &Nodes) {
     nodes.forget();
     let size = bytes("ours");
@@ -249,7 +250,7 @@ fn ours(nodes: &Nodes) {
         }
         line("DRBD of ours in use", action, &cells);
     }
-    // The answers name another resource: its device is taken.
+    // The answers name another resource, and the device is already in use.
     let failure = nodes.run(&metadata(both, [&disks[0].id, &disks[1].id], "r1")).expect_err("taken");
     assert_eq!(failure.exit, exit::PREFLIGHT, "{failure}");
     assert!(failure.what.contains("is the disk of the DRBD resource r0"), "{failure}");
@@ -280,7 +281,7 @@ fn lost(nodes: &Nodes, disks: &[Disk; 2]) {
     same("both records lost");
     line("ours, both records lost", "both", &["ok: refused (6) by the label of its file system".to_owned()]);
 
-    // No file system tells it: but both halves of a mirror carry the same generation.
+    // Without a file system, the mirror is still recognised because both halves have the same generation identifier.
     let set = "for d in \"$@\"; do dd if=/dev/zero of=$d bs=1M count=16 conv=notrunc 2>/dev/null; drbdmeta --force 0 v08 $d internal set-gi B2F3A4D5E6F70810:0:1111111111111110:0:1:1 </dev/null >/dev/null 2>&1; done; sync";
     sh(set, &[&disks[0].device, &disks[1].device]);
     let before = disks.each_ref().map(Disk::hash);
@@ -293,7 +294,7 @@ fn lost(nodes: &Nodes, disks: &[Disk; 2]) {
     line("both halves of a mirror", "both", &["ok: refused (6) by their generation".to_owned()]);
 }
 
-/// A mounted, held or open device is refused with right consent, too.
+/// A mounted, held or open device is refused even with the correct consent.
 fn in_use(nodes: &Nodes) {
     let size = bytes("ext4");
     for (what, begin, end, word) in [

@@ -1,4 +1,4 @@
-//! The partition action where it writes: in the free space of a disk that holds something; and on a disk without a table.
+//! Tests the partition action on a disk whose free space contains data, and on a disk without a partition table.
 
 use std::fs;
 
@@ -12,7 +12,7 @@ use super::matrix::{CONSENTS, MIB, erase, line, partition_of, refused};
 /// Where the free space begins: after a MiB for the table and two partitions of 16 MiB.
 const FREE: usize = 33 * MIB;
 
-/// A disk with two partitions and so many bytes of free space. A MiB at its end is for the table's copy.
+/// A disk with two partitions and `space` bytes of free space. The last MiB is for the backup partition table.
 fn divided(name: &str, space: u64) -> Disk {
     let disk = Disk::with_partitions(name, (FREE + MIB) as u64 + space);
     sh("printf 'label: gpt\\nsize=16MiB\\nsize=16MiB\\n' | sfdisk -q --no-reread \"$1\" 2>/dev/null", &[&disk.device]);
@@ -23,7 +23,7 @@ fn table(disk: &Disk) -> String {
     sh("sfdisk -d \"$1\"", &[&disk.device])
 }
 
-/// `name` is in the free space of node1's disk, where the partition is to be made.
+/// Tests the content `name` in the free space of node1's disk, where the partition is to be created.
 pub(crate) fn in_free_space(nodes: &Nodes, name: &str, script: &str) {
     let space = bytes(name);
     let image = image(name, script, space);
@@ -40,7 +40,7 @@ pub(crate) fn in_free_space(nodes: &Nodes, name: &str, script: &str) {
         let erase = erase(consent, &disks[0], &disks[1]);
         let result = nodes.run(&partition_of([&thirds[0], &thirds[1]], [&erase, ""], "rest"));
         if consent != "right" {
-            // All of the last MiB that the table's copy does not take is free, too.
+            // The part of the last MiB that the backup table does not use also counts as free.
             let free = format!("{}.9 MiB", space >> 20);
             let failure = refused(result, &[kind(name), &disks[0].device, &thirds[0], &free, "node1"]);
             assert_eq!(failure.what.contains("names another device"), consent == "wrong", "{failure}");
@@ -58,9 +58,9 @@ pub(crate) fn in_free_space(nodes: &Nodes, name: &str, script: &str) {
         }
         let said = String::from_utf8(kept("txt")).unwrap();
         assert!(said.lines().any(|line| line == format!("consent={}", disks[0].id)), "{said}");
-        // Nothing was there on the other one.
+        // The second node's free space was empty, so nothing was saved.
         assert!(!saved(nodes, At::Second, &disks[1], "head").exists());
-        // Only the table was written: what the partition now holds is for the next action, which asks for consent too.
+        // Only the table was written. The partition's content is left to the next action, which also asks for consent.
         let hash = |path: &str| sh("b2sum <\"$1\"", &[path]);
         assert_eq!(size(&thirds[0]), space);
         assert_eq!(hash(&thirds[0]), hash(image.to_str().unwrap()), "{name}: the partition was written to");
@@ -69,7 +69,8 @@ pub(crate) fn in_free_space(nodes: &Nodes, name: &str, script: &str) {
     line(name, "free space", &cells.iter().map(|cell| format!("{cell:42}")).collect::<Vec<_>>());
 }
 
-/// Both disks have their third partition, of one size; the other two are as they were, and the tables before were kept.
+/// Asserts that both disks have a third partition of equal size, that the other two are unchanged, and that the old
+/// tables were saved.
 fn made(nodes: &Nodes, disks: &[Disk; 2], tables: &[String; 2]) {
     for (at, (disk, before)) in At::BOTH.into_iter().zip(disks.iter().zip(tables)) {
         let after = table(disk);
@@ -83,15 +84,16 @@ fn made(nodes: &Nodes, disks: &[Disk; 2], tables: &[String; 2]) {
     assert_eq!(first, second);
 }
 
-/// What was kept before a disk's table was changed.
+/// The path of a file that was saved before a disk's table was changed.
 fn saved(nodes: &Nodes, at: At, disk: &Disk, end: &str) -> std::path::PathBuf {
     let name = disk.device.trim_start_matches("/dev/");
     nodes.record(at).join(format!("partition-table-{name}-1.{end}"))
 }
 
-/// `name` is on node1's whole disk, on which a partition is asked for: no consent covers that, since hapair makes no table.
+/// The content `name` is on node1's whole disk, where a partition is requested. No consent allows that, since hapair
+/// never creates a partition table.
 pub(crate) fn on_whole_disk(nodes: &Nodes, name: &str, script: &str, word: &str) {
-    // These are tables.
+    // These contents are partition tables themselves.
     if ["MBR", "GPT"].contains(&name) {
         return;
     }
@@ -114,7 +116,7 @@ pub(crate) fn on_whole_disk(nodes: &Nodes, name: &str, script: &str, word: &str)
     line(name, "whole disk", &cells);
 }
 
-/// Only a disk that is all empty is said to be ready for a table.
+/// Only a completely empty disk is reported as ready for a partition table.
 pub(crate) fn on_empty_disk(nodes: &Nodes) {
     nodes.forget();
     let size = bytes("empty");

@@ -1,5 +1,5 @@
-//! `hapair drill` as a script sees it: what it refuses, its exit codes, its JSON lines. In a process of its own, on a played
-//! pair.
+//! Tests `hapair drill` as a script sees it: refusals, exit codes and JSON lines. Each drill runs in a child process,
+//! on a simulated pair.
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, clippy::print_stderr)]
 
 use std::cell::RefCell;
@@ -20,19 +20,19 @@ use super::model::Stage;
 
 const SCENE: &str = "HAPAIR_TEST_SCENE";
 
-/// A drill in a process of its own; see below.
+/// The entry point of the child process that runs a drill.
 #[test]
 #[ignore = "only as the child of the other tests here"]
 fn child_that_drills() {
     let Ok(scene) = std::env::var(SCENE) else { return };
-    // One that should have been refused waits for an hour, and for nobody when the other tests are ended.
+    // A drill that should have been refused would wait for an hour, even after the parent test has ended.
     std::thread::spawn(|| {
         std::thread::sleep(Duration::from_secs(300));
         std::process::exit(99);
     });
     let resumed = scene == "resumed";
     let stage = Stage::with(|answers| {
-        // Fencing by SSH can't answer a cut of both links.
+        // Fencing by SSH can't handle the loss of both links.
         if !resumed {
             answers.fencing.method = FencingMethod::Ssh;
         }
@@ -85,7 +85,7 @@ fn child_that_drills() {
     std::process::exit(i32::from(code));
 }
 
-/// Exit code, what was said on stdout and on stderr.
+/// Runs a drill, and returns its exit code, stdout and stderr.
 fn drill(scene: &str) -> (i32, String, String) {
     let output = Command::new(std::env::current_exe().unwrap())
         .args(["--ignored", "--exact", "--nocapture", "drill::command::child_that_drills"])
@@ -134,7 +134,7 @@ fn without_consent_nothing_is_done_and_everything_was_shown() {
     }
 }
 
-/// The last of the JSON lines, and what each part gave.
+/// The last JSON line, and the result of each part.
 fn last(out: &str) -> (Value, Vec<(String, String)>) {
     let lines = out.lines().filter(|line| line.starts_with('{'));
     let events: Vec<Value> = lines.map(|line| serde_json::from_str(line).unwrap()).collect();

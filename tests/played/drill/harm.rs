@@ -1,4 +1,4 @@
-//! Harm on the played pair: a node that ends, a cut of everything, a VM that is killed.
+//! Faults on the simulated pair: a node crash, the loss of all links, a killed VM.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,13 +35,13 @@ fn a_cut_of_everything_ends_in_fencing_and_a_split_brain_is_never_passed_even_wh
         let outcome = done(&stage, Part::BothLinks);
         (outcome, stage)
     };
-    // It takes a minute: all at once.
+    // Each case takes a minute, so run them in parallel.
     let [(fenced, _), (split, _), (pulled, stage)] = std::thread::scope(|scope| {
         [(false, false), (true, false), (false, true)]
             .map(|(apart, by_hand)| scope.spawn(move || cut(apart, by_hand)))
             .map(|thread| thread.join().unwrap())
     });
-    // A hand at the machines takes the place of the command, and puts in again what it pulled.
+    // The fault injector pulls the cables instead of running the command, and reconnects them afterwards.
     assert_eq!(pulled.verdict, Verdict::Passed, "{pulled:?}");
     assert_eq!(pulled.booted, ["node1"]);
     let typed: Vec<&str> = pulled.commands.iter().map(|done| done.command.as_str()).collect();
@@ -81,6 +81,6 @@ fn a_vm_that_is_killed_has_to_be_started_again_before_anything_else_is() {
     assert!(matches!(ended, Err(Stop::Interrupted)), "{ended:?}");
     assert_eq!(starts, 2);
     let killed: Vec<String> = stage.written().into_iter().filter(|line| line.contains(": kill")).collect();
-    // The VM where it runs, the rest where the counter does.
+    // The VM is killed on its own node; everything else is killed on the counter's node.
     assert_eq!(killed, ["node1: kill the counter", "node2: kill the VM", "node1: kill a daemon"]);
 }

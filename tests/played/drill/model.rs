@@ -1,4 +1,4 @@
-//! The played pair: what its nodes answer, and what becomes of it when it is harmed.
+//! The simulated pair for drills: its nodes' replies, and how it reacts to faults.
 
 use std::cell::RefCell;
 use std::path::Path;
@@ -19,7 +19,7 @@ use hapair::run::cancel::Cancel;
 use hapair::run::event::Event;
 use hapair::run::setup::{GlobalOptions, Setup};
 
-/// Id of a start of the counter.
+/// The id of the counter's n-th start.
 fn id(start: usize) -> String {
     format!("{start:08}-0000-0000-0000-000000000000")
 }
@@ -39,22 +39,22 @@ struct Ack {
     seconds: f64,
 }
 
-/// What the played pair is like.
+/// The state of the simulated pair.
 #[derive(Default)]
 pub struct Model {
     began: Option<Instant>,
-    /// The nodes' seconds in each of ours.
+    /// Simulated seconds per real second.
     clock_rate: f64,
     pub counter: bool,
     pub standby: Option<usize>,
     pub banned: Option<usize>,
     pub host: usize,
-    /// Where the VM may not run, and where it runs.
+    /// The node on which the VM is banned, and the node on which it runs.
     pub vm_banned: Option<usize>,
     pub vm_host: usize,
-    /// The cluster moves the VM while it runs.
+    /// Whether the cluster live-migrates the VM.
     pub live: bool,
-    /// What brought the VM up on each node, and when, as the cluster remembers it.
+    /// For each node, the operation that brought the VM up and when, as in the cluster's history.
     vm_history: [Option<(&'static str, u32)>; 2],
     /// Starts and moves of the VM so far.
     pub vm_starts: u32,
@@ -63,25 +63,25 @@ pub struct Model {
     acks: Vec<Ack>,
     /// The cluster remembers a fencing that failed.
     pub unfenced: bool,
-    /// A fencing device is down until the cluster forgets its failure.
+    /// A fencing device is down until its failure is cleared.
     pub device_down: bool,
     /// DRBD's handler has left its constraint.
     pub forbidden: bool,
-    /// How often the nodes are asked until the order of a run that was ended is over there.
+    /// How many more queries report that a killed run's write command is still running.
     pub at_work: u32,
     /// The nodes have the record of an install, so the keys in the state folder count as theirs.
     pub has_record: bool,
-    /// Numbers that the disk has lost.
+    /// The numbers of the writes that the disk has lost.
     pub swallowed: Vec<u64>,
-    /// How often each node has booted, and until when it does not answer.
+    /// How often each node has booted, and until when each node is unreachable.
     boots: [u32; 2],
     pub gone: [f64; 2],
-    /// Everything between the nodes is cut.
+    /// All links between the nodes are down.
     cut: bool,
-    /// Both sides write meanwhile; until when they differ.
+    /// Whether both nodes write while the links are down, and until when their data differs.
     pub writes_apart: bool,
     apart: f64,
-    /// What was written to the nodes, each in a word or two.
+    /// A short name for each write command that the nodes received.
     pub written: Vec<String>,
 }
 
@@ -96,7 +96,7 @@ impl Model {
         self.vm_history[node] = Some((task, self.vm_starts));
     }
 
-    /// The service goes where it may, and has counted on meanwhile.
+    /// Advances the simulation: the service moves to an allowed node, and the counter catches up.
     fn go_on(&mut self) {
         if let Some(away) = self.standby.or(self.banned)
             && away == self.host
@@ -108,7 +108,7 @@ impl Model {
             self.vm_up(1 - self.vm_host, task);
         }
         let time = self.time();
-        // The cluster sees it after a while, and starts it again.
+        // After a while the cluster notices the dead VM and restarts it.
         if self.vm_dead.is_some_and(|at| time - at > 4.0) {
             self.vm_dead = None;
             self.vm_up(self.vm_host, "start");
@@ -125,7 +125,7 @@ impl Model {
         }
     }
 
-    /// Nothing goes between the nodes any more, and the other one is the faster.
+    /// Cuts all links between the nodes. The node `slower` loses the fencing race.
     fn cut(&mut self, slower: usize) {
         self.cut = true;
         self.end(slower);
@@ -137,7 +137,7 @@ impl Model {
         }
     }
 
-    /// A node ends, is fenced, boots anew; what ran there runs on the other one.
+    /// A node crashes, is fenced and reboots. Its resources fail over to the other node.
     fn end(&mut self, node: usize) {
         self.boots[node] += 1;
         self.gone[node] = self.time() + 6.0;
@@ -334,7 +334,7 @@ impl Model {
     }
 }
 
-/// What a write is, in a word or two.
+/// A short name for a write command.
 fn short(cmd: &Cmd) -> String {
     let text = cmd.argv.join(" ");
     for (part, name) in [
@@ -360,7 +360,7 @@ fn short(cmd: &Cmd) -> String {
     "other".to_owned()
 }
 
-/// A pair that is played, and a drill on it.
+/// A simulated pair to run a drill on.
 pub struct Stage {
     pub model: Arc<Mutex<Model>>,
     pub setup: Setup,
@@ -368,15 +368,15 @@ pub struct Stage {
     pub events: Mutex<Vec<Event>>,
     pub cancel: Cancel,
     pub capabilities: Capabilities,
-    /// What a hand at the machines did; `None`: there is none.
+    /// What the fault injector did; `None` if there is no injector.
     pub pulled: Option<Pulled>,
     _folder: tempfile::TempDir,
 }
 
-/// What was pulled (`false`) and put in again, in order.
+/// Each plug that was pulled (`false`) or reconnected (`true`), in order.
 pub type Pulled = Arc<Mutex<Vec<(Plug, bool)>>>;
 
-/// A hand at the played machines: pulls the cables of the first one.
+/// A fault injector that pulls the cables of the first simulated machine.
 struct Mine {
     pulled: Pulled,
     model: Arc<Mutex<Model>>,
@@ -405,7 +405,7 @@ impl Stage {
         Self::with(|_| ())
     }
 
-    /// The same with other answers.
+    /// Like [`Self::new`], with modified answers.
     pub fn with(change: impl FnOnce(&mut Answers)) -> Self {
         let file = include_str!("../../examples/tutorial.yaml");
         let here = Path::new("pair.yaml");
@@ -424,7 +424,7 @@ impl Stage {
             let model = Arc::clone(&model);
             let answer = move |cmd: &Cmd| -> Result<Output, Lost> {
                 let output = model.lock().unwrap().answer(number, cmd);
-                // What the disk held is told a while after it was read, and the counter goes on meanwhile.
+                // The disk's content is reported a while after it was read, and the counter keeps running meanwhile.
                 if cmd.argv.get(2).is_some_and(|script| script.contains("exec awk")) {
                     std::thread::sleep(Duration::from_millis(1200));
                 }
@@ -481,7 +481,7 @@ impl Stage {
         watch.during(|| work(&mut drill))
     }
 
-    /// What was written to the nodes, without what has no name here.
+    /// The write commands that the nodes received, except those without a short name.
     pub fn written(&self) -> Vec<String> {
         let written = self.model.lock().unwrap().written.clone();
         written.into_iter().filter(|line| !line.ends_with("other")).collect()

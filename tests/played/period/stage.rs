@@ -1,6 +1,6 @@
-//! Two machines of 2007, as far as an install sees them: a root folder each, with the ordinary programs of that time under
-//! their own names and `tools.sh` in the place of everything that was particular to it (DRBD 8.0.3, Heartbeat 2.1.2, Xen
-//! 3.1, m-a, init scripts). The scripts that hapair sends run for real, in that root and with nothing else in reach.
+//! Simulates two machines of 2007, as far as an install can tell. Each has a root folder with the standard programs of
+//! that time, and `tools.sh` stands in for all specialised software (DRBD 8.0.3, Heartbeat 2.1.2, Xen 3.1, m-a, init
+//! scripts). The scripts that hapair sends really run, confined to that root.
 
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
@@ -13,8 +13,8 @@ use std::sync::{Arc, LazyLock, Mutex};
 
 use hapair::node::{Cmd, Effect, Lost, Output, Transport, batch};
 
-/// Programs that a minimal Ubuntu 7.10 has and that the scripts may use: nothing that came later (`lsblk`, `wipefs`,
-/// `timeout`, `truncate`, `sha256sum`, `systemctl`). docs/platforms.md says the same to people.
+/// Programs that a minimal Ubuntu 7.10 has and that the scripts may use. Later programs (`lsblk`, `wipefs`, `timeout`,
+/// `truncate`, `sha256sum`, `systemctl`) are absent. docs/platforms.md documents this rule.
 pub(crate) const ORDINARY: &[&str] = &[
     "awk", "basename", "cat", "chmod", "chown", "cmp", "cp", "cut", "date", "dd", "df", "dirname", "env", "expr",
     "false", "find", "flock", "fuser", "grep", "head", "id", "install", "ln", "ls", "mkdir", "mktemp", "mv", "od",
@@ -22,7 +22,7 @@ pub(crate) const ORDINARY: &[&str] = &[
     "test", "touch", "tr", "true", "umount", "uniq", "wc", "xargs",
 ];
 
-/// Programs that `tools.sh` plays.
+/// Programs that `tools.sh` simulates.
 pub(crate) const PLAYED: &[&str] = &[
     "apt-get",
     "blkid",
@@ -57,8 +57,8 @@ pub(crate) const PLAYED: &[&str] = &[
     "xm",
 ];
 
-/// Files of `/proc` that only the period's kernel has, or that must not be this machine's own. In commands they become
-/// `/Proc/...`, of the same length, and back again in what the commands say.
+/// Files of `/proc` that only the kernel of 2007 has, or that must not come from the host. Their paths are rewritten to
+/// `/Proc/...` (of equal length) in commands, and rewritten back in the output.
 const PROC: &[&str] = &[
     "/proc/drbd",
     "/proc/mounts",
@@ -73,7 +73,7 @@ const PROC: &[&str] = &[
 /// Bytes of the partition under DRBD.
 const PARTITION: u64 = 256 << 20;
 
-/// Public host keys of both machines, the same in all tests: to make one takes as long as a test.
+/// The public host keys of both machines. All tests share them, because generating a key takes as long as a test.
 static HOST_KEYS: LazyLock<[String; 2]> = LazyLock::new(|| {
     let folder = tempfile::tempdir().unwrap();
     ["node1", "node2"].map(|name| {
@@ -91,8 +91,8 @@ pub(crate) struct Stage {
 }
 
 impl Stage {
-    /// Two fresh machines: booted without Xen, with a DRBD module that somebody built for that kernel, and their own names
-    /// on 127.0.1.1.
+    /// Two fresh machines: booted without Xen, with a DRBD module built for that kernel, and with their host names on
+    /// 127.0.1.1.
     pub(crate) fn new() -> Arc<Self> {
         let tools = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/period/tools.sh");
         let stage = Self { folder: tempfile::tempdir().unwrap(), tools };
@@ -112,7 +112,7 @@ impl Stage {
 
     fn machine(&self, name: &str) {
         let root = self.path(name);
-        // Its programs are its own folders, with links into this machine's, which can't be written to from there.
+        // Each machine has its own program folders, with links into the host's, which are read-only from inside.
         let make = |path: &str| fs::create_dir_all(root.join(path)).unwrap();
         for folder in [
             "usr/bin",
@@ -148,14 +148,15 @@ impl Stage {
         ] {
             symlink(target, root.join(link)).unwrap();
         }
-        // /lib is the machine's own, for its modules; the loader and its libraries are looked for there as well.
+        // Each machine has its own /lib for its modules, but the loader and its libraries are looked up there too.
         for entry in fs::read_dir("/usr/lib").unwrap() {
             let library = entry.unwrap().file_name().into_string().unwrap();
             if library.ends_with("-linux-gnu") {
                 symlink(format!("/usr/lib/{library}"), root.join("lib").join(library)).unwrap();
             }
         }
-        // By a process of its own: what this one writes may still be open in what another test starts, and can't be run then.
+        // Copy in a separate process: a file that this process writes may be inherited open by another test's child,
+        // and then can't be executed.
         let install =
             Command::new("install").args(["-m", "755"]).arg(&self.tools).arg(root.join("stage/tool")).status();
         assert!(install.unwrap().success());
@@ -164,7 +165,7 @@ impl Stage {
         }
         for program in ORDINARY {
             let place = ["/usr/bin", "/usr/sbin"].map(|folder| Path::new(folder).join(program));
-            // Behind /etc/alternatives, which these machines do not have.
+            // Resolve links through /etc/alternatives, which these machines do not have.
             let real = place.iter().find_map(|path| path.canonicalize().ok());
             let real = real.unwrap_or_else(|| panic!("there is no {program} here"));
             let inside = Path::new("/host").join(real.strip_prefix("/usr").unwrap());
@@ -208,7 +209,7 @@ impl Stage {
         write("sys/block/sda/size", "160836480\n");
         fs::File::create(root.join("dev/sda3")).unwrap().set_len(PARTITION).unwrap();
         fs::write(root.join("dev/sda"), "").unwrap();
-        // What DRBD shows is the same on both; it is there once the resource is up.
+        // The DRBD device has the same content on both machines, and appears once the resource is up.
         fs::hard_link(self.path("drbd/device"), root.join("dev/.drbd0")).unwrap();
         for device in ["null", "zero", "urandom"] {
             symlink(Path::new("/host-dev").join(device), root.join("dev").join(device)).unwrap();
@@ -216,7 +217,7 @@ impl Stage {
         write("etc/ssh/ssh_host_rsa_key.pub", &HOST_KEYS[usize::from(name == "node2")]);
     }
 
-    /// Adds a line to what both machines have done.
+    /// Adds a line to the command logs of both machines.
     pub(crate) fn head(&self, text: &str) {
         for name in ["node1", "node2"] {
             let path = self.path(&format!("log.{name}"));
@@ -231,7 +232,7 @@ impl Stage {
         writeln!(file, "{text}").unwrap();
     }
 
-    /// What a machine has done, a line for each command.
+    /// A machine's command log, with one line for each command.
     pub(crate) fn log(&self, name: &str) -> String {
         fs::read_to_string(self.path(&format!("log.{name}"))).unwrap_or_default()
     }
@@ -292,7 +293,7 @@ impl Stage {
     }
 }
 
-/// The connection to one of the machines, which can be cut at a write.
+/// The connection to one of the machines, which can be dropped at a chosen write.
 pub(crate) struct Wire {
     stage: Arc<Stage>,
     name: &'static str,
@@ -300,12 +301,13 @@ pub(crate) struct Wire {
 }
 
 impl Wire {
-    /// `cut`: after so many more writes (of both machines) the connection is lost, before or after the write took effect.
+    /// `cut` contains the number of writes (on both machines) until the connection is dropped, and whether that happens
+    /// after the write has taken effect.
     pub(crate) fn new(stage: &Arc<Stage>, name: &'static str, cut: &Arc<Mutex<Option<(usize, bool)>>>) -> Self {
         Self { stage: Arc::clone(stage), name, cut: Arc::clone(cut) }
     }
 
-    /// Whether it is cut at this write, and when.
+    /// `Some(after)` if the connection is dropped at this write, where `after` means that the write takes effect first.
     fn cut(&self) -> Option<bool> {
         let mut cut = self.cut.lock().unwrap();
         match *cut {
@@ -329,7 +331,7 @@ impl Transport for Wire {
         if cut == Some(false) {
             return Err(lost());
         }
-        // A file that is written whole: its path and its mode are the script's first words.
+        // For a whole-file write, the path and the mode are the script's first arguments.
         if let [shell, _, script, _, path, mode, ..] = cmd.argv.as_slice() {
             let edits = script.starts_with("# Changes a file");
             if shell == "sh" && path.starts_with('/') && (edits || !cmd.stdin.is_empty()) {

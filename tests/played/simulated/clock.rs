@@ -1,4 +1,5 @@
-//! A clock that jumps: by hours, backwards and forwards, between any two events. Nothing is decided by the time of day.
+//! Checks that no decision depends on the time of day, using a clock that jumps hours backwards and forwards between
+//! events.
 
 use std::path::Path;
 
@@ -11,10 +12,11 @@ use super::model::Model;
 use super::undo::undo;
 use super::{folder, plan};
 
-/// Writes a journal as a workstation would have whose clock jumps by hours from line to line, to and fro and back to 1970.
+/// Rewrites the journal as if the workstation's clock had jumped by hours between lines, in both directions and back to
+/// 1970.
 fn jumping(state: &Path) {
     let lines = Journal::read(state, "xencluster").unwrap();
-    // The first format, since it has no checksums; a run that opens it makes the newest of it.
+    // Use the first journal format, which has no checksums. A run upgrades it to the newest format on opening.
     let mut text = "{\"hapair-journal\":1,\"cluster\":\"xencluster\"}\n".to_owned();
     for (index, mut line) in lines.into_iter().enumerate() {
         let hours = [0, -7, 30, -1, 500_000][index % 5];
@@ -48,7 +50,7 @@ fn an_install_goes_on_and_is_taken_back_whatever_the_journals_times_say() {
     let (ended, _) = run(&model, &model.plan, state.path(), None);
     assert!(matches!(ended, Some(Ended::Done { .. })), "{ended:?}");
     assert!(model.world() == wanted, "another end state");
-    // What a run began, and so what `undo` may stop, is in the journal alone.
+    // Only the journal records what a run started, and so what `undo` may stop.
     let other = model.copy();
     run(&other, &undo(&model, &state, None).plan, folder().path(), None);
     jumping(state.path());
@@ -57,7 +59,8 @@ fn an_install_goes_on_and_is_taken_back_whatever_the_journals_times_say() {
     assert!(model.world() == other.world(), "something else was taken back");
 }
 
-/// On a node what takes time is counted from its boot. The time of day is only told, or held against that of a file.
+/// On a node, durations are measured from the boot. The time of day is only printed, or compared with a file's
+/// timestamp.
 #[test]
 fn no_script_for_a_node_counts_by_the_time_of_day() {
     let mut scripts = Vec::new();

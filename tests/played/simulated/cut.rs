@@ -1,5 +1,5 @@
-//! The connection lost in mid-command, a node that is silent, a host key that changed: exit code 5, words, and the same
-//! command goes on.
+//! A connection lost during a command, an unresponsive node, or a changed host key must give exit code 5 and a clear
+//! message, and running the command again must resume.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -17,7 +17,7 @@ use super::model::Model;
 use super::whole::Whole;
 use super::{RESUME, folder, plan};
 
-/// A way to a simulated node that breaks at its write number `at`: before the order took effect, or after it.
+/// A transport to a simulated node that fails at write number `at`, before or after the write takes effect.
 struct Breaks {
     inner: Arc<dyn Transport>,
     writes: AtomicUsize,
@@ -28,7 +28,7 @@ struct Breaks {
 
 impl Transport for Breaks {
     fn exec(&self, cmd: &Cmd) -> Result<Output, Lost> {
-        // A reboot breaks the connection in any case: it is no failure there.
+        // A reboot always breaks the connection, so a lost connection is not a failure there.
         let ends = ["systemd-run", "stonith_admin --reboot", "the cluster link was cut for"];
         let reboots = |word: &String| ends.iter().any(|end| word.contains(end));
         if cmd.effect == Effect::Read || cmd.argv.iter().any(reboots) {
@@ -52,7 +52,7 @@ impl Transport for Breaks {
     }
 }
 
-/// A run of these steps whose way to one node breaks; `None` if it has fewer writes than that.
+/// Runs these steps with a connection to one node that fails at write `at`. Returns `None` if the run has fewer writes.
 fn broken(
     model: &Model,
     steps: Option<&[&str]>,
@@ -76,7 +76,7 @@ fn broken(
     ended.err().map(|failure| (*failure, state))
 }
 
-/// In each step from where it begins: what is before it is so.
+/// Each step is tested from its own start, with all earlier steps already applied.
 #[test]
 fn cut_at_every_order_before_and_after_its_effect() {
     let plan = plan();
@@ -88,7 +88,7 @@ fn cut_at_every_order_before_and_after_its_effect() {
         for (step, world) in &whole.begins {
             for at in 0.. {
                 let model = fresh.in_state(world);
-                // One side of the effect for each: the other one is a kill of the matrix.
+                // Each write is cut on only one side of its effect; the kill matrix covers the other side.
                 let dropped = Lost::Dropped("broken pipe".to_owned());
                 let cut = broken(&model, Some(&[step]), node, at, orders % 2 == 0, &dropped);
                 let Some((failure, state)) = cut else { break };

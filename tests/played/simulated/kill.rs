@@ -1,5 +1,5 @@
-//! The installer killed at every event of a whole install, on simulated nodes: the same command reaches the same end.
-//! `hapair undo` likewise.
+//! Kills the installer at every event of a whole install on simulated nodes, and checks that running the command again
+//! reaches the same final state. `hapair undo` is tested the same way.
 
 use std::path::Path;
 use std::sync::Mutex;
@@ -15,7 +15,7 @@ use super::model::{Model, World};
 use super::whole::{Hit, Left, Whole};
 use super::{RESUME, folder, installed, plan};
 
-/// A journal whose process dies after the event number `at`. From then on nothing is written and nothing is begun.
+/// A journal whose process dies after event number `at`. From then on nothing is written and nothing is started.
 struct Dying {
     journal: Journal,
     at: Option<usize>,
@@ -27,7 +27,7 @@ impl Sink for Dying {
     fn event(&mut self, event: &Event) -> anyhow::Result<()> {
         anyhow::ensure!(!self.dead, "killed");
         self.journal.event(event)?;
-        // What is only waiting is not in the journal.
+        // Progress events are not written to the journal.
         if !matches!(event, Event::Waiting { .. } | Event::CommandRuns { .. }) {
             self.dead = self.at == Some(self.seen);
             self.seen += 1;
@@ -37,7 +37,7 @@ impl Sink for Dying {
     }
 }
 
-/// A run of a new process: it has only the state folder and the nodes. Gives how many events it said.
+/// Runs the plan as a new process would, with only the state folder and the nodes. Also returns the number of events.
 pub fn run(model: &Model, plan: &Plan, state: &Path, kill: Option<usize>) -> (Option<Ended>, usize) {
     let (journal, _) = Journal::open(state, "xencluster").unwrap();
     let sink = Mutex::new(Dying { journal, at: kill, seen: 0, dead: false });
@@ -96,10 +96,11 @@ fn a_new_version_changes_nothing_on_an_installed_pair() {
     assert!(model.world() == before);
 }
 
-/// Kills a run of `plan` from `fresh` at every event, resumes it, and compares the end; gives a line for people.
+/// Kills a run of `plan` from `fresh` at every event, resumes it, and compares the final state. Returns a summary line.
 pub fn matrix(fresh: &Model, plan: &Plan) -> String {
     let whole = Whole::new(fresh, plan);
-    // Most events change nothing on the nodes. The engine runs once for such kills, and each of their journals gets its events.
+    // Most events change nothing on the nodes. For a group of such kills the engine runs once, and its events are
+    // appended to each kill's journal.
     let groups: Vec<&[Left]> = whole.kills.chunk_by(Left::resumes_like).collect();
     let next = AtomicUsize::new(0);
     let done = AtomicUsize::new(0);
@@ -118,7 +119,8 @@ pub fn matrix(fresh: &Model, plan: &Plan) -> String {
                             events.iter().try_for_each(|event| journal.event(event)).unwrap();
                         }
                         let lines = Journal::read(state.path(), "xencluster").unwrap();
-                        // Of a kill between an action's end and its result nothing is told later, but that it is so.
+                        // After a kill between an action's end and its journal entry, the next run just finds the
+                        // action done and logs no result for it.
                         let last = kill.hit == Hit::Before;
                         assert!(last || journal::unfinished(&lines).is_none(), "{what}");
                         done.fetch_add(1, Ordering::SeqCst);
@@ -143,8 +145,8 @@ fn killed_at_every_event_before_and_after_the_same_command_reaches_the_same_end(
     println!("kill matrix on simulated nodes: {line}; metadata, file system and first primary made once in each");
 }
 
-/// A pair that works with a key that was printed gets another one, while it runs; killed anywhere in it, both have the same
-/// one in the end, in their files and in their daemons, and the cluster is let go.
+/// A running pair whose key was printed gets a new key. Wherever that run is killed, both nodes end up with the same
+/// key in their files and daemons, and the cluster is released again.
 #[test]
 fn a_running_pair_gets_another_key_and_loses_nothing_wherever_that_is_killed() {
     let (fresh, folder) = installed();

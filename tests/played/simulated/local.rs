@@ -1,4 +1,4 @@
-//! hapair on one of the nodes itself: the reboot into Xen ends the run, and the same command goes on after the boot.
+//! hapair runs on one of the nodes: the reboot into Xen ends the run, and the same command resumes after the boot.
 
 use std::sync::Mutex;
 
@@ -48,7 +48,7 @@ fn the_own_machine_is_rebooted_last_and_the_same_command_goes_on() {
         let unit = model.transports[0].log().iter().any(|cmd| cmd.argv.contains(&continuation::UNIT.to_owned()));
         assert_eq!(unit, by_itself);
 
-        // For the proof of the fencing its peer switches it off, first of the two: the end of a run once more.
+        // The fencing test powers this node off first, which ends the run again.
         assert_eq!(run(&model, state.path(), by_itself), Ended::Rebooting);
         assert_eq!(
             model.world().fenced.iter().map(|(name, times)| (name.as_str(), *times)).collect::<Vec<_>>(),
@@ -56,7 +56,8 @@ fn the_own_machine_is_rebooted_last_and_the_same_command_goes_on() {
         );
         assert!(!model.world().machines[0].records.contains_key("fencing-node1.proved"));
         assert!(matches!(run(&model, state.path(), by_itself), Ended::Done { .. }));
-        // The proof with the link cut may hit this machine instead of its peer: the unit is there meanwhile, and gone again after.
+        // The fencing test with the link cut may fence this machine instead of its peer, so the continuation unit is
+        // installed for that test and removed afterwards.
         let orders = model.transports[0].log();
         let asked = |word: &str| {
             let of_the_unit = orders.iter().filter(|cmd| cmd.argv.contains(&continuation::UNIT.to_owned()));

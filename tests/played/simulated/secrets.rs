@@ -1,4 +1,4 @@
-//! Canaries in every secret field: none of them is ever shown, kept or handed over as an argument.
+//! Puts a canary value in every secret field, and checks that no canary is ever shown, stored or passed as an argument.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ const DRBD: &str = "canary-drbd-shared-secret-0002";
 const HEARTBEAT: &str = "canary-heartbeat-key-0003";
 const COROSYNC: &str = "canary-corosync-authkey-0004";
 
-/// Every spelling in which a secret could be found.
+/// Every encoding in which a secret could appear.
 fn canaries() -> Vec<String> {
     let mut all: Vec<String> = [DRBD, HEARTBEAT, COROSYNC].map(str::to_owned).to_vec();
     all.extend(PASSWORDS.map(str::to_owned));
@@ -45,7 +45,7 @@ fn clean(what: &str, text: &str) {
     }
 }
 
-/// Each method of fencing that has a secret, in every field that takes one.
+/// Each fencing method that has a secret, with a canary in every field that accepts a secret.
 const FENCING: [(&str, &str); 3] = [
     (
         "ipmi",
@@ -98,7 +98,7 @@ fn secrets() -> Secrets {
     }
 }
 
-/// What a reporter writes.
+/// Captures a reporter's output.
 #[derive(Clone, Default)]
 struct Screen(Arc<Mutex<Vec<u8>>>);
 
@@ -112,7 +112,7 @@ impl std::io::Write for Screen {
     }
 }
 
-/// The journal, the reporters, and all that any other could show.
+/// Feeds the journal and the reporters, and records everything that any other reporter could show.
 struct Watched {
     journal: Journal,
     reporters: [Box<dyn Sink>; 2],
@@ -131,7 +131,7 @@ impl Sink for Watched {
     }
 }
 
-/// A node on which every order that is given a secret fails once, and says all that it was given.
+/// A node on which every write command with a secret fails once, and echoes all of its input.
 struct Talkative {
     node: Arc<dyn Transport>,
     failed: Mutex<HashSet<Vec<String>>>,
@@ -183,7 +183,8 @@ fn an_order_that_fails_and_repeats_its_secret_is_not_quoted() {
     }
     clean("what is said", &said.lock().unwrap());
     clean("the journal", &std::fs::read_to_string(state.path().join("journal.jsonl")).unwrap());
-    // DRBD's resource and Corosync's key on each node, and the fencing devices: less would prove less.
+    // Expect failures for DRBD's resource, Corosync's key and the fencing devices. Fewer failures would weaken the
+    // test.
     assert!(failures >= 3, "only {failures} orders failed");
     println!("canaries in orders that fail and repeat them: 0 occurrences in {failures} failures");
 }
@@ -235,7 +236,7 @@ fn nowhere(method: &str, fencing: &str) {
     let sink = Mutex::new(Watched { journal, reporters, said: Arc::clone(&said) });
     let (pair, cancel) = (model.pair(), Cancel::default());
     Engine::new(&pair, &sink, &cancel, "hapair install".to_owned()).run(&plan, None).unwrap();
-    // A change of everything that holds a secret: diffs of what is there already.
+    // Change every file that contains a secret, so that the next run shows diffs against existing files.
     for machine in &mut model.world.lock().unwrap().machines {
         for path in ["/etc/drbd.d/hapair.res", "/etc/corosync/authkey"] {
             machine.put(path, b"something else\n");
@@ -264,7 +265,7 @@ fn nowhere(method: &str, fencing: &str) {
             }
         }
     }
-    // The secrets did go where they belong, or this would prove nothing.
+    // Check that the secrets did reach their destinations; otherwise the test would prove nothing.
     let world = model.world();
     assert!(world.machines[0].text("/etc/drbd.d/hapair.res").contains(DRBD));
     for password in PASSWORDS {

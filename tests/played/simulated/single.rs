@@ -1,4 +1,4 @@
-//! `hapair step ID`: what a step needs is looked for on the nodes, not in the journal.
+//! `hapair step ID` checks a step's prerequisites on the nodes, not in the journal.
 
 use hapair::command::step::{missing, refuse};
 use hapair::exit;
@@ -34,7 +34,7 @@ fn a_missing_step_is_named() {
 fn the_nodes_count_and_not_the_journal() {
     let (model, _) = installed();
     assert!(steps(&model, "verify").is_empty());
-    // Something undid a step behind the journal's back.
+    // Undo a step without the journal's knowledge.
     model.world.lock().unwrap().machines[1].mounted = false;
     let found = missing(&model.pair(), &model.plan, "vms", &Memory::default()).unwrap();
     assert!(found.iter().all(|missing| missing.step != "hosts"), "{found:?}");
@@ -57,11 +57,12 @@ fn a_fencing_device_of_another_agent_is_replaced_with_the_vms_running() {
         );
     };
     device(&mut model.world.lock().unwrap().cib);
-    // Alone: what it is proved for comes with the step boot, for which the VMs would have to be moved.
+    // Run only this step: the change that the fencing is tested for comes with the step `boot`, which would have to
+    // move the VMs.
     let (journal, _) = Journal::open(state.path(), "xencluster").unwrap();
     let (pair, cancel, sink) = (model.pair(), Cancel::default(), Mutex::new(journal));
     let ended = Engine::new(&pair, &sink, &cancel, String::new()).run(&model.plan, Some(&["stonith"])).unwrap();
-    // The device, and its share in the head start.
+    // The two changes are the device and its fencing delay.
     assert!(matches!(ended, Ended::Done { changed: 2 }), "{ended:?}");
     let text = |all: &std::collections::BTreeMap<String, Vec<String>>| {
         // The order of an object's sets means nothing.

@@ -1,4 +1,5 @@
-//! `hapair undo` on simulated nodes: everything that hapair wrote is gone, the data stay, and an install finds them again.
+//! `hapair undo` on simulated nodes: everything that hapair wrote is removed, the data stays, and a new install finds
+//! the data again.
 
 use hapair::command::undo::{prepared, todo};
 use hapair::exit;
@@ -15,7 +16,7 @@ pub fn undo(model: &Model, state: &tempfile::TempDir, until: Option<&str>) -> Un
     prepared(&model.pair(), &model.plan, until, &lines).unwrap()
 }
 
-/// What may differ from a fresh pair: what is said to stay.
+/// Removes everything that `undo` is documented to leave behind, so that the rest can be compared with a fresh pair.
 fn without_what_stays(world: &World) -> World {
     let mut world = world.clone();
     for machine in &mut world.machines {
@@ -31,7 +32,7 @@ fn without_what_stays(world: &World) -> World {
         machine.records.clear();
         machine.before.clear();
         machine.written.clear();
-        // Empty, where there was none.
+        // An empty file may remain where there was no file.
         machine.files.retain(|path, file| !path.starts_with("/root/.ssh/") || !file.bytes.is_empty());
         machine.units.remove("drbd.service");
     }
@@ -61,11 +62,11 @@ fn taken_back_to_what_it_was_but_the_data_and_installed_again() {
         assert_eq!(is, was);
     }
     assert!(world.cib.is_empty() && !world.machines.iter().any(|machine| machine.up || machine.mounted));
-    // The data are where they were.
+    // The data is untouched.
     assert_eq!((&world.shared, &world.ocfs2, world.synced), (&built.shared, &built.ocfs2, true));
     assert!(world.machines.iter().all(|machine| machine.metadata && machine.left));
     assert!(undo.left.iter().any(|line| line.contains("stay on /dev/sda3")), "{:?}", undo.left);
-    // A second one has nothing to do.
+    // A second undo has nothing to do.
     assert_eq!(run(&model, &undo.plan, state.path(), None).0, Some(Ended::Done { changed: 0 }));
 
     let (ended, _) = run(&model, &model.plan, state.path(), None);
@@ -78,7 +79,7 @@ fn taken_back_to_what_it_was_but_the_data_and_installed_again() {
     }
 }
 
-/// A pair, made by an earlier install and taken back, in whose VM's folder somebody has put a configuration of their own.
+/// A pair that was installed and undone, after which the user put their own configuration into the VM's folder.
 fn with_theirs() -> (Model, tempfile::TempDir) {
     let (model, state) = installed();
     run(&model, &undo(&model, &state, None).plan, state.path(), None);
@@ -169,12 +170,12 @@ fn a_cluster_that_is_down_is_not_taken_for_an_empty_one() {
     assert_eq!((failure.exit, failure.node.as_deref()), (exit::PREFLIGHT, Some("node1")));
     assert!(failure.what.contains("the VM vm01") && failure.what.contains("does not run"), "{}", failure.what);
     assert!(failure.next.contains("systemctl start"), "{}", failure.next);
-    // Nor for one VM alone: its disk could be deleted next.
+    // Undoing a single VM is refused too, because its disk could be deleted next.
     let own = model.plan.of_vm("vm01");
     let lines = Journal::read(state.path(), "xencluster").unwrap();
     let alone = prepared(&model.pair(), &own, Some(&own.steps[0].step.id), &lines).unwrap();
     assert_eq!(todo(&model.pair(), &alone.plan).unwrap_err().exit, exit::PREFLIGHT);
-    // Where the cluster goes with all that is in it nobody has to see that.
+    // A full undo removes the whole cluster, so it does not need that check.
     let all = undo(&model, &state, None);
     assert!(todo(&model.pair(), &all.plan).unwrap().iter().any(|(step, _)| step == "messaging"));
 }
@@ -220,7 +221,7 @@ fn what_somebody_changed_since_is_left_and_told() {
     let world = model.world();
     assert_eq!(world.machines[1].text("/etc/ocfs2/cluster.conf"), "mine now\n");
     assert!(!world.machines[0].files.contains_key("/etc/ocfs2/cluster.conf"));
-    // Of a file that others write too only hapair's lines go.
+    // In a file that others also write to, only hapair's lines are removed.
     let hosts = world.machines[0].text("/etc/hosts");
     assert!(hosts.contains("printer") && !hosts.contains("10.0.0.2"), "{hosts}");
 }

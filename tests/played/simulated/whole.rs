@@ -1,4 +1,5 @@
-//! A run that is left alone: what a kill at each of its events would leave behind, and the end that every other run has to reach.
+//! An uninterrupted reference run: the state that a kill at each of its events would leave, and the final state that
+//! every other run has to reach.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -13,12 +14,13 @@ use hapair::run::journal::Journal;
 use super::folder;
 use super::model::{Model, World};
 
-/// Where the kill hits.
+/// When the kill happens, relative to the event's journal write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Hit {
-    /// The event is being written (half of its line is on the disk): what it reports has happened, and nobody knows.
+    /// While the event is being written (half of its line is on disk): what the event reports has happened, but is not
+    /// recorded.
     Before,
-    /// It is on the disk, and what it announces does not happen.
+    /// After the event is on disk: what the event announces has not happened.
     After,
 }
 
@@ -30,19 +32,20 @@ pub struct Left {
     /// A step was about to begin.
     pub between_steps: bool,
     world: Arc<World>,
-    /// So many bytes of the journal, and half a line.
+    /// The length of the complete part of the journal, and the partial line after it.
     journal: (usize, Vec<u8>),
 }
 
 impl Left {
-    /// Whether the engine does the same after both kills. It only writes to the journal, so that depends on the nodes alone.
+    /// Whether the engine behaves the same after both kills. The engine only writes to the journal, so its behaviour
+    /// depends on the nodes alone.
     pub fn resumes_like(&self, other: &Self) -> bool {
         self.between_steps == other.between_steps && (self.at == other.at || self.world == other.world)
     }
 }
 
 pub struct Whole {
-    /// Two for each event.
+    /// Two kills for each event.
     pub kills: Vec<Left>,
     /// The nodes as each step found them, in order.
     pub begins: Vec<(String, Arc<World>)>,
@@ -52,7 +55,7 @@ pub struct Whole {
     journal: Vec<u8>,
 }
 
-/// The journal, and the nodes at each event.
+/// Writes the journal, and records the nodes' state at each event.
 struct Watching {
     journal: Journal,
     path: PathBuf,
@@ -64,7 +67,7 @@ struct Watching {
 
 impl Sink for Watching {
     fn event(&mut self, event: &Event) -> anyhow::Result<()> {
-        // What is only waiting is not in the journal.
+        // Progress events are not written to the journal.
         if matches!(event, Event::Waiting { .. } | Event::CommandRuns { .. }) {
             return Ok(());
         }
@@ -88,7 +91,7 @@ impl Sink for Watching {
     }
 }
 
-/// The journal of a run that goes on where another one was ended, until it has caught up with the one that was left alone.
+/// The journal of a resumed run. It aborts the run once the run has caught up with the reference run.
 struct Resumed {
     journal: Journal,
     nodes: Arc<Mutex<World>>,
@@ -104,7 +107,8 @@ impl Sink for Resumed {
         self.events.push(event.clone());
         self.journal.event(event)?;
         if let Event::StepDone { step, changed, .. } = event {
-            // Until it changes something a run goes by its first look, which the other one did not.
+            // Until it changes something, a resumed run relies on its initial query, so it does not yet behave like the
+            // reference run.
             self.changed |= *changed;
             self.caught_up =
                 self.changed && self.ends.get(step).is_some_and(|end| **end == *self.nodes.lock().unwrap());
@@ -139,10 +143,11 @@ impl Whole {
         (model, state)
     }
 
-    /// The same command once more, by a new process: it has only the state folder and the nodes, and must reach the same end.
+    /// Resumes as a new process would, with only the state folder and the nodes, and asserts that the run reaches the
+    /// reference state. Returns the run's events.
     ///
-    /// What a run does depends on the nodes alone. So it is followed only until a step that it had a part in ends with the nodes as they
-    /// were then in the run that was left alone, unless `to_the_end`: the rest would be the same once more. Returns its events.
+    /// A run's behaviour depends on the nodes alone. So unless `to_the_end` is set, the run stops once it has changed
+    /// something and a step ends in the same state as in the reference run; the rest would be identical.
     pub fn reached(&self, model: &Model, plan: &Plan, state: &Path, to_the_end: bool, what: &str) -> Vec<Event> {
         let (journal, _) = Journal::open(state, "xencluster").unwrap();
         let ends = if to_the_end { Arc::default() } else { Arc::clone(&self.ends) };

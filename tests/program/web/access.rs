@@ -1,4 +1,4 @@
-//! Who gets into a node's page: after an outage, with a one-time code, and through a reverse proxy.
+//! Logging in to a node's web interface: after an outage, with a one-time code, and through a reverse proxy.
 
 use super::simulated::Cluster;
 use super::site::{PASSWORD, Site, add_users};
@@ -24,7 +24,7 @@ fn a_node_catches_up_with_the_users_although_nobody_uses_its_page() {
     cluster.switch("power-on 2");
     until("node2 has joined", || is_healthy(&cluster));
     let (_first, second) = (Site::start(&cluster, 1), Site::start(&cluster, 2));
-    // A lock-out that has reached only node1, while node2 runs on.
+    // Lock a user out on node1 only, while node2 keeps running.
     cluster.on(1, r#"sed -i -E 's/("viewer":[^}]*"is_locked":)false/\1true/' /etc/hapair/users.json"#);
     until("node2 has the lock-out", || cluster.on(2, "cat /etc/hapair/users.json").contains(r#""is_locked":true"#));
     cluster.switch("power-off 1");
@@ -109,7 +109,7 @@ fn logins_work_behind_a_reverse_proxy() {
     cluster.on(1, "echo 'gr\u{fc}ne Wiese 7' | hapair user add ute 2>&1");
     assert_eq!(site.ask("POST /login", &[], "name=ute&password=gru%CC%88ne+Wiese+7").0, 202);
 
-    // The sender has put the first address there itself, and the last is an outer proxy.
+    // The first address was forged by the client, and the last address is an outer proxy.
     let guess = ["X-Forwarded-For: 203.0.113.9, 198.51.100.7, 192.0.2.1"];
     assert!((0..40).any(|n| site.ask("POST /login", &guess, &format!("name=guess{n}&password=x")).0 == 429));
     assert_eq!(site.ask("POST /login", &["X-Forwarded-For: 203.0.113.9"], form).0, 202);

@@ -20,7 +20,7 @@ fn runs(cluster: &Cluster) -> Vec<String> {
     runs.map(brief).collect()
 }
 
-/// Returns its exit code.
+/// Runs a job through the API, and returns its exit code.
 fn run_job(site: &Site, token: &str, operation: &str, values: &str) -> Value {
     let job = body(site.ask(&format!("POST /api/run/{operation}"), &[token], values));
     let job = format!("GET /api/jobs/{}", job["id"]);
@@ -74,7 +74,7 @@ fn each_run_has_one_line_with_its_arguments_and_its_result() {
     assert!(!cluster.on(1, "cat /var/lib/hapair/audit/*").contains("SECRET"));
     let line = "hapair vm stop --force web, by operator (from 127.0.0.1): done";
     until("the History has it", || site.ask("GET /history", &[operator], "").1.contains(line));
-    // Either node alone tells the same, except for the run that was refused on the other's page.
+    // Each node alone reports the same runs, except for the run that was refused on the other node's page.
     cluster.switch("power-off 1");
     assert_eq!(runs(&cluster)[earlier..], [&expected[..6], &expected[7..]].concat());
 }
@@ -92,7 +92,7 @@ fn no_flood_hides_what_somebody_did() {
         site.cookie("viewer");
         site.ask("GET /api/jobs", &["Authorization: Bearer hapair_old"], "");
     }
-    // Half a line, as a power cut leaves it; and a log that has more days than are kept.
+    // Simulate a partial line after a power failure, and a log with more days than are retained.
     cluster.on(1, "cd /var/lib/hapair/audit; printf '{\"for' >>$(ls | tail -n 1); for day in $(seq 1000 1420); do : >1999$day.jsonl; done");
     site.cookie("operator");
     assert_eq!(cluster.on(1, "ls /var/lib/hapair/audit | wc -l"), "400");

@@ -1,4 +1,5 @@
-//! `make bench`: the overview with 50 VMs beside `status --health`, on simulated nodes, which answer faster than real ones.
+//! `make bench`: compares the overview page for 50 VMs with `status --health`. The simulated nodes respond faster than
+//! real ones.
 
 use std::time::{Duration, Instant};
 
@@ -35,7 +36,7 @@ fn overview() {
     println!("the overview of hapair web  {page:9.1?}  {:.3} x", page.div_duration_f64(status));
 }
 
-/// The nodes' work is the programs that they start. The page's own part is the processor time of its broker.
+/// Measures the load on the nodes as the number of programs started, and the page's own cost as the broker's CPU time.
 #[test]
 #[ignore = "a benchmark: make bench"]
 fn open_pages() {

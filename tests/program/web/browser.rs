@@ -1,4 +1,4 @@
-//! Chromium without a window, driven through ChromeDriver.
+//! Headless Chromium, driven through ChromeDriver.
 
 use std::net::TcpStream;
 use std::os::unix::process::CommandExt as _;
@@ -22,7 +22,7 @@ pub(super) struct Browser {
     driver: Child,
     session: String,
     agent: ureq::Agent,
-    /// How long it waits for something to appear.
+    /// The timeout for waiting until something appears.
     pub(super) patience: Duration,
     _profile: tempfile::TempDir,
 }
@@ -38,7 +38,7 @@ impl Browser {
         let quiet = "--headless --hide-scrollbars --disable-gpu --disable-quic --disable-dev-shm-usage --no-first-run --no-proxy-server \
                      --disable-background-networking --disable-component-update --disable-sync --window-size=1280,900";
         let mut args: Vec<&str> = quiet.split_whitespace().collect();
-        // Whatever else it would call at home.
+        // Keep Chromium from contacting any other host.
         args.push("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE 198.18.77.*");
         args.extend(getuid().is_root().then_some("--no-sandbox"));
         let agent = ureq::Agent::config_builder().proxy(None).http_status_as_error(false).build().into();
@@ -73,7 +73,7 @@ impl Browser {
         self.call("/url", &json!({"url": url}));
     }
 
-    /// Opens the address in a new tab, and returns the handle of that.
+    /// Opens the address in a new tab, and returns the tab's handle.
     pub(super) fn new_tab(&self, url: &str) -> Value {
         let tab = self.call("/window/new", &json!({"type": "window"}));
         self.switch_to(&tab);
@@ -91,7 +91,7 @@ impl Browser {
             .unwrap_or_default()
     }
 
-    /// What is visible of the first element that matches.
+    /// The visible text of the first element that matches.
     pub(super) fn text(&self, selector: &str) -> String {
         let text = self.value(&format!("document.querySelector({})?.innerText ?? ''", json!(selector)));
         text.as_str().unwrap_or_default().replace('\u{a0}', " ")
@@ -101,7 +101,7 @@ impl Browser {
         let began = Instant::now();
         while !so() {
             assert!(began.elapsed() < self.patience, "not seen: {what}\n{}\n{:#?}", self.text("body"), self.errors());
-            // Chromium shares the processors with the machines that a long wait is for.
+            // Poll less often during a long wait, because Chromium shares the CPUs with the test machines.
             std::thread::sleep((began.elapsed() / 40).clamp(Duration::from_millis(150), Duration::from_secs(1)));
         }
     }
@@ -114,11 +114,12 @@ impl Browser {
         self.wait(expression, || self.value(expression) == true);
     }
 
-    /// Clicks the button or link with this text as soon as there is one; while the dialog is open, only there.
+    /// Clicks the button or link with this text as soon as it exists. While a dialog is open, only the dialog is
+    /// searched.
     pub(super) fn click(&self, label: &str) {
         let all = "(document.querySelector('dialog[open]') ?? document).querySelectorAll('a, button')";
         let find = format!("[...{all}].find((it) => it.innerText.trim() === {})", json!(label));
-        // In one step, because the page may change at any moment.
+        // Find and click in one step, because the page may change at any moment.
         self.wait_until(&format!("[{find}].some((it) => it && !it.click())"));
     }
 
@@ -138,14 +139,14 @@ impl Browser {
         self.click("Close");
     }
 
-    /// Chooses a file in the page's field for one.
+    /// Selects a file in the page's file input.
     pub(super) fn upload(&self, file: &std::path::Path) {
         let field = self.call("/element", &json!({"using": "css selector", "value": "[type=file]"}));
         let id = field.as_object().unwrap().values().next().unwrap().as_str().unwrap();
         self.call(&format!("/element/{id}/value"), &json!({"text": file}));
     }
 
-    /// To whatever has the focus. Shift and Control stay down until the end.
+    /// Sends keys to the focused element. Shift and Control stay pressed until the end.
     pub(super) fn type_keys(&self, keys: &str) {
         let event = |kind: &str, key: char| json!({"type": kind, "value": key});
         let is_held = |key: &char| [SHIFT, CONTROL].contains(key);
@@ -155,7 +156,7 @@ impl Browser {
         self.call("/actions", &json!({"actions": [{"type": "key", "id": "keyboard", "actions": actions}]}));
     }
 
-    /// Presses Tab until the focus is on something whose text begins like this.
+    /// Presses Tab until the focused element's text starts with `label`.
     pub(super) fn tab_to(&self, label: &str) {
         for _ in 0..100 {
             self.type_keys(TAB);
@@ -166,7 +167,8 @@ impl Browser {
         panic!("{label} can't be reached by keyboard:\n{}", self.text("body"));
     }
 
-    /// The errors in its console since the last call: exceptions, failed requests, and what the content security policy has blocked.
+    /// The errors in the browser's console since the last call: exceptions, failed requests, and content security
+    /// policy violations.
     pub(super) fn errors(&self) -> Vec<String> {
         let log = self.call("/se/log", &json!({"type": "browser"}));
         log.as_array()

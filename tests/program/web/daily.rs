@@ -1,4 +1,5 @@
-//! `make matrix PART=web-daily`: the daily work with VMs in Chromium, on a pair of the lab. Each guest is asked for the result.
+//! `make matrix PART=web-daily`: everyday VM operations in Chromium, on a lab pair. Each result is verified inside the
+//! guest.
 
 use hapair::lab::recorder::{self, Recorder};
 use hapair::node::At;
@@ -11,7 +12,7 @@ use crate::sshd::until;
 
 const VM: &str = VMS[0].name;
 
-/// Waits until the guest's answer to a request has that word, or no longer has it.
+/// Waits until the guest's reply to `request` contains `word`, or, if `has` is false, does not contain it.
 fn expect(guest: &Recorder, request: &str, word: &str, has: bool) {
     let what = format!("the {request} of the guest have {word}: {has}");
     until(&what, || guest.ask(request).is_ok_and(|reply| reply.lines.concat().contains(word) == has));
@@ -32,7 +33,7 @@ fn host(lab: &Lab, vm: &str) -> At {
     At::BOTH.into_iter().find(runs).expect(vm)
 }
 
-/// A function of `tests/lab/lib.sh`.
+/// Calls a function of `tests/lab/lib.sh`.
 fn shell(call: &str) {
     duct::cmd!("sh", "-c", format!(". tests/lab/lib.sh; {call}")).run().unwrap();
 }

@@ -20,7 +20,7 @@ pub(super) const HAS_PICTURE: &str = "[...document.querySelectorAll('#console ca
 /// The text of the serial console, without the blanks, which each version of xterm.js draws in its own way.
 const ROWS: &str = r"document.querySelector('.xterm-rows').innerText.replace(/\s/g, '')";
 
-/// Has the guest sync a record, and returns its boot id.
+/// Makes the guest sync a record, and returns the guest's boot id.
 pub(super) fn write(guest: &mut Recorder) -> String {
     let mut boot_id = None;
     until("the guest answers", || {
@@ -30,7 +30,7 @@ pub(super) fn write(guest: &mut Recorder) -> String {
     boot_id.unwrap()
 }
 
-/// The page of the lab's pair, once that is healthy, and its first guest.
+/// Opens the page of the lab's pair, waits until the pair is healthy, and connects to the first guest.
 pub(super) fn begin() -> (Lab, Server, Browser, Recorder) {
     let lab = Lab::attach().unwrap();
     if std::env::var_os("INSTALL_FIRST").is_some() {
@@ -73,7 +73,7 @@ fn a_real_guest_is_managed_from_the_page() {
     assert_eq!(write(&mut guest), boot_id);
     println!("proof: {VM} was moved to {target} from the page, and has kept its boot id");
 
-    // Ctrl-R makes the guest's kernel repeat the line that is not finished yet: only the guest has it.
+    // Ctrl-R makes the guest's kernel reprint the unfinished input line, which proves that the keys reached the guest.
     browser.wait_until(&format!("/{VM}on{target}.*tick/.test({ROWS})"));
     browser.value("document.querySelector('#console textarea').focus()");
     browser.type_keys(&format!("{CONTROL}r"));
@@ -100,7 +100,8 @@ fn a_real_guest_is_managed_from_the_page() {
 
     browser.open(&server.url(""));
     browser.wait_for("#verdict", &healthy);
-    // The page is patient with a node that was overloaded a moment ago, as the lab's nodes are by each operation.
+    // Let the nodes settle: the page waits longer for a node that was recently overloaded, as the lab's nodes are by
+    // each operation.
     std::thread::sleep(Duration::from_secs(30));
     lab.machine("power-off", host.peer()).unwrap();
     let cut = Instant::now();

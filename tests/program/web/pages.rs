@@ -61,7 +61,7 @@ fn usage_is_sorted_drawn_and_exported_and_a_failure_has_a_button() {
     browser.wait_for("#vm-table tbody tr:first-child", "archive");
     browser.wait_for(NODE1, "820 GiB used, 1.1 TiB free; full in 140 days");
 
-    // Its history is on the node that it has left.
+    // The VM's usage history is on the node that the VM has left.
     assert_eq!(cluster.hapair(&["vm", "move", "web", "node2"]).0, 0);
     browser.open(&server.url("vm/web?span=month"));
     browser.wait_for("#graphs", "written 878.9 KiB/s");

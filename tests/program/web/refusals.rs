@@ -19,7 +19,7 @@ fn websocket(headers: &[String]) -> Vec<String> {
     headers.iter().cloned().chain(upgrade.map(str::to_owned)).collect()
 }
 
-/// The status of a page, a script, a run and both consoles.
+/// The status codes of the requests for a page, a script, a run and both consoles.
 fn statuses(server: &Server, token: &str, headers: &[String]) -> [u16; 5] {
     [
         server.raw(&format!("GET /{token}/"), headers, ""),
@@ -110,7 +110,7 @@ fn bad_input_starts_nothing() {
     }
     assert_eq!(server.get(&"a".repeat(2000)).status, 414);
     assert!(server.get("vm/%3Cb%3E").text.contains("There is no VM &lt;b&gt;"));
-    // The message quotes a line with a password, and every response is searched for those.
+    // The error quotes a line with a password, and the test client checks every response for passwords.
     cluster.edit_answers("user: fence, password", "usr: fence, password");
     until("the page says what is wrong", || server.get("").text.contains("usr"));
 }

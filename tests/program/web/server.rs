@@ -16,12 +16,13 @@ pub(super) struct Server {
 
 pub(super) struct Response {
     pub(super) status: u16,
-    /// With the headers.
+    /// The whole response, including the headers.
     pub(super) text: String,
 }
 
 impl Server {
-    /// Unless the command says otherwise, noVNC and xterm.js are those that `tests/tools` has unpacked.
+    /// Starts the server. Unless the command sets `XDG_DATA_DIRS`, noVNC and xterm.js come from the copies that
+    /// `tests/tools` has unpacked.
     pub(super) fn start(mut command: Command) -> Self {
         if !command.get_envs().any(|(name, _)| name == "XDG_DATA_DIRS") {
             command.env("XDG_DATA_DIRS", Path::new(env!("CARGO_MANIFEST_DIR")).join("target/tools/web/usr/share"));
@@ -42,7 +43,7 @@ impl Server {
         format!("http://{}/{}/{path}", self.host, self.token)
     }
 
-    /// Exactly these lines. The body of an accepted WebSocket is not read.
+    /// Sends a request with exactly these headers. The body of an accepted WebSocket is not read.
     pub(super) fn raw(&self, request: &str, headers: &[String], body: &str) -> Response {
         let mut stream = TcpStream::connect(&self.host).unwrap();
         let headers: String = headers.iter().map(|header| format!("{header}\r\n")).collect();
@@ -77,7 +78,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // Not SIGKILL: it has to end its consoles.
+        // Use SIGTERM, because the server has to end its consoles.
         let _ = rustix::process::kill_process(
             rustix::process::Pid::from_child(&self.process),
             rustix::process::Signal::TERM,

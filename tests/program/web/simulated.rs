@@ -1,4 +1,4 @@
-//! The simulated pair, for a hapair that runs outside its namespaces, where a browser reaches it.
+//! The simulated pair, for a hapair that runs outside the simulator's namespaces, where a browser can reach it.
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -15,7 +15,7 @@ use crate::sshd::until;
 
 /// Each VM with its node.
 const FEW: [(&str, &str); 3] = [("web", "node1"), ("db", "node2"), ("archive", "node1")];
-/// Waits for the VMs, slows the clock down, says where the pair is, and keeps it until the input ends.
+/// Waits for the VMs, slows the clock down, prints the pair's folder, and keeps the pair running until stdin is closed.
 const KEEP: &str = r#". tests/lab/lib.sh; sleep 50; within 600 "a healthy pair" is_healthy; switch "pause-ms 100"; echo "${SIMULATOR%/*}"; cat"#;
 
 pub(crate) struct Cluster {
@@ -62,7 +62,7 @@ impl Cluster {
         self.folder.join("desk")
     }
 
-    /// hapair with these words and the pair's answers, not started yet.
+    /// Prepares a hapair command with these arguments and the pair's answers.
     pub(crate) fn command(&self, words: &[&str]) -> Command {
         let mut command = Command::new(simulator::hapair());
         command
@@ -101,7 +101,7 @@ impl Cluster {
         fs::write(&file, fs::read_to_string(&file).unwrap().replace(old, new)).unwrap();
     }
 
-    /// Waits for its first look at the nodes.
+    /// Starts `hapair web`, and waits for its first query of the nodes.
     pub(super) fn serve(&self, options: &[&str]) -> Server {
         let server = Server::start(self.command(&[&["web"], options].concat()));
         until("the nodes have been asked", || !server.get("").text.contains("Asking the nodes"));
@@ -113,10 +113,10 @@ impl Cluster {
         self.switch(&format!("count {words}")).trim().parse().unwrap()
     }
 
-    /// From now on no VM starts, for this reason; and the cluster has tried that with `web`.
+    /// Makes every VM start fail with this reason, and has the cluster try to start `web`.
     pub(super) fn fail_web(&self, reason: &str) {
         self.switch(&format!("fail virsh create: {reason}"));
-        // However long a test takes, the cluster does not forget it.
+        // Disable the failure timeout, so that the failure does not expire during a slow test.
         self.on(
             1,
             "crm_resource -r web -m -p failure-timeout -v 0
@@ -126,7 +126,7 @@ impl Cluster {
 
     /// A month of samples in which each VM is busier than the one before it, and the pools grow.
     pub(super) fn add_samples(&self) {
-        // A sample counts for a few minutes of the nodes' time.
+        // Slow the clock down, because a sample is only valid for a few minutes of the nodes' time.
         self.switch("pause-ms 500");
         let now = jiff::Timestamp::now().as_second();
         let usage = |index: u32, time: i64| {

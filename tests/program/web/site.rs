@@ -1,4 +1,5 @@
-//! The page of a simulated node. Its broker runs there; the front and the real nginx run outside, where a browser reaches them.
+//! The web service of a simulated node. The broker runs on the node; the front end and a real nginx run outside, where
+//! a browser can reach them.
 
 use std::fs;
 use std::path::Path;
@@ -22,7 +23,7 @@ impl Site {
         Self::start_with(cluster, node, "")
     }
 
-    /// With more keys in the section `web`.
+    /// Like [`Self::start`], with additional keys in the section `web`.
     pub(super) fn start_with(cluster: &Cluster, node: usize, keys: &str) -> Self {
         let (folder, port) = (tempfile::tempdir().unwrap(), free_port());
         let (place, tools) = (folder.path(), Path::new(env!("CARGO_MANIFEST_DIR")).join("target/tools/web/usr"));
@@ -47,7 +48,7 @@ impl Site {
             .replace("/run/hapair-web", "/run")
             .replace("/run", place.to_str().unwrap());
         fs::write(place.join("nginx.conf"), config).unwrap();
-        // The broker only looks whether they are installed.
+        // The broker only checks that these files exist.
         cluster.on(
             node,
             "for file in novnc/core/rfb.js nodejs/xterm/lib/xterm.js; do install -D /dev/null /usr/share/$file; done",
@@ -65,7 +66,8 @@ impl Site {
         site
     }
 
-    /// The status, and the text with the headers. An accepted WebSocket is closed at once.
+    /// Sends a request, and returns the status and the response including headers. An accepted WebSocket is closed at
+    /// once.
     pub(super) fn ask(&self, request: &str, headers: &[&str], body: &str) -> (u16, String) {
         let (method, path) = request.split_once(' ').unwrap();
         let url = format!("{}{path}", self.origin);
@@ -87,7 +89,7 @@ impl Site {
         (text.split(' ').nth(1).map_or(0, |status| status.parse().unwrap()), text)
     }
 
-    /// The header for further requests.
+    /// Logs in, and returns the `Cookie` header for further requests.
     pub(super) fn cookie(&self, name: &str) -> String {
         let (_, text) = self.ask("POST /login", &[], &format!("name={name}&password={PASSWORD}"));
         format!("Cookie: {}", text.split("set-cookie: ").nth(1).expect(&text).split(';').next().unwrap())
@@ -102,7 +104,8 @@ impl Drop for Site {
     }
 }
 
-/// A viewer, an operator of this VM and an administrator, named after their roles. Returns the header with each one's token.
+/// Adds a viewer, an operator of this VM and an administrator, named after their roles. Returns each user's
+/// `Authorization` header.
 pub(super) fn add_users(on_node: impl Fn(&str) -> String, vm: &str) -> [String; 3] {
     ["viewer", "operator", "administrator"].map(|role| {
         let vms = if role == "operator" { format!("--vms {vm}") } else { String::new() };

@@ -17,7 +17,7 @@ pub(super) fn assert_refused((status, text): (u16, String), wanted: u16, why: &s
     assert!(status == wanted && text.contains(why), "{wanted} {why}: {text}");
 }
 
-/// With the status for nobody, a viewer, the operator of `web` and an administrator.
+/// Each route with the expected status for an anonymous client, a viewer, the operator of `web` and an administrator.
 const ROUTES: &[(&str, [u16; 4])] = &[
     ("GET /", [303, 200, 200, 200]),
     ("GET /vm/db", [303, 200, 200, 200]),
@@ -68,7 +68,7 @@ fn every_route_with_every_role() {
     let description = body(site.ask("GET /api/openapi.json", &[viewer], ""));
     let operations = description["paths"].as_object().unwrap().keys().filter_map(|path| path.strip_prefix("/api/run/"));
     for (id, stage) in operations.flat_map(|id| STAGES.map(|stage| (id, stage))) {
-        // No command takes this consent, so what is allowed ends before it runs.
+        // No command accepts this confirmation, so even a permitted request fails before anything runs.
         let status = |who: &str, vm: &str| {
             let values = if stage.starts_with("api") {
                 json!({"name": vm, "confirm": "-"}).to_string()
@@ -133,7 +133,7 @@ fn bad_input_gets_its_cause() {
         site.ask(&format!("PUT /api/uploads/{name}"), &[administrator, &format!("Content-Length: {size}")], "data")
     };
     assert_refused(upload("a.iso", 1 << 40), 413, "the limit is");
-    // On a larger disk the limit comes first.
+    // On a larger disk, the size limit is reached before the free space.
     let free: u64 = cluster.on(1, "df -B 1 --output=avail /var/lib | tail -n 1").trim().parse().unwrap();
     assert_refused(upload("a.iso", 2 * free), 413, if 2 * free > 256 << 30 { "the limit is" } else { "can spare" });
     assert_refused(upload("a%2Fb.iso", 4), 422, "letters, digits");
@@ -206,7 +206,7 @@ fn a_team_works_in_the_browser_and_a_lock_out_needs_one_node() {
     browser.wait_for("#console", "web on node1 login:");
     picture("operator");
     assert_eq!(browser.errors(), [""; 0]);
-    // Or the page would leave by itself.
+    // Stall the page's polling, or the page would navigate away by itself.
     browser.value("window.fetch = () => new Promise(() => {}), 0");
     let consoles =
         || cluster.on(1, "cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\\0' ' ' | grep -c 'vm [c]onsole web' || :");
@@ -217,7 +217,7 @@ fn a_team_works_in_the_browser_and_a_lock_out_needs_one_node() {
     browser.open(&site.origin);
     browser.wait_for("h1", "Log in");
     cluster.switch("power-on 2");
-    // Until then it may still be fenced.
+    // Until node2 has joined, it may still be fenced.
     until("node2 has joined", || cluster.command(&["status", "--health"]).output().unwrap().status.success());
     assert_refused(Site::start(&cluster, 2).ask("GET /api/status", &[token], ""), 401, "is locked");
 }
@@ -233,7 +233,8 @@ fn the_list_says_why_a_user_of_two_histories_is_locked() {
     assert!(!list("--locked=false").contains("locked"));
 }
 
-/// As an operator, whose jobs can't take the pair away, and then as an administrator without the runs.
+/// Fuzzes the API as an operator, whose jobs can't break the pair, and then as an administrator without the `run`
+/// endpoints.
 #[test]
 #[ignore = "needs schemathesis from PyPI: make prove NAME=web-api"]
 fn the_api_keeps_to_its_description() {

@@ -41,7 +41,7 @@ fn each_role_logs_in_and_goes_on_at_the_other_node() {
     for role in ["viewer", "administrator"] {
         work(host, role);
     }
-    // Only the second link can tell the peer who the users are.
+    // Block the first link, so that the peer can get the list of users only over the second link.
     let forget = "rm /etc/hapair/users.json; printf 'Match host node?\\nPort 1\\n' >/root/.ssh/config; systemctl restart hapair-broker";
     lab.ssh(
         host.peer(),

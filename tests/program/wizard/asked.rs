@@ -1,4 +1,4 @@
-//! Each question, on toy machines: wrong input, `?`, Esc, Ctrl-C, a window of another size.
+//! Tests each question on mock machines: invalid input, `?`, Esc, Ctrl-C, and resizing the window.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -89,7 +89,8 @@ fn ctrl_c(questions: &[Asked], start: fn(&Path, u16, u16) -> Screen) {
     }
 }
 
-/// The questions about fencing that the routes above don't meet, each way from answers that lack nothing else.
+/// Covers the fencing questions that the tests above don't reach. Each method starts from answers that lack nothing
+/// else.
 #[test]
 fn other_ways_of_fencing_are_asked_about_alike() {
     let half = "cluster: web\nnodes:\n  - { name: left, ssh: root@left, address: 10.2.0.1, device: /dev/sda3 }\n  \
@@ -114,7 +115,7 @@ fn other_ways_of_fencing_are_asked_about_alike() {
         ),
     ];
     for (given, questions, written) in routes {
-        // Ctrl-C at each, and once to the end.
+        // Press Ctrl-C at each question in turn, and finally answer all questions.
         for left_at in (0..questions.len()).map(Some).chain([None]) {
             let folder = tempfile::tempdir().unwrap();
             let file = folder.path().join("half.yaml");
@@ -142,8 +143,8 @@ fn other_ways_of_fencing_are_asked_about_alike() {
     }
 }
 
-/// 80 columns, no colour, no Unicode; a half-written file is asked about what is missing, keeps its words and is then for
-/// nobody else to read.
+/// On a terminal with 80 columns, no colour and no Unicode: the wizard asks only for what a half-written file lacks,
+/// preserves the file's text, and makes the file private.
 #[test]
 fn a_half_written_file_is_completed_on_the_plainest_terminal() {
     let folder = tempfile::tempdir().unwrap();
@@ -228,7 +229,7 @@ fn a_host_key_that_nobody_knows_is_shown_and_asked_about() {
     screen.assert_as_before("at the end");
 }
 
-/// The option is the first time; whoever sits there is asked again, before anything else.
+/// Skipping the fencing test takes the option plus, on a terminal, a confirmation before anything else happens.
 #[test]
 fn who_wants_no_proof_of_the_fencing_says_so_twice() {
     let folder = tempfile::tempdir().unwrap();
@@ -254,6 +255,6 @@ fn who_wants_no_proof_of_the_fencing_says_so_twice() {
         assert_eq!(code, 2, "{all}");
         assert!(all.contains("nothing was changed") && !folder.path().join("state").exists(), "{all}");
     }
-    // It goes on, to nodes that are not there.
+    // The install proceeds and fails on the unreachable nodes.
     assert_eq!(install("web").0, 5);
 }

@@ -1,4 +1,4 @@
-//! The last look before the first change, on toy machines: its menu behaves as every question does.
+//! The final review before the first change, on mock machines. Its menu must behave like every other question.
 
 use std::path::Path;
 
@@ -8,13 +8,13 @@ use crate::screen::{CTRL_C, DOWN, ENTER, ESC, Screen};
 
 const FREE: &str = "Install now?";
 const IN_THE_WAY: &str = "The install can't start yet.";
-/// The question before it, in answers that lack only this.
+/// The question before the review; the answers lack only this one.
 const BEFORE: &str = "Should hapair create a virtual machine now?";
 const HALF: &str = "cluster: web\nnodes:\n  - { name: left, ssh: root@left, address: 10.2.0.1, device: /dev/sda3 }\n  \
                     - { name: right, ssh: root@right, address: 10.2.0.2, device: /dev/sda3 }\n\
                     storage: { layout: ocfs2 }\nhypervisor: { kind: xen }\nfencing: { method: ssh, accept_unsafe: ssh }\n";
 
-/// The wizard at its last menu, on a screen that the whole look fits.
+/// Starts the wizard and advances to its last menu, on a screen that is large enough for the whole review.
 fn there(folder: &Path, menu: &str) -> Screen {
     std::fs::write(folder.join("half.yaml"), HALF).unwrap();
     let mut command = toys(folder);
@@ -49,7 +49,7 @@ fn the_last_menu_explains_itself_refuses_nonsense_and_goes_back() {
         screen.gone(NOTHING);
         screen.press("?");
         screen.wait("diff.");
-        // By Esc and by its own line.
+        // Go back with Esc, and with the menu item.
         for back in [ESC, "back\r"] {
             screen.press(back);
             screen.wait(BEFORE);

@@ -1,4 +1,5 @@
-//! The wizard on two real systems in User-Mode Linux: left at every question, misused at every question, then taken to a pair.
+//! Tests the wizard on two real systems in User-Mode Linux: quits at every question, gives invalid input at every
+//! question, then installs a pair.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -12,7 +13,7 @@ use crate::screen::{CTRL_C, ENTER, ESC, Screen};
 const FIRST: &str = "root@198.18.77.1";
 const SECOND: &str = "root@198.18.77.2";
 
-/// A question as the machines cause it: what is seen there, what is wrong and in which words, and what is answered.
+/// A question for these machines: its text, an invalid answer, the expected error message, and the valid answer.
 struct Asked {
     question: String,
     wrong: String,
@@ -20,7 +21,7 @@ struct Asked {
     right: String,
 }
 
-/// All of them, in order. A BMC: address, user, password.
+/// All questions, in order. Each BMC is given as address, user and password.
 fn questions(bmcs: &[[String; 3]]) -> Vec<Asked> {
     let [one, two] = bmcs else { panic!("two BMCs: {bmcs:?}") };
     let typed = |text: &str| format!("{text}\r");
@@ -98,7 +99,8 @@ impl Lab {
         Self { logins: ["LAB_SSH_1", "LAB_SSH_2"].map(words), bmcs: ["LAB_BMC_1", "LAB_BMC_2"].map(bmc) }
     }
 
-    /// What an install would change first on each machine, a line a thing: files, packages, partitions, file systems.
+    /// A listing of what an install would change first on each machine, one item per line: files, packages, partitions,
+    /// file systems.
     fn state(&self) -> Vec<Vec<String>> {
         const LOOK: &str = "export LC_ALL=C
             find /etc /root /usr/local /boot -xdev -printf '%y %m %u %g %p %l\\n' | sort
@@ -115,7 +117,7 @@ impl Lab {
     }
 }
 
-/// The wizard in a folder of its own, not started yet. `words`: the command and its options, if it is not the wizard alone.
+/// Prepares a wizard command that runs in `folder`. `words` contains the subcommand and its options, if any.
 fn wizard(folder: &Path, words: &[&str]) -> Command {
     let mut command = Command::new(variable("PROGRAM"));
     command.current_dir(folder).env("HAPAIR_LAB", variable("LAB_PROFILE")).args(words);
@@ -144,7 +146,7 @@ fn two_machines_become_a_pair() {
     the_whole_way(&questions);
 }
 
-/// Off a terminal nobody is asked: exit 3, and all that is missing.
+/// Without a terminal the wizard asks nothing; it exits with 3 and lists everything that is missing.
 fn nobody_is_asked_without_a_terminal() {
     let half = format!(
         "cluster: pair\nnodes:\n  - {{ name: node1, ssh: {FIRST}, address: 10.77.0.1 }}\n  \
@@ -170,7 +172,7 @@ fn nobody_is_asked_without_a_terminal() {
     }
 }
 
-/// Answers all questions before one of this number; it is seen then. One more than there are is the last menu.
+/// Answers the questions before index `number`, and waits for that question. An index past the end means the last menu.
 fn until(screen: &mut Screen, questions: &[Asked], number: usize) {
     for Asked { question, right, .. } in &questions[..number] {
         screen.wait(question);
@@ -179,7 +181,7 @@ fn until(screen: &mut Screen, questions: &[Asked], number: usize) {
     screen.wait(questions.get(number).map_or(LAST, |asked| &asked.question));
 }
 
-/// Leaves the wizard at one question; at the device the window is resized before.
+/// Quits the wizard at one question. At the question about the device, the window is resized first.
 fn ctrl_c(questions: &[Asked], left_at: usize) {
     let at = questions.get(left_at).map_or(LAST, |asked| &asked.question);
     let folder = tempfile::tempdir().unwrap();
@@ -194,7 +196,7 @@ fn ctrl_c(questions: &[Asked], left_at: usize) {
     left(&mut screen, folder.path(), at);
 }
 
-/// What no question protects: Ctrl-C is a signal there.
+/// Presses Ctrl-C outside any question, where it arrives as a signal.
 fn ctrl_c_while_the_machines_are_looked_at(questions: &[Asked]) {
     let folder = tempfile::tempdir().unwrap();
     let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
@@ -205,7 +207,8 @@ fn ctrl_c_while_the_machines_are_looked_at(questions: &[Asked]) {
     left(&mut screen, folder.path(), "while the machines are looked at");
 }
 
-/// It was left: exit 130, the terminal as before, nothing written but what the last look knows of host keys.
+/// Asserts that the wizard has quit cleanly: exit code 130, the terminal restored, and nothing written except the host
+/// keys from the final review.
 fn left(screen: &mut Screen, folder: &Path, at: &str) {
     assert_eq!(screen.code(), 130, "at {at}:\n{}", screen.text());
     screen.assert_as_before(at);
@@ -214,11 +217,12 @@ fn left(screen: &mut Screen, folder: &Path, at: &str) {
     assert!(written.is_empty(), "at {at}: {written:?}");
 }
 
-/// From the first question to the finished pair: back and once more, `?` and wrong input at each; resized while it runs.
+/// Goes from the first question to the finished pair. At each question it goes back, presses `?` and gives invalid
+/// input; during the install it resizes the window.
 fn the_whole_way(questions: &[Asked]) {
     let folder = tempfile::tempdir().unwrap();
     let mut screen = Screen::start(wizard(folder.path(), &[]), 24, 80);
-    // A key that was refused leads back to its machine; one that was accepted is not asked about again.
+    // Refusing a host key leads back to that machine's question. An accepted key is not asked about again.
     let mut earlier: Option<&Asked> = None;
     for asked in questions {
         let Asked { question, wrong, told, right } = asked;
@@ -249,7 +253,7 @@ fn the_whole_way(questions: &[Asked]) {
     for (rows, columns) in [(12, 40), (40, 120), (24, 80)] {
         screen.resize(rows, columns, "so far");
     }
-    // With the proof of the fencing, which boots each node once more.
+    // The timeout includes the fencing test, which reboots each node.
     screen.within(Duration::from_secs(3600), "are a pair", |screen| screen.text().contains("are a pair"));
     assert_eq!(screen.code(), 0);
     screen.assert_as_before("at the end");
@@ -259,7 +263,7 @@ fn the_whole_way(questions: &[Asked]) {
     assert!(load::file(&folder.path().join("hapair.yaml"), Secrets::Resolve).is_ok());
 }
 
-/// Esc, the same answer once more, and the question is there again.
+/// Presses Esc, repeats the previous answer, and waits for the question to return.
 fn back_and_again(screen: &mut Screen, earlier: &Asked, question: &str) {
     screen.press(ESC);
     screen.wait(&earlier.question);
@@ -268,7 +272,7 @@ fn back_and_again(screen: &mut Screen, earlier: &Asked, question: &str) {
     screen.wait(question);
 }
 
-/// Something that is only seen when a question explains itself.
+/// A text that only appears in the question's help.
 fn explained(question: &str) -> &'static str {
     match question {
         question if question.starts_with("In which file") => "mode 0600",

@@ -1,13 +1,13 @@
-//! The questions of the wizard as data: what is seen there, what is wrong there, what is answered.
+//! The wizard's questions as test data, with invalid and valid answers.
 
-/// What is typed at a list and begins none of its lines, and what is told then.
+/// Input that matches no item of a list, and the resulting error message.
 pub(crate) const ZZ: &str = "zz\r";
 pub(crate) const NOTHING: &str = "Nothing in this list begins with `zz`";
 
-/// A question: what is seen there, what is wrong and in which words, and what is answered.
+/// A question's text, an invalid answer, the expected error message, and the valid answer.
 pub(crate) type Asked = (&'static str, &'static str, &'static str, &'static str);
 
-/// What is seen at each question, what is wrong there and in which words, and what is answered.
+/// The questions for ordinary machines, in order.
 pub(crate) const QUESTIONS: &[Asked] = &[
     ("How should hapair log in to the first machine?", "left\r", "has no user", "root@left\r"),
     (
@@ -53,7 +53,7 @@ pub(crate) const QUESTIONS: &[Asked] = &[
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];
 
-/// The questions that only strangers cause, of which nothing is known.
+/// The questions that only arise for unknown machines, on which nothing can be detected.
 pub(crate) const ODD_QUESTIONS: &[Asked] = &[
     ("How should hapair log in to the first machine?", "left\r", "has no user", "admin@left\r"),
     ("Is this the host key of admin@left", ZZ, NOTHING, "yes\r"),
@@ -92,7 +92,7 @@ pub(crate) const ODD_QUESTIONS: &[Asked] = &[
     ("In which file should the answers be saved", "/no/such/folder/x\r", "there is no folder", "\r"),
 ];
 
-/// Something that is only seen when a question explains itself.
+/// A text that only appears in the question's help.
 pub(crate) fn at_length(question: &str) -> &'static str {
     match question {
         "In which file should the answers be saved" => "mode 0600",
@@ -105,12 +105,12 @@ pub(crate) fn at_length(question: &str) -> &'static str {
     }
 }
 
-/// What is typed for the same answer when the question is asked again: a list begins at its default again.
+/// The keys that give the same answer when the question is repeated. A list starts at its default again.
 pub(crate) fn once_more(right: &str) -> &str {
     if right.starts_with("\x1b[A") { "\x1b[B\r" } else { right }
 }
 
-/// How a question explains itself: on a line whose characters are not shown `?` is one of them, until Enter.
+/// The keys that show a question's help. At a password prompt, `?` is ordinary input until Enter is pressed.
 pub(crate) fn explain(question: &str) -> &'static str {
     if question.starts_with("Password") { "?\r" } else { "?" }
 }

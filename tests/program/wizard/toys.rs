@@ -1,4 +1,4 @@
-//! Machines made of data, for the wizard.
+//! Mock machines for the wizard.
 
 use std::sync::Arc;
 
@@ -15,12 +15,12 @@ use hapair::run::setup::Setup;
 use hapair::ui::wizard::machines::{Account, Machines, Protocol};
 use hapair::ui::wizard::review::Review;
 
-/// Machines made of data: the terminal in front of them is real.
+/// Mock machines. Only the terminal is real.
 #[derive(Default)]
 pub(crate) struct Toys {
-    /// Strangers that let nobody in, and on which nothing is found.
+    /// Simulates unknown machines that refuse the login, and on which nothing is detected.
     pub(crate) odd: bool,
-    /// Whatever the last look finds in the way is told: a machine of data lacks nearly everything.
+    /// Report the obstacles that the final review finds. A mock machine lacks nearly everything.
     pub(crate) in_the_way: bool,
     pub(crate) accepted: Vec<String>,
     pub(crate) copied: Vec<String>,

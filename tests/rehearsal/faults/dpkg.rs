@@ -1,4 +1,4 @@
-//! Cuts the power while dpkg works: of one machine while it unpacks, and of the other while it configures.
+//! Cuts the power while dpkg is working: on one machine while it unpacks, and on the other while it configures.
 //!
 //! The other faults come right after an action is announced, when apt has not even begun.
 
@@ -18,7 +18,7 @@ use hapair::node::{At, Cmd};
 /// What dpkg does at each cut, in the words of apt's status lines.
 const WORK: [&str; 2] = ["Unpacking", "Configuring"];
 
-/// The power is cut when dpkg has done that with so many packages.
+/// The power is cut once dpkg has unpacked or configured this many packages.
 const PACKAGES: usize = 20;
 
 /// Prints the status lines of the package install, if one is running.
@@ -62,7 +62,7 @@ pub(crate) fn install(stage: &mut Stage<'_>, steps: &[String]) -> Result<()> {
     report("the power was cut while dpkg worked; the same command finished every package", &seen)
 }
 
-/// Waits until the installer has reached the step's packages, and dpkg on this node is well into this work.
+/// Waits until the installer has reached the step's packages, and dpkg on this node is well into the phase `work`.
 fn until_at_work(
     stage: &Stage<'_>,
     child: &duct::Handle,
@@ -87,7 +87,7 @@ fn until_at_work(
     }
 }
 
-/// The packages that dpkg has begun with and not finished, each with its state.
+/// The packages that dpkg has started but not finished, each with its state.
 fn unfinished(stage: &Stage<'_>, at: At) -> Result<Vec<String>> {
     let states = exec(stage.pair, at, &Cmd::read_sh(r"dpkg-query -W -f '${Package} ${Status}\n'", [""; 0]))?;
     let settled = |line: &str| {

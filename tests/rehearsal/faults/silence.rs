@@ -11,9 +11,9 @@ use hapair::exit;
 use hapair::lab::machines::Machine;
 use hapair::lab::proof::Stage;
 
-/// Short enough to wait out: TCP sends lost data again.
+/// Seconds of an outage that is short enough to wait out, since TCP retransmits.
 const SHORT: u64 = 5;
-/// Too long for any installer to wait out.
+/// Seconds of an outage that is too long for the installer to wait out.
 const LONG: u64 = 300;
 
 /// How long the silence lasts; `None` for any other fault.
@@ -82,7 +82,7 @@ fn unreachable(code: Option<i32>, watch: &mut Watch) -> Result<Option<String>> {
     watch.look()?;
     match code {
         None => Ok(None),
-        // It finished just then.
+        // The run happened to finish at that moment.
         Some(code) if code == i32::from(exit::DONE) => Ok(None),
         Some(code) if code == i32::from(exit::UNREACHABLE) => {
             Ok(Some(watch.failure.clone().unwrap_or_else(|| "it gave no reason in the journal".to_owned())))

@@ -1,4 +1,4 @@
-//! What takes things back, on a simulated node.
+//! The undo commands on a simulated node.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,13 @@ use hapair::node::scripted::{fails, says};
 
 use super::{Entry, Machine, World, cluster};
 
-/// Whether it is the read that tells whether a path was changed, of one that lies on a shared mount that is not there.
+/// Whether the command checks a path for changes, and that path is on a shared mount that is not mounted.
 pub fn unmounted(machine: &Machine, words: &[&str]) -> bool {
     let ["sh", "-c", script, "sh", path, _, guard] = words else { return false };
     script.starts_with("kept=") && !guard.is_empty() && !machine.mounted && machine.before.contains_key(*path)
 }
 
-/// Whether there is nothing to take back; `None` for another kind of read.
+/// Whether there is nothing to undo; `None` if the command is not an undo check.
 pub fn nothing(world: &World, at: At, words: &[&str]) -> Option<bool> {
     let ["sh", "-c", script, "sh", args @ ..] = words else { return None };
     let machine = &world.machines[at];
@@ -59,7 +59,7 @@ pub fn nothing(world: &World, at: At, words: &[&str]) -> Option<bool> {
         script if script.contains("live=$(cibadmin -Q -o configuration 2>/dev/null)") => {
             !world.running(at) || !args[1..].chunks(2).any(|object| cluster::has(world, object[1]))
         }
-        // The `unless` of a step's command, turned round.
+        // The negated `unless` of a step's command.
         "! \"$@\" >/dev/null 2>&1" if words.contains(&"grep") => {
             !machine.done.iter().any(|done| done.starts_with("update-alternatives"))
         }
@@ -68,7 +68,7 @@ pub fn nothing(world: &World, at: At, words: &[&str]) -> Option<bool> {
     })
 }
 
-/// Takes something back; `None` for another kind of order.
+/// Applies an undo command; `None` if the command is of another kind.
 pub fn apply(world: &mut World, at: At, words: &[&str]) -> Option<Output> {
     let machine = &mut world.machines[at];
     if words.starts_with(&["update-alternatives", "--remove"]) {
@@ -146,7 +146,7 @@ pub fn apply(world: &mut World, at: At, words: &[&str]) -> Option<Output> {
     Some(says(""))
 }
 
-/// `shared`: the files of the shared mount, where the path is one of them.
+/// Restores a file. `shared` contains the files of the shared mount, if the path is on that mount.
 fn file(machine: &mut Machine, shared: Option<&mut BTreeMap<String, Entry>>, path: &str) -> Output {
     let Some(before) = machine.before.get(path).cloned() else { return says("") };
     let files = shared.unwrap_or(&mut machine.files);
@@ -163,7 +163,7 @@ fn file(machine: &mut Machine, shared: Option<&mut BTreeMap<String, Entry>>, pat
     says("")
 }
 
-/// A file without the lines that hold one of these words.
+/// Removes the lines of a file that contain one of these words.
 fn without(machine: &mut Machine, path: &str, words: &[&str]) {
     if let Some(file) = machine.files.get_mut(path) {
         let text = String::from_utf8_lossy(&file.bytes).into_owned();

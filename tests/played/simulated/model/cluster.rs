@@ -1,4 +1,4 @@
-//! The simulated cluster: a CIB that takes objects by their id, and a view of it in which everything runs.
+//! The simulated cluster: a CIB that stores objects by id, and a status in which every resource runs.
 
 use std::fmt::Write as _;
 
@@ -31,8 +31,8 @@ fn configuration(world: &World) -> String {
     text + "</configuration>"
 }
 
-/// `cibadmin -M -c -o SECTION --xml-pipe`, `-D`, and `-R --xpath PLACE`. The first can't make another device of one that is
-/// there: merged, it would keep what was meant for the agent before.
+/// Simulates `cibadmin -M -c -o SECTION --xml-pipe`, `-D`, and `-R --xpath PLACE`. `-M` must not change the agent of an
+/// existing device, because the merge would keep the old agent's parameters.
 pub fn change(world: &mut World, at: At, cmd: &Cmd) -> Output {
     if let Some(output) = silent(world, at) {
         return output;
@@ -68,7 +68,7 @@ pub fn change(world: &mut World, at: At, cmd: &Cmd) -> Output {
     says("")
 }
 
-/// As Pacemaker merges: what the change does not name stays. Equal objects come out as equal text.
+/// Merges like Pacemaker: whatever the change does not mention is kept. Equal objects produce equal text.
 fn merged(old: Node<'_, '_>, change: Node<'_, '_>) -> String {
     let tag = old.tag_name().name();
     if tag == "primitive" && change.has_attribute("type") {

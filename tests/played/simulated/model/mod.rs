@@ -1,6 +1,6 @@
-//! A simulated pair: enough of Debian, DRBD, OCFS2, Pacemaker and Xen for the real plan, with the real actions, to run to
-//! its end. It knows the commands of the actions and keeps what they would leave behind; an order that would be refused
-//! on a real node is refused here too (a device that changed since it was looked at, a second mkfs).
+//! A simulated pair, with enough of Debian, DRBD, OCFS2, Pacemaker and Xen for the real plan and actions to run to
+//! completion. The model recognises the actions' commands and tracks their effects. A write command that a real node
+//! would refuse is refused here too (a device that changed since it was inspected, a second mkfs).
 
 mod back;
 mod cluster;
@@ -40,41 +40,41 @@ pub struct Unit {
     pub masked: bool,
 }
 
-/// What one node keeps.
+/// The state of one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Machine {
     pub name: String,
     pub files: BTreeMap<String, Entry>,
     pub packages: BTreeSet<String>,
     pub units: BTreeMap<String, Unit>,
-    /// The key that Corosync works with: what lay in its file when it started or was told.
+    /// The key that Corosync uses: the content of its key file at the last start or reload.
     pub cluster_key: Vec<u8>,
-    /// It belongs to no pair any more. (The claim of a run, which notes that it does, is not simulated.)
+    /// The node has left its pair. (A run's claim, which records the membership, is not simulated.)
     pub left: bool,
     /// GRUB's menu as update-grub wrote it.
     pub menu: String,
     pub boots: usize,
-    /// The unit is there with which a run goes on after the next boot.
+    /// The unit that continues a run after the next boot is installed.
     pub continues: bool,
     pub xen: bool,
     pub module: bool,
-    /// Commands of steps whose `unless` holds by now.
+    /// The step commands whose `unless` check succeeds.
     pub done: BTreeSet<String>,
     pub key: bool,
-    /// DRBD: metadata made, resource up, what its files said then, role.
+    /// DRBD's state: metadata created, resource up, the configuration at that time, and the role.
     pub metadata: bool,
     pub up: bool,
     pub adjusted: Vec<u8>,
     pub primary: bool,
     pub mounted: bool,
-    /// hapair's record: UUIDs of what was made, by the names of its files.
+    /// hapair's record of the UUIDs of what it created, by file name.
     pub records: BTreeMap<String, String>,
-    /// hapair's record: what stood at a path before, and what was written there last.
+    /// hapair's record of each path's original content, and of the content last written there.
     pub before: BTreeMap<String, Option<Entry>>,
     pub written: BTreeMap<String, Vec<u8>>,
 }
 
-/// What both have in common, and how often each destructive order took effect.
+/// The state of both nodes and their shared state, including how often each destructive command took effect.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct World {
     pub machines: [Machine; 2],
@@ -88,24 +88,23 @@ pub struct World {
     pub force: usize,
     pub mkfs: usize,
     pub reboots: [usize; 2],
-    /// How often each node was switched off by its peer, by its name.
+    /// How often each node was fenced by its peer, by node name.
     pub fenced: BTreeMap<String, usize>,
 }
 
-/// Which action a read belongs to, and its number there.
+/// Maps each query to its action and its index among that action's queries.
 type Reads = BTreeMap<(At, Vec<String>), (Action, usize)>;
 
-/// Two nodes that can be looked at, and the plan that they understand.
+/// Two simulated nodes, and the plan whose commands they recognise.
 #[derive(Clone)]
 pub struct Model {
     pub world: Arc<Mutex<World>>,
     pub plan: Arc<Plan>,
-    /// Which action a read belongs to.
     reads: Arc<Reads>,
     pub transports: [Arc<Scripted>; 2],
 }
 
-/// The plan of an answers file for a fresh pair of Debian 12.
+/// Loads an answers file, with this state folder.
 pub fn setup(answers: &Path, state: &Path) -> Setup {
     let places = GlobalOptions { state_dir: Some(state.to_owned()), ..GlobalOptions::default() };
     Setup::load(answers, places, Values::Resolve).unwrap()
@@ -140,12 +139,12 @@ impl Model {
         Self { world, plan, reads, transports }
     }
 
-    /// Another pair in the same state, of which this one knows nothing.
+    /// An independent copy of the pair.
     pub fn copy(&self) -> Self {
         self.in_state(&self.world.lock().unwrap())
     }
 
-    /// Another pair in this state.
+    /// An independent pair in the given state.
     pub fn in_state(&self, world: &World) -> Self {
         Self::with(Arc::new(Mutex::new(world.clone())), Arc::clone(&self.plan), Arc::clone(&self.reads))
     }
@@ -169,7 +168,7 @@ impl World {
             machine.put("/etc/hosts", hosts.as_bytes());
             machine.put("/etc/hostname", format!("fresh-{name}\n").as_bytes());
             machine.menu = MENU.to_owned();
-            // What the package brings is enabled; step boot takes it back.
+            // The package enables its unit; the step `boot` disables it again.
             machine.units.insert("drbd.service".to_owned(), Unit { enabled: true, ..Unit::default() });
             machine
         });
@@ -225,7 +224,6 @@ impl Machine {
             .collect()
     }
 
-    /// Down and up again.
     pub fn reboot(&mut self) {
         self.boots += 1;
         self.continues = false;

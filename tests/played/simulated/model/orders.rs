@@ -1,4 +1,4 @@
-//! What an order leaves behind on a simulated node.
+//! The effects of write commands on a simulated node.
 
 use std::collections::HashMap;
 use std::sync::{LazyLock, Mutex};
@@ -141,7 +141,7 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str]) 
         world.machines[me].put("/etc/modules-load.d/drbd.conf", b"drbd\n");
         return says("");
     }
-    // The guard of the destructive ones: what was judged must still be so.
+    // Like the real guard of destructive commands, require that the device is unchanged since it was checked.
     if script.contains("create-md") {
         if args[0] != reads::probe(world, at).trim_end() {
             return fails(1, "the content or use of the device has changed since the check; nothing was written.");
@@ -218,12 +218,12 @@ fn script_of(world: &mut World, at: At, cmd: &Cmd, script: &str, args: &[&str]) 
         return says("");
     }
     world.machines[me].done.insert(cmd.argv.join(" "));
-    // A command for both is done once, and both see what it did.
+    // A command for the whole pair runs once, and both nodes see its effect.
     world.machines[at.peer()].done.insert(cmd.argv.join(" "));
     says("")
 }
 
-/// What a program that runs on the node makes of a file: it runs here, once for the same file.
+/// The result of a node's editing program on a file. The program really runs on the host, and the result is cached.
 fn edited(program: &str, args: &[&str], old: &[u8]) -> Vec<u8> {
     type Known = HashMap<(String, Vec<u8>), Vec<u8>>;
     static KNOWN: LazyLock<Mutex<Known>> = LazyLock::new(Mutex::default);
@@ -234,7 +234,7 @@ fn edited(program: &str, args: &[&str], old: &[u8]) -> Vec<u8> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("old");
     std::fs::write(&file, old).unwrap();
-    // This machine's own name is none of theirs.
+    // Keep the host's own name out of the result.
     let script =
         format!("hostname() {{ :; }}\nuname() {{ echo node; }}\nexport file=$1; shift; exec <\"$file\"\n{program}");
     let words = std::iter::once(file.to_str().unwrap()).chain(args.iter().copied());
@@ -278,7 +278,7 @@ fn write(world: &mut World, at: At, cmd: &Cmd, args: &[&str]) -> Output {
         (None, "keep") => ("0644".to_owned(), "root:root".to_owned()),
         (_, mode) => (mode.to_owned(), (*owner).to_owned()),
     };
-    // What hapair made on the shared mount stays there after an undo, and is known by what was written.
+    // Files that hapair created on the shared mount survive an undo, and are recognised by the recorded content.
     let theirs = before.as_ref().is_some_and(|file| machine.written.get(*path) != Some(&file.bytes));
     if guard.is_empty() || theirs {
         machine.before.entry((*path).to_owned()).or_insert(before);
@@ -288,12 +288,12 @@ fn write(world: &mut World, at: At, cmd: &Cmd, args: &[&str]) -> Output {
     says("")
 }
 
-/// The peer goes down, and the cluster brings it back as it was.
+/// Fences the peer. The cluster then restores the peer's previous state.
 fn shoot(world: &mut World, at: At, args: &[&str]) -> Output {
     let [victim, file] = args else { return fails(2, "usage") };
     let peer = &mut world.machines[at.peer()];
     assert_eq!(peer.name, *victim, "who shoots itself");
-    // Alone, or the first of several levels.
+    // The device is either the only one, or the first of several levels.
     let devices = [format!("fence-{victim}"), format!("fence-1-{victim}")];
     assert!(devices.iter().any(|device| cluster::holds(world, device)), "no device for {victim}");
     assert!(world.cib["resources"].iter().any(|object| object.contains("drbd-r0-clone")), "nothing brings it back");

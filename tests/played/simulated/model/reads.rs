@@ -1,4 +1,4 @@
-//! What a simulated node answers when it is looked at.
+//! A simulated node's replies to queries.
 
 use std::fmt::Write as _;
 
@@ -12,7 +12,7 @@ const DEVICE: &str = "device=/dev/sda3\n";
 const FACTS: &str = "kind=block\nreal=/dev/sda3\nsize=2147483648\nro=0\nidentity=/dev/sda3 2147483648 14338048\npartition=3\ndisk=sda\n";
 pub const MADE: [&str; 2] = ["895CB231B972C31A", "995CB231B972C31B"];
 
-/// The answer to read number `index` of an action.
+/// The reply to query number `index` of an action.
 pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -> Output {
     let machine = &world.machines[at];
     match (action, index) {
@@ -35,7 +35,7 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
         }
         // Nothing else writes /etc/hosts there, and no probe ever fails.
         (Action::HostNames(_), 2) | (Action::SshTrust(_), 1) | (Action::StaleProbes(_), _) => says(""),
-        // A copy for each of thousands of runs would take too long.
+        // Report the program as installed, because copying it in each of thousands of runs would take too long.
         (Action::OwnProgram(_), _) => says(format!("package {}\n", hapair::plan::action::own_program::BUILD)),
         (Action::Packages(_), _) => {
             let mut text = String::new();
@@ -80,7 +80,7 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
         }
         (Action::Command(command), _) => {
             let what = command.run.join(" ");
-            // Asks a daemon that may not run yet: then there is nothing to be done.
+            // This check queries a daemon that may not be running yet, in which case there is nothing to do.
             if what.starts_with("corosync-cfgtool") || machine.done.contains(&what) {
                 return says("");
             }
@@ -198,7 +198,7 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
             says(format!("<r>{}</r>", world.fenced.iter().map(event).collect::<String>()))
         }
         (Action::FencingIdentity(_), 2) => says(machine.records.get("fencing.bmcs").cloned().unwrap_or_default()),
-        // These BMCs name no machine; those of the simulated pair do.
+        // These BMCs report no machine identity, unlike the BMCs of the full simulator.
         (Action::FencingIdentity(_), 3..) => fails(1, "Invalid command"),
         // No SBD: the methods of these answers have none.
         (Action::FencingCut(_) | Action::FencingShot(_) | Action::FencingProof(_), 6) => says("end\n"),
@@ -220,7 +220,7 @@ pub fn answer(world: &World, at: At, action: &Action, index: usize, cmd: &Cmd) -
     }
 }
 
-/// What is read in the same way for whatever it is.
+/// Replies to the generic queries that don't depend on the action.
 pub fn other(world: &World, at: At, cmd: &Cmd) -> Output {
     let machine = &world.machines[at];
     let words: Vec<&str> = cmd.argv.iter().map(String::as_str).collect();
@@ -281,7 +281,7 @@ fn shared<'a>(world: &'a World, at: At, path: &str) -> Option<&'a Entry> {
     world.machines[at].mounted.then(|| world.shared.get(path)).flatten()
 }
 
-/// The backing device.
+/// The probe output for the backing device.
 pub fn probe(world: &World, at: At) -> String {
     let machine = &world.machines[at];
     let mut text = DEVICE.to_owned();
@@ -302,7 +302,7 @@ pub fn probe(world: &World, at: At) -> String {
     text
 }
 
-/// The DRBD device.
+/// The probe output for the DRBD device.
 pub fn probe_drbd(world: &World, at: At) -> String {
     let machine = &world.machines[at];
     if !machine.up {
@@ -322,7 +322,7 @@ pub fn probe_drbd(world: &World, at: At) -> String {
     text
 }
 
-/// As `drbd::look` gives it.
+/// DRBD's state, in the format that `drbd::look` returns.
 fn drbd(world: &World, at: At) -> String {
     let mut text = world.proc_drbd(at);
     if !text.is_empty() && !text.contains("ds:UpToDate/UpToDate") {
