@@ -7,10 +7,6 @@ use hapair::node::{At, Cmd};
 
 const NAME: &str = "extra";
 
-/// Runs the proof.
-///
-/// # Errors
-/// When a command fails, or its result isn't what it should be.
 pub(super) fn prove(stage: &Stage<'_>) -> Result<()> {
     let hapair = stage.hapair;
     let answers = || std::fs::read_to_string(&hapair.answers).context("reading the answers again");

@@ -1,5 +1,5 @@
-//! Existing guests become VMs while the pair is in use: a disk image in another format on a node, one on the machine where hapair runs, and a
-//! guest with its own configuration and two disks.
+//! Imports existing guests while the pair is in use: a disk image in another format on a node, an image on the machine
+//! where hapair runs, and a guest with its own configuration and two disks.
 
 use anyhow::{Context as _, Result, bail};
 
@@ -13,10 +13,11 @@ use hapair::plan::variables::vm_disk;
 const NAME: &str = "imported";
 const MIB: usize = 24;
 
-/// `$1` an image in qcow2, made of standard input.
+/// Converts standard input to the qcow2 image `$1`.
 const MAKE: &str =
     "set -e; cat >/root/guest.raw; qemu-img convert -f raw -O qcow2 /root/guest.raw \"$1\"; rm /root/guest.raw";
-/// `$1` the VM, `$2` its disk if that is a file, `$3` blocks. The stand-in for the VM writes to the first block only.
+/// Prints the checksum of a VM's disk without its first block, the only block that the stand-in VM writes to. `$1` is
+/// the VM, `$2` its disk if the disk is a file, and `$3` the number of blocks.
 const SUM: &str = r#"
 disk=${2:-$(drbdadm sh-dev "vm-$1")}
 dd if="$disk" bs=4096 skip=1 count="$3" 2>/dev/null | sha256sum
@@ -61,7 +62,8 @@ pub(super) fn prove(stage: &Stage<'_>) -> Result<()> {
     proof::report("existing guests became VMs", &seen)
 }
 
-/// A guest comes with its own configuration and two disks. Both are rolled back to a snapshot, and deleted with it.
+/// Imports a guest with its own configuration and two disks. Both disks are rolled back to a snapshot, and deleted with
+/// the VM.
 fn prove_configuration(stage: &Stage<'_>, hapair: &Program, first: &str, image: &[u8]) -> Result<String> {
     const CONFIGURATION: &str = r#"
 set -e
@@ -74,7 +76,7 @@ disk = [ '$1,qcow2,xvda2,w', '/root/second.raw,raw,xvdb,w' ]
 uuid = "c0ffee00-0000-4000-8000-000000000001"
 END
 "#;
-    /// `$1` the VM, `$2` its second disk if that is a file.
+    /// `$1` is the VM, and `$2` its second disk if the disk is a file.
     const SECOND: &str = r#"
 disk=${2:-$(drbdadm sh-dev "vm-$1/1")}
 head -c 8M "$disk" | sha256sum

@@ -18,10 +18,10 @@ mod undone;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
-/// One at a time: each needs the memory of two machines.
+/// Runs the tests one at a time, because each needs the memory of two machines.
 static MACHINES: Mutex<()> = Mutex::new(());
 
-/// What is seen of the disks of the VMs, in this order.
+/// The expected output about the VMs' disks, in this order.
 const A_MIRROR_FOR_EACH_VM: [&str; 2] = [
     "proof: the mirror of each VM is UpToDate on both nodes, and Primary on one",
     "proof: `drbdadm verify` finds no difference between the two copies of any VM's disk",
@@ -30,7 +30,7 @@ const ONE_MIRROR_FOR_ALL: [&str; 2] = [
     "proof: both nodes are Primary and UpToDate",
     "proof: /drbd0 is mounted on both, and what one writes the other reads",
 ];
-/// And of the pair.
+/// The expected output about the pair, in this order.
 const A_PAIR: [&str; 3] = [
     "proof: the cluster is online, with quorum and with fencing",
     "proof: each node was really switched off by the other one, and came back as it was",
@@ -52,8 +52,8 @@ const MOVED_LIVE: &str = "proof: the guest kept running through two moves, and h
 const EVERYDAY: &str = "proof: a bridge, a new VM, its backup and restore, and the reboot of its node";
 const NO_SECRET: &str = "proof: no secret was seen in a list of processes";
 
-/// Two kills on the way: each costs a look at what is there, and no wait for a machine. The proof `undo` has all of them.
-/// Then the pair is used as its owner would use it.
+/// Kills the installer twice, at points where resuming costs only a query and no wait for a machine. The proof `undo`
+/// covers all kill points. Afterwards the pair is used as its owner would use it.
 #[test]
 #[ignore = "needs two machines: make prove NAME=install-everyday"]
 fn two_fresh_machines_become_a_pair_though_the_installer_is_killed() {
@@ -91,7 +91,7 @@ fn driver(options: &[&str]) -> Command {
     command
 }
 
-/// The lab client runs the rehearsal, which has to keep its machines, and then a scenario on them.
+/// Runs the rehearsal, which must keep its machines, through the lab client, and then a scenario on those machines.
 fn followed_by(rehearsal: &Command, scenario: &str) -> Command {
     let mut command = Command::new("tests/lab/run");
     command.args(["--command", &format!("tests/scenarios/{scenario}")]).stdin(Stdio::null());
@@ -102,7 +102,7 @@ fn followed_by(rehearsal: &Command, scenario: &str) -> Command {
 
 fn rehearse(mut command: Command, proofs: &[&str]) {
     let _alone = MACHINES.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
-    // Its progress goes to this test's own stderr: a run of minutes should show where it is.
+    // Pass the progress through to this test's stderr, because a run takes minutes.
     let output = command.stderr(Stdio::inherit()).output().unwrap();
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     assert!(output.status.success(), "{}\n{said}", output.status);
@@ -111,7 +111,7 @@ fn rehearse(mut command: Command, proofs: &[&str]) {
         let Some(place) = rest.find(proof) else { panic!("not seen (in this order): {proof}\n{said}") };
         rest = &rest[place..];
     }
-    // The figures of this run belong into the log.
+    // Copy the figures of this run to the log.
     let mut log = std::io::stderr();
     std::io::Write::write_all(&mut log, said.as_bytes()).unwrap();
 }

@@ -22,7 +22,7 @@ use crate::faults::{self, Fault};
 use crate::process_lists::ProcessLists;
 use crate::{by_hand, disks, drilled, finished, guests, imported, mixed_up, on_node, step_ranges, undone};
 
-/// The variable with the options, one on each line: the test harness takes the command line for itself.
+/// The variable that contains the options, one per line, because the test harness consumes the command line.
 pub(crate) const OPTIONS: &str = "REHEARSAL_OPTIONS";
 
 /// `hapair rehearse`, with faults and further proofs
@@ -43,7 +43,7 @@ struct Matrix {
     /// Inject faults during the install, and resume it each time
     #[arg(long, value_enum, value_name = "FAULT", conflicts_with = "load")]
     fault: Option<Fault>,
-    /// Inject them in these steps only; FIRST..END stops before END, and either may be left out
+    /// Inject faults in these steps only; FIRST..END stops before END, and either may be left out
     #[arg(long, requires = "fault", value_name = "ID", num_args = 1.., value_delimiter = ',')]
     fault_in: Vec<String>,
     /// Cut the power of both machines while dpkg works, once in each of these steps
@@ -75,7 +75,7 @@ struct Matrix {
     places: GlobalOptions,
 }
 
-/// The built hapair, or a copy of it beside which a build may go on.
+/// The hapair under test: the built binary, or `$PROGRAM`, a copy that a concurrent build can't replace.
 pub(crate) fn program() -> PathBuf {
     std::env::var_os("PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_hapair").into()).into()
 }
@@ -87,7 +87,7 @@ fn driver() -> Result<()> {
     let catalog = Catalog::load(matrix.places.steps_dir.as_deref())?;
     matrix.fault_in = step_ranges::expand(&catalog, &matrix.fault_in)?;
     matrix.cut_dpkg_in = step_ranges::expand(&catalog, &matrix.cut_dpkg_in)?;
-    // The images of `--in-use` hold test patterns and no system.
+    // The images of `--in-use` contain test patterns, not an operating system.
     let lab = matrix.in_use.then_some(LabProfile::StandIn).or(matrix.places.lab);
     let code = lab::run(&matrix.lab, GlobalOptions { lab, ..matrix.places.clone() }, &matrix).unwrap_or_else(|error| {
         say(&format!("{error:#}"));

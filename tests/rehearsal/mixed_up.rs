@@ -8,10 +8,8 @@ use hapair::command::print;
 use hapair::exit;
 use hapair::lab::proof::{self, Stage};
 
-/// Runs an install with such answers: the fencing proof has to stop it with a clear message.
-///
-/// # Errors
-/// When it doesn't, or the machines have no BMCs.
+/// Runs an install with swapped BMCs, which the fencing test has to stop with a clear message. Fails if the machines
+/// have no BMCs.
 pub(super) fn prove(stage: &mut Stage<'_>) -> Result<()> {
     let mut answers = stage.setup.answers.clone();
     let FencingMethod::Ipmi { nodes } = &mut answers.fencing.method else {
@@ -26,7 +24,8 @@ pub(super) fn prove(stage: &mut Stage<'_>) -> Result<()> {
         }
         other => bail!("the swapped BMCs were not detected: exit code {}, {other:?}", ran.code),
     }
-    // The node that is left still wants to fence its peer, and resets itself instead. That ends once both find each other after a boot.
+    // The surviving node still wants to fence its peer, and resets itself instead. That stops once the nodes find each
+    // other after a boot.
     stage.reconnect()?;
     let names = stage.setup.names();
     proof::until(stage, proof::RETURN, "both nodes to find each other again", |view| view.missing_membership(&names))

@@ -16,22 +16,23 @@ use hapair::run::event::Event;
 use hapair::run::journal::{Journal, Line};
 use hapair::run::setup::GlobalOptions;
 
-/// Folder for its files on that machine.
+/// The folder for hapair's files on the first machine.
 const FOLDER: &str = "/root/pair";
 /// hapair's state folder below [`FOLDER`].
 const STATE: &str = "state";
-/// Path of the program on that machine.
+/// The path of hapair on the first machine.
 const PROGRAM: &str = "/usr/local/sbin/hapair";
 /// How long the whole install may take on emulated machines.
 const LIMIT: Duration = Duration::from_secs(7200);
-/// How long hapair may be absent there: after a boot, SSH answers before the unit starts.
+/// How long the machine may be up without a hapair process. After a boot, SSH responds before the unit starts.
 const IDLE: Duration = Duration::from_secs(600);
 /// How long a resumed run is left alone before systemd reloads all units: longer than a start may take.
 const REREAD: Duration = Duration::from_secs(100);
 /// Pause between two queries: each one starts a process on a slow machine.
 const EVERY: Duration = Duration::from_secs(10);
 
-/// Writes standard input to a file there, private until its mode is set, and syncs it: the machine will soon lose power.
+/// Writes standard input to a file on the machine, private until its mode is set. Syncs the file, because the machine
+/// will soon lose power.
 const WRITE_FILE: &str = r#"set -eu
 mkdir -p "${1%/*}"
 umask 077
@@ -43,13 +44,13 @@ sync"#;
 const START: &str = r#"systemd-run --quiet --unit=hapair-rehearsed --setenv=HOME=/root --working-directory="$1" \
     sh -c "exec $2 >>log 2>&1""#;
 
-/// Runs the whole install from there, as a user would who has nothing but the two nodes.
+/// Runs the whole install on the first machine, like a user who has nothing but the two nodes.
 ///
 /// # Errors
-/// When it doesn't finish, or never had to resume after a reboot.
+/// When the install doesn't finish, or never had to resume after a reboot.
 pub(super) fn install(stage: &Stage<'_>) -> Result<()> {
     let answers = &stage.setup.answers;
-    // Belongs to this rehearsal, and is removed with it.
+    // This folder is removed together with the rehearsal.
     let scratch = stage.setup.state.join("on-node");
     std::fs::create_dir_all(&scratch).with_context(|| format!("creating {}", scratch.display()))?;
     let line = copy_files(stage, &scratch)?;
@@ -65,7 +66,7 @@ pub(super) fn install(stage: &Stage<'_>) -> Result<()> {
     ))
 }
 
-/// Copies over what a user would have there: the program, a key and the answers. Returns the command line of the install.
+/// Copies the program, a key and the answers to the first machine. Returns the command line of the install.
 fn copy_files(stage: &Stage<'_>, scratch: &Path) -> Result<String> {
     let Stage { setup, pair, .. } = stage;
     let put = |path: &str, mode: &str, bytes: &[u8]| {
@@ -115,7 +116,7 @@ fn until_done(stage: &Stage<'_>, scratch: &Path) -> Result<usize> {
         let missing = match node.exec(&Cmd::read_sh(READ_JOURNAL, [journal.as_str()])) {
             Ok(output) if output.ok() => {
                 write_private(&scratch.join("journal.jsonl"), &output.text())?;
-                // Shown, because the file is removed with the machines.
+                // Include the journal in the error, because the file is removed with the machines.
                 let lines = Journal::read(scratch, &setup.answers.cluster).with_context(|| {
                     format!("the journal ends with:\n{}\n", command::last_lines(&output.text(), 60))
                 })?;
@@ -143,7 +144,7 @@ fn until_done(stage: &Stage<'_>, scratch: &Path) -> Result<usize> {
                 progress(&lines)
             }
             Ok(output) => format!("no journal yet: {}", output.errors().trim()),
-            // It is booting.
+            // The machine is booting.
             Err(lost) => {
                 seen_at_work = Instant::now();
                 node.transport.reset();

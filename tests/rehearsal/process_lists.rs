@@ -22,14 +22,13 @@ const ROUND: u64 = 8;
 /// Pause when a node doesn't answer because it is booting.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The only program that gets a secret as an argument: DRBD's own drbdadm passes it the shared secret, and there is no
-/// other way to do so (drbdsetup(8), `--shared-secret`). For the DRBD 8.4 module it starts itself again as
-/// `drbdsetup-84`.
+/// The only program that gets a secret as an argument: DRBD's own drbdadm passes the shared secret to drbdsetup, and
+/// there is no other way to do so (drbdsetup(8), `--shared-secret`). For the DRBD 8.4 module, drbdsetup re-executes
+/// itself as `drbdsetup-84`.
 const DRBDSETUP: [&str; 2] = ["drbdsetup", "drbdsetup-84"];
 
-/// fence_ipmilan calls this program with the BMC's password among its arguments. hapair has no control over that, and
-/// fence_ipmilan has no other way: `hapair check` warns about it. If anything else calls it, such as external/ipmi, no
-/// password may show up.
+/// fence_ipmilan calls this program with the BMC's password among its arguments. hapair can't prevent that, so `hapair
+/// check` warns about it. If any other program, such as external/ipmi, calls ipmitool, no password may show up.
 const IPMITOOL: &str = "ipmitool";
 
 /// What the scans of a node have found.
@@ -44,12 +43,13 @@ struct Sightings {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Program {
     name: String,
-    /// Name of the process that started it, as the kernel stores it; empty if that process was already gone.
+    /// The name of the parent process, as the kernel stores it; empty if the parent had already exited.
     parent: String,
 }
 
 impl Program {
-    /// Whether it is ipmitool, called by `agent`. The kernel stores only 15 characters of a name (proc(5), `comm`).
+    /// Whether the process is ipmitool, called by `agent`. The kernel stores only 15 characters of a name (proc(5),
+    /// `comm`).
     fn is_agents(&self, agent: Option<&str>) -> bool {
         self.name == IPMITOOL && agent.is_some_and(|agent| agent.starts_with(&self.parent))
     }
@@ -83,11 +83,8 @@ pub(super) struct ProcessLists {
 
 impl ProcessLists {
     /// Starts scanning.
-    ///
-    /// # Errors
-    /// When the nodes can't be connected to.
     pub(super) fn watch(setup: &Setup, bmcs: &[Bmc; 2]) -> Result<Self> {
-        // A separate connection: the installer's is cut on purpose, and this one is used for nothing but scans.
+        // Use a separate connection, because the installer's connection is cut on purpose.
         let pair = setup.connect(false)?;
         let ended = Arc::new(AtomicBool::new(false));
         let seen = [Arc::default(), Arc::default()];
@@ -160,7 +157,7 @@ impl ProcessLists {
     fn end(&mut self) {
         self.ended.store(true, Ordering::Relaxed);
         for thread in self.threads.drain(..) {
-            // It can't panic, and there is nobody to tell.
+            // The thread can't panic, and there would be nobody to report a panic to.
             let _ = thread.join();
         }
     }
@@ -172,7 +169,7 @@ impl Drop for ProcessLists {
     }
 }
 
-/// The texts that must not show up; of a long key only the beginning.
+/// The texts that must not show up. Long keys are truncated to their beginning.
 fn wanted(passwords: &[String; 2], made: Option<&Secrets>) -> Vec<String> {
     let made =
         made.iter().flat_map(|made| [&made.drbd_shared_secret, &made.corosync_authkey_base64, &made.heartbeat_key]);

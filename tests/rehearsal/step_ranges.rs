@@ -4,8 +4,8 @@ use anyhow::{Result, ensure};
 use hapair::command::step;
 use hapair::plan::step::Catalog;
 
-/// The ids that `words` stand for. Each is an id, or a range `FIRST..END` that stops before `END`; either side may be
-/// left out. Ranges that meet leave no step out, wherever one is added later.
+/// The step ids that `words` stand for. Each word is an id, or a range `FIRST..END` that stops before `END`; either
+/// side may be left out. Adjacent ranges therefore cover every step, including steps that are added later.
 pub(crate) fn expand(catalog: &Catalog, words: &[String]) -> Result<Vec<String>> {
     let position = |id: &str, if_left_out: usize| -> Result<usize> {
         if id.is_empty() {

@@ -9,7 +9,8 @@ use hapair::node::{At, Cmd};
 
 use crate::faults::{self, Fault};
 
-/// Undoes everything and installs again: the data must still be there. `killed`: `undo` is killed in each of its steps.
+/// Undoes everything and installs again; the data must survive. If `killed` is set, `undo` is killed in each of its
+/// steps.
 pub(super) fn prove(stage: &mut Stage<'_>, guest: &mut GuestProof, killed: bool) -> Result<()> {
     let storage = &stage.setup.answers.storage;
     let file = (storage.layout == Layout::Ocfs2).then(|| format!("{}/.kept-by-undo", storage.mount));

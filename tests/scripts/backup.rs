@@ -1,5 +1,6 @@
-//! The nodes' backup program, with the real restic and real servers, and a folder in place of the node. Its disks are files, as with OCFS2:
-//! the thin pool needs a kernel of its own, which the scenarios have. The variable RESTIC names another release of restic.
+//! Tests the nodes' backup program with the real restic and real servers, and a folder in place of the node. The disks
+//! are files, as with OCFS2; the thin pool needs its own kernel, and is covered by the scenarios. Set RESTIC to test
+//! another release of restic.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 mod limits;

@@ -1,4 +1,4 @@
-//! The page's certificate, as users' files bring it. The real nginx judges what is taken.
+//! User-supplied certificates for the web interface. Accepted certificates are checked with the real nginx.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -23,7 +23,7 @@ const NGINX: &str = "pid nginx.pid; error_log stderr; events {} http { access_lo
 struct Node(tempfile::TempDir);
 
 impl Node {
-    /// With the certificate that hapair makes.
+    /// A node with hapair's own generated certificate.
     fn new() -> Self {
         let node = Self(tempfile::tempdir().unwrap());
         let values = serde_json::json!({ "node": { "name": "node1" } });
@@ -40,7 +40,7 @@ impl Node {
         output.status.success().then_some(()).ok_or_else(|| String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
-    /// `change` starts from a good `certificate` and `key`.
+    /// Installs a certificate, after running the script `change` on a valid `certificate` and `key`.
     fn certify(&self, change: &str) -> Result<(), String> {
         self.run(&format!("{AUTHORITY}{change}")).unwrap();
         self.run("sh ./setup certify certificate key")

@@ -1,9 +1,10 @@
-//! The node's side of `vm console`, against a `virsh` that plays a domain which starts, ends or is started again.
+//! The node's side of `vm console`, against a mock `virsh` whose domain starts, stops or restarts.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use crate::executable;
 
-/// Each call takes the next line of the file of its command. The console fails while the domain is starting.
+/// Each call consumes the next line of the file named after its subcommand. The console fails while the domain is
+/// starting.
 const VIRSH: &str = r#"#!/bin/sh
 cd "${0%/*}" || exit
 [ "$4" != console ] || ! grep -q 'starting up' domstate || exit 1

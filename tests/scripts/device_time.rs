@@ -1,4 +1,4 @@
-//! The time of a fencing device, as it is read from the fencer's journal.
+//! Reads how long a fencing device took from the fencer's journal.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::process::Command;

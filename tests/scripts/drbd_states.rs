@@ -7,18 +7,19 @@ use hapair::pair::drbd::{self, Connection, VOLUMES};
 use hapair::plan::template::Templates;
 use serde_json::json;
 
-/// The states, and the answers to three questions that are not the same:
+/// The connection states, each with the answers to three distinct questions:
 ///
-/// 1. Is the peer there? `status` reports a broken link if not, and `recover alone` refuses if so.
-/// 2. Do writes reach it? The agent aborts a migration if not.
-/// 3. Does it know whether its copy is old? Only then does the handler lift its ban, hapair begin a move, and a recovery go on.
+/// 1. Is the peer reachable? If not, `status` reports a broken link; if so, `recover alone` refuses.
+/// 2. Do writes reach the peer? If not, the agent aborts a migration.
+/// 3. Does the peer know whether its copy is outdated? Lifting the ban, migrating and recovering all require that.
 const STATES: [(&str, [bool; 3]); 5] = [
     ("Unknown Unconfigured StandAlone Disconnecting Unconnected WFConnection WFReportParams", [false; 3]),
     ("Timeout BrokenPipe NetworkFailure ProtocolError TearDown", [false; 3]),
-    // The link is up, but the copies drift apart. That takes `on-congestion`, which hapair does not set, or DRBD 8.0.
+    // The link is up, but the copies diverge. These states require `on-congestion`, which hapair does not set, or DRBD
+    // 8.0.
     ("Ahead Behind SkippedSyncS SkippedSyncT", [true, false, false]),
-    // The handshake before a resync. It is no reason to abort a migration. But the peer may not have marked its copy as old yet, and if
-    // the link broke again now, only the ban would keep the VM off it.
+    // The handshake before a resync is no reason to abort a migration. But the peer may not have marked its copy as
+    // outdated yet, and if the link broke again, only the ban would keep the VM off the peer.
     ("StartingSyncS StartingSyncT WFBitMapS WFBitMapT WFSyncUUID", [true, true, false]),
     ("Connected SyncSource SyncTarget PausedSyncS PausedSyncT VerifyS VerifyT", [true; 3]),
 ];

@@ -1,5 +1,5 @@
-//! The scripts of a drill: the one that cuts links, with stand-ins for the programs that would; those that kill a VM, on
-//! processes that look like one.
+//! Tests the drill's scripts. The script that cuts links runs against mock programs, and the scripts that kill a VM run
+//! against processes that look like a VM.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
@@ -13,7 +13,7 @@ const LINK: &str = include_str!("../../src/drill/link.sh");
 const KILL_STAND_IN: &str = include_str!("../../src/drill/kill_stand_in.sh");
 const KILL_QEMU: &str = include_str!("../../src/drill/kill_qemu.sh");
 
-/// Each notes what it was asked; bmc1 has two addresses, bmc6 one that leads nowhere, and there is no bmc2.
+/// Mock programs that log their calls. bmc1 has two addresses, bmc6 has an unroutable address, and bmc2 does not exist.
 const PROGRAMS: [(&str, &str); 5] = [
     ("tc", "echo \"tc $*\" >>\"$D/done\""),
     ("systemctl", ":"),
@@ -116,10 +116,10 @@ fn only_the_ports_that_are_named_are_cut() {
 fn only_the_vm_s_own_process_is_killed() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("vm01.pid");
-    // As QEMU's command line has it, and as the stand-in calls itself.
+    // Imitate QEMU's command line, and the stand-in's process name.
     let qemu = ["sh", "-c", "read line", "-name", "guest=vm01,debug-threads=on"];
     let stand_in = ["perl", "-e", "$0 = 'StandIn'; <STDIN>"];
-    // libvirt ends the file without a new line.
+    // libvirt writes the file without a trailing newline.
     for (script, own, other, end) in
         [(KILL_QEMU, &qemu[..], &stand_in[..], ""), (KILL_STAND_IN, &stand_in, &qemu, "\n")]
     {
@@ -144,7 +144,7 @@ fn only_the_vm_s_own_process_is_killed() {
     }
 }
 
-/// What it does is done on a machine that is thrown away; a slip in its words would show there only.
+/// The script only runs on throw-away machines, so without this check a syntax error would only show there.
 #[test]
 fn the_ambush_is_perl() {
     let script = include_str!("../../src/drill/ambush.pl");

@@ -5,8 +5,8 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// Writes one, by a process of its own: what this process has open for writing is open for a moment in whatever another test
-/// starts just then too, and the system runs no such file (execve(2), ETXTBSY).
+/// Writes an executable in a separate process. A file that this process has open for writing is briefly inherited by
+/// any child that another test starts, and the kernel refuses to execute such a file (execve(2), ETXTBSY).
 pub(crate) fn write(path: &Path, text: &str) {
     let mut install = Command::new("install");
     let mut install = install.args(["-m", "755", "/dev/stdin"]).arg(path).stdin(Stdio::piped()).spawn().unwrap();

@@ -1,5 +1,6 @@
-//! What DRBD calls when it has lost its peer, with DRBD's own handler behind it: it has to understand the CIB of both generations of
-//! Pacemaker. Until 2.1.6 that holds words for what a node is, from 2.1.7 on times.
+//! Tests the script that DRBD calls when it has lost its peer, together with DRBD's own handler. The script must
+//! understand the CIB of both Pacemaker generations: node state is stored as words up to 2.1.6, and as timestamps from
+//! 2.1.7 on.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -12,16 +13,16 @@ use crate::executable;
 
 const HANDLER: &str = "/usr/lib/drbd/crm-fence-peer.sh";
 
-/// drbd(8): what DRBD makes of the handler's exit code.
+/// The handler's exit codes, as DRBD interprets them (drbd(8)).
 const PEER_OUTDATED: i32 = 4;
 const PEER_UNREACHABLE: i32 = 5;
 const PEER_FENCED: i32 = 7;
 
-/// `in_ccm` and `crmd` of a node that is there, and of one that is not.
+/// The values of `in_ccm` and `crmd` for an online node and for an offline node.
 const WORDS: [[&str; 2]; 2] = [["true", "online"], ["false", "offline"]];
 const TIMES: [[&str; 2]; 2] = [["1766092000", "1766092003"], ["0", "0"]];
 
-/// The exit code, and whether it has forbidden the peer to become Primary.
+/// Runs the handler. Returns its exit code, and whether it has forbidden the peer to become Primary.
 fn handled(generation: [[&str; 2]; 2], is_there: bool, expected: &str) -> (Option<i32>, bool) {
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);

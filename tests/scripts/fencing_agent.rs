@@ -1,5 +1,5 @@
-//! The looks of the step stonith that are scripts, run as they stand there: an agent's parameters against its own metadata,
-//! the times in the header of an SBD disk.
+//! Runs the check scripts of the step `stonith` unmodified. They check an agent's parameters against its metadata, and
+//! the timeouts in the header of an SBD disk.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use hapair::node::local::Local;
@@ -9,20 +9,20 @@ use hapair::plan::step::Catalog;
 
 use crate::executable;
 
-/// What Pacemaker prints of an agent, as far as it matters; an agent of another name is none.
+/// A mock that prints the relevant part of one agent's metadata, and fails for any other agent.
 const STONITH_ADMIN: &str = "#!/bin/sh
 [ \"$*\" = '--metadata --agent fence_apc_snmp' ] || exit 1
 echo '<resource-agent><parameters><parameter name=\"ip\" unique=\"0\"/><parameter name=\"plug\" unique=\"0\"/></parameters></resource-agent>'
 ";
 
-/// The scripts of the step that hold these words.
+/// The step's scripts that contain these words.
 fn looks(words: &str) -> Vec<String> {
     let catalog = Catalog::load(None).unwrap();
     let actions = catalog.step("stonith").unwrap().actions.iter().map(|entry| entry.action().unwrap());
     let scripts = actions.filter_map(|action| match action {
         Action::Command(command) if command.run.join(" ").contains(words) => {
             assert_eq!(command.run, command.unless, "it orders nothing that its look does not");
-            // As the plan renders it.
+            // Substitute the variable as the plan would.
             Some(command.run[2].replace("{{ fencing.softdog }}", hapair::pair::fencing::sbd::SOFTDOG))
         }
         _ => None,
@@ -49,7 +49,7 @@ fn a_parameter_that_the_agent_does_not_have_is_named_and_so_is_an_agent_that_the
     assert!(unknown.errors().starts_with("fence_apc_snmp has no parameter colour"), "{}", unknown.errors());
     let none = on(here, "fence_apc_snmp:ip fence_apc:ip ");
     assert!(none.code == 1 && none.errors().starts_with("there is no fence agent fence_apc here"), "{}", none.errors());
-    // Before Pacemaker is installed nothing can be told.
+    // Before Pacemaker is installed, the check can't run.
     assert_eq!(on("/nonexistent", "fence_apc:ip ").code, 127);
 }
 
@@ -67,7 +67,7 @@ fn an_sbd_disk_whose_times_can_not_work_is_named() {
         Local::new().exec(&Cmd::read(words.into_iter().chain(more))).unwrap()
     };
     let at = |header: &str, watchdog: &str, backing: &str| run(header, watchdog, backing, script);
-    // Any character device will do: which watchdog it is can't be seen in a test.
+    // Any character device will do, since a test can't tell which watchdog a device is.
     let on = |header: &str| at(header, "/dev/null", "/dev/sda3");
     let times = |watchdog: u32, wait: u32| {
         format!(
@@ -88,7 +88,7 @@ fn an_sbd_disk_whose_times_can_not_work_is_named() {
     assert!(none.code == 1 && none.errors().starts_with("there is no watchdog /dev/no-watchdog"), "{}", none.errors());
     let same = at(&times(5, 10), "/dev/null", "/dev/sdz");
     assert!(same.code == 1 && same.errors().starts_with("/dev/sdz is the disk of DRBD"), "{}", same.errors());
-    // The kernel's own timer, under whatever name; `/dev/null` stands for the device.
+    // The kernel's software watchdog is recognised under any device name; `/dev/null` stands for the device.
     std::fs::create_dir(folder.path().join("null")).unwrap();
     std::fs::write(folder.path().join("null/identity"), "Software Watchdog\n").unwrap();
     let softdog = run(&times(5, 10), "/dev/null", "/dev/sda3", &script.replace("/sys/class/watchdog", here));

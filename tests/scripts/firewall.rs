@@ -1,4 +1,4 @@
-//! The nodes' nftables table, in a network namespace of its own. The kernel of User-Mode Linux can't load it.
+//! Tests the nodes' nftables table in a network namespace, because the User-Mode Linux kernel can't load the table.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::path::Path;
@@ -8,7 +8,8 @@ use hapair::node::At;
 use hapair::plan::secrets::Secrets as Keys;
 use hapair::run::setup::{GlobalOptions, Setup};
 
-/// `$1` the table, `$2` the node's address, `$3` the peer's; then what to try, as FROM:PROTOCOL:PORT. A closed port that refuses was reached.
+/// `$1` is the table, `$2` the node's address and `$3` the peer's. The remaining arguments are connection attempts, as
+/// FROM:PROTOCOL:PORT. A refused connection counts as having reached the node.
 const TRY: &str = r#"set -e
 PATH=$PATH:/usr/sbin:/sbin table=$1 own=$2 peer=$3
 shift 3
@@ -41,7 +42,7 @@ for it; do
 done
 wait"#;
 
-/// Those of these attempts that reach the first node of that pair.
+/// The attempts that reach the first node of the pair in the answers file `name`.
 fn reaching(name: &str, attempts: &[&str]) -> Vec<String> {
     let state = tempfile::tempdir().unwrap();
     let places = GlobalOptions { state_dir: Some(state.path().to_owned()), ..GlobalOptions::default() };

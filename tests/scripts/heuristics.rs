@@ -6,7 +6,8 @@ use std::fs;
 use hapair::plan::template::Templates;
 use serde_json::json;
 
-/// Whether it succeeds after the link is lost. Each letter is a mirror that is Primary `h`ere, `t`here or `n`owhere.
+/// Whether the script succeeds after the link is lost. Each letter is a mirror that is Primary `h`ere, `t`here or
+/// `n`owhere.
 fn passes(mirrors: &str, standby: Option<u8>) -> bool {
     let folder = tempfile::tempdir().unwrap();
     let values = json!({ "node": { "id": 1 }, "peer": { "id": 2 }, "drbd": { "volumes": 1000 } });

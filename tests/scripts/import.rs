@@ -92,7 +92,7 @@ fn a_refused_shutdown_is_reported_with_its_reason_and_releases_the_guest() {
 #[test]
 fn a_guest_whose_agent_does_not_run_gets_the_power_button_and_discard_releases_it() {
     let machines = Machines::proxmox(&["local"], "agent: enabled=1,fstrim_cloned_disks=1\n");
-    // This guest has no system that would react to the button.
+    // This guest has no operating system to react to the power button.
     let error = machines.job("CutOver", 1).unwrap_err();
     assert!(error.contains("qm unlock 100") && !machines.has("/srv/was-asked"), "{error}");
     assert!(machines.is_disabled());
@@ -173,7 +173,7 @@ fn a_tpm_arrives_with_the_state_that_it_had_at_the_shutdown() {
     }
 }
 
-/// With guests that are off, each with the name of its files and the name that ESXi shows.
+/// A mock ESXi host with stopped guests, each given as its file name and its display name.
 fn esxi(guests: &[(&str, &str)]) -> Machines {
     let (machines, mut list) = (Machines::new(), "Vmid Name File Guest OS Version Annotation\n".to_owned());
     for (number, (file, name)) in guests.iter().enumerate() {
@@ -224,7 +224,7 @@ fn the_advice_after_a_refused_login_opens_esxi_and_linux() {
 #[test]
 fn a_host_can_not_fill_the_memory_of_the_node() {
     let machines = Machines::new();
-    // The stand-in is a descendant of the listing, and so has its limits.
+    // The stand-in is a child of the listing process, and so inherits its resource limits.
     machines
         .write("/old/qm", "#!/bin/sh\n{ yes noise | head -c 9M; grep 'data size' /proc/self/limits; } >&2; exit 1\n");
     machines.sh("chmod +x /old/qm");

@@ -1,11 +1,12 @@
-//! The hook by which a guest starts on a node whose disk is full, on a real file system.
+//! Tests, on a real file system, the hook that lets a guest start on a node whose disk is full.
 #![allow(clippy::unwrap_used)]
 
 use hapair::node::Cmd;
 use hapair::plan::template::Templates;
 use serde_json::json;
 
-/// What this script prints, on a node with so much in /var/lib. `guest` writes what libvirt does, and says whether that has worked.
+/// Runs a script on a node whose /var/lib has this size, and returns the output. The shell function `guest` writes as
+/// much as libvirt does, and prints whether that worked.
 fn on_node(size: &str, script: &str) -> String {
     const FUNCTIONS: &str = r#"text=$1
         hook() { sh -c "$text" hook web "$1" begin - || echo refused; }

@@ -57,7 +57,7 @@ fn the_scripts_for_the_nodes_pass_shellcheck() {
     }
 }
 
-/// Without `-I` it imports from the current folder, where any user may have written.
+/// Without `-I`, Python imports from the current folder, which any user may have written to.
 #[test]
 fn python_is_always_isolated() {
     let found = duct::cmd!("grep", "-rnE", "python3 +-[^I]", "src", "steps", "templates").unchecked().read().unwrap();

@@ -1,4 +1,4 @@
-//! The scripts that a node gets, run as they stand, with folders and stand-ins of the test for what a node has.
+//! Runs the nodes' scripts unmodified, with test folders and mock programs in place of a real node.
 #![allow(missing_docs)]
 
 mod backup;

@@ -1,9 +1,9 @@
-//! The models of `tests/model`, checked by Spin: each holds, and each of its rules is needed.
+//! Checks the models of `tests/model` with Spin: each model's properties hold, and each of its rules is necessary.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::process::Command;
 
-/// What the exhaustive search says about a model without one of its rules.
+/// The output of Spin's exhaustive search on a model with one rule left out.
 fn search(model: &str, left_out: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     std::fs::copy(format!("tests/model/{model}.pml"), folder.path().join("model.pml")).unwrap();

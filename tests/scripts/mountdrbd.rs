@@ -1,4 +1,5 @@
-//! `start: script`: the script that mounts at boot, and what DRBD asks when it has lost its peer. The programs it calls are toys.
+//! Tests `start: script`: the script that mounts at boot, and that DRBD calls when it has lost its peer. The programs
+//! that the script calls are mocks.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::{executable, namespace};
 
-/// Time goes on with each `sleep` of the script: what is to happen then is in `at-N`.
+/// Each `sleep` advances the time by one second. The file `at-N` contains what happens at second N.
 const SLEEP: &str = "#!/bin/sh
 cd \"$TOYS\"
 echo >> seconds
@@ -21,8 +22,8 @@ now=$(wc -l < seconds)
 [ \"$now\" -lt 90 ] || { echo 'it waits without an end' >> log; kill $PPID; }
 [ ! -e \"at-$now\" ] || . \"./at-$now\"
 ";
-/// `cstate`, `dstate`, `role` are files. Without its peer DRBD refuses a promotion, unless fencing is off.
-/// It also refuses one while `crossed` is there, as it does while the peer asks for its own.
+/// A mock that reads `cstate`, `dstate` and `role` from files. Without the peer it refuses a promotion, unless fencing
+/// is off. It also refuses while the file `crossed` exists, as DRBD does while the peer requests its own promotion.
 const DRBDADM: &str = "#!/bin/sh
 cd \"$TOYS\"
 case $1 in
@@ -130,7 +131,7 @@ fn at_boot_it_waits_for_its_peer_and_then_mounts() {
     assert!(String::from_utf8_lossy(&out.stderr).contains("it waits for the peer"), "{out:?}");
 }
 
-/// A node whose first promotion crosses that of its peer.
+/// A node whose first promotion collides with its peer's.
 fn crossed(later: &[(&str, &str)]) -> Node {
     let first = [("cstate", "Connected"), ("dstate", "UpToDate/UpToDate"), ("role", "Secondary/Secondary")];
     Node::new(&[&first, &[("crossed", "")][..], later].concat())
@@ -198,7 +199,7 @@ fn drbd_goes_on_when_the_peer_is_fenced_confirmed_or_connected() {
     };
     let (code, log) = asked(&[("fences", "")]);
     assert_eq!(code, Some(7));
-    // It refuses `--timeout 120s`, though not `--tolerance 60s` (seen with Pacemaker 2.1.5).
+    // stonith_admin refuses `--timeout 120s`, but accepts `--tolerance 60s` (seen with Pacemaker 2.1.5).
     assert_eq!(log, "stonith_admin --reboot peer --tolerance 60s --timeout 120 --tag drbd\n");
     let (code, log) = asked(&[("at-3", "> fences")]);
     assert_eq!((code, log.lines().count()), (Some(7), 4), "it tries again");
@@ -212,7 +213,7 @@ fn drbd_goes_on_when_the_peer_is_fenced_confirmed_or_connected() {
     assert_eq!((code, log.as_str()), (Some(1), ""), "whose data are worse fences nobody");
 }
 
-/// Or OCFS2 replays the journal of the lost node from what the cache holds of it.
+/// Without dropping the caches, OCFS2 would replay the lost node's journal from stale cached data.
 #[test]
 fn drbds_handler_drops_the_caches_whoever_is_asked_then() {
     for (start, dialect) in [("cluster", "8.4"), ("cluster", "9"), ("script", "8.4"), ("script", "9")] {
@@ -223,7 +224,8 @@ fn drbds_handler_drops_the_caches_whoever_is_asked_then() {
             .unwrap();
         let handler =
             text.lines().find_map(|line| line.trim().strip_prefix("fence-peer \"")?.strip_suffix("\";")).unwrap();
-        // The program that is asked then may not be there; DRBD calls it the same way (drbd.conf(5)).
+        // The program that the handler calls next may be missing here. The handler is run the way DRBD runs it
+        // (drbd.conf(5)).
         let mount = r#"mount --bind "$1" /proc/sys/vm/drop_caches"#;
         let out = namespace::run(mount, &[node.path("caches").as_os_str()], &Cmd::read(["sh", "-c", handler]));
         assert_eq!(fs::read_to_string(node.path("caches")).unwrap(), "1\n", "{start} {dialect}: {out:?}");

@@ -1,4 +1,4 @@
-//! A shell as root of a namespace of its own, where folders of a test stand for those of a node.
+//! Runs a shell as root in its own namespace, where a test's folders replace a node's folders.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::ffi::OsStr;
@@ -7,8 +7,8 @@ use std::process::{Command, Output, Stdio};
 
 use hapair::node::Cmd;
 
-/// Runs what a node would run, after `prepare`: a script that sees to the mounts, has `arguments` as `$1` and so on, and leaves only
-/// the command's words after them.
+/// Runs a node's command after the script `prepare`, which sets up the mounts. `prepare` gets `arguments` as `$1` and
+/// so on, and must not shift them.
 pub(crate) fn run(prepare: &str, arguments: &[&OsStr], cmd: &Cmd) -> Output {
     let mut child = Command::new("unshare")
         .args(["-r", "-m", "sh", "-c", &format!("{prepare}\nshift {}\nexec \"$@\"", arguments.len()), "sh"])
@@ -19,7 +19,7 @@ pub(crate) fn run(prepare: &str, arguments: &[&OsStr], cmd: &Cmd) -> Output {
         .stderr(Stdio::piped())
         .spawn()
         .expect("this test needs unshare and user namespaces, as the rehearsal does");
-    // A script that refuses may not have read it.
+    // A script that exits early may not have read its input.
     let _ = child.stdin.take().unwrap().write_all(&cmd.stdin);
     child.wait_with_output().unwrap()
 }

@@ -12,7 +12,7 @@ const SCRIPT: &str = concat!(
 );
 const PREVIEW: &str = "with_sources bookworm trixie upgrade --simulate";
 
-/// corosync and nano are installed from the old suite; `files` are below /etc/apt.
+/// A node with corosync and nano installed from the old suite. `files` are relative to /etc/apt.
 fn node(files: &[(&str, &str)]) -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     let root = folder.path().display();

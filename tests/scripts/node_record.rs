@@ -1,4 +1,4 @@
-//! The record on a node, written by the very scripts that a node gets: here a shell whose /var/lib is a folder of the test.
+//! Tests the record on a node with the real scripts, in a shell whose /var/lib is a test folder.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -49,7 +49,7 @@ impl Node {
     }
 }
 
-/// A node whose connection breaks, and would take long to be made again.
+/// A node whose connection breaks, and would take a long time to re-establish.
 struct Leaving {
     node: Arc<Node>,
     away: AtomicBool,
@@ -176,10 +176,11 @@ fn one_run_at_a_time_on_each_node() {
         assert_eq!((belongs.cluster.as_str(), belongs.node.as_str()), ("xencluster", name));
         assert_eq!(belongs.install, one.id);
     }
-    // The same state folder again, after its run was killed: at once.
+    // After a killed run, the same state folder gets the lock back immediately.
     claim(&one, "desk", "process 3 on desk").take().unwrap();
     assert_eq!(records(&pair)[0].held.as_ref().unwrap().who, "process 3 on desk");
-    // Its owner is dead: no sign of life since an earlier boot of the node, or for long.
+    // Make the lock's owner look dead: it has not renewed the lock for a long time, or since an earlier boot of the
+    // node.
     for node in &nodes {
         let lock = fs::read_to_string(node.record("lock")).unwrap();
         let dead: String = lock
@@ -191,7 +192,7 @@ fn one_run_at_a_time_on_each_node() {
     second.take().unwrap();
     assert_eq!(records(&pair)[1].held.as_ref().unwrap().owner, "laptop");
     assert_eq!(records(&pair)[1].belongs.as_ref().unwrap().install, one.id, "whose node it is does not change");
-    // Letting go of what is not ours any more takes nothing.
+    // Releasing a lock that somebody else has taken over has no effect.
     first.release();
     assert!(records(&pair)[0].held.is_some());
     second.release();
@@ -257,7 +258,7 @@ fn a_shutdown_takes_the_lock_of_a_run_that_is_alive() {
     assert!(records(&pair).iter().all(|record| record.held.is_none()));
 }
 
-/// Two that find the same dead lock: one of them gets it.
+/// When two runs find the same stale lock, exactly one gets it.
 #[test]
 fn a_dead_lock_is_taken_over_by_one() {
     let (pair, nodes) = pair();
@@ -273,7 +274,8 @@ fn a_dead_lock_is_taken_over_by_one() {
                 .into_iter()
                 .map(|owner| {
                     let claim = Claim::new(&pair, &answers, &one, owner.to_owned(), owner);
-                    // Only the first node: of two nodes each may get one, and then both let go.
+                    // Claim only the first node. With two nodes, each run might get one node, and then both would give
+                    // up.
                     scope.spawn(move || {
                         let cmd = claim.order("claim", At::First);
                         usize::from(claim.pair.at(At::First).exec(&cmd).unwrap().ok())
@@ -286,7 +288,7 @@ fn a_dead_lock_is_taken_over_by_one() {
     }
 }
 
-/// A power cut between the erasure of what a DRBD device held and `mkfs.ocfs2` must not use the consent up.
+/// A power failure between erasing a DRBD device and `mkfs.ocfs2` must not use up the consent.
 #[test]
 fn an_erasure_under_the_file_system_leaves_its_consent() {
     let node = Node::new();
@@ -302,7 +304,7 @@ fn an_erasure_under_the_file_system_leaves_its_consent() {
     assert_eq!(said.matches("erased=").count(), 2, "{said}");
 }
 
-/// What `undo` takes out of root's own files is what hapair put in.
+/// `undo` removes from root's own files only what hapair added.
 #[test]
 fn a_key_and_host_keys_that_were_there_before_stay() {
     let peer_key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvvCQYx5Ul9hRkfvqlzFE0pc7EbhRNQFbHUNTUPZ5Rs";
@@ -320,7 +322,7 @@ fn a_key_and_host_keys_that_were_there_before_stay() {
         let before = before.map(|text| text.replace("KEY", peer_key));
         let others = "elsewhere ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ5Yx0P5lYp3nV5bB0o9nTQ0zq0aNQ6xDmq2wq0m4Jr7\n";
         let hosts = hosts.replace("KEY", peer_key);
-        // As the install did: the copies are under the names of root's files.
+        // Store the backups as the install does, under the names of root's files.
         for name in ["backup", "absent"] {
             fs::create_dir_all(node.record(name)).unwrap();
         }
@@ -353,8 +355,8 @@ fn a_key_and_host_keys_that_were_there_before_stay() {
     }
 }
 
-/// The end of a run does not end its order: the next run sees it, and waits for it. Among processes of its own: each order that is at
-/// work on this machine would count.
+/// A write command outlives the run that started it; the next run must detect the command and wait for it. The test
+/// uses its own PID namespace, because any write command running on this machine would count.
 #[test]
 fn an_order_of_an_earlier_run_is_waited_for() {
     let output = Command::new("unshare")
@@ -390,7 +392,7 @@ fn child_that_waits_for_an_order() {
             said.lock().unwrap().push(text);
             Ok(())
         };
-        // Only now may the order end.
+        // Let the write command end only after the wait has been reported.
         let tell_and_end = |text: String| tell(text).and_then(|()| Ok(fs::write(&waited_for, "")?));
         let interrupted = hapair::run::cancel::Cancel::default();
         interrupted.request();

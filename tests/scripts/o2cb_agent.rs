@@ -1,4 +1,5 @@
-//! The agent of O2CB: a node that kept silent since its boot speaks once O2CB is online, whoever brought it online.
+//! Tests the O2CB agent: a node that has blocked O2CB's traffic since its boot unblocks it once O2CB is online, no
+//! matter who brought O2CB online.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -10,7 +11,7 @@ use serde_json::json;
 
 use crate::{executable, namespace};
 
-/// The kernel's view of clusters, /run and `ip` are the test's.
+/// Replaces /sys/kernel, /run and `ip` with the test's own.
 const PREPARE: &str = r#"mount --bind "$1/kernel" /sys/kernel && mount --bind "$1/run" /run && PATH=$1/bin:$PATH"#;
 
 #[test]

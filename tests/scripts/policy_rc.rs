@@ -12,7 +12,7 @@ fn answer(pacemaker_runs: bool, question: &str) -> Option<i32> {
 
 #[test]
 fn only_a_running_cluster_is_protected_and_only_from_being_stopped() {
-    // As deb-systemd-invoke and invoke-rc.d ask.
+    // The arguments that deb-systemd-invoke and invoke-rc.d pass.
     for question in
         ["corosync.service restart", "corosync-qdevice stop", "pacemaker.service stop", "--quiet o2cb (restart) 5"]
     {

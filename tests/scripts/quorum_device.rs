@@ -1,4 +1,5 @@
-//! The wait of a node that starts alone, before it asks for the witness's vote. Time goes on with each `sleep`.
+//! Tests how long a node that starts alone waits before it asks for the witness's vote. Each `sleep` advances the
+//! simulated time.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::process::Command;
@@ -6,7 +7,7 @@ use std::process::Command;
 use hapair::plan::template::Templates;
 use serde_json::json;
 
-/// Corosync has started 20.5 seconds after the boot.
+/// Mock programs. Corosync started 20.5 seconds after the boot.
 const TOYS: &str = r#"
 systemctl() { echo 20500000; }
 sleep() { now=$((now + $1)); [ $now -lt 999 ] || exit 1; echo "$now.70 1.00" >uptime; }
@@ -18,7 +19,7 @@ sleep 0
 fn asks_at(now: u32, peer: u32) -> u32 {
     let variables = json!({ "version": "test", "pace": 1, "timing": { "token": 10, "consensus": 12 } });
     let unit = Templates::load(None).unwrap().render("boot/qdevice.conf.tera", &variables).unwrap();
-    // As systemd reads it.
+    // Unescape the script as systemd does.
     let wait = unit.split('\'').rev().nth(1).unwrap().replace("\\\n", " ").replace("$$", "$").replace("%%", "%");
     let wait = wait.replace("/proc/uptime", "uptime").replace("corosync-quorumtool", "quorumtool");
     let folder = tempfile::tempdir().unwrap();
@@ -30,7 +31,7 @@ fn asks_at(now: u32, peer: u32) -> u32 {
 
 #[test]
 fn a_node_that_is_alone_lets_its_peer_ask_first() {
-    // The peer needs 22 seconds to miss it.
+    // The peer needs 22 seconds to declare this node lost.
     assert_eq!(asks_at(21, u32::MAX), 20 + 22 + 10);
 }
 

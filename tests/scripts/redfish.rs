@@ -10,7 +10,7 @@ use hapair::node::local::Local;
 use hapair::pair::fencing::login::Login;
 use hapair::pair::fencing::redfish::{Bmc, PINNED_SCRIPT};
 
-/// What `tests/lab/redfish-tools` has made.
+/// The folder that `tests/lab/redfish-tools` sets up.
 const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/redfish");
 const PASSWORD: &str = "a b:c$d";
 
@@ -21,7 +21,7 @@ struct Emulator {
 }
 
 impl Emulator {
-    /// With so many machines that are on, and a certificate of its own.
+    /// Starts an emulator with this number of powered-on machines and a self-signed certificate.
     fn start(machines: usize) -> Self {
         const PREPARE: &str = r#"
             openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=bmc -keyout key -out certificate 2>/dev/null
@@ -48,7 +48,7 @@ impl Emulator {
         Self { process, port, folder }
     }
 
-    /// As the wizard writes them; `changes` come first, and count.
+    /// The agent's parameters as the wizard writes them. `changes` come first and take precedence.
     fn parameters(&self, changes: &[(&str, &str)]) -> Vec<(String, Secret)> {
         let port = self.port.to_string();
         let usual = [
@@ -70,7 +70,7 @@ impl Emulator {
         }
     }
 
-    /// As Pacemaker calls it. Returns its exit code.
+    /// Calls the fence agent as Pacemaker does, and returns its exit code.
     fn agent(&self, action: &str) -> Option<i32> {
         let line = |(name, value): &(String, Secret)| format!("{name}={}\n", value.reveal());
         let input: String = self.parameters(&[("action", action)]).iter().map(line).collect();
@@ -81,13 +81,13 @@ impl Emulator {
 }
 
 impl Emulator {
-    /// As `openssl` shows it: in upper case, with colons.
+    /// The certificate's fingerprint as `openssl` prints it: in upper case, with colons.
     fn fingerprint(&self) -> String {
         let shown = duct::cmd!("openssl", "x509", "-noout", "-fingerprint", "-sha256", "-in", "certificate");
         shown.dir(self.folder.path()).read().unwrap().split_once('=').unwrap().1.to_owned()
     }
 
-    /// Runs hapair's agent, which keeps its notes in this emulator's folder. Returns its exit code and its output.
+    /// Runs hapair's agent, which stores its state in this emulator's folder. Returns its exit code and its output.
     fn pinned_agent(&self, action: &str, fingerprint: &str) -> (Option<i32>, String) {
         let line = |(name, value): &(String, Secret)| format!("{name}={}\n", value.reveal());
         let parameters = self.parameters(&[("action", action), ("ssl_fingerprint", fingerprint)]);
@@ -141,7 +141,7 @@ fn the_pinned_agent_switches_only_the_bmc_with_that_certificate() {
     assert_eq!(codes, [0, 0, 2, 0, 0].map(Some));
 }
 
-/// A server with a certificate of its own, whose path `/new` is a machine that is on.
+/// A server with a self-signed certificate, on which the path `/new` is a powered-on machine.
 fn plain_server() -> Emulator {
     // With -HTTP, each file is a whole response.
     const SERVE: &str = r#"openssl req -x509 -newkey ed25519 -nodes -subj /CN=bmc -keyout key -out certificate 2>/dev/null

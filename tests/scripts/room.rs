@@ -1,7 +1,8 @@
-//! The look at free space before `hapair update` drains a node.
+//! The free space check before `hapair update` drains a node.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
-/// What it says about these lines of apt, with so many MiB free in /usr and /boot. A new package has 400 MiB, a file in /boot 30.
+/// The check's message for this apt output, with this many MiB free in /usr and /boot. A new package takes 400 MiB, and
+/// a file in /boot 30 MiB.
 fn complaint(pending: &str, [usr, boot]: [u32; 2]) -> String {
     let tools = format!(
         r#"upgrade() {{ printf '{pending}\n'; }}

@@ -1,7 +1,7 @@
-//! Whether a node keeps an address through a boot, with a network and an `/etc` of the test's own.
+//! Tests the check whether a node's address survives a reboot, with a private network and `/etc`.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
-/// `$1` the scripts' folder; then a path below `/etc` and its text, for each file.
+/// `$1` is the scripts' folder. The remaining arguments are pairs of a path below `/etc` and that file's text.
 const TRY: &str = r#"set -e
 PATH=$PATH:/usr/sbin:/sbin folder=$1
 shift

@@ -1,5 +1,5 @@
-//! Files on the shared mount, written and taken back by the very scripts that a node gets: here a shell whose /var/lib is a
-//! folder of the test, and whose /proc/mounts says what the test wants.
+//! Tests writing and undoing files on the shared mount with the real scripts, in a shell whose /var/lib is a test
+//! folder and whose /proc/mounts is faked.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -42,7 +42,7 @@ impl Node {
         fs::read_to_string(self.path()).unwrap()
     }
 
-    /// What is in a folder of the record, with its content.
+    /// The contents of the files in a folder of the record, sorted.
     fn kept(&self, name: &str) -> Vec<String> {
         let Ok(entries) = fs::read_dir(self.folder.path().join("lib/hapair").join(name)) else { return Vec::new() };
         let mut kept: Vec<String> = entries.map(|entry| fs::read_to_string(entry.unwrap().path()).unwrap()).collect();
@@ -50,7 +50,7 @@ impl Node {
         kept
     }
 
-    /// As root of a namespace of its own.
+    /// Runs a command as root in a private namespace.
     fn run(&self, cmd: &Cmd) -> Output {
         const PREPARE: &str = r#"mount --bind "$1" /var/lib && mount -t tmpfs proc /proc || exit 99
 [ -z "$2" ] || echo "/dev/drbd0 $2 ocfs2 rw 0 0" >/proc/mounts
@@ -67,7 +67,7 @@ impl Node {
         outputs.collect()
     }
 
-    /// What the engine does with an action: looks, orders, looks again. Gives the diff.
+    /// Runs an action as the engine does: query, write, query again. Returns the diff.
     fn install(&self, action: &dyn Act) -> Option<String> {
         let (first, second) = (self.outputs(action, At::First), self.outputs(action, At::Second));
         let memory = Memory::default();
@@ -90,7 +90,7 @@ impl Node {
         Some(diff.unwrap_or_default())
     }
 
-    /// What `undo` does; gives whether there was anything to take back.
+    /// Undoes an action as `undo` does. Returns whether there was anything to undo.
     fn undo(&self, action: &dyn Act) -> bool {
         let known = Known::default();
         let undoing = Undoing { begun: true, cluster_stays: false, known: &known };
@@ -105,7 +105,7 @@ impl Node {
         todo
     }
 
-    /// What is told of the path before an `undo`.
+    /// The exit code of the check, run before an `undo`, whether the path was changed.
     fn changed(&self) -> Option<i32> {
         self.run(&before::changed_since(self.path().to_str().unwrap(), &self.mount())).status.code()
     }
@@ -125,7 +125,7 @@ fn what_stood_there_is_shown_kept_on_the_node_and_put_back() {
     let node = Node::new();
     fs::write(node.path(), "theirs\n").unwrap();
     fs::set_permissions(node.path(), fs::Permissions::from_mode(0o604)).unwrap();
-    // Again after an undo: the same.
+    // A second install after an undo must behave like the first.
     for _ in 0..2 {
         let diff = node.install(&node.shared("one\n")).unwrap();
         assert!(diff.starts_with("--- /") && diff.ends_with("-theirs\n+one\n"), "{diff}");
@@ -141,7 +141,7 @@ fn what_stood_there_is_shown_kept_on_the_node_and_put_back() {
         assert!(["backup", "absent", "written", "changed"].iter().all(|name| node.kept(name).is_empty()));
         assert!(!node.undo(&node.shared("two\n")));
     }
-    // The other node has no record, and nothing to take back.
+    // The other node has no record, and so nothing to undo.
     let peer = Node { folder: tempfile::tempdir().unwrap(), mounted: true };
     fs::create_dir(peer.folder.path().join("lib")).unwrap();
     node.install(&node.shared("one\n")).unwrap();
@@ -158,7 +158,7 @@ fn what_hapair_alone_made_stays_and_is_hapairs_still() {
     assert_eq!(node.text(), "one\n");
     node.install(&node.shared("two\n")).unwrap();
     assert!(["backup", "absent", "changed"].iter().all(|name| node.kept(name).is_empty()));
-    // Changed by hand after it: that is what is put back.
+    // If the file is edited manually afterwards, that edit is what `undo` restores.
     fs::write(node.path(), "by hand\n").unwrap();
     assert!(node.install(&node.shared("two\n")).unwrap().ends_with("-by hand\n+two\n"));
     assert_eq!(node.kept("backup"), ["by hand\n"]);
@@ -189,7 +189,7 @@ fn without_the_mount_nothing_is_written_and_nothing_put_back() {
     node.mounted = false;
     assert_eq!(node.changed(), Some(NOT_MOUNTED));
     assert!(!node.undo(&shared), "left, and told by its exit code");
-    // It goes between the look and the order.
+    // The mount disappears between the query and the write command.
     let command = before::put_back_shared(node.path().to_str().unwrap(), &node.mount());
     let out = node.run(&Cmd::write(command.run));
     assert!(String::from_utf8_lossy(&out.stderr).contains("is not mounted"), "{out:?}");
@@ -201,7 +201,7 @@ fn without_the_mount_nothing_is_written_and_nothing_put_back() {
     assert_eq!(node.text(), "changed since\n");
 }
 
-/// The script, ended before the line that holds `before`, as by a power cut.
+/// The command with its script aborted just before the text `before`, as by a power failure.
 fn cut(cmd: &Cmd, before: &str) -> Cmd {
     let mut cmd = cmd.clone();
     assert_eq!(cmd.argv[2].matches(before).count(), 1, "{before}");
@@ -256,7 +256,7 @@ fn cut_off_at_any_line_that_changes_something_it_goes_on_and_is_put_back() {
         node.undo(&shared);
         assert_eq!(node.text(), "theirs\n", "{at}");
         assert!(["backup", "absent", "written"].iter().all(|name| node.kept(name).is_empty()), "{at}");
-        // Nor is it taken for hapair's by an install that comes in between.
+        // An install that runs in between must not mistake the file for hapair's own either.
         node.install(&shared).unwrap();
         assert_eq!(node.kept("backup"), ["theirs\n"], "{at}");
     }
@@ -281,7 +281,7 @@ fn a_configuration_of_ones_own_is_written_and_taken_back_in_the_same_way() {
     assert_eq!(fs::metadata(node.path()).unwrap().permissions().mode() & 0o7777, 0o600, "it may hold a password");
     assert_eq!(node.kept("backup"), ["name = \"vm01\"\nmemory = 512\n"]);
     assert_eq!(node.install(&config), None);
-    // The source may go: the copy is what the cluster uses.
+    // The source file may be deleted, because the cluster uses the copy.
     fs::remove_file(&source).unwrap();
     assert_eq!(node.install(&config), None);
     assert!(node.undo(&config));

@@ -1,4 +1,4 @@
-//! The hourly look at the disks, with a stand-in for smartctl.
+//! The hourly disk health check, with a mock smartctl.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 /// Each word of `$DISKS` is DEVICE:SERIAL, or has `asleep` or `dead` for its serial number.

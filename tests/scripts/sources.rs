@@ -9,7 +9,8 @@ use serde_json::json;
 
 const DVD: &str = "deb cdrom:[Debian]/ bookworm main\n";
 
-/// With this file below /etc/apt: whether the survey finds the sources unfit, and whether the repair adds Debian's.
+/// Given this file below /etc/apt, returns whether the survey finds the sources unusable, and whether the repair adds
+/// Debian's sources.
 fn repair(file: &str, text: &str) -> [bool; 2] {
     let folder = tempfile::tempdir().unwrap();
     let (root, file) = (folder.path().to_str().unwrap(), format!("etc/apt/{file}"));

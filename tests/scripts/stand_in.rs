@@ -1,4 +1,5 @@
-//! The agent that stands in for a VM, run as Pacemaker runs it: it must never be on two nodes because one forgot it.
+//! Runs the agent of the stand-in VM as Pacemaker does. The stand-in must never run on two nodes because one node lost
+//! track of it.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::path::{Path, PathBuf};
@@ -43,7 +44,7 @@ impl Agent {
 
 fn ended(child: &mut Child) -> bool {
     let began = Instant::now();
-    // Only what never ends takes as long.
+    // The timeout is generous; only a process that never exits reaches it.
     while began.elapsed() < Duration::from_secs(300) {
         if child.try_wait().unwrap().is_some() {
             return true;
@@ -74,14 +75,15 @@ fn it_counts_from_its_start_to_its_stop() {
 #[test]
 fn a_start_that_can_not_write_says_so() {
     let agent = Agent::new();
-    // What can't be synced is nothing to count on.
+    // A FIFO can't be synced, so the counter must fail to start.
     assert!(Command::new("mkfifo").arg(agent.path("ticks")).status().unwrap().success());
     let (code, said) = agent.does("start");
     assert_eq!(code, 1);
     assert!(said.contains("ended before its first tick"), "{said}");
 }
 
-/// A start that came to its end while the counter waited for the mount: it would count as soon as it can, here too.
+/// A start timed out while the counter was waiting for the mount. That counter must still be stopped, or it would start
+/// counting on this node too.
 #[test]
 fn one_that_still_waits_for_the_mount_runs_and_is_stopped() {
     let agent = Agent::new();
@@ -91,13 +93,13 @@ fn one_that_still_waits_for_the_mount_runs_and_is_stopped() {
     let began: u64 = stat.rsplit(") ").next().unwrap().split(' ').nth(19).unwrap().parse().unwrap();
     let started =
         |began: u64| std::fs::write(agent.path("run/StandIn-vm01.start"), format!("{} {began}\n", waiting.id()));
-    // A process that has the same number and began at another time is somebody else's.
+    // A process with the same PID but another start time is unrelated.
     started(began + 1).unwrap();
     assert_eq!((agent.does("monitor").0, agent.does("stop").0), (7, 0));
     assert!(Path::new(&format!("/proc/{}", waiting.id())).exists());
     started(began).unwrap();
     assert_eq!(agent.does("monitor").0, 0);
-    // The test is its parent: without this it would live on as a zombie, and the agent would wait for it.
+    // The test is the process's parent and must reap it; otherwise the agent would wait for the zombie.
     let reaper = std::thread::spawn(move || ended(&mut waiting));
     assert_eq!(agent.does("stop").0, 0);
     assert!(reaper.join().unwrap());

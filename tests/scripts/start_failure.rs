@@ -9,7 +9,8 @@ use crate::executable;
 const DENIED: &str =
     "Cannot access storage file '/drbd0/kvm/web/web-disk0.img' (as uid:64055, gid:64055): Permission denied";
 
-/// Runs a script, and returns its exit code and what Pacemaker keeps: the last reason, up to the end of its line or 128 characters.
+/// Runs a script, and returns its exit code and the reason that Pacemaker would store: the last reason line, cut at 128
+/// characters.
 fn reason(script: &str, folder: &std::path::Path, argument: &str) -> (Option<i32>, String) {
     executable::write(&folder.join("script"), script);
     let output = duct::cmd!(folder.join("script"), argument).dir(folder).stderr_capture().unchecked().run().unwrap();
@@ -18,7 +19,7 @@ fn reason(script: &str, folder: &std::path::Path, argument: &str) -> (Option<i32
     (output.status.code(), last.chars().take(128).collect())
 }
 
-/// The start of a VM on OCFS2, where the cluster's own agent prints these errors and ends with this code.
+/// Starts a VM on OCFS2, where the wrapped VirtualDomain agent prints these errors and exits with this code.
 fn on_ocfs2(errors: &str, code: i32) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("errors"), errors).unwrap();
@@ -32,7 +33,7 @@ fn with_ocfs2_a_failed_start_quotes_libvirt() {
     let own = "ocf-exit-reason:Failed to start virtual domain web.\n";
     let errors = format!("error: Failed to create domain from /drbd0/kvm/web/web.xml\nerror: {DENIED}\n\n{own}");
     assert_eq!(on_ocfs2(&errors, 1), (Some(1), format!("virsh create: {DENIED}")));
-    // The agent's own reason stays where libvirt was not asked, and a start that succeeds has none.
+    // The agent's own reason is kept if libvirt was not called, and a successful start has no reason.
     assert_eq!(on_ocfs2("ocf-exit-reason:no configuration\n", 5), (Some(5), "no configuration".to_owned()));
     assert_eq!(on_ocfs2("error: failed to get domain 'web'\n", 0), (Some(0), String::new()));
 }

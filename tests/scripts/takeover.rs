@@ -1,4 +1,4 @@
-//! The scripts that hold the cluster back, let it go and take its objects away, with stand-ins for Pacemaker's tools.
+//! Tests the scripts that put the cluster on hold, release it and remove its objects, with mocks of Pacemaker's tools.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
@@ -47,7 +47,7 @@ fn what_hapair_holds_back_is_not_left_to_the_cluster() {
     assert_eq!(managed(), Some(1), "not in the CIB");
     fs::write(&cib, "<clone id=\"drbd-r0-clone\"/>").unwrap();
     assert_eq!(managed(), Some(0), "Pacemaker's");
-    // After a power cut in the middle of the takeover it would be waited for in vain.
+    // After a power failure while the cluster is on hold, waiting for the cluster to act would never end.
     fs::write(&cib, "<cluster_property_set id=\"hapair-takeover\"/><clone id=\"drbd-r0-clone\"/>").unwrap();
     assert_eq!(managed(), Some(1), "held back");
 }
@@ -68,7 +68,7 @@ fn a_takeover_that_goes_on_lets_the_cluster_look_anew_first() {
     let again = sh(folder.path(), TAKEOVER, &["20", "again"]);
     assert!(again.status.success(), "{again:?}");
     assert_eq!(kept(folder.path(), "refresh").len(), 2);
-    // It was not judged before it had looked.
+    // The cluster's state was evaluated only after the refresh had succeeded.
     assert_eq!(kept(folder.path(), "asked").len(), 2);
 }
 
@@ -79,7 +79,7 @@ fn a_vm_that_does_not_stop_stays_in_the_cib() {
         programs(&[
             (
                 "cibadmin",
-                // A person's move of vm01 has left a constraint.
+                // A manual move of vm01 has left a constraint.
                 &format!(
                     "case \"$*\" in -Q*rsc=?vm01*) : ;; -Q*constraints*) exit 1 ;; -Q*) echo '{}' ;; *) echo \"$*\" >>$D/deleted ;; esac",
                     cib.replace("><", ">\n<")
@@ -100,7 +100,7 @@ fn a_vm_that_does_not_stop_stays_in_the_cib() {
     let words = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(!output.status.success() && words.contains("vm01 still runs") && words.contains("maintenance"), "{words}");
     assert_eq!(kept(folder.path(), "deleted"), "");
-    // A fencing device is nowhere in that sense.
+    // A running fencing device does not block the removal.
     let folder = tools("*fence-node1*");
     assert!(sh(folder.path(), TAKE_OUT, &args).status.success());
     let deleted = kept(folder.path(), "deleted");

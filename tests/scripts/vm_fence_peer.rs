@@ -1,5 +1,5 @@
-//! What DRBD calls when a VM's mirror has lost its other side. It has to understand the CIB of both generations of Pacemaker: until
-//! 2.1.6 that holds words for what a node is, from 2.1.7 on times.
+//! Tests the handler that DRBD calls when a VM's mirror has lost its peer. The handler must understand the CIB of both
+//! Pacemaker generations: node state is stored as words up to 2.1.6, and as timestamps from 2.1.7 on.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -10,16 +10,16 @@ use serde_json::json;
 
 use crate::executable;
 
-/// drbd.conf(5): what DRBD makes of the handler's exit code.
+/// The handler's exit codes, as DRBD interprets them (drbd.conf(5)).
 const OUTDATED: Option<i32> = Some(4);
 const OFF: Option<i32> = Some(5);
 const NO: Option<i32> = Some(1);
 
-/// `in_ccm` and `crmd` of a node that is there, and of one that is not.
+/// For each Pacemaker generation, the values of `in_ccm` and `crmd` for an online node and for an offline node.
 const GENERATIONS: [[[&str; 2]; 2]; 2] =
     [[["true", "online"], ["false", "offline"]], [["1766092000", "1766092003"], ["0", "0"]]];
 
-/// Constraints are kept in a file, as the CIB does it: an id is created once.
+/// A mock cibadmin that stores constraints in a file. As in the CIB, an id can only be created once.
 const CIBADMIN: &str = r#"#!/bin/sh
 here=${0%/*}/..
 case "$*" in
@@ -52,7 +52,7 @@ impl Node {
         }
         executable::write(&path("bin/drbdadm"), "#!/bin/sh\necho \"$*\" >>\"${0%/bin/*}/drbdadm\"\n");
         fs::write(path("vm-web.res"), "resource vm-web {\n    device /dev/drbd1 minor 1;\n}\n").unwrap();
-        // Nothing changes while the handler waits: after three looks it would wait for ever.
+        // Nothing changes while the handler waits, so kill it after three polls instead of waiting for ever.
         let sleep = "#!/bin/sh\nlooks=${0%/*}/../looks\necho >>\"$looks\"\n[ \"$(wc -l <\"$looks\")\" -lt 3 ] || kill -KILL $PPID\n";
         executable::write(&path("bin/sleep"), sleep);
         fs::write(path("constraints"), "").unwrap();
@@ -61,7 +61,7 @@ impl Node {
         node
     }
 
-    /// The other node as the CIB has it; one that is there answers.
+    /// Sets the peer's state in the CIB, and whether the peer responds.
     fn peer(&self, [in_ccm, crmd]: [&str; 2], expected: &str, answers: bool) -> &Self {
         let state = format!(
             "<node_state id=\"2\" uname=\"node2\" in_ccm=\"{in_ccm}\" crmd=\"{crmd}\" join=\"{expected}\" expected=\"{expected}\">\n"
@@ -73,7 +73,7 @@ impl Node {
         self
     }
 
-    /// `None`: it was waiting still when it had looked three times.
+    /// Runs the handler, and returns its exit code; `None` if it was still waiting after three polls.
     fn handler(&self, verb: &str) -> Option<i32> {
         self.handler_of("web", "1", verb)
     }
@@ -108,7 +108,7 @@ fn writing_goes_on_when_the_other_node_is_off_or_barred() {
             node.constraints()
         );
         assert!(!node.constraints().contains("role"), "Pacemaker ignores a rule with a role for what has none");
-        // The ban stays until DRBD knows of every disk which copy is the good one.
+        // The ban stays until DRBD knows, for every disk, which copy is up to date.
         let disks = |second: &str| {
             let first = " 1: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----";
             let second = format!("1001: cs:{second} C r-----");
@@ -169,7 +169,8 @@ fn a_node_that_joins_distrusts_only_a_copy_whose_peer_may_have_written() {
 #[test]
 fn nothing_is_guessed_of_a_node_that_is_silent() {
     for [there, away] in GENERATIONS {
-        // Not fenced yet; and one of which the cluster has not noticed yet that it is dead.
+        // The handler waits for a peer that is not fenced yet, and for a dead peer that the cluster still considers
+        // online.
         assert_eq!(Node::new("UpToDate").peer(away, "member", false).handler(""), None);
         assert_eq!(Node::new("UpToDate").peer(there, "member", false).handler(""), None);
     }
@@ -180,7 +181,7 @@ fn an_old_copy_is_never_written() {
     let [there, away] = GENERATIONS[1];
     // After a boot with the link cut nobody knows whose copy is the latest.
     assert_eq!(Node::new("Consistent").peer(there, "member", true).handler(""), NO);
-    // The other node went on alone and died: the VM waits for it.
+    // The peer continued alone and then died, so the VM must wait for the peer's newer data.
     let node = Node::new("UpToDate");
     let barred = "<rsc_location id=\"drbd-fence-by-handler-web\" rsc=\"web\" node=\"node1\" score=\"-INFINITY\"/>\n";
     fs::write(node.0.path().join("constraints"), barred).unwrap();
@@ -216,7 +217,7 @@ fn one_verdict_serves_every_mirror_that_would_ask() {
         let constraints = node.constraints();
         let vms: Vec<&str> = constraints.split("rsc=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
         assert_eq!(vms.join(" "), banned);
-        // Without a word from the cluster, but only once.
+        // Without a response from the cluster, the handler gives this result only once.
         executable::write(&node.0.path().join("bin/cibadmin"), "#!/bin/sh\nexit 102\n");
         assert_eq!([node.handler_of("db", "2", ""), node.handler_of("db", "2", "")], [code, None]);
     }

@@ -1,4 +1,5 @@
-//! What the agent of a VM does with its guest, with scripts in place of `virsh` and `xl`: Xen, and states that the simulated pair does not reach.
+//! Tests how a VM's agent handles its guest, with mocks of `virsh` and `xl`. Covers Xen, and states that the simulated
+//! pair does not reach.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
@@ -40,7 +41,7 @@ impl Node {
         }
         program("sleep", "#!/bin/sh\nexec /bin/sleep 0.05\n");
         node.mirror("Connected ro:Secondary/Secondary ds:UpToDate/UpToDate");
-        // A process that exists, and that the agent must not take for a QEMU to kill.
+        // Use the PID of a live process, which the agent must not mistake for a QEMU to kill.
         node.write("web.pid", &std::process::id().to_string());
         node
     }
@@ -144,7 +145,7 @@ fn after_every_third_crash_the_other_node_is_tried_if_it_takes_vms() {
             "#!/bin/sh\n[ $1 != secondary ] || sed -i s/:Primary/:Secondary/ drbd\n",
         );
         node.write("web.pid", "");
-        // Long ago.
+        // Earlier crashes that are too old to count.
         node.write("crashed-web", "1000 2000\n");
         let crash = || {
             node.mirror("Connected ro:Primary/Secondary ds:UpToDate/UpToDate");

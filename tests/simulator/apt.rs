@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use crate::call::{Call, Options, Reply, unknown};
 use crate::machine::Machine;
 
-/// The installed ones, with their versions.
+/// The installed packages, with their versions.
 pub(crate) type Packages = BTreeMap<String, String>;
 
 const DEBIAN_13: &str =
@@ -45,7 +45,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
             boot.query(|world| world.machines[boot.node].disks.packages.insert(name.to_owned(), version.to_owned()))?;
             Ok(Reply::OK)
         }
-        // What their maintainer scripts do through deb-systemd-invoke.
+        // Imitate what the packages' maintainer scripts do through deb-systemd-invoke.
         ("dpkg-reconfigure", ["-f", "noninteractive", names @ ..]) => {
             let restart =
                 r#"for name; do policy-rc.d "$name.service" restart; [ $? = 101 ] || systemctl restart "$name"; done"#;

@@ -15,11 +15,11 @@ use crate::programs;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Request {
-    /// `None` at the administrator's desk.
+    /// The calling machine's boot; `None` on the administrator's workstation.
     pub(crate) boot: Option<Boot>,
     pub(crate) program: String,
     pub(crate) arguments: Vec<String>,
-    /// Those of the environment that a fake program may need.
+    /// The environment variables that a fake program may need.
     pub(crate) variables: BTreeMap<String, String>,
     pub(crate) folder: String,
 }
@@ -31,7 +31,7 @@ pub(crate) struct Call {
 }
 
 impl Call {
-    /// For the programs that only the machines have.
+    /// The caller's boot. Panics on the workstation, so use it only for programs that exist only on the machines.
     pub(crate) fn boot(&self) -> Boot {
         self.request.boot.unwrap()
     }
@@ -48,8 +48,9 @@ impl Call {
         Ok(std::io::read_to_string(&self.streams[0])?)
     }
 
-    /// Reads the arguments by the options that the model knows, such as `-q|--quiet -o=`: `=` takes a value, and the first spelling
-    /// is the one to ask for. With a leading `+`, the options end at the first operand.
+    /// Parses the arguments against the known options, such as `-q|--quiet -o=`. A trailing `=` means that the option
+    /// takes a value, and the first spelling is the name to look up. With a leading `+`, the options end at the first
+    /// operand.
     pub(crate) fn options(&self, known: &'static str) -> Result<Options<'_>> {
         let (mut options, mut words) = (Options::default(), self.words().into_iter());
         while let Some(word) = words.next() {
@@ -101,7 +102,7 @@ impl<'a> Options<'a> {
         self.get(name).with_context(|| format!("the model needs the option {name}"))
     }
 
-    /// The value of `KEY=VALUE` among those of an option such as `-o`.
+    /// The value for `key` among the `KEY=VALUE` arguments of an option such as `-o`.
     pub(crate) fn setting(&self, name: &'static str, key: &str) -> Option<&'a str> {
         self.all(name).find_map(|setting| setting.strip_prefix(key)?.strip_prefix('='))
     }
@@ -145,7 +146,7 @@ pub(crate) fn unknown<T>() -> Result<T> {
     bail!("the model does not know this call")
 }
 
-/// Standard input, output and error of the other side; `None` if it has been killed.
+/// Receives the caller's standard input, output and error; `None` if the caller has been killed.
 pub(crate) fn receive_streams(stream: &UnixStream) -> Option<[File; 3]> {
     let one = || {
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];

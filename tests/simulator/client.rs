@@ -1,4 +1,5 @@
-//! This program under the name of a fake one: it hands its arguments and its three streams to the simulator.
+//! The simulator's binary when invoked under the name of a fake program: it forwards its arguments and its three
+//! streams to the simulator.
 
 use std::io::{IoSlice, Read as _, Write as _};
 use std::mem::MaybeUninit;
@@ -11,12 +12,12 @@ use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags};
 
 use crate::call::Request;
 
-/// The file that tells a process which machine it runs on.
+/// The file that identifies the machine that a process runs on.
 pub(crate) const IDENTITY: &str = "/sys/boot";
-/// Under these names it is a [`crate::machine::Daemon`].
+/// Under these names the binary acts as a [`crate::machine::Daemon`].
 pub(crate) const DAEMONS: [&str; 7] =
     ["corosync", "corosync-qnetd", "libvirtd", "pacemakerd", "qemu-system-x86_64", "sbd-watch", "sshd"];
-/// What SBD's first process calls itself.
+/// The process name of SBD's main process.
 const SBD: &str = "sbd: inquisitor";
 
 pub(crate) fn run(words: &[String]) -> Result<ExitCode> {
@@ -26,7 +27,7 @@ pub(crate) fn run(words: &[String]) -> Result<ExitCode> {
     }
     if name == SBD || DAEMONS.contains(&name) {
         let _watchdog = (name == SBD).then(|| std::fs::File::open("/dev/watchdog")).transpose()?;
-        // The preflight tries whether these ports answer.
+        // The preflight checks that these ports accept connections.
         if let Some((_, port)) =
             [("sshd", 22), ("corosync-qnetd", 5403)].into_iter().find(|(daemon, _)| *daemon == name)
         {

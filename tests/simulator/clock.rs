@@ -1,5 +1,5 @@
-//! Simulated time. It all but stands still while any process is at work, and jumps ahead when all of them wait. So a timeout of
-//! minutes costs milliseconds, and a busy host makes none run out.
+//! Simulated time. It almost stands still while any process is busy, and jumps ahead when all processes wait. So a
+//! timeout of minutes costs milliseconds, and a busy host never causes a timeout.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -16,11 +16,11 @@ use crate::world;
 /// Nanoseconds since 1970, or between two such times.
 pub(crate) type Time = u64;
 pub(crate) const SECOND: Time = 1_000_000_000;
-/// Those who wake at about the same time share one jump.
+/// Sleepers that wake within this interval share one jump.
 const GRAIN: Time = SECOND / 4;
-/// The shortest and the longest pause between two looks at the processes.
+/// The shortest and the longest pause between two polls of the processes.
 const POLL: [Duration; 2] = [Duration::from_micros(300), Duration::from_millis(8)];
-/// Nothing that works takes that long between two requests to the switches or logins of the test.
+/// The test counts as hung after this much simulated time without a request to the switches or a login.
 const LIMIT: Time = 3 * 3600 * SECOND;
 
 /// How many processes wait for something in real time.
@@ -29,11 +29,12 @@ static HOLDS: AtomicUsize = AtomicUsize::new(0);
 pub(crate) struct Clock {
     pub(crate) now: Time,
     began: Time,
-    /// When the test has last shown that it is getting on.
+    /// When the test last made progress.
     pub(crate) last_progress: Time,
-    /// How much real time each jump takes. A program outside the namespaces, such as a browser, needs that to keep up.
+    /// How much real time each jump takes. A program outside the namespaces, such as a browser, needs this pause to
+    /// keep up.
     pub(crate) pause: Duration,
-    /// `preload.c` reads the time there.
+    /// The file from which `preload.c` reads the time.
     file: File,
     sleepers: Vec<(Time, UnixStream)>,
 }
@@ -58,7 +59,8 @@ impl Clock {
         Ok(self.file.write_all_at(&now.to_ne_bytes(), 0)?)
     }
 
-    /// To the next sleeper, and at most to the next second, at which the world looks at its own timers. Returns who is to wake.
+    /// Jumps to the next sleeper's wake-up time, but at most to the next second, when the world checks its own timers.
+    /// Returns the sleepers to wake.
     fn jump(&mut self) -> Result<Vec<(Time, UnixStream)>> {
         let next = self
             .sleepers
@@ -79,7 +81,8 @@ pub(crate) fn start() -> Result<()> {
         let mut tasks = Tasks { last_pid: File::open("/proc/sys/kernel/ns_last_pid")?, known: 0, stats: Vec::new() };
         let mut jumped = std::time::Instant::now();
         loop {
-            // A task may wake one that has been looked at already, and fall asleep before its own turn.
+            // Check twice: a task may wake a task that has already been checked, and then fall asleep before being
+            // checked itself.
             if HOLDS.load(Relaxed) > 0 || !(tasks.are_idle()? && tasks.are_idle()?) || HOLDS.load(Relaxed) > 0 {
                 std::thread::sleep((jumped.elapsed() / 4).clamp(POLL[0], POLL[1]));
                 continue;
@@ -104,12 +107,13 @@ fn add_sleeper(mut stream: UnixStream) {
             });
         }
         Ok(time) => world::lock().clock.sleepers.push((time, stream)),
-        // It has been killed.
+        // The caller has been killed.
         Err(_) => {}
     }
 }
 
-/// All other threads of all processes in the simulator's namespace. Their files stay open, since they are read thousands of times.
+/// All other threads of all processes in the simulator's namespace. Their `stat` files stay open, since they are read
+/// thousands of times.
 struct Tasks {
     last_pid: File,
     known: u32,
@@ -122,7 +126,7 @@ impl Tasks {
         let length = self.last_pid.read_at(&mut buffer, 0)?;
         let last: u32 = std::str::from_utf8(&buffer[..length])?.trim().parse()?;
         let own = rustix::thread::gettid().as_raw_pid().cast_unsigned();
-        // The numbers have started again.
+        // The PIDs have wrapped around.
         let first = if last < self.known { 1 } else { self.known };
         let is_settled = last == self.known;
         if !is_settled {
@@ -136,7 +140,7 @@ impl Tasks {
                 continue;
             };
             let Some(end) = buffer[..length].iter().position(|byte| *byte == b')') else { continue };
-            // Go has timers of its own, which run in real time.
+            // A sleeping restic counts as busy, because Go's timers run in real time.
             if matches!(buffer[end + 2], b'R' | b'D') || buffer[end + 2] == b'S' && buffer[..end].ends_with(b"(restic")
             {
                 self.stats[index..].rotate_left(1);

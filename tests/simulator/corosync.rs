@@ -11,7 +11,7 @@ use crate::machine::{self, Machine, WITNESS};
 use crate::world::World;
 
 const WITNESS_KEY: &str = "quorum.device.net.host";
-/// Without a disk, as `templates/corosync/watchdog.tera` sets it.
+/// The watchdog timeout of diskless SBD, as `templates/corosync/watchdog.tera` sets it.
 const WATCHDOG: Time = 15 * SECOND;
 
 #[derive(Default)]
@@ -20,13 +20,13 @@ pub(crate) struct Corosync {
     settings: BTreeMap<String, String>,
     key: Vec<u8>,
     started: Time,
-    /// While the peer is a member: when its Corosync has started, and when it was last heard.
+    /// While the peer is a member: when the peer's Corosync started, and when the peer was last heard.
     peer: Option<(Time, Time)>,
-    /// `wait_for_all` is over.
+    /// `wait_for_all` has been satisfied.
     has_seen_all: bool,
-    /// A person has lowered the expected votes to one.
+    /// An administrator has lowered the expected votes to one.
     needs_no_votes: bool,
-    /// `corosync-quorumtool -v 2`.
+    /// Set by `corosync-quorumtool -v 2`.
     has_second_vote: bool,
     /// corosync-qdevice has seen a member with two votes, and has not been stopped since.
     has_device_failed: bool,
@@ -34,11 +34,11 @@ pub(crate) struct Corosync {
     lacks_quorum_until: Time,
     /// The peer has been a member at some time.
     has_met_peer: bool,
-    /// When the membership has last changed.
+    /// When the membership last changed.
     ring: Time,
-    /// What the heuristics said when the peer fell silent.
+    /// The result of the heuristics when the peer stopped responding.
     passes_heuristics: Option<bool>,
-    /// When it has last had quorum.
+    /// When the node last had quorum.
     quorate_at: Option<Time>,
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn start(world: &mut World, node: usize) {
         Some(Corosync { settings, has_seen_all, key, started: world.now(), ..Corosync::default() });
 }
 
-/// It says goodbye, so the peer waits for no timeout.
+/// Stops Corosync cleanly, so that the peer does not wait for a timeout.
 pub(crate) fn stop(world: &mut World, node: usize) {
     if hears_peer(world, node) {
         lose_peer(world, 1 - node);
@@ -254,7 +254,7 @@ pub(crate) fn tool(call: &Call) -> Result<Reply> {
     })
 }
 
-/// The witness's certificates are not modelled: these programs only leave the files that the next one is given.
+/// The witness's certificates are not modelled: these programs only create the files that the next program expects.
 pub(crate) fn certificates(call: &Call) -> Result<Reply> {
     let known = if call.program().starts_with("corosync") {
         "-c= -i -m -n= -s"

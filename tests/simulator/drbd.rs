@@ -18,7 +18,7 @@ use crate::machine::Boot;
 use crate::world::{self, World};
 use config::Config;
 
-/// In the kernel's order.
+/// The disk states, in the kernel's order.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) enum Disk {
     #[default]
@@ -32,7 +32,7 @@ pub(crate) enum Disk {
 
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct Metadata {
-    /// The generations of the data: the current one, the one at which the peer was lost, and two older ones.
+    /// The generation UUIDs: the current generation, the generation at which the peer was lost, and two older ones.
     uuids: [u64; 4],
     disk: Disk,
     is_peer_outdated: bool,
@@ -48,7 +48,7 @@ const JUST_CREATED: u64 = 4;
 pub(crate) struct Device {
     minor: u32,
     pub(crate) backing: String,
-    /// Without a disk, it has only the generation and the size that the device was last seen with.
+    /// For a diskless device, this contains only the last known generation and size.
     state: Metadata,
     is_primary: bool,
     peer_disk: Disk,
@@ -87,7 +87,7 @@ impl Device {
 enum Network {
     #[default]
     StandAlone,
-    /// It tries to connect from this time on.
+    /// Tries to connect from this time on.
     Waiting(Time),
     /// The peer was last heard at this time.
     Connected(Time),
@@ -101,7 +101,7 @@ pub(crate) struct Resource {
     /// All I/O waits for the fence handler.
     is_suspended: bool,
     discards_own_data: bool,
-    /// By the number of the volume.
+    /// The devices, by volume number.
     pub(crate) devices: BTreeMap<u32, Device>,
 }
 
@@ -115,19 +115,19 @@ fn resource<'a>(world: &'a mut World, node: usize, name: &str) -> Option<&'a mut
     world.machines[node].system.as_mut()?.drbd.get_mut(name)
 }
 
-/// The two sides of a mirror, this node's first, if the packets of one reach the other.
+/// The two sides of a mirror, this node's first, if the link between them is up.
 fn both<'a>(world: &'a mut World, node: usize, name: &str) -> Option<[&'a mut Resource; 2]> {
     let [own, peer] =
         world.machines.get_disjoint_mut([node, 1 - node]).unwrap().map(|it| it.system.as_mut()?.drbd.get_mut(name));
     Some([own?, peer?]).filter(|_| !world.is_cut[0])
 }
 
-/// The same, if they are connected.
+/// Like [`both`], but only if the two sides are connected.
 fn connected<'a>(world: &'a mut World, node: usize, name: &str) -> Option<[&'a mut Resource; 2]> {
     both(world, node, name).filter(|sides| sides.iter().all(|side| matches!(side.network, Network::Connected(..))))
 }
 
-/// The peer no longer answers, and DRBD has not given it up yet.
+/// Whether the peer has stopped responding, but DRBD has not timed out yet.
 fn is_silent(world: &mut World, node: usize, name: &str) -> bool {
     resource(world, node, name).is_some_and(|it| matches!(it.network, Network::Connected(..)))
         && connected(world, node, name).is_none()
@@ -153,7 +153,7 @@ pub(crate) fn react(world: &mut World, node: usize) -> Result<()> {
     Ok(())
 }
 
-/// A copy that may be written while the other one can't follow begins a new generation.
+/// Starts a new generation on each copy that can be written while the other copy is unavailable.
 fn begin_generations(world: &mut World, node: usize, name: &str) {
     let (uuid, own) = (world.now() << 1, resource(world, node, name).unwrap());
     for device in own.devices.values_mut().filter(|it| !own.is_suspended && it.state.disk == Disk::UpToDate) {
@@ -187,7 +187,7 @@ fn lose_peer(world: &mut World, node: usize, name: &str) {
     }
 }
 
-/// The exit code of one of the handlers that the files name.
+/// Runs one of the handlers in DRBD's configuration, and returns its exit code.
 fn run_handler(boot: Boot, name: &str, handler: &str) -> Result<u8> {
     let Some(config) = boot.query(|world| Config::read(&world.machines[boot.node], name))? else { return Ok(1) };
     let minors: Vec<String> = config.volumes.values().map(|volume| volume.minor.to_string()).collect();
@@ -270,7 +270,8 @@ pub(crate) fn write(world: &mut World, node: usize, minor: u32, offset: u64, byt
     Ok(sides.iter().map(write).collect::<Result<Vec<_>, _>>().unwrap().swap_remove(0))
 }
 
-/// A program writes to /dev/drbdN behind the simulator's back. The file's time, which is otherwise kept at zero, gives it away.
+/// Replicates direct writes of programs to /dev/drbdN, which bypass the simulator. They are detected by the file's
+/// modification time, which is otherwise kept at zero.
 fn replicate_writes_of_programs(world: &mut World, node: usize, name: &str) -> Result<()> {
     let devices = resource(world, node, name)
         .unwrap()
@@ -282,7 +283,7 @@ fn replicate_writes_of_programs(world: &mut World, node: usize, name: &str) -> R
         if path.metadata()?.modified()? != SystemTime::UNIX_EPOCH
             && let Ok((sides, _)) = copies(world, node, minor)
         {
-            // dd cuts a plain file off.
+            // dd truncates a regular file, so restore the size.
             let file = File::options().write(true).open(path)?;
             file.set_len(world.machines[node].disks.lvm.volumes[&backing].bytes)?;
             file.set_modified(SystemTime::UNIX_EPOCH)?;

@@ -1,4 +1,5 @@
-//! A running guest. One with a kernel behaves like the lab's demo guest, and answers the requests of `src/lab/uml/recorder.sh`.
+//! A running guest. A guest with a kernel behaves like the lab's demo guest, and answers the requests of
+//! `src/lab/uml/recorder.sh`.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{IpAddr, TcpListener, TcpStream};
@@ -34,16 +35,16 @@ pub(crate) struct Disk {
     pub(crate) bytes: u64,
 }
 
-/// What moves with a guest.
+/// The state that moves with a guest in a live migration.
 #[derive(Clone, Default)]
 pub(crate) struct Memory {
-    /// Its definition as libvirt prints it.
+    /// The guest's definition, as libvirt prints it.
     pub(crate) xml: String,
     pub(crate) disks: Vec<Disk>,
     pub(crate) is_busy: bool,
     pub(crate) pause: Option<Pause>,
     boot_id: String,
-    /// From when on its system runs; never, if it has none.
+    /// When the guest has finished booting; `None` if it has no operating system.
     up_at: Option<Time>,
     next_tick: Time,
     is_shutting_down: bool,
@@ -59,7 +60,7 @@ impl Memory {
         self.pause.is_none() && self.up_at.is_some_and(|time| time <= now)
     }
 
-    /// A guest that is booting or paused misses it.
+    /// A guest that is booting or paused ignores the power button.
     pub(crate) fn press_power_button(&mut self, now: Time) {
         self.is_shutting_down |= self.is_up(now);
     }
@@ -73,9 +74,9 @@ pub(crate) struct Guest {
     pub(crate) qemu: Daemon,
     pub(crate) memory: Memory,
     pub(crate) is_migrating: bool,
-    /// A limit on the speed of its migration.
+    /// Whether the guest's migration has a speed limit.
     pub(crate) is_throttled: bool,
-    /// How often a migration has gone over its memory.
+    /// How many passes a migration has made over the guest's memory.
     pub(crate) passes: u32,
 }
 
@@ -94,7 +95,7 @@ pub(crate) fn end(world: &mut World, node: usize, name: &str, how: &str) {
     }
 }
 
-/// Writes a line into a sector, unless it is empty. Returns the disk's content, if it can be used.
+/// Writes a line into a sector; an empty line writes nothing. Returns the disk's file if the disk is usable.
 fn write(world: &mut World, node: usize, name: &str, minor: u32, sector: u64, line: &str) -> Option<std::fs::File> {
     let mut bytes = format!("{line}\n").into_bytes();
     bytes.resize(if line.is_empty() { 0 } else { SECTOR }, 0);

@@ -1,4 +1,5 @@
-//! What a simulated server has: processors, cards, two disks, a watchdog and a BMC; and the programs that talk to those or to the kernel.
+//! The hardware of a simulated server (processors, network interfaces, two disks, a watchdog and a BMC), and the
+//! programs that talk to the hardware or to the kernel.
 
 use anyhow::Result;
 
@@ -6,13 +7,14 @@ use crate::call::{Call, Reply, unknown};
 use crate::machine::{self, Machine};
 use crate::{lvm, world};
 
-/// The data disk, and one to grow the pool with.
+/// The data disk, and a spare disk for growing the pool.
 pub(crate) const DISKS: [&str; 2] = ["sdb", "sdc"];
 pub(crate) const DISK_BYTES: u64 = 2000 << 30;
 const BMC_ADDRESSES: [&str; 2] = ["198.18.77.11", "198.18.77.12"];
 const BMC_PASSWORDS: [&str; 2] = ["geheim-eins", "geheim-zwei"];
 
-/// The node whose BMC has this address and takes this password. For a change of it, anything may follow.
+/// The node whose BMC has this address and accepts this password. Any suffix is accepted, so that tests can change the
+/// password.
 pub(crate) fn bmc(address: &str, password: &str) -> Option<usize> {
     (0..2).find(|node| address == BMC_ADDRESSES[*node] && password.starts_with(BMC_PASSWORDS[*node]))
 }
@@ -104,7 +106,8 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
             ("nft", ["list", "table", "inet" | "ip", "hapair"]) => {
                 return Ok(Reply::OK.with_code(machine.read("/sys/nftables").is_empty().into()));
             }
-            // The root file system is memory, so the room is taken only by the switch `fill-root`.
+            // The root file system is in memory, so the space is not really allocated. Only the switch `fill-root` uses
+            // up space.
             ("fallocate", ["-l", "64M", file]) => std::fs::File::create(machine.path(file))?.set_len(64 << 20)?,
             ("nft", ["-f", _]) => machine.write("/sys/nftables", "table inet hapair {\n}")?,
             ("nft", ["delete", "table", "inet", "hapair"]) => machine.remove("/sys/nftables"),

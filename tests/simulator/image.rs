@@ -12,12 +12,12 @@ pub(crate) const PRELOAD: &str = "usr/lib/simulator.so";
 const PACKAGES: [&str; 8] =
     ["curl", "iproute2", "iputils-ping", "openssh-client", "openssl", "pacemaker-cli-utils", "procps", "restic"];
 
-/// Where installed pairs are kept: beside the programs that have made them.
+/// The cache folder for installed pairs, next to the programs that created them.
 pub(crate) fn pairs() -> Result<PathBuf> {
     Ok(std::env::current_exe()?.with_file_name("simulated-pairs"))
 }
 
-/// Its folder. The first call needs the network.
+/// Builds the image, and returns its folder. The first call needs the network.
 pub(crate) fn build() -> Result<PathBuf> {
     let home = || Some(Path::new(&std::env::var_os("HOME")?).join(".cache"));
     let cache =

@@ -1,4 +1,4 @@
-//! A machine's journal, which lasts through its boots.
+//! A machine's journal, which persists across boots.
 
 use anyhow::{Result, ensure};
 use serde::{Deserialize, Serialize};
@@ -32,7 +32,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
         let tag = options.require("-t")?;
         return boot.query(|world| log(world, boot.node, tag, &options.operands.join(" "))).map(|()| Reply::OK);
     }
-    // `--grep` only spares hapair the lines that it would skip.
+    // `--grep` is ignored, because it only filters out lines that hapair would skip anyway.
     let options = call.options("-b -n= -o= -q -t= -u= --grep= --list-boots --no-pager --output-fields=")?;
     ensure!(!options.has("-t") || options.operands.contains(&"_UID=0"), "any user can log under a tag: match _UID too");
     let most = options.get("-n").map_or(Ok(usize::MAX), str::parse)?;

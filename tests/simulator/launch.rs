@@ -1,14 +1,15 @@
-//! For the tests: how to run something beside a simulated pair.
+//! Lets tests run a command next to a simulated pair.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-/// To these a test adds its VMs.
+/// The base answers, to which a test adds its VMs.
 pub(crate) const ANSWERS: &str = include_str!("answers.yaml");
 
-/// Cargo builds no example for `cargo test --test NAME`. The Makefile has built it, and says where.
+/// The simulator's path. Cargo builds no examples for `cargo test --test NAME`, so the Makefile builds the simulator
+/// and passes its path in `SIMULATOR_PROGRAM`.
 static SIMULATOR: LazyLock<PathBuf> = LazyLock::new(|| {
     std::env::var_os("SIMULATOR_PROGRAM").map_or_else(
         || {
@@ -20,12 +21,12 @@ static SIMULATOR: LazyLock<PathBuf> = LazyLock::new(|| {
     )
 });
 
-/// `PROGRAM` names another one, such as a release build.
+/// The hapair under test. Set `PROGRAM` to test another binary, such as a release build.
 pub(crate) fn hapair() -> PathBuf {
     std::env::var_os("PROGRAM").unwrap_or(env!("CARGO_BIN_EXE_hapair").into()).into()
 }
 
-/// Its further arguments are the command to run.
+/// A simulator command. Append the command to run as further arguments.
 pub(crate) fn command(answers: &Path) -> Command {
     let mut command = Command::new(&*SIMULATOR);
     command.arg(hapair()).arg(answers);

@@ -26,7 +26,7 @@ fn attribute<'a>(node: Node<'a, '_>, child: &str, name: &str) -> Option<&'a str>
     node.children().find(|it| it.has_tag_name(child))?.attribute(name)
 }
 
-/// The mirrors among the disks of a definition; `None` if one can't be opened.
+/// The mirrored disks of a definition; `None` if one of them can't be opened.
 fn open_disks(world: &World, node: usize, xml: &Document<'_>) -> Option<Vec<Disk>> {
     let minor = |disk| Some((disk, attribute(disk, "source", "dev")?.strip_prefix("/dev/drbd")?.parse().ok()?));
     let open = |(disk, minor)| {
@@ -135,7 +135,7 @@ fn of_guest(
                 memory.disks.iter().filter(|it| path(it) == *device).map(|it| format!("Capacity: {}", it.bytes)),
             ));
         }
-        // Such a guest makes pass after pass.
+        // The migration of a busy, throttled guest never converges.
         ("domjobinfo", []) if guest.is_migrating && guest.is_throttled && memory.is_busy => {
             guest.passes += 4;
             return Ok(Reply::line(format!("memory_iteration: {}", guest.passes)));
@@ -173,7 +173,7 @@ fn of_guest(
     Ok(Reply::OK)
 }
 
-/// Starts QEMU, for a new guest or for one that is to arrive.
+/// Starts QEMU, for a new guest or for an incoming migration.
 fn start(boot: Boot, mut memory: Memory) -> Result<Reply> {
     let text = memory.xml.clone();
     let Ok(xml) = Document::parse(&text) else { return Ok(error("the definition can't be read")) };
@@ -265,7 +265,7 @@ fn migrate(boot: Boot, name: &str) -> Result<Reply> {
     })
 }
 
-/// Shows a prompt, and repeats what is typed, until the guest has left.
+/// Shows a prompt and echoes the input, until the guest leaves this node.
 fn console(call: &Call, name: &str) -> Result<Reply> {
     let (boot, [mut input, mut output, _], mut line) = (call.boot(), call.streams.each_ref(), [0; 1000]);
     let mut is_open = write!(output, "{name} on {} login: ", NAMES[boot.node]).is_ok();

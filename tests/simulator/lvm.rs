@@ -21,15 +21,15 @@ const FAILED: u8 = 5;
 
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Group {
-    /// Every read and write of its disks fails.
+    /// Every read and write of the group's disks fails.
     pub(crate) has_failed: bool,
     /// Every write waits, until the pool has grown.
     pub(crate) is_full: bool,
-    /// Its tag, once it exists.
+    /// The group's tag, once the group exists.
     tag: Option<String>,
-    /// It is not activated at boot.
+    /// The group is not activated at boot.
     pub(crate) is_manual: bool,
-    /// The physical volumes; for those in the group, how many of their extents the pool has.
+    /// The physical volumes. For members of the group, the value is the number of extents that the pool uses.
     disks: BTreeMap<String, Option<u64>>,
     pub(crate) volumes: BTreeMap<String, Volume>,
 }
@@ -39,7 +39,7 @@ pub(crate) struct Volume {
     id: u64,
     pub(crate) bytes: u64,
     tags: BTreeSet<String>,
-    /// Kept beside the data, and copied into a snapshot like it.
+    /// DRBD's metadata, which is stored separately from the data but copied into snapshots with it.
     pub(crate) drbd: Option<Metadata>,
 }
 
@@ -87,7 +87,7 @@ pub(crate) fn copy(from: &Path, to: &Path, bytes: u64) -> Result<File> {
 pub(crate) fn activate(machine: &mut Machine) -> Result<()> {
     let group = &machine.disks.lvm;
     for name in group.volumes.keys().filter(|_| !group.has_failed) {
-        // It may be active already.
+        // The volume may be active already.
         let _ = fs::hard_link(file(machine, name), machine.path(&format!("/dev/hapair/{name}")));
     }
     let mut used = group.disks.iter().filter(|(_, extents)| !group.has_failed && **extents > Some(0));
@@ -276,7 +276,7 @@ fn report(machine: &Machine, program: &str, options: &Options<'_>, names: &[&str
     Ok(Reply::lines(rows.iter().map(line).collect::<Result<Vec<_>>>()?).with_code(code))
 }
 
-/// How much of the pool is in use. A case says in a file how many thousandths each snapshot takes.
+/// How much of the pool is in use, in thousandths. A test sets the size of each snapshot in /run/snapshot-size.
 fn used_thousandths(machine: &Machine) -> usize {
     let group = &machine.disks.lvm;
     let snapshots = group.volumes.keys().filter(|name| !name.starts_with("vm-") && name.contains('+')).count();

@@ -1,4 +1,4 @@
-//! A simulated machine: a root file system that lasts, and for each boot a namespace for its processes.
+//! A simulated machine: a persistent root file system, and a new process namespace for each boot.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,7 +18,7 @@ use crate::{apt, corosync, drbd, guest, hardware, journal, lvm, pacemaker, ssh, 
 
 pub(crate) const NAMES: [&str; 3] = ["node1", "node2", "witness"];
 pub(crate) const WITNESS: usize = 2;
-/// From the power to the first process.
+/// The time from power-on to the first process.
 const FIRMWARE: Time = 15 * SECOND;
 
 const MOUNT: &str = r#"mkdir -p disk/root disk/work dev/shm dev/pts dev/hapair dev/volumes root run sys
@@ -35,11 +35,12 @@ const FRESH: &str = r#"echo "$1" >root/etc/hostname; printf '127.0.0.1\tlocalhos
     tr -d - </proc/sys/kernel/random/uuid >root/etc/machine-id; ln -sfn /proc/self/fd dev/fd; ln -sfn fd/0 dev/stdin
     ln -sfn fd/1 dev/stdout
     ssh-keygen -q -t ed25519 -N '' -C '' -f root/etc/ssh/ssh_host_ed25519_key"#;
-/// Its /proc is this machine's kernel, so nothing may write there. The first process prints its id, and lives until its input ends.
+/// Starts a machine's first process, which prints its id and lives until its input is closed. /proc is mounted
+/// read-only, because it belongs to the host's kernel.
 const INIT: &str = r#"read -r pid _ </proc/self/stat; hostname "$2"; mount -t proc -o ro proc "$1/proc"
     exec chroot "$1" sh -c "echo $pid; exec env --ignore-signal=CHLD cat""#;
 
-/// Why something that a machine was doing has ended.
+/// The error of any operation that ends because its machine has powered off.
 #[derive(Debug)]
 pub(crate) struct PoweredOff;
 
@@ -51,7 +52,7 @@ impl std::fmt::Display for PoweredOff {
 
 impl std::error::Error for PoweredOff {}
 
-/// What the fake programs keep on a machine's disks.
+/// The fake programs' persistent state on a machine's disks.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Disks {
     pub(crate) lvm: lvm::Group,
@@ -64,12 +65,12 @@ pub(crate) struct Machine {
     pub(crate) disks: Disks,
     pub(crate) system: Option<System>,
     boots_at: Option<Time>,
-    /// It stays off when its BMC switches it on.
+    /// The machine stays off when its BMC powers it on.
     pub(crate) is_broken: bool,
     pub(crate) has_bmc: bool,
 }
 
-/// What a machine forgets when it goes off.
+/// The state that a machine loses when it powers off.
 pub(crate) struct System {
     pub(crate) boot: Boot,
     pub(crate) began: Time,
@@ -86,7 +87,7 @@ pub(crate) struct System {
 }
 
 impl Machine {
-    /// Without `disks`, it is a fresh Debian, whose host key the administrator knows.
+    /// Without `disks`, the machine is a fresh Debian whose host key the administrator knows.
     pub(crate) fn new(room: &Path, image: &Path, node: usize, disks: Option<Disks>) -> Result<Self> {
         let folder = room.join(format!("machines/{}", node + 1));
         shell(&folder, MOUNT, &[image.to_str().unwrap()])?;
@@ -107,7 +108,7 @@ impl Machine {
         Ok(machine)
     }
 
-    /// Puts a fresh Debian with another host key in the place of one that is off.
+    /// Replaces a powered-off machine with a fresh Debian that has another host key.
     pub(crate) fn replace(&mut self, image: &Path, node: usize) -> Result<()> {
         shell(
             &self.folder,
@@ -127,7 +128,7 @@ impl Machine {
         self.folder.join(format!("root{path}"))
     }
 
-    /// Empty if there is no such file.
+    /// Reads a file of this machine; empty if there is no such file.
     pub(crate) fn read(&self, path: &str) -> String {
         fs::read_to_string(self.path(path)).unwrap_or_default()
     }
@@ -140,7 +141,7 @@ impl Machine {
         names
     }
 
-    /// Replaces a file at once, so that no reader sees half of it.
+    /// Replaces a file atomically.
     pub(crate) fn write(&self, path: &str, text: &str) -> Result<()> {
         let path = self.path(path);
         let new = path.with_file_name(".new");
@@ -151,7 +152,7 @@ impl Machine {
             .with_context(|| path.display().to_string())
     }
 
-    /// The same, unless the file has that text already. Returns the text that it has replaced.
+    /// Like [`Self::write`], but skips the write if the text is unchanged. Returns the replaced text.
     pub(crate) fn publish(&mut self, path: &str, text: &str) -> Result<Option<String>> {
         if self.system.as_ref().unwrap().published.get(path).is_some_and(|old| old == text) {
             return Ok(None);
@@ -184,7 +185,7 @@ impl System {
     }
 }
 
-/// One boot of a machine. Whatever is done through it fails with [`PoweredOff`] once that boot is over.
+/// One boot of a machine. Every operation on it fails with [`PoweredOff`] once that boot has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Boot {
     pub(crate) node: usize,
@@ -200,7 +201,7 @@ impl Boot {
         world::change(|world| if self.lasts(world) { work(world) } else { Err(PoweredOff.into()) })
     }
 
-    /// For what nothing has to react to.
+    /// Accesses the world without triggering any reactions.
     pub(crate) fn query<T>(self, work: impl FnOnce(&mut World) -> T) -> Result<T> {
         let mut world = world::lock();
         if self.lasts(&world) { Ok(work(&mut world)) } else { Err(PoweredOff.into()) }
@@ -227,7 +228,7 @@ impl Boot {
     }
 }
 
-/// A process that prints its id, and then only exists, so that `pidof` and /proc show it. It ends when this is dropped.
+/// A process that prints its id and then idles, so that `pidof` and /proc show it. The process ends on drop.
 pub(crate) struct Daemon {
     child: Child,
     pub(crate) pid: String,
@@ -249,7 +250,7 @@ impl Daemon {
 
 impl Drop for Daemon {
     fn drop(&mut self) {
-        // That closes its input.
+        // Waiting closes the child's input, which makes the child exit.
         let _ = self.child.wait();
     }
 }
@@ -324,7 +325,7 @@ pub(crate) fn react(world: &mut World, node: usize) -> Result<()> {
         boot(world, node)?;
     }
     let Some(system) = world.system(node) else { return Ok(()) };
-    // Nothing waits by the witness's uptime.
+    // Nothing depends on the witness's uptime.
     let uptime = if node == WITNESS { 0 } else { now / SECOND - system.began / SECOND };
     world.machines[node].publish("/sys/proc/uptime", &format!("{uptime}.00 0.00\n")).map(drop)
 }

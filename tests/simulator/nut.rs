@@ -1,4 +1,4 @@
-//! NUT with `dummy-ups`: a UPS says what its file has, on the node whose server is asked.
+//! NUT with `dummy-ups`: a UPS reports the content of its file on the node whose server is queried.
 
 use anyhow::{Context as _, Result};
 

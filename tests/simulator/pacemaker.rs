@@ -22,13 +22,13 @@ const EMPTY: &str = r#"<configuration><crm_config/><nodes><node id="1" uname="no
 const ELECTION: Time = 20 * SECOND;
 const JOIN: Time = 2 * SECOND;
 
-/// What a node knows of the other one's Pacemaker.
+/// What a node knows about its peer's Pacemaker.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Peer {
     #[default]
     Unseen,
     Member,
-    /// It has left without a word, and is not fenced yet.
+    /// The peer has disappeared without a clean shutdown, and is not fenced yet.
     Lost,
     Down,
 }
@@ -49,9 +49,9 @@ pub(crate) struct Pacemaker {
     dc: Option<usize>,
     peer: Peer,
     status: NodeStatus,
-    /// As it was last heard.
+    /// The peer's status as last received.
     peer_status: NodeStatus,
-    /// Whether Corosync had the peer, and quorum, when it was last asked.
+    /// Whether the peer was a member, and whether there was quorum, when Corosync was last queried.
     membership: (bool, bool),
     /// Something has changed that the scheduler has to see.
     needs_plan: bool,
@@ -71,7 +71,7 @@ fn members(world: &mut World, node: usize) -> Vec<usize> {
     [node].into_iter().chain(is_joined.then(|| 1 - node)).collect()
 }
 
-/// Corosync delivers nothing between the peer's last sign and its loss.
+/// Corosync delivers no messages between the peer's last response and the peer being declared lost.
 fn is_stalled(world: &World, node: usize) -> bool {
     corosync::has_peer(world, node) && !corosync::hears_peer(world, node)
 }
@@ -164,7 +164,7 @@ pub(crate) fn start(world: &mut World, node: usize) {
     world.on(node).pacemaker = Some(Pacemaker { started: world.now(), epoch, configuration, ..Pacemaker::default() });
 }
 
-/// Asks the DC to let this node go. After `seconds` systemd kills it.
+/// Asks the DC to shut this node down. After `seconds`, systemd kills Pacemaker.
 pub(crate) fn stop(boot: Boot, seconds: u64) -> Result<()> {
     boot.change(|world| {
         let now = world.now() / SECOND;

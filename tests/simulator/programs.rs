@@ -24,7 +24,7 @@ const PROGRAMS: [(&str, Model); 18] = [
         lvm::run,
     ),
     ("dmsetup thin_delta", lvm::device_mapper),
-    // These only get the cluster's state, and are then the real ones.
+    // For these tools the simulator only supplies the cluster's state, and then runs the real program.
     ("cibadmin crm_attribute crm_mon crm_resource crm_simulate crmadmin", pacemaker::tools::run),
     ("stonith_admin", pacemaker::fencer::stonith_admin),
     ("ssh", ssh::ssh),

@@ -1,10 +1,11 @@
-//! The simulated pair: two nodes in namespaces, on which the built hapair installs and works as it does on machines.
-//! docs/simulated-pair.md says what is real in it.
+//! The simulated pair: two nodes in namespaces, on which the built hapair installs and operates as on real machines.
+//! docs/simulated-pair.md describes which parts are real.
 //!
 //!     simulator HAPAIR ANSWERS COMMAND...
 //!
-//! runs the command beside a pair that is installed with these answers, with the variables of `tests/lab/run`. Under any other
-//! name this program is one of a node's fake programs, and hands its call to the simulator.
+//! runs the command next to a pair that is installed with these answers, with the variables of `tests/lab/run`. When
+//! invoked under any other name, this program acts as one of a node's fake programs, and forwards the call to the
+//! simulator.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr, clippy::print_stdout)]
 
 mod apt;
@@ -39,7 +40,7 @@ use sha2::{Digest as _, Sha256};
 use machine::shell;
 use world::World;
 
-/// Stands before the arguments when this program starts itself again in the namespaces.
+/// The first argument when this program re-executes itself inside the namespaces.
 const INSIDE: &str = "--inside";
 
 fn main() -> Result<ExitCode> {
@@ -64,20 +65,20 @@ fn main() -> Result<ExitCode> {
     }
 }
 
-/// Changes when a program is built again.
+/// A stamp that changes when a program is rebuilt.
 fn stamp(program: &Path) -> Result<String> {
     Ok(format!("{:?}", fs::metadata(program)?.modified()?))
 }
 
-/// All processes, mounts and traffic of the pair stay in there, and end with it.
+/// Runs the simulation in new namespaces, which contain all processes, mounts and traffic of the pair and end with it.
 fn in_namespaces(paths: [&Path; 4], command: &[&str]) -> Result<()> {
-    // hapair syncs its journal after each event.
+    // Prefer an in-memory folder, because hapair syncs its journal after each event.
     let folder = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir())?;
     let mut unshare = Command::new("unshare");
-    // Waiting is full of errors, and a backtrace for each is expensive.
+    // Polling produces many errors, and capturing a backtrace for each is expensive.
     unshare.env("RUST_LIB_BACKTRACE", "0");
     unshare.args(["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]);
-    // Process 1 gets no Ctrl-C, and has to collect the orphans, so that is a shell.
+    // Use a shell as process 1, which gets no Ctrl-C and has to reap orphans.
     unshare.args(["sh", "-c", r#"PATH=$PATH:/usr/sbin:/sbin; "$@"; exit $?"#, "sh"]);
     let status =
         unshare.arg(std::env::current_exe()?).arg(INSIDE).arg(folder.path()).args(paths).args(command).status()?;
@@ -85,7 +86,8 @@ fn in_namespaces(paths: [&Path; 4], command: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Without a command, installs the pair and saves it. With one, runs that beside a copy of the saved pair.
+/// Without a command, installs the pair and saves it. With a command, runs the command next to a copy of the saved
+/// pair.
 fn simulate(folder: &Path, image: &str, hapair: &str, answers: &str, saved: &str, command: &[&str]) -> Result<()> {
     let own = std::env::current_exe()?;
     shell(folder, include_str!("room.sh"), &[own.to_str().unwrap(), hapair, saved])?;

@@ -1,5 +1,5 @@
-//! SSH without a network: it checks the way, the host key and the user's key, and starts the command on the other machine with the
-//! caller's own streams. hapair's master connections speak OpenSSH's PROTOCOL.mux.
+//! Simulates SSH without a network: checks the route, the host key and the user's key, and starts the command on the
+//! other machine with the caller's own streams. hapair's master connections speak OpenSSH's PROTOCOL.mux.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -26,7 +26,7 @@ const ALIVE: u32 = 0x8000_0005;
 const SESSION_OPENED: u32 = 0x8000_0006;
 /// ssh's exit code for its own errors.
 const FAILED: u8 = 255;
-/// No command has that many orders.
+/// A limit on the kills; no hapair command sends this many write commands.
 const MOST_KILLS: usize = 300;
 
 pub(crate) fn login_address(node: usize) -> String {
@@ -39,15 +39,15 @@ pub(crate) fn host_key(machine: &Machine) -> String {
 
 #[derive(Clone, Copy)]
 struct Connection {
-    /// `None` from the administrator's desk.
+    /// `None` for a connection from the administrator's workstation.
     from: Option<Boot>,
     to: Boot,
-    /// The link between the nodes that it takes; the network of the logins is never cut.
+    /// The cluster link that the connection uses, if any. The login network is never cut.
     link: Option<usize>,
 }
 
 impl Connection {
-    /// Takes a few seconds to fail, as a real one does.
+    /// Opens a connection. Like a real connection, it takes a few seconds to fail.
     fn open(from: Option<Boot>, host: &str) -> Option<Self> {
         let open = |world: &World, node: usize| {
             let links = [
@@ -184,7 +184,7 @@ fn serve(connection: Connection, mut stream: &UnixStream) -> Result<bool> {
                 return Ok(true);
             }
             NEW_SESSION => {
-                // Eight numbers, the terminal's name with its length, and the length of the command.
+                // The command follows eight numbers, the terminal's name with its length, and the command's length.
                 let command = std::str::from_utf8(&message[40 + number(8) as usize..])?;
                 let Some(streams) = receive_streams(stream) else { break };
                 if connection.from.is_none() && Killer::strikes(stream, connection.to.node, command)? {
@@ -204,13 +204,15 @@ fn serve(connection: Connection, mut stream: &UnixStream) -> Result<bool> {
     Ok(false)
 }
 
-/// Kills hapair just before each order that it has not been killed at yet, so that each run of a command gets one order further.
+/// Kills hapair just before each write command at which it has not been killed yet, so that each run gets one write
+/// command further.
 #[derive(Default)]
 pub(crate) struct Killer {
-    /// Each order with the one before it on its node: a command may give the same order at two places.
+    /// Each write command with its predecessor on the same node, because hapair may send the same write command at two
+    /// points.
     places: BTreeSet<(usize, String, String)>,
     previous: [String; 3],
-    /// The order on each node that was held back, and passes when it comes again.
+    /// For each node, the write command that was blocked, and that passes on the next attempt.
     held_back: [String; 3],
     victim: Option<Pid>,
     pub(crate) kills: usize,
@@ -223,7 +225,8 @@ impl Killer {
             return Ok(false);
         };
         let pid = rustix::net::sockopt::socket_peercred(client)?.pid;
-        // The lock is taken anew by each run, and renewed by the clock. Each run also writes its own lines of the audit log.
+        // Ignore the lock and the audit log: every run takes the lock, renews it on a timer, and writes its own audit
+        // lines.
         if killer.victim == Some(pid) || order.contains("lock.guard") || order.contains("hapair-audit") {
             return Ok(killer.victim == Some(pid));
         }

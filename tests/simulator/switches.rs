@@ -10,7 +10,7 @@ use crate::machine::{self, WITNESS, shell};
 use crate::world::{self, World};
 use crate::{lvm, programs, ssh};
 
-/// Until now the reserve has been a sparse file.
+/// Fills the root file system. The reserve starts as a sparse file, so it is allocated first.
 const FILL_ROOT: &str = r#"reserve=root/var/lib/hapair/reserve; [ ! -s $reserve ] || fallocate -l "$(stat -c %s $reserve)" $reserve
     fallocate -l 64M root/filler; mount --options-mode ignore -o "remount,size=$(($(stat -f -c '(%b - %f) * %S' disk)))" disk"#;
 const FREE_ROOT: &str = "mount --options-mode ignore -o remount,size=20G disk; rm root/filler";

@@ -15,7 +15,7 @@ use crate::world::{self, World};
 use crate::{corosync, guest, journal, pacemaker};
 use unit::Unit;
 
-/// Of the timers in files, only these ever run out. The others take samples and keep schedules, which would only cost time.
+/// The only timer units that fire. The others take samples and run schedules, which would only cost time.
 const TIMERS: [&str; 3] = ["hapair-alerts.timer", "hapair-catch-up.timer", "hapair-guest-check.timer"];
 const PACEMAKER: &str = "pacemaker.service";
 
@@ -36,14 +36,14 @@ struct Status {
     /// The command that is running.
     process: Option<Pid>,
     daemon: Option<Daemon>,
-    /// When a timer runs out.
+    /// When a timer fires next.
     due: Option<Time>,
 }
 
 #[derive(Default)]
 pub(crate) struct Manager {
     units: BTreeMap<String, Status>,
-    /// Those of `systemd-run`.
+    /// The units created by `systemd-run`.
     transient: BTreeMap<String, Unit>,
     has_booted: bool,
     is_stopping: bool,
@@ -58,7 +58,7 @@ impl Manager {
         self.state(name) == State::Active
     }
 
-    /// Also while it starts or stops.
+    /// Whether the unit is active, starting or stopping.
     fn is_up(&self, name: &str) -> bool {
         !matches!(self.state(name), State::Inactive | State::Failed)
     }
@@ -82,8 +82,8 @@ fn set_state(world: &mut World, node: usize, name: &str, state: State) -> Result
     Ok(())
 }
 
-/// One after the other. Pacemaker takes longest, so it comes as late as the files allow: what they don't order behind it is not there
-/// for it during a shutdown.
+/// Sorts units into a sequential start or stop order. Pacemaker takes longest, so it comes as late as the unit files
+/// allow. During a shutdown, any unit that is not ordered relative to Pacemaker is therefore already gone.
 fn in_order(mut units: Vec<Unit>, is_start: bool) -> Vec<Unit> {
     units.sort_by_key(|unit| (unit.name == PACEMAKER, unit.name.starts_with("corosync")));
     let waits_for = |unit: &Unit, other: &Unit| if is_start { unit.is_after(other) } else { other.is_after(unit) };
@@ -93,7 +93,7 @@ fn in_order(mut units: Vec<Unit>, is_start: bool) -> Vec<Unit> {
     ordered
 }
 
-/// Starts units with all that they want. Returns whether the named ones have started.
+/// Starts units together with their dependencies. Returns whether the named units have started.
 fn start(boot: Boot, names: &[String]) -> Result<bool> {
     let (mut units, mut queue, mut failed) = (Vec::<Unit>::new(), names.to_vec(), BTreeSet::new());
     while let Some(name) = queue.pop() {
@@ -159,7 +159,7 @@ fn activate(boot: Boot, unit: &Unit) -> Result<bool> {
     })
 }
 
-/// Debian's units have no commands here: the model takes their place.
+/// Debian's units have no commands here; the model simulates their daemons.
 fn start_daemon(world: &mut World, node: usize, unit: &str) -> Result<()> {
     let program = match unit.trim_end_matches(".service") {
         "corosync" => {
@@ -205,7 +205,7 @@ fn execute(boot: Boot, unit: &Unit, key: &str) -> Result<bool> {
     Ok(true)
 }
 
-/// Stops the units that `is_meant`, with all that can't do without them. Returns their names.
+/// Stops the units selected by `is_meant`, and all units that require them. Returns their names.
 fn stop(boot: Boot, is_meant: impl Fn(&str) -> bool) -> Result<Vec<String>> {
     let mut others: Vec<Unit> = boot.query(|world| {
         let manager = &world.system(boot.node).unwrap().systemd;
@@ -288,7 +288,7 @@ fn shut_down(boot: Boot, is_reboot: bool, is_forced: bool) -> Result<()> {
     })
 }
 
-/// Starts the services whose timers have run out.
+/// Starts the services whose timers are due.
 #[expect(clippy::unnecessary_wraps, reason = "it is one of a list of such functions")]
 pub(crate) fn react(world: &mut World, node: usize) -> Result<()> {
     let (now, system) = (world.now(), world.on(node));

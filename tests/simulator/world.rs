@@ -1,4 +1,5 @@
-//! All that is simulated, behind one lock. Whatever takes time is a thread that changes it step by step, and waits for it in between.
+//! The whole simulated state, behind one lock. Each activity that takes time is a thread that changes the state step by
+//! step and waits in between.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs;
@@ -14,7 +15,7 @@ use crate::{call, corosync, drbd, guest, hardware, pacemaker, ssh, switches, sys
 
 static WORLD: OnceLock<Mutex<World>> = OnceLock::new();
 static CHANGED: Condvar = Condvar::new();
-/// The last things that have happened, for the report of a failure.
+/// The most recent events, for the report of a failure.
 static TRACE: Mutex<VecDeque<String>> = Mutex::new(VecDeque::new());
 const TRACE_LINES: usize = 60;
 
@@ -29,7 +30,8 @@ pub(crate) struct World {
     /// The node that has the witness's vote while the two are apart.
     pub(crate) vote: Option<usize>,
     pub(crate) killer: Option<ssh::Killer>,
-    /// A call with all the words of a key fails with that message. Without one, it waits until the key is taken out.
+    /// Injected faults. A call that contains all words of a key fails with the key's message. If there is no message,
+    /// the call blocks until the key is removed.
     pub(crate) faults: BTreeMap<String, Option<String>>,
     /// The calls of fake programs on the machines, and how often each was made.
     pub(crate) calls: BTreeMap<String, usize>,
@@ -81,7 +83,7 @@ impl World {
         self.clock.now
     }
 
-    /// A number that is higher than all before it.
+    /// The next value of a counter that only increases.
     pub(crate) fn serial(&mut self) -> u64 {
         self.serial += 1;
         self.serial
@@ -96,12 +98,12 @@ impl World {
         self.machines[node].system.as_ref()
     }
 
-    /// The same for a machine that is known to run.
+    /// Like [`Self::system`], for a machine that is known to be running.
     pub(crate) fn on(&mut self, node: usize) -> &mut System {
         self.machines[node].system.as_mut().unwrap()
     }
 
-    /// Notes what has happened on a machine. `TRACE=1` prints it at once.
+    /// Records an event on a machine. `TRACE=1` prints it immediately.
     pub(crate) fn trace(&self, node: usize, text: &str) {
         let line = format!("{:6} s  {:7} {text:.300}", self.clock.elapsed_seconds(), machine::NAMES[node]);
         if std::env::var_os("TRACE").is_some_and(|value| !value.is_empty()) {
@@ -134,7 +136,7 @@ pub(crate) fn lock() -> MutexGuard<'static, World> {
     WORLD.get().unwrap().lock().unwrap()
 }
 
-/// Changes the world, lets it react, and wakes all who wait for it.
+/// Changes the world, lets it react, and wakes all waiting threads.
 pub(crate) fn change<T>(work: impl FnOnce(&mut World) -> Result<T>) -> Result<T> {
     let mut world = lock();
     // No two things happen at the same time.
@@ -149,7 +151,7 @@ pub(crate) fn wait(mut is_ready: impl FnMut(&mut World) -> bool) {
     drop(CHANGED.wait_while(lock(), |world| !is_ready(world)));
 }
 
-/// Runs something beside the rest. It may end because its machine goes off; any other error ends the simulation.
+/// Runs `work` in a new thread. [`PoweredOff`] just ends the thread; any other error ends the simulation.
 pub(crate) fn spawn(work: impl FnOnce() -> Result<()> + Send + 'static) {
     std::thread::spawn(|| match work() {
         Err(error) if !error.is::<PoweredOff>() => abort(&error),

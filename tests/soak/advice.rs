@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::lab::{Lab, NODES};
 use crate::observe::until;
 
-/// The first command that changes something, of each problem that doesn't follow from another one; with where to run it.
+/// For each root-cause problem, the first advised command that changes something, and where to run it.
 fn commands(status: &Value) -> Vec<(String, String)> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let causes = status["troubles"].as_array().into_iter().flatten().filter(|trouble| trouble["because"].is_null());

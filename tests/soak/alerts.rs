@@ -14,13 +14,14 @@ use crate::observe::until;
 use crate::rules::Snapshot;
 use crate::server::Server;
 
-/// A check that is running may have looked at the pair before it settled.
+/// Runs a health check now. Waits for a running check first, which may have queried the pair before it settled.
 const CHECK_NOW: &str = "while [ -L /run/systemd/units/invocation:hapair-alerts.service ]; do sleep 1; done
     systemctl start hapair-alerts.service";
 /// How often `status` is asked whether a problem without an alert is still there.
 const LOOK_AGAIN: Duration = Duration::from_secs(45);
 
-/// Name, node and resource of each of these problems. A failed disk is one, however many mirrors are on it.
+/// The name, node and resource of each problem that passes `test`. A failed disk counts once, however many mirrors are
+/// on it.
 fn problems(list: &Value, test: fn(&Value) -> bool) -> BTreeSet<String> {
     let words = |problem: &Value| {
         let [name, node, resource] = ["name", "node", "resource"].map(|key| problem[key].as_str().unwrap_or("-"));
@@ -29,14 +30,14 @@ fn problems(list: &Value, test: fn(&Value) -> bool) -> BTreeSet<String> {
     list.as_array().into_iter().flatten().filter(|problem| test(problem)).map(words).collect()
 }
 
-/// What the administrator has been told.
+/// The alerts that the administrator has received.
 #[derive(Debug, Default)]
 struct Told {
-    /// Reported, and not over.
+    /// The problems that were reported and are not resolved yet.
     open: BTreeSet<String>,
     /// The problems of the alerts since the last event.
     new: Vec<String>,
-    /// Those of them that were open already.
+    /// The problems in `new` that were already open.
     repeated: Vec<String>,
 }
 
@@ -59,7 +60,8 @@ impl Told {
         Ok(())
     }
 
-    /// That one problem has ended while another lasts is no news, but its return is. A disk stays broken or full while its node is off.
+    /// Forgets the problems that have ended while others last: their end causes no alert, but their return does. A disk
+    /// stays broken or full while its node is off.
     fn forget_ended(&mut self, status: &Value, faults: &Faults) {
         let mut lasting = problems(&status["troubles"], |_| true);
         for at in At::BOTH {
@@ -129,18 +131,18 @@ impl Inbox {
         let was_healthy = before[0].faults.is_empty() && before[0].status["healthy"] == true;
         let (faults, mut status, mut looked) = (&after[0].faults, after[0].status.clone(), Instant::now());
         let Some(sender) = At::BOTH.into_iter().find(|at| !faults.has(Fault::Off(*at))) else { return Ok(Vec::new()) };
-        // Without a link, each node reports by itself, and knows less of the other than `status` does from here.
+        // Without a link, each node reports on its own, and knows less about its peer than `status` does from here.
         let is_split = [Link::Cluster, Link::Second].into_iter().all(|link| faults.has(Fault::Cut(link)));
         if is_split && !faults.has(Fault::Off(sender.peer())) {
             return self.check_split();
         }
-        // An update has drained a node, and what happens to that one is taken for maintenance.
+        // An update has drained a node, and faults of that node count as maintenance.
         let is_drained = matches!(event, Event::During(Work::Update, _));
         let needs_alert =
             was_healthy && !faults.is_empty() && (!is_drained || after.iter().any(|it| it.guest.is_none()));
         until("the alert", || {
             self.receive()?;
-            // By the soak's own knowledge, in case `status` misses the fault too.
+            // Check against the soak's own list of faults, in case `status` misses the fault too.
             ensure!(!needs_alert || !self.told.new.is_empty(), "rule 5: the fault has made no alert");
             if looked.elapsed() > LOOK_AGAIN {
                 (status, looked) = (lab.status()?, Instant::now());
@@ -148,7 +150,7 @@ impl Inbox {
             if is_drained || faults.loaded { Ok(()) } else { self.told.check_nothing_missing(&status) }
         })?;
         ensure!(!needs_alert || self.told.repeated.is_empty(), "rule 5: two alerts for {:?}", self.told.repeated);
-        // While a node boots, a problem may well end and return. The pair is at rest now.
+        // While a node boots, a problem may end and return, so repeats only count once the pair has settled.
         self.told.repeated.clear();
         until("a check of the nodes", || {
             lab.ssh(sender, CHECK_NOW)?;
@@ -165,7 +167,7 @@ impl Inbox {
     }
 }
 
-/// Work that hapair does to its end, or that needs no hapair.
+/// Whether the event is planned work that hapair completes, or that does not involve hapair.
 fn is_planned(event: Event) -> bool {
     match event {
         Event::Update(run) | Event::Shutdown(run) | Event::PoolGrow(run) => run == Run::Straight,

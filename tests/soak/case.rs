@@ -14,9 +14,9 @@ use crate::{Soak, variable};
 
 pub(crate) const FOLDER: &str = "tests/cases";
 const INDENT: &str = "    ";
-/// Begins the line with the variables that choose the pair.
+/// The prefix of the line with the variables that select the pair.
 pub(crate) const PAIR: &str = "pair: ";
-/// What the rules take a command for. Its log shows what it has restarted.
+/// The scenario that represents a plain command for the rules. The case's log shows what the command has restarted.
 const COMMAND: Scenario = Scenario { name: "command", restarts: Restarts::AsLogged };
 
 pub(crate) fn read(name: &str) -> Result<String> {
@@ -82,7 +82,7 @@ fn play(soak: &mut Soak, line: &str, kills: &mut usize) -> Result<Vec<String>> {
     Ok(log)
 }
 
-/// hapair's exit code and complaint, if it has one; or the output of a shell.
+/// Runs a command. Returns hapair's exit code and error message if it fails, or a shell command's output.
 fn run(lab: &Lab, place: &str, command: &str) -> Result<Vec<String>> {
     let text = match place {
         "hapair" => {

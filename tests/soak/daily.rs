@@ -1,4 +1,4 @@
-//! The daily work with a VM: restarts, clones, and devices that come and go.
+//! Everyday VM operations: restarts, clones, and adding and removing devices.
 
 use anyhow::{Context as _, Result, ensure};
 use hapair::node::At;
@@ -23,7 +23,8 @@ pub(crate) fn restart(lab: &Lab, before: &Snapshot, commands: &[String]) -> Resu
     })
 }
 
-/// The clone has no card, so its disk tells: the records of the original, and the tick of another boot.
+/// Clones the guest. The clone has no network interface, so it is checked through its disk, which must contain the
+/// original's records and a tick from a new boot.
 pub(crate) fn clone(lab: &Lab, before: &Snapshot) -> Result<()> {
     let original = before.guest.as_ref().context("the guest is off")?;
     let records = guest::ask(before.vm, "read 4096")?.lines;
@@ -53,7 +54,8 @@ pub(crate) fn attach(lab: &Lab, device: Device) -> Result<()> {
     guest::ask(OWNER, "write 0 vdb").map(drop)
 }
 
-/// Nothing else writes to that disk, and DRBD notices a failure only then. The guest may be off.
+/// Writes to the added disk, because DRBD notices a failure only on a write and nothing else writes there. The guest
+/// may be off.
 pub(crate) fn use_added_disk(faults: &Faults) {
     if faults.devices.contains(&Device::Disk) {
         let _ = guest::ask(OWNER, "write 0 vdb");
@@ -74,7 +76,8 @@ fn has(device: Device) -> Result<bool> {
     Ok(guest::ask(OWNER, request)?.lines.concat().contains(word))
 }
 
-/// Wherever the guest runs, it has the devices that it was given and no others, and the record on that disk.
+/// Checks that the guest, wherever it runs, has exactly the devices that it was given, and the record on the added
+/// disk.
 pub(crate) fn check_devices(before: &Faults, now: &Snapshot) -> Result<()> {
     let devices = &now.faults.devices;
     if now.guest.is_none() || devices.is_empty() && before.devices.is_empty() {

@@ -12,7 +12,7 @@ use crate::witness::is_only_way_of_fencing;
 
 /// How many faults may be open at once.
 const MOST_OPEN: usize = 3;
-/// Weight of a repair. With less, the guest would be off for most of a run, and then no rule can be broken.
+/// The weight of a repair. With a lower weight, the guest would be off for most of a run, when no rule can be broken.
 const REPAIR: u64 = 24;
 const SECOND_ADMIN: &str = "second-admin";
 
@@ -36,7 +36,7 @@ pub(crate) enum Run {
     Killed,
 }
 
-/// A command of hapair that a fault hits half way.
+/// A hapair command that a fault interrupts half way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Work {
     Move,
@@ -46,7 +46,7 @@ pub(crate) enum Work {
     Add,
 }
 
-/// That fault.
+/// The fault that interrupts a [`Work`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Strike {
     PowerCut(At),
@@ -59,20 +59,20 @@ impl Strike {
     }
 }
 
-/// What the first guest gets and loses while it runs.
+/// A device that is attached to and detached from the first guest while it runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Device {
     Disk,
     Card,
 }
 
-/// docs/soak.md says what each one does.
+/// The events of a soak. docs/soak.md describes each event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Event {
     PowerCut(At),
-    /// With its BMC.
+    /// The node loses power together with its BMC.
     Unplug(At),
-    /// The same while no witness answers, and `recover alone` afterwards.
+    /// Like `Unplug`, while no witness responds; followed by `recover alone`.
     UnplugUnfenced(At),
     Poweroff(At),
     PowerOn(At),
@@ -91,7 +91,7 @@ pub(crate) enum Event {
     Upgrade(At),
     WitnessOff,
     WitnessOn,
-    /// This node misses writes, and is then the only one left.
+    /// This node misses writes, and is then the only node left.
     StaleCopy(At),
     Resync,
     SplitBrain,
@@ -117,7 +117,7 @@ pub(crate) enum Event {
 }
 
 impl Event {
-    /// The guests take turns at these.
+    /// Whether the event targets a single guest. The guests take turns as the target.
     pub(crate) fn is_aimed_at_a_guest(self) -> bool {
         use Event::{During, Grow, GuestBusy, GuestPause, GuestReboot, Move, Resync, Snapshot, SplitBrain};
         matches!(self, Move | Grow | Snapshot | GuestReboot | GuestPause | GuestBusy | Resync | SplitBrain)
@@ -126,13 +126,13 @@ impl Event {
     }
 }
 
-/// What the pair of a soak has.
+/// The features of a soak's pair.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Setup {
     pub(crate) per_vm: bool,
-    /// And watchdogs.
+    /// The pair has a witness and watchdogs.
     pub(crate) witness: bool,
-    /// Several guests. With four, the pair also sends alerts.
+    /// The pair has several guests. With four guests, it also sends alerts.
     pub(crate) office: bool,
 }
 
@@ -141,7 +141,7 @@ fn drawn(name: &'static str, run: Run) -> Event {
     Event::Scenario(Scenario { name, restarts: Restarts::Nothing }, run)
 }
 
-/// Every event that is drawn with its name, and its weight among those that are possible.
+/// Every event that can be drawn, with its name and its weight among the events that are possible.
 fn table() -> Vec<(Event, String, u64)> {
     let mut rows = Vec::new();
     for at in At::BOTH {
@@ -253,7 +253,7 @@ pub(crate) fn line(events: &[Event]) -> String {
     events.iter().map(Event::to_string).collect::<Vec<_>>().join(" ")
 }
 
-/// In the order in which they are repaired at the end.
+/// The faults, in the order in which they are repaired at the end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fault {
     FullRoot(At),
@@ -265,13 +265,14 @@ pub(crate) enum Fault {
     Disk(At),
 }
 
-/// What has been done to the pair and is not repaired yet. It follows from the events alone, so a seed always gives the same sequence.
+/// The faults that have been injected and not repaired yet. They depend on the events alone, so a seed always gives the
+/// same sequence.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Faults {
     open: BTreeSet<Fault>,
-    /// Whose copy may have fallen behind since the pair was last healthy.
+    /// The nodes whose copy may have fallen behind since the pair was last healthy.
     behind: BTreeSet<At>,
-    /// The last event has left a resync or a busy guest for the next one.
+    /// The last event has left a resync or a busy guest for the next event.
     pub(crate) loaded: bool,
     /// The last event has left a command unfinished, so the repair comes next.
     interrupted: bool,
@@ -337,14 +338,14 @@ impl Faults {
         self.loaded = matches!(event, Event::Resync | Event::GuestBusy);
     }
 
-    /// No event takes the last good copy: no pair survives that.
+    /// Whether the event may happen now. No event may destroy the last good copy, because no pair survives that.
     fn allow(&self, event: Event, Setup { per_vm, witness, office }: Setup) -> bool {
         let on = |at: At| !self.has(Fault::Off(at));
         let member = |at: At| on(at) && !self.has(Fault::Stopped(at));
         let can_open = |fault: Fault| self.open.len() < MOST_OPEN && !self.has(fault);
         let only_of = |at: At| self.only(&[Fault::Off(at), Fault::Disk(at)]);
         let evacuates = matches!(event, Event::Move | Event::Standby(_) | Event::Poweroff(_) | Event::Reboot(_));
-        // A node with a full disk may have to take over and hand over, but is not booted.
+        // A node with a full disk may have to receive or give up VMs, but is never rebooted.
         let suits_full = |full: At| match event {
             Event::PowerCut(at) => at != full && self.only(&[Fault::FullRoot(full)]),
             Event::FreeRoot(_) | Event::PowerOn(_) | Event::Standby(_) | Event::Online(_) | Event::GuestReboot => true,
@@ -358,11 +359,11 @@ impl Faults {
             Event::FillRoot(_) => office && self.is_empty(),
             Event::FreeRoot(at) => self.has(Fault::FullRoot(at)),
             Event::During(work, _) => office && self.is_empty() && (per_vm || work != Work::Grow),
-            // It has its alerts all the time.
+            // This pair already has alerts set up for the whole run.
             Event::Scenario(Scenario { name: "alerts", .. }, _) if office => false,
             // A replacement needs the witness.
             Event::ReplaceDisk(..) | Event::ReplaceNode(..) if self.has(Fault::Witness) => false,
-            // A pair with a witness needs its events for the quorum.
+            // A pair with a witness spends its events on quorum faults instead.
             Event::Scenario(Scenario { name: SECOND_ADMIN, .. }, _) if witness => false,
             Event::WitnessOff => witness && can_open(Fault::Witness),
             Event::WitnessOn => self.has(Fault::Witness),
@@ -418,8 +419,8 @@ impl Faults {
     }
 }
 
-/// At least `count` events, of which the last ones repair whatever is open. Those in `with` come in their order, each at the first
-/// chance after a drawn one.
+/// Draws at least `count` events, the last of which repair all open faults. The events in `with` are inserted in order,
+/// each at the first opportunity after a drawn event.
 pub(crate) fn draw(seed: u64, count: usize, setup: Setup, mut with: &[Event]) -> Result<Vec<Event>> {
     let (mut faults, mut events, rows, mut was_drawn) = (Faults::default(), Vec::new(), table(), false);
     loop {
@@ -432,7 +433,7 @@ pub(crate) fn draw(seed: u64, count: usize, setup: Setup, mut with: &[Event]) ->
         } else if has_room {
             let possible = rows.iter().filter(|row| faults.allow(row.0, setup) && !with.contains(&row.0));
             let urn: Vec<Event> = possible.flat_map(|row| (0..row.2).map(|_| row.0)).collect();
-            // A hash, because no generator of a library promises the same numbers in its next version.
+            // Use a hash, because no library's generator guarantees the same numbers in its next version.
             let hash = Sha256::digest(format!("{seed}/{}", events.len()));
             urn[usize::from(u16::from_be_bytes([hash[0], hash[1]])) % urn.len()]
         } else if let Some(repair) = faults.next_repair() {

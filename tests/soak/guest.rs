@@ -12,14 +12,14 @@ use crate::observe::until_guests;
 /// A recorder for each disk.
 pub(crate) struct Guest(Arc<Mutex<Vec<Recorder>>>);
 
-/// What the guest says about itself.
+/// The state that the guest reports.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct GuestState {
     pub(crate) boot_id: String,
     /// The last boot that ended with a clean shutdown.
     pub(crate) shut_down: Option<String>,
     pub(crate) records: usize,
-    /// By the number of the disk and of the record.
+    /// The lost records, each as disk number and record number.
     pub(crate) lost: Vec<(usize, u32)>,
 }
 
@@ -29,7 +29,8 @@ pub(crate) fn ask(vm: Vm, request: &str) -> Result<Reply> {
 }
 
 impl Guest {
-    /// All `guests` together write about once a second: an emulated guest is expensive, and a node has one processor.
+    /// Starts the writer. All `guests` together write about once a second, because an emulated guest is expensive and a
+    /// node has one processor.
     pub(crate) fn start(vm: Vm, guests: u32) -> Result<Self> {
         // The guests of an earlier release write only to their first disk.
         let is_released = std::env::var("FROM").is_ok_and(|commit| !commit.is_empty());
@@ -41,7 +42,7 @@ impl Guest {
         let writer = Arc::downgrade(&recorders);
         std::thread::spawn(move || {
             while let Some(recorders) = writer.upgrade() {
-                // The guest is often away; only what it acknowledges counts.
+                // The guest is often unreachable; only acknowledged writes count.
                 let _ = recorders.lock().unwrap().iter_mut().try_for_each(|recorder| recorder.write().map(drop));
                 std::thread::sleep(guests * Duration::from_secs(1));
             }

@@ -1,4 +1,4 @@
-//! Makes an event happen: at the machines' switches, or with the commands that an administrator would type.
+//! Injects an event, through the machines' switches or with the commands that an administrator would type.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -12,7 +12,7 @@ use crate::rules::Snapshot;
 use crate::{advice, daily, guest, maintenance, witness};
 
 const GROWTH_MIB: u64 = 4;
-/// Takes the blocks that are reserved for root too. The second file gets what `fallocate` has left.
+/// Fills the root file system, including the blocks reserved for root. The second file takes what `fallocate` has left.
 const FILL_ROOT: &str = r#"fallocate -l 1T /filler 2>/dev/null; cat /dev/zero >/filler.rest 2>/dev/null; sync
     [ "$(stat -f -c %a /)" = 0 ] && ! head -c 1M /dev/zero 2>/dev/null >>/filler.rest"#;
 
@@ -52,7 +52,7 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
                 Ok(())
             })
         }
-        // Its root file system is memory, of which it gets less.
+        // A simulated node's root file system is in memory, so it is shrunk instead of filled.
         Event::FillRoot(at) if lab::is_simulated() => lab.machine("fill-root", at).map(drop),
         Event::FreeRoot(at) if lab::is_simulated() => lab.machine("free-root", at).map(drop),
         Event::FillRoot(at) => ssh(at, FILL_ROOT),
@@ -109,7 +109,7 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
         Event::Attach(device) => daily::attach(lab, device),
         Event::Detach(device) => daily::detach(lab, device),
         Event::GuestReboot => {
-            // `events` takes a reset within 15 seconds of the last one for the firmware's own.
+            // `events` attributes a reset within 15 seconds of the previous one to the firmware.
             std::thread::sleep(std::time::Duration::from_secs(15));
             let old = until("the guest", || guest::ask(vm, "reboot"))?.boot_id;
             until("the guest's reboot", || {
@@ -126,13 +126,13 @@ pub(crate) fn inject(lab: &Lab, event: Event, before: &Snapshot, faults: &Faults
     }
 }
 
-/// Ends what `resync` or `guest-busy` have begun.
+/// Ends the load that `resync` or `guest-busy` has started.
 pub(crate) fn unload(lab: &Lab, faults: &Faults) -> Result<()> {
     for at in At::BOTH.into_iter().filter(|at| !faults.has(Fault::Off(*at))) {
         lab.ssh(at, "! grep -q ds: /proc/drbd || drbdadm adjust all")?;
     }
     for vm in lab::vms() {
-        // If the guest is gone, the rules say so.
+        // If the guest is gone, the rules report that.
         let _ = guest::ask(*vm, "idle");
     }
     Ok(())
@@ -145,7 +145,7 @@ fn poweroff(lab: &Lab, at: At) -> Result<()> {
     lab.machine("power-off", at).map(drop)
 }
 
-/// Nothing but Corosync shows the state of the second link, so this waits until it has noticed.
+/// Cuts or restores a link. Only Corosync shows the state of the second link, so this waits until Corosync has noticed.
 fn set_link(lab: &Lab, link: Link, up: bool, before: &Snapshot) -> Result<()> {
     lab.switch(&format!("{} {}", if up { "restore" } else { "cut" }, link.name()))?;
     if !before.pair.0.iter().all(|node| node.as_ref().is_some_and(|node| node.pacemaker)) {

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 use hapair::node::At;
 use serde_json::Value;
 
-/// Names in a rehearsal without answers.
+/// The names that a rehearsal without an answers file uses.
 pub(crate) const CLUSTER: &str = "xencluster";
 pub(crate) const NODES: [&str; 2] = ["node1", "node2"];
 
@@ -18,12 +18,12 @@ pub(crate) const NODES: [&str; 2] = ["node1", "node2"];
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Vm {
     pub(crate) name: &'static str,
-    /// The last byte of its address.
+    /// The last byte of the guest's address.
     pub(crate) number: u8,
     pub(crate) more_disks: &'static [&'static str],
 }
 
-/// As `tests/lab/run` installs them.
+/// The guests that `tests/lab/run` installs.
 pub(crate) const VMS: [Vm; 4] = [
     Vm { name: "vm01", number: 1, more_disks: &[] },
     Vm { name: "vm02", number: 2, more_disks: &["vdb"] },
@@ -35,12 +35,12 @@ pub(crate) fn vms() -> &'static [Vm] {
     &VMS[..std::env::var("GUESTS").ok().and_then(|guests| guests.parse().ok()).unwrap_or(1)]
 }
 
-/// Whether this runs beside the simulated pair, and not beside machines.
+/// Whether the test runs against the simulated pair instead of machines.
 pub(crate) fn is_simulated() -> bool {
     std::env::var_os("SIMULATOR").is_some()
 }
 
-/// No command of a soak takes that long, in seconds.
+/// The timeout of a command, in seconds. No command of a soak takes this long.
 const LIMIT: &str = "2400";
 
 pub(crate) struct Lab {
@@ -54,7 +54,7 @@ pub(crate) struct Lab {
 }
 
 impl Lab {
-    /// From the variables of `tests/lab/run`, which has started this process in the network of the machines.
+    /// Connects using the variables of `tests/lab/run`, which has started this process in the machines' network.
     pub(crate) fn attach() -> Result<Self> {
         let variable =
             |name: &str| std::env::var(name).with_context(|| format!("{name} is not set: use tests/lab/run"));
@@ -84,7 +84,7 @@ impl Lab {
 
     pub(crate) fn machine(&self, verb: &str, at: At) -> Result<String> {
         if matches!(verb, "power-off" | "unplug") {
-            // Otherwise the next command would wait for the dead connection. There may be none.
+            // Close the SSH master, if there is one; otherwise the next command would wait for the dead connection.
             let _ = self.ssh_with(at, &["-O", "exit"], "");
         }
         self.switch(&format!("{verb} {}", at.index() + 1))
@@ -104,8 +104,8 @@ impl Lab {
         checked(&run(&words)?)
     }
 
-    /// Runs a command, and calls `strike` when one of its events has this text. Kills it if it then takes longer than `patience`. Returns
-    /// whether it has succeeded.
+    /// Runs a command, and calls `strike` when one of the command's events contains `text`. Kills the command if it
+    /// then takes longer than `patience`. Returns whether the command succeeded.
     pub(crate) fn interrupt_hapair(
         &self,
         command: &str,
@@ -132,7 +132,7 @@ impl Lab {
         })
     }
 
-    /// After each kill by the simulated pair, it runs the command again, or `install` if hapair asks for that.
+    /// Runs hapair. Whenever the simulated pair kills it, runs the command again, or `install` if hapair asks for that.
     pub(crate) fn run_hapair(&self, command: &str) -> Result<std::process::Output> {
         let words = [self.program.as_str()].into_iter().chain(command.split_whitespace());
         let words: Vec<_> = words.chain(self.options.iter().map(String::as_str)).collect();
@@ -162,7 +162,7 @@ impl Lab {
 }
 
 fn run(words: &[&str]) -> Result<std::process::Output> {
-    // The simulated pair has a limit of its own.
+    // The simulated pair has its own timeout.
     let command = if is_simulated() {
         duct::cmd(words[0], &words[1..])
     } else {

@@ -1,5 +1,5 @@
-//! Ordinary events in any order on a real pair with real guests, with six rules checked throughout: docs/soak.md.
-//! `tests/lab/run` starts the pair, and this inside its network.
+//! Runs ordinary events in any order on a real pair with real guests, and checks six rules throughout; see
+//! docs/soak.md. `tests/lab/run` starts the pair, and then this program inside the pair's network.
 #![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 mod advice;
@@ -97,7 +97,7 @@ fn no_event_breaks_a_rule() -> Result<()> {
 
 struct Soak {
     lab: Lab,
-    /// These four have an item for each guest.
+    /// This and the next three fields have one item for each guest.
     guests: Vec<Guest>,
     checkers: Vec<Checker>,
     boots: Vec<LastBoot>,
@@ -106,9 +106,9 @@ struct Soak {
     subject: usize,
     interrupted: Option<Interrupted>,
     inbox: Option<Inbox>,
-    /// What the alerts of the last event have named.
+    /// The problems named in the alerts of the last event.
     alerts: Vec<String>,
-    /// The guests that it has restarted, with the cause that hapair names.
+    /// The guests that the last event has restarted, with the cause that hapair reports.
     restarts: Vec<String>,
 }
 
@@ -125,7 +125,7 @@ impl Soak {
 
     fn step(&mut self, event: Event) -> Result<()> {
         let mut faults = self.now[0].faults.clone();
-        // A node whose cluster was stopped has it again once it has been fenced.
+        // A node whose cluster was stopped runs the cluster again after being fenced.
         for at in At::BOTH.into_iter().filter(|at| self.now[0].pair.0[*at].as_ref().is_some_and(|it| it.pacemaker)) {
             faults.close(Fault::Stopped(at));
         }
@@ -133,7 +133,7 @@ impl Soak {
         faults.apply(event);
         self.alerts.clear();
         self.restarts.clear();
-        // A guest that is busy, or whose mirror is, is also the one to move.
+        // If a guest or its mirror is busy, the next event targets that same guest.
         if event.is_aimed_at_a_guest() && !was_loaded {
             self.subject = (self.subject + 1) % self.guests.len();
         }
@@ -163,11 +163,11 @@ impl Soak {
         Ok(())
     }
 
-    /// What an event is to one of the guests.
+    /// The event from the point of view of one guest.
     fn seen_by(&self, guest: usize, event: Event) -> Result<Event> {
         Ok(match event {
             Event::During(Work::Update, _) => event,
-            // There the cluster answers a failed migration with a restart.
+            // With OCFS2, the cluster responds to a failed migration with a restart.
             Event::During(Work::Move, _) if guest == self.subject && !self.lab.per_vm()? => event,
             Event::During(_, strike) => strike.event(),
             _ if event.is_aimed_at_a_guest() && guest != self.subject => Event::Install,
@@ -218,7 +218,8 @@ fn snapshots(lab: &Lab, guests: &[Guest], faults: &Faults) -> Result<Vec<Snapsho
         let state = |(pair, guest): (&PairState, &Guest)| pair.guest_can_work().then(|| guest.state()).transpose();
         let states = pairs.iter().zip(guests).map(state).collect::<Result<Vec<_>>>()?;
         let status = lab.status()?;
-        // The cluster also acts by the clock, and status can only be compared with a pair that held still.
+        // The cluster also acts on timers, and `status` can only be compared with a pair that has not changed
+        // meanwhile.
         ensure!(PairState::read(lab, faults)? == pairs, "the pair has changed meanwhile");
         let snapshot = |((vm, pair), guest): ((&lab::Vm, PairState), _)| Snapshot {
             vm: *vm,

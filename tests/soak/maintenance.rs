@@ -1,4 +1,4 @@
-//! The events that are a longer command of hapair, straight through or killed half way.
+//! The events that are long-running hapair commands, either run to completion or killed half way.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::event::Run;
 use crate::lab::{self, CLUSTER, Lab, NODES};
 use crate::observe::until;
 
-/// `half_way` is text of the event at which it is killed.
+/// Runs a command. With `Run::Killed`, kills it at the event that contains `half_way`, and resumes it.
 fn command(lab: &Lab, command: &str, run: Run, half_way: &str) -> Result<()> {
     if run == Run::Straight {
         return lab.hapair(command).map(drop);
@@ -20,7 +20,7 @@ fn command(lab: &Lab, command: &str, run: Run, half_way: &str) -> Result<()> {
 
 /// Runs a command again that was interrupted.
 pub(crate) fn resume(lab: &Lab, command: &str) -> Result<()> {
-    // A node may be booting. Only a refusal is tried again: a step that fails must not pass at the second attempt.
+    // A node may be booting. Only a refusal is retried, so that a failed step can't pass at the second attempt.
     until("the command to continue", || match lab.hapair(command) {
         Err(error) if ["exit status: 4", "exit status: 5"].iter().any(|it| format!("{error:#}").contains(it)) => {
             Err(error)
@@ -35,7 +35,7 @@ fn are_servers() -> bool {
     !lab::is_simulated() && std::env::var("HARDWARE").is_ok_and(|kind| kind == "server")
 }
 
-/// The node is off.
+/// Replaces the disk or the whole machine of a node, which must be off.
 pub(crate) fn replace(lab: &Lab, at: At, whole_machine: bool, run: Run) -> Result<()> {
     lab.machine(if whole_machine { "replace-machine" } else { "replace-disk" }, at)?;
     lab.machine("power-on", at)?;
@@ -84,7 +84,7 @@ pub(crate) fn shutdown(lab: &Lab, run: Run) -> Result<()> {
     for at in At::BOTH {
         until("the shutdown", || (lab.machine("is-on", at)? == "off").then_some(()).context("the node is still on"))?;
     }
-    // `startup` switches on only over IPMI.
+    // `startup` can only power nodes on over IPMI.
     for at in At::BOTH.into_iter().filter(|_| are_servers()) {
         lab.machine("power-on", at)?;
     }

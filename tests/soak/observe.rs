@@ -1,4 +1,5 @@
-//! What the pair really does, read from the nodes without hapair, and when it has finished reacting to an event.
+//! Reads the pair's real state from the nodes without hapair, and detects when the pair has finished reacting to an
+//! event.
 
 use std::time::{Duration, Instant};
 
@@ -9,19 +10,19 @@ use hapair::pair::drbd::VOLUMES;
 use crate::event::{Fault, Faults, Link};
 use crate::lab::{self, Lab, NODES, Vm};
 
-/// Fencing, a boot, and the time that OCFS2 holds a lost node's locks.
+/// The timeout of a wait. It covers fencing, a boot, and the time for which OCFS2 holds a lost node's locks.
 const LIMIT: Duration = Duration::from_secs(480);
-/// The start and the boot of one guest, on a slow host. A node has one processor for all of them.
+/// The time to start and boot one guest on a slow host. A node has one processor for all guests.
 const GUEST_START: Duration = Duration::from_secs(120);
 const SHORTEST_PAUSE: Duration = Duration::from_millis(2500);
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
-/// Asks until the answer is no error.
+/// Retries until `ask` succeeds.
 pub(crate) fn until<T>(what: &str, ask: impl FnMut() -> Result<T>) -> Result<T> {
     within(LIMIT, what, ask)
 }
 
-/// The same, with the time to start all guests.
+/// Like [`until`], with extra time to start all guests.
 pub(crate) fn until_guests<T>(what: &str, ask: impl FnMut() -> Result<T>) -> Result<T> {
     within(LIMIT + GUEST_START * lab::vms().len().try_into()?, what, ask)
 }
@@ -33,38 +34,38 @@ fn within<T>(limit: Duration, what: &str, mut ask: impl FnMut() -> Result<T>) ->
         match ask() {
             Ok(value) => return Ok(value),
             Err(error) if began.elapsed() > limit => return Err(error.context(format!("gave up waiting for {what}"))),
-            // Simulated time costs nothing, but each question does.
+            // Simulated time is free, but each query costs real time.
             Err(_) if lab::is_simulated() => {
                 std::thread::sleep(began.elapsed().clamp(2 * SHORTEST_PAUSE, 2 * LONGEST_PAUSE));
             }
-            // A node that is slow to answer needs its time for what is being waited for.
+            // Poll a slow node less often, so that it can spend its time on the work that is being waited for.
             Err(_) => std::thread::sleep((3 * asked.elapsed()).clamp(SHORTEST_PAUSE, LONGEST_PAUSE)),
         }
     }
 }
 
-/// A node, and what it has of one guest.
+/// The state of a node, with respect to one guest.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct NodeState {
     pub(crate) boot_id: String,
-    /// That of the guest's first disk, or 0 for the one mirror of all.
+    /// The DRBD minor of the guest's first disk, or 0 for the single shared mirror.
     pub(crate) minor: u32,
-    /// Its line of /proc/drbd, of the disk that is worst off; empty if the mirror is down.
+    /// The /proc/drbd line of the guest's disk that is in the worst state; empty if the mirror is down.
     pub(crate) drbd: String,
     pub(crate) qemu: bool,
     /// The UUID of the guest that runs here.
     pub(crate) uuid: Option<String>,
     pub(crate) pacemaker: bool,
-    /// The state of its controller, if it is the DC.
+    /// The state of the node's Pacemaker controller, if the node is the DC.
     controller: Option<String>,
-    /// How many nodes it counts as members.
+    /// How many cluster members the node sees.
     members: usize,
     pub(crate) quorum: bool,
-    /// It has quorum, and a node has left that is not fenced yet.
+    /// The node has quorum, and its peer has left and is not fenced yet.
     fencing: bool,
     /// `None` without a witness; else whether the witness answers this node.
     witness: Option<bool>,
-    /// What `hapair-quorum` has noted.
+    /// The marker files that `hapair-quorum` has written.
     notes: Vec<String>,
 }
 
@@ -121,12 +122,12 @@ impl NodeState {
     }
 }
 
-/// Both nodes, for one guest; `None` for one that is off.
+/// The state of both nodes with respect to one guest; `None` for a node that is off.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct PairState(pub(crate) [Option<NodeState>; 2]);
 
 impl PairState {
-    /// One for each guest.
+    /// Reads the pair's state for each guest.
     pub(crate) fn read(lab: &Lab, faults: &Faults) -> Result<Vec<Self>> {
         let probe = |at: At| (!faults.has(Fault::Off(at))).then(|| lab.ssh(at, include_str!("probe.sh"))).transpose();
         let [first, second] = At::both(probe);
@@ -162,7 +163,7 @@ impl PairState {
             };
             let mirror = match node.drbd.split(' ').next().unwrap_or("") {
                 "" | "cs:StandAlone" => true,
-                // With OCFS2 the cluster empties a node that has no disk.
+                // With OCFS2 the cluster evacuates a node that has no disk.
                 "cs:Connected" => linked && !node.drbd.contains("Primary/Primary ds:Diskless"),
                 "cs:SyncSource" | "cs:SyncTarget" => faults.loaded,
                 // A Primary waits for its fence handler until the peer's disk has a state.
@@ -177,7 +178,7 @@ impl PairState {
         Ok(())
     }
 
-    /// Where the guest's QEMU is.
+    /// The node on which the guest's QEMU runs.
     pub(crate) fn host(&self) -> Option<At> {
         At::BOTH.into_iter().find(|at| self.0[*at].as_ref().is_some_and(|node| node.qemu))
     }

@@ -13,7 +13,7 @@ use crate::observe::{PairState, until};
 use crate::rules::Snapshot;
 use crate::server::Server;
 
-/// hapair waits five minutes for a node that is silent. Its user doesn't, and kills it.
+/// hapair waits five minutes for an unresponsive node. The simulated user kills it after this time instead.
 const PATIENCE: Duration = Duration::from_secs(90);
 const NEW_VM: &str = "extra";
 
@@ -30,7 +30,7 @@ pub(crate) struct Interrupted {
 }
 
 impl Interrupted {
-    /// Starts the work on the guest `subject`, and strikes. `faults` already includes that.
+    /// Starts the work on the guest `subject`, and injects the fault. `faults` already includes that fault.
     pub(crate) fn begin(
         lab: &Lab,
         (work, strike): (Work, Strike),
@@ -75,13 +75,13 @@ impl Interrupted {
             inject(lab, strike.event(), &before[subject], faults)
         })?;
         if work == Work::Move {
-            // The guest may be gone from there, or the node itself.
+            // The guest may have left that node, or the node may be down.
             let _ = lab.ssh(host, &format!("virsh -q migrate-setspeed {name} 10000"));
         }
         Ok(Self { work, vm, command, has_succeeded, target, mib, backups })
     }
 
-    /// The fault has been repaired.
+    /// Finishes the command, after the fault has been repaired.
     pub(crate) fn finish(self, lab: &Lab) -> Result<()> {
         let settled = || PairState::settled(lab, &Faults::default());
         settled()?;

@@ -16,9 +16,10 @@ const REBOOTED: &str = "vm-rebooted";
 pub(crate) struct LastBoot {
     id: Option<String>,
     seen: Timestamp,
-    /// The first event after which it did not answer.
+    /// The first event after which the guest did not respond.
     culprit: Option<Event>,
-    /// A disk had failed. The node with the other copy refuses to send its guests away when it shuts down, which is a failed move.
+    /// A disk had failed. The node with the remaining copy refuses to migrate its guests when it shuts down, which
+    /// counts as a failed migration.
     had_one_copy: bool,
 }
 
@@ -54,7 +55,7 @@ impl LastBoot {
     }
 }
 
-/// That of the first start or reboot.
+/// The cause of the first start or reboot.
 fn cause<'a>(events: &[&'a Value]) -> Option<&'a str> {
     let first = events.iter().find(|it| it["kind"] == "vm-started" || it["kind"] == REBOOTED)?;
     if first["kind"] == REBOOTED { Some(REBOOTED) } else { first["outage"]["cause"].as_str() }
@@ -63,7 +64,7 @@ fn cause<'a>(events: &[&'a Value]) -> Option<&'a str> {
 fn causes(event: Event) -> &'static [&'static str] {
     match event {
         Event::GuestReboot => &[REBOOTED],
-        // A move may fail first, and a guest without a disk be stopped.
+        // A migration may fail first, and a guest without a disk may be stopped.
         Event::During(Work::Move | Work::Update, _) | Event::DiskFail(_) => {
             &["node-lost", "node-down", "failure", "stopped"]
         }

@@ -1,5 +1,5 @@
-//! The checker: compares the pair before and after an event, and what `hapair status` said with what happened.
-//! Each guest has its own. Rule 4 is in `advice.rs`, rule 5 in `alerts.rs`, and rule 6 in `restarts.rs`.
+//! The checker compares the pair before and after an event, and compares `hapair status` with what really happened.
+//! Each guest has its own checker. Rule 4 is in `advice.rs`, rule 5 in `alerts.rs`, and rule 6 in `restarts.rs`.
 
 use anyhow::{Result, ensure};
 use hapair::node::At;
@@ -17,13 +17,13 @@ pub(crate) struct Snapshot {
     pub(crate) vm: Vm,
     pub(crate) faults: Faults,
     pub(crate) pair: PairState,
-    /// `None` if it is off, or has no disk to work with.
+    /// `None` if the guest is off, or has no working disk.
     pub(crate) guest: Option<GuestState>,
     pub(crate) status: Value,
 }
 
 impl Snapshot {
-    /// What `status` says about the guest.
+    /// The guest's entry in `status`.
     fn said(&self) -> &Value {
         let mut vms = self.status["vms"].as_array().into_iter().flatten();
         vms.find(|vm| vm["name"] == self.vm.name).unwrap_or(&Value::Null)
@@ -46,7 +46,7 @@ impl Snapshot {
             .is_some_and(|vms| vms.iter().any(|vm| vm == self.vm.name))
     }
 
-    /// Rules 1 and 3, as far as one moment shows them.
+    /// Checks rules 1 and 3, as far as a single snapshot allows.
     pub(crate) fn check(&self) -> Result<()> {
         if let Some(guest) = &self.guest {
             ensure!(guest.lost.is_empty(), "rule 1: the guest has lost synced records: {:?}", guest.lost);
@@ -67,7 +67,8 @@ impl Snapshot {
 
 #[derive(Debug, Default)]
 pub(crate) struct Checker {
-    /// A boot of the guest that planned work has interrupted: it must continue, or have ended cleanly.
+    /// The id of a guest boot that planned work has interrupted. That boot must continue, or have ended with a clean
+    /// shutdown.
     interrupted: Option<String>,
     uuid: Option<String>,
 }
@@ -170,12 +171,12 @@ impl Checker {
     }
 }
 
-/// `before` has the guest where the drain has put it. What `status` said earlier no longer holds.
+/// `before` shows the guest on the node that the drain has moved it to. The earlier `status` is out of date.
 fn check_interrupted_update(before: &Snapshot, strike: Strike, after: &Snapshot) -> Result<()> {
     let (Some(host), Some(guest), Strike::PowerCut(lost)) = (before.pair.host(), &before.guest, strike) else {
         return Ok(());
     };
-    // The other node is in standby, and takes nothing over.
+    // The other node is in standby, so no failover happens.
     ensure!(lost == host || same_boot(guest, after), "rule 2: the loss of the drained node has stopped the guest");
     Ok(())
 }

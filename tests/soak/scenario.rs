@@ -8,19 +8,19 @@ use crate::event::Run;
 
 const FOLDER: &str = "tests/scenarios";
 
-/// What a scenario declares with a line `# restarts:`. Whatever else is restarted breaks rule 2.
+/// The restarts that a scenario declares with a line `# restarts:`. Any other restart breaks rule 2.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Restarts {
     Nothing,
-    /// The nodes may boot again; the guest keeps running.
+    /// The nodes may reboot; the guest keeps running.
     AnyNode,
-    /// Both must; the guest keeps running.
+    /// Both nodes must reboot; the guest keeps running.
     BothNodes,
     /// The guest is shut down cleanly, and starts again.
     ThePair,
     /// The guest may crash.
     Anything,
-    /// It may also stay off: a case's log says what is expected.
+    /// The guest may also stay off; a case's log defines what is expected.
     AsLogged,
 }
 
@@ -30,11 +30,11 @@ pub(crate) struct Scenario {
     pub(crate) restarts: Restarts,
 }
 
-/// What the rules allow to the second run of an interrupted command: an update boots the nodes.
+/// The restarts allowed in the second run of an interrupted command, since an update reboots the nodes.
 pub(crate) const FINISH: Scenario = Scenario { name: "finish", restarts: Restarts::AnyNode };
 
 impl Scenario {
-    /// All of them, sorted by name.
+    /// The names of all scenarios, sorted.
     pub(crate) fn names() -> Result<Vec<String>> {
         let name = |entry: std::io::Result<fs::DirEntry>| Ok(entry?.file_name().to_string_lossy().into_owned());
         let mut names = fs::read_dir(FOLDER).context(FOLDER)?.map(name).collect::<Result<Vec<_>>>()?;
@@ -53,16 +53,17 @@ impl Scenario {
             Some("anything") => Restarts::Anything,
             Some(other) => bail!("{path} restarts {other:?}; write `any node`, `both nodes`, `the pair` or `anything`"),
         };
-        // Events are copied freely, and a run names only a few scenarios.
+        // Leak the name, so that events can be `Copy`. A run loads only a few scenarios.
         Ok(Self { name: name.to_owned().leak(), restarts })
     }
 
-    /// These only use hapair's commands, and cause no fault.
+    /// Whether the scenario only uses hapair's commands, and causes no fault.
     pub(crate) fn is_planned_work(self) -> bool {
         ["backup", "second-admin"].contains(&self.name)
     }
 
-    /// It finds the pair by the variables of `tests/lab/run`, and prints what it has shown.
+    /// Runs the scenario's script, which finds the pair through the variables of `tests/lab/run` and prints what it has
+    /// verified.
     pub(crate) fn run(self, run: Run) -> Result<()> {
         let script = format!("{FOLDER}/{}", self.name);
         let how = if run == Run::Killed { "killed" } else { "straight" };

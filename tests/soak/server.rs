@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 
 use anyhow::{Result, ensure};
 
-/// If it is dropped after a failure, the pair stays as it is.
+/// A running server. If it is dropped after a failure, the pair's configuration stays unchanged.
 pub(crate) struct Server {
     process: Child,
     pub(crate) folder: PathBuf,
@@ -23,7 +23,7 @@ impl Server {
         Ok(Self { process, folder: folder.trim().into() })
     }
 
-    /// Takes them off the pair.
+    /// Stops the server, and removes the alerts or backups from the pair.
     pub(crate) fn end(mut self) -> Result<()> {
         let status = self.process.wait()?;
         ensure!(status.success(), "tests/lab/serve: {status}");
@@ -33,7 +33,7 @@ impl Server {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        // What it has started ends with the namespace of `tests/lab/run`.
+        // The server's own children end with the namespace of `tests/lab/run`.
         let _ = self.process.kill();
     }
 }

@@ -1,5 +1,5 @@
-//! Cases and seeded histories on the simulated pair: docs/simulated-pair.md. Each is this test program once more, beside a pair of
-//! its own.
+//! Runs cases and seeded histories on the simulated pair; see docs/simulated-pair.md. Each runs as another instance of
+//! this test program, with its own pair.
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -11,28 +11,29 @@ use tempfile::NamedTempFile;
 
 use crate::{case, simulator, variable};
 
-/// As `tests/lab/run` installs them.
+/// The guests, with the settings that `tests/lab/run` gives them.
 const VMS: [&str; 4] = [
     "disk: 32M, image: demo, prefer: node1",
     "disks: [{ size: 32M, image: demo }, { size: 32M }], prefer: node2",
     "disk: 32M, image: demo, prefer: node1, priority: 5",
     "disk: 32M, image: demo, prefer: node2, after: [vm02]",
 ];
-/// Scripts of operations that give no order on this pair: one is for Xen, and the others check what is in order here.
+/// Operation scripts whose write commands never run on this pair: one is for Xen, and the others check conditions that
+/// are already met here.
 const NOT_NEEDED: [&str; 4] = ["allow_migrate.sh", "kernel.sh", "may_go_down.sh", "pin_names.sh"];
-/// A node runs these on itself in the cases `ups-*`. Only what goes over SSH is in [`ORDERS`].
+/// A node runs these scripts locally in the cases `ups-*`. [`ORDERS`] records only what goes over SSH.
 const RUN_LOCALLY: [&str; 2] = ["ups_hold.sh", "ups_leave.sh"];
 const CASE: &str = "case::the_log_is_as_expected";
 const HISTORY: &str = "no_event_breaks_a_rule";
 
-/// The simulator adds each command to it that hapair gives to a node in a case.
+/// The file to which the simulator appends each command that hapair sends to a node during a case.
 static ORDERS: LazyLock<NamedTempFile> = LazyLock::new(|| NamedTempFile::new_in(env!("CARGO_TARGET_TMPDIR")).unwrap());
 
 /// One test beside one pair. `GUESTS` and `WITNESS` among the variables choose the pair.
 struct Job {
     test: &'static str,
     variables: BTreeMap<String, String>,
-    /// A script that puts a fault into the nodes' files, and what the test then has to fail with.
+    /// A script that injects a fault into the nodes' files, and the message with which the test must then fail.
     fault: Option<[&'static str; 2]>,
 }
 
@@ -62,7 +63,7 @@ impl Job {
         Ok(text)
     }
 
-    /// Reports on standard error, past the test harness. Returns whether it has passed.
+    /// Runs the job, and reports on standard error, bypassing the test harness. Returns whether the job passed.
     fn run(&self) -> Result<bool> {
         let mut answers = NamedTempFile::new()?;
         answers.write_all(self.answers()?.as_bytes())?;
@@ -96,7 +97,7 @@ fn given(name: &str) -> Option<String> {
     variable(name).ok().filter(|value| !value.is_empty())
 }
 
-/// As many at a time as there are processors.
+/// Runs the jobs in parallel, one per processor.
 fn run_all(jobs: &[Job]) -> Result<()> {
     let queue = Mutex::new(jobs.iter());
     let work = || {
@@ -112,7 +113,7 @@ fn run_all(jobs: &[Job]) -> Result<()> {
     Ok(())
 }
 
-/// Those in `NAME`, or all; each with its text.
+/// The cases named in `NAME`, or all cases, each with its text.
 fn cases() -> Result<BTreeMap<String, String>> {
     let all = std::fs::read_dir(case::FOLDER)?
         .map(|entry| Ok(entry?.file_name().display().to_string() + " "))
@@ -167,7 +168,7 @@ fn each_case_has_the_same_log_if_hapair_is_killed_before_each_order() -> Result<
     )
 }
 
-/// Three faults of the changelog, each with the case that has to notice it.
+/// Reintroduces three bugs from the changelog, each with the case that must detect it.
 #[test]
 fn the_faults_of_earlier_releases_are_noticed() -> Result<()> {
     let faults = [
@@ -184,7 +185,7 @@ fn the_faults_of_earlier_releases_are_noticed() -> Result<()> {
                 "$(grep -om 1 '/usr[^"]*' /etc/drbd.d/fencing.res)""#,
             "rule 1: the guest has lost synced records",
         ),
-        // A failed move restarted the guest, since it was left to the cluster.
+        // A failed live migration restarted the guest, since the migration was left to the cluster.
         ("failed-move", "sed -i '/^ *send) send/d' /usr/lib/ocf/resource.d/hapair/vm", "restarted: failure"),
     ];
     run_all(&faults.map(|(name, script, complaint)| Job {
@@ -193,7 +194,8 @@ fn the_faults_of_earlier_releases_are_noticed() -> Result<()> {
     }))
 }
 
-/// The seed also chooses the pair. Alerts cost most of a history's time, so only every tenth has them.
+/// A job for a seeded history. The seed also selects the pair. Alerts take most of a history's time, so only every
+/// tenth history has them.
 fn history(seed: u64, events: &str) -> Job {
     let guests = [4, 2, 2, 1, 2, 2, 1, 2, 2, 2][(seed % 10) as usize];
     let witness = if seed % 4 == 3 { "WITNESS=levels" } else { "" };

@@ -19,7 +19,8 @@ pub(crate) fn set_power(lab: &Lab, on: bool) -> Result<()> {
     lab.switch(if on { "power-on witness" } else { "power-off witness" }).map(drop)
 }
 
-/// Without a witness nobody can fence the node. The other node's guests have to write again by themselves, and a person starts the rest.
+/// Without a witness nobody can fence the node. The surviving node's guests have to resume writing by themselves, and
+/// an administrator starts the other guests.
 pub(crate) fn unplug_unfenced(lab: &Lab, lost: At, faults: &Faults) -> Result<()> {
     let guests = PairState::read(lab, &Faults::default())?;
     lab.machine("unplug", lost)?;
@@ -39,7 +40,7 @@ pub(crate) fn unplug_unfenced(lab: &Lab, lost: At, faults: &Faults) -> Result<()
     lab.hapair(&format!("{command} --confirm {}", NODES[lost])).map(drop)
 }
 
-/// A node that has never rebooted still takes its copy for up to date, and the witness has nobody else to vote for.
+/// A node that has not rebooted still considers its copy up to date, and the witness has no other node to vote for.
 pub(crate) fn stale_copy(lab: &Lab, stale: At, before: &Snapshot) -> Result<()> {
     let (mut faults, writer) = (Faults::default(), stale.peer());
     let mut now = before.clone();
@@ -56,7 +57,7 @@ pub(crate) fn stale_copy(lab: &Lab, stale: At, before: &Snapshot) -> Result<()> 
     ensure!(hosts.iter().all(|host| *host == Some(writer)), "a guest does not run on {}", NODES[writer]);
     until("the guest to write alone", || {
         guest::ask(before.vm, "size")?;
-        // The first disk of each guest: one that was added is not written to.
+        // Check only the first disk of each guest, because nothing writes to an added disk.
         let state = lab.ssh(writer, "grep -A 1 '^ [0-9]:' /proc/drbd")?;
         ensure!(state.contains("Primary/Unknown") && !state.contains("oos:0\n"), "{state}");
         Ok(())

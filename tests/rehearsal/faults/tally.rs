@@ -1,4 +1,4 @@
-//! Keeps track of the places where a fault can be injected and where one was, and prints the table.
+//! Tracks the places where a fault can be injected and the places that have been hit, and prints the table.
 
 use std::collections::BTreeSet;
 
@@ -13,14 +13,14 @@ use hapair::lab::machines::Machine;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Target {
     pub(super) key: String,
-    /// `None`: the installer itself.
+    /// The machine to hit; `None` hits the installer itself.
     pub(super) machine: Option<Machine>,
 }
 
-/// The places where a fault can be injected, and those where it was.
+/// The places where a fault can be injected, and the places that have been hit.
 pub(super) struct Tally<'a> {
     fault: Fault,
-    /// Only in these steps; in all if empty.
+    /// Restricts the faults to these steps. Empty means all steps.
     steps: &'a [String],
     names: [&'a str; 2],
     places: BTreeSet<String>,
@@ -31,7 +31,6 @@ pub(super) struct Tally<'a> {
 }
 
 impl<'a> Tally<'a> {
-    /// A tally without any fault so far.
     pub(super) fn new(fault: Fault, steps: &'a [String], names: [&'a str; 2]) -> Self {
         let (places, hit) = (BTreeSet::new(), BTreeSet::new());
         Self { fault, steps, names, places, hit, count: 0, table: String::new() }
@@ -61,7 +60,7 @@ impl<'a> Tally<'a> {
                     Target { key: format!("{place} {name}"), machine: Some(machine) }
                 };
                 let mut machines = Machine::BOTH;
-                // The machine at work comes first: its work is lost, and has to be repeated.
+                // The machine that runs the action comes first, so that its work is lost and has to be repeated.
                 if announced.at_work(self.names[1]) == Machine::Second {
                     machines.reverse();
                 }
@@ -179,7 +178,8 @@ mod tests {
         assert!(tally.finish("install").unwrap_err().to_string().contains("1 of 2 places; never hit: boot"));
     }
 
-    /// The install goes on after a cut of the victim, so no cut of its peer could follow.
+    /// The install continues after the fenced node loses power, so cutting that node first would leave no chance to cut
+    /// its peer.
     #[test]
     fn in_a_fencing_proof_the_node_that_fences_is_cut_first() {
         let first = |action| tally(Fault::Power, &[]).next(&[announced("boot", action, None)]).unwrap().1.key;

@@ -10,11 +10,10 @@ use serde_json::Value;
 /// An action that was announced.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Announced {
-    /// Step's id.
     pub(super) step: String,
-    /// Action's number and kind, `3-file`.
+    /// The action's number and kind, such as `3-file`.
     pub(super) action: String,
-    /// Node's name; `None` for an action on both.
+    /// The node's name; `None` for an action on both nodes.
     pub(super) node: Option<String>,
 }
 
@@ -27,8 +26,8 @@ impl Announced {
         }
     }
 
-    /// The machine that gets the action's orders; `second` is the second one's name. An action for both is done on
-    /// the first, except that the fencing proof begins with the second switching the first off.
+    /// The machine that receives the action's write commands; `second` is the second machine's name. An action for both
+    /// nodes runs on the first, except that the fencing test starts with the second node fencing the first.
     pub(super) fn at_work(&self, second: &str) -> Machine {
         let on_second = self.node.as_deref() == Some(second) || self.action.ends_with("-fencing-shot");
         if on_second { Machine::Second } else { Machine::First }
@@ -44,7 +43,7 @@ pub(super) struct Watch {
     pub(super) open: Vec<Announced>,
     /// How many results were seen.
     pub(super) results: usize,
-    /// Why the last run ended by itself, in its own words.
+    /// The error message of the last run, if the run failed by itself.
     pub(super) failure: Option<String>,
 }
 
@@ -63,10 +62,8 @@ impl Watch {
         Ok(())
     }
 
-    /// Reads the new lines; returns what was announced since the last call, including actions that already have a result.
-    ///
-    /// # Errors
-    /// When the journal can't be read.
+    /// Reads the new lines. Returns the actions announced since the last call, including actions that already have a
+    /// result.
     pub(super) fn look(&mut self) -> Result<Vec<Announced>> {
         let mut text = Vec::new();
         match std::fs::File::open(&self.path) {

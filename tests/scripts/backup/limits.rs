@@ -1,4 +1,4 @@
-//! The memory and the rights that the programs of a backup get.
+//! The memory limits and privileges of a backup's programs.
 
 use hapair::pair::backup::Which::First;
 use serde_json::json;
@@ -18,7 +18,7 @@ fn a_job_gets_memory_by_the_pool_and_outlives_a_program_that_takes_more() {
 
 #[test]
 fn the_qemu_that_reads_a_guests_files_is_told_to_give_up_roots_rights() {
-    // Notes the dialogue up to the start of QEMU.
+    // Records the commands sent to guestfish, up to the start of QEMU.
     const GUESTFISH: &str = r#"while read -r line; do
         /usr/bin/printf '%b\n' "$line" >&3
         case $line in get-hv) echo qemu ;; echo*) $line ;; run) exit 1 ;; esac

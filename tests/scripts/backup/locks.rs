@@ -1,4 +1,4 @@
-//! Jobs, prunes and other pairs at the same time.
+//! Concurrent jobs, prunes and other pairs on one repository.
 
 use std::fs;
 use std::io::Write as _;
@@ -27,7 +27,7 @@ fn no_prune_runs_while_a_restore_reads() {
     for own in [&node, &peer] {
         assert!(own.run("prune").is_err_and(|why| why.contains("try again later")));
     }
-    // It can't ask the node, and a lock is no fault.
+    // Another pair can't ask this node, so it runs into the lock. A lock does not count as a failed prune.
     let other = node.neighbour(OTHER);
     assert!(
         other.run("prune").is_err_and(|why| why.contains("is locked")) && other.note("backup-prune-failed").is_empty()
@@ -77,11 +77,11 @@ fn a_repository_that_takes_no_lock_is_restored_from() {
 fn the_live_lock_of_another_pair_with_the_same_host_names_stays() {
     let node = Node::with_repository();
     let other = node.neighbour(OTHER);
-    // Not in a namespace of processes, where it would get a number that the pruning node has too.
+    // Don't use a PID namespace, where the process would get a PID that also exists on the pruning node.
     let mut backup = Command::new("unshare");
     backup.args(["-r", "sh"]).arg(other.path("program")).args(["restic", "backup", "-q", "--stdin"]);
     let mut backup = backup.stdin(Stdio::piped()).spawn().unwrap();
-    // It reads once it has its lock.
+    // restic reads its input only once it has the lock.
     backup.stdin.as_mut().unwrap().write_all(&vec![1; 400_000]).unwrap();
     assert!(node.run("prune").is_err_and(|why| why.contains("is locked")));
 

@@ -1,4 +1,4 @@
-//! The first node of a pair, with a VM `web` that is off. Its peer is down until it gets one.
+//! The first node of a pair, with a stopped VM `web`. The node's peer is down until a test creates one.
 
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt as _;
@@ -59,7 +59,7 @@ impl Node {
         node.stand_in("findmnt", "");
         node.stand_in("crm_resource", "echo 'resource web is NOT running'");
         node.stand_in("cp", "shift; exec /bin/cp --sparse=always \"$@\"");
-        // A unit has ended when it has been started.
+        // This `systemd-run` runs the unit synchronously.
         let unit = "while [ \"$1\" != /usr/local/sbin/hapair-backup ]; do shift; done; shift";
         node.stand_in(
             "systemd-run",
@@ -76,7 +76,7 @@ impl Node {
         node
     }
 
-    /// Sets these keys of the pair, and the others to what is usual.
+    /// Writes the pair's settings: these keys, and defaults for the others.
     pub(super) fn configure(&self, keys: &Value) {
         let mut pair = json!({
             "cluster": "office", "hypervisor": "stand-in", "mount": self.path("shared"), "freeze": true, "schedule": "daily", "at": [2, 0],
@@ -95,7 +95,7 @@ impl Node {
         }
     }
 
-    /// Another machine of the same host name, with the same repository.
+    /// Another machine with the same host name and the same repository.
     pub(super) fn neighbour(&self, install: &str) -> Self {
         let node = Self::new();
         for file in ["etc/hapair/backup/wanted", "etc/hapair/backup/settings"] {
@@ -113,7 +113,7 @@ impl Node {
         peer
     }
 
-    /// What the install does, with a peer that is down afterwards.
+    /// Connects to the repository as the install does. The peer is down afterwards.
     pub(super) fn connect(&self) -> Result<String, String> {
         let _peer = self.peer();
         let result = self.run("connect");
@@ -133,7 +133,7 @@ impl Node {
         fs::write(self.path(path), text).unwrap();
     }
 
-    /// Empty if there is none.
+    /// The content of a state file; empty if the file does not exist.
     pub(super) fn note(&self, name: &str) -> String {
         fs::read_to_string(self.path("lib/hapair").join(name)).unwrap_or_default()
     }
@@ -142,7 +142,8 @@ impl Node {
         executable::write(&self.path("bin").join(program), &format!("#!/bin/sh\n{script}\n"));
     }
 
-    /// As root, and like a machine of its own: it sees no other process, and what it leaves behind ends with it.
+    /// Runs the program as root in its own PID namespace: it sees no other process, and its leftover processes end with
+    /// it.
     pub(super) fn command(&self, words: &str) -> duct::Expression {
         let program = self.path("program");
         let begin = ["-r", "--pid", "--kill-child", "sh", "-c", "sh \"$@\"; exit", "sh", program.to_str().unwrap()];
@@ -159,14 +160,14 @@ impl Node {
         self.run_with(words, b"")
     }
 
-    /// Runs a job for `web`, and returns its result or why it has failed.
+    /// Runs a job for `web`, and returns the result or the error.
     pub(super) fn job(&self, kind: &str, arguments: &str) -> Result<String, String> {
         self.run(&format!("start {kind} web 1 {arguments}"))?;
         let state = self.run("state web")?;
         state.split_once("\ndone ").map(|(_, result)| result.to_owned()).ok_or(state)
     }
 
-    /// Makes the disk so large, with a MiB of noise at each of these bytes, and returns it.
+    /// Creates a disk of `bytes` bytes with a MiB of random data at each offset in `places`, and returns its content.
     pub(super) fn fill(&self, bytes: u64, places: &[u64]) -> Vec<u8> {
         let disk = File::create(self.path(DISK)).unwrap();
         for place in places {
@@ -204,13 +205,14 @@ impl Node {
         volume.arguments(which, "web", self.path(DISK).to_str().unwrap())
     }
 
-    /// Loses the disk, and returns what the latest backup makes of it.
+    /// Destroys the disk, restores the latest backup, and returns the disk's content.
     pub(super) fn restored(&self, which: Which) -> Result<Vec<u8>, String> {
         self.write(DISK, "lost");
         self.job("restore", &self.latest(which)).map(|_| self.disk())
     }
 
-    /// Saves a snapshot as the first release with backups did, so many days ago; an empty install is left out.
+    /// Saves a snapshot dated `days` ago, in the format of the first release with backups. An empty `install` omits
+    /// that tag.
     pub(super) fn save(&self, pair: &str, install: &str, kind: &str, days: i64, content: &str) {
         let time = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(24 * days);
         let install = if install.is_empty() { String::new() } else { format!(",install={install}") };
@@ -233,7 +235,7 @@ impl Node {
         }
     }
 
-    /// The short ids of the snapshots of so many days ago: the volume's, then the manifest's.
+    /// For each age in days, the short snapshot ids: the volume's, then the manifest's.
     pub(super) fn ids<const N: usize>(&self, days: [i64; N]) -> [Vec<String>; N] {
         let mut all = self.snapshots(Which::First);
         all.sort_by_key(Snapshot::is_manifest);

@@ -11,7 +11,7 @@ use super::node::{Node, OTHER, OWN};
 fn pruning_keeps_only_whole_backups_and_leaves_other_pairs_alone() {
     let node = Node::with_repository();
     node.save_both(OWN, 9);
-    // Two were cut off. Neither pushes a whole one out, and the later one may still get its manifest.
+    // Two backups were interrupted. Neither displaces a complete backup, and the later one may still get its manifest.
     node.save("office", OWN, "volume", 8, "x");
     node.save_both(OWN, 7);
     node.save("office", OWN, "volume", 6, "x");
@@ -89,7 +89,8 @@ fn a_backup_that_an_unfinished_restore_names_on_either_node_stays() {
     node.run("prune").unwrap();
     assert_eq!(node.left([4, 3]), [2, 0]);
 
-    // A backup that has expired while the user was asked gets no note, which would keep the VM from starting.
+    // A backup that expired during the confirmation prompt must not get a restore note, which would keep the VM from
+    // starting.
     let script = format!("{}\napply \"$@\"", include_str!("../../../steps/operations/restore_note.sh"))
         .replace("/usr/local/sbin/hapair-backup", &format!("sh {}/program", node.root()))
         .replace("/var/lib/hapair", &node.root())
@@ -120,7 +121,7 @@ fn the_timer_follows_each_vms_schedule_and_spares_the_upload_of_a_failed_backup(
     node.run("due").unwrap();
     assert_eq!(vms(), "hourly web hourly");
 
-    // By now the prune comes before the backups.
+    // The prune is overdue, so it runs before the backups.
     node.write("lib/hapair/backup-done-web", &ago(25));
     node.write("lib/hapair/backup-pruned", &ago(8 * 24));
     node.run("due").unwrap();

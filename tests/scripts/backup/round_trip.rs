@@ -1,4 +1,4 @@
-//! What is backed up comes back, and what can't is never reported as done.
+//! Backups can be restored, and a backup that can't be restored is never reported as successful.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -10,7 +10,7 @@ use super::node::{DESCRIPTION, DISK, MIB, Node, PASSWORD, restic};
 #[test]
 fn holes_are_neither_read_nor_written_and_the_manual_restores_without_hapair() {
     let node = Node::with_repository();
-    // Across the end of a piece, and in a last one that is short.
+    // Put data across a piece boundary, and in the short last piece.
     let disk = node.fill(41 * MIB + 512, &[3 * MIB + 4096, 40 * MIB + 512]);
     let result = node.job("backup", "").unwrap();
     assert!(result.ends_with(&format!(" off\nread {}\n", 3 * MIB + 512)), "{result}");

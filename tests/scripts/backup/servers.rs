@@ -1,4 +1,4 @@
-//! Repositories on servers that each test starts on loopback, and the copy.
+//! Repositories on servers that each test starts on loopback, and the second repository (`backup.copy`).
 
 use std::net::{TcpListener, TcpStream};
 
@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::node::{MIB, Node, OWN, PASSWORD, restic, wait_until};
 
-/// It ends when this is dropped.
+/// A server process, which is killed on drop.
 struct Server(duct::Handle, String);
 
 impl Server {
@@ -48,7 +48,7 @@ fn a_node_can_not_delete_from_a_server_that_only_appends_and_that_server_prunes(
     connect("p@ss:w/rd").unwrap();
     node.save_both(OWN, 20);
     node.save_both(OWN, 10);
-    // An intruder's.
+    // A backup dated in the future, as an intruder would add.
     node.save_both(OWN, -300);
     node.run("prune").unwrap_err();
     node.configure(&json!({"append_only": true}));
@@ -88,7 +88,7 @@ fn a_node_can_not_delete_from_a_server_that_only_appends_and_that_server_prunes(
     assert!(node.restored(First).unwrap() == disk);
 }
 
-/// Backs up twice, with these settings for the copy, and restores from that alone.
+/// Backs up twice with these settings for the second repository, and restores from that repository alone.
 fn through_the_copy(node: &Node, copy: &str) {
     node.use_repository(&format!("RESTIC_REPOSITORY={}/first\nCOPY_RESTIC_PASSWORD=another\n{copy}", node.root()));
     node.connect().unwrap();

@@ -13,7 +13,7 @@ pub(super) const UUID: &str = "5c0ffee0-0000-4000-8000-000000000100";
 
 pub(super) struct Machines {
     root: tempfile::TempDir,
-    /// All processes in the namespaces end with it.
+    /// All processes in the namespaces end when this process ends.
     keeper: Child,
 }
 
@@ -25,7 +25,7 @@ impl Drop for Machines {
 
 impl Machines {
     pub(super) fn new() -> Self {
-        // Under /tmp whatever TMPDIR says: the path of a socket must be short.
+        // Use /tmp regardless of TMPDIR, because the path of a socket must be short.
         let (root, project) = (tempfile::tempdir_in("/tmp").unwrap(), env!("CARGO_MANIFEST_DIR"));
         let program = std::env::var("PROGRAM").unwrap_or(env!("CARGO_BIN_EXE_hapair").to_owned());
         let mut keeper = Command::new("unshare")
@@ -45,7 +45,7 @@ impl Machines {
         machines
     }
 
-    /// With a running guest that has a disk of 8 MiB on each of these storages, and these further settings.
+    /// A Proxmox host whose running guest has an 8 MiB disk on each of these storages, and these additional settings.
     pub(super) fn proxmox(storages: &[&str], settings: &str) -> Self {
         let machines = Self::new();
         machines.sh("cp /srv/qm /old");
@@ -56,7 +56,7 @@ impl Machines {
         machines
     }
 
-    /// With a running guest that has one disk, and these further devices.
+    /// A libvirt host whose running guest has one disk and these additional devices.
     pub(super) fn libvirt(devices: &str) -> Self {
         let machines = Self::new();
         machines.sh("cp /srv/virsh /old");
@@ -110,7 +110,7 @@ impl Machines {
 
     /// Runs a script on the node, and returns its output or its errors.
     pub(super) fn attempt(&self, script: &str) -> Result<String, String> {
-        // Files and not pipes, which a daemon would hold open.
+        // Use files, not pipes, because a daemon would keep a pipe open.
         let status = self.command(&format!("exec </dev/null >/tmp/out 2>/tmp/errors; {script}")).status().unwrap();
         if status.success() { Ok(self.read("/tmp/out")) } else { Err(self.read("/tmp/errors")) }
     }
@@ -152,7 +152,8 @@ impl Machines {
         self.guests("web")[0]["is_disabled"] == true
     }
 
-    /// The original is off for good, and each copy has all of it, with the write of its shutdown.
+    /// Asserts that the original guest is off and disabled, and that each disk was copied completely, including the
+    /// write made at shutdown.
     #[track_caller]
     pub(super) fn assert_moved(&self) {
         assert!(self.attempt("/srv/guest runs").is_err() && self.is_disabled());
@@ -162,7 +163,7 @@ impl Machines {
         self.sh("qemu-io -r -f raw -c 'read -P 238 1M 64k' /srv/copy0");
     }
 
-    /// The cut-over fails with these words, and leaves the original running and free to start.
+    /// Asserts that the cut-over fails with this message, and leaves the original guest running and enabled.
     #[track_caller]
     pub(super) fn assert_spared(&self, words: &str) {
         let error = self.cut_over().unwrap_err();

@@ -34,7 +34,7 @@ fn refused(why: &str) -> Reply {
     Reply::failure(11, format!("State change failed: {why}"))
 }
 
-/// What a volume of this size holds beside its metadata.
+/// The usable size of a volume of this size, excluding the metadata.
 fn usable(bytes: u64) -> u64 {
     bytes - ((bytes / 512).div_ceil(1 << 18) * 8 + 72) * 512
 }
@@ -308,7 +308,7 @@ fn promote(world: &mut World, target: Target<'_>, is_forced: bool) -> Result<Rep
     Ok(reply)
 }
 
-/// With fencing, a Primary lets its peer go only as an outdated one.
+/// With fencing enabled, a Primary disconnects only after marking its peer as outdated.
 fn disconnect(world: &mut World, Target { node, name, .. }: Target<'_>) -> Result<()> {
     handshake::exchange_states(world, node, name)?;
     if let Some(sides) = connected(world, node, name) {
@@ -323,7 +323,7 @@ fn disconnect(world: &mut World, Target { node, name, .. }: Target<'_>) -> Resul
     Ok(())
 }
 
-/// Without its peer, a device keeps the size that was agreed on, unless it is to assume that the peer has room.
+/// Without its peer, a device keeps the agreed size, unless `--assume-peer-has-space` is given.
 fn resize(world: &mut World, target: Target<'_>, has_peer_room: bool) -> Reply {
     let devices: Vec<Device> = target.devices(world).into_iter().map(|device| device.clone()).collect();
     let lacks_primary = |it: &Device| it.is_connected && !it.is_primary && !it.is_peer_primary;

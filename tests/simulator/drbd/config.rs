@@ -1,4 +1,5 @@
-//! What the model needs of a resource's files in /etc/drbd.d. That drbdadm accepts them is the subject of `tests/files`.
+//! Parses the parts of a resource's files in /etc/drbd.d that the model needs. `tests/files` checks that drbdadm
+//! accepts the files.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +16,7 @@ pub(super) struct Config {
     pub(super) allows_two_primaries: bool,
     /// A fixed rate makes a resync slow enough for something else to happen meanwhile.
     pub(super) has_fixed_rate: bool,
-    /// How long a silent peer is waited for.
+    /// The timeout for an unresponsive peer.
     pub(super) patience: Time,
 }
 

@@ -73,7 +73,7 @@ pub(super) fn connect(world: &mut World, node: usize, name: &str) {
     }
 }
 
-/// Tells each side the other's state, and begins and ends the resyncs.
+/// Gives each side the other side's state, and starts and finishes resyncs.
 pub(super) fn exchange_states(world: &mut World, node: usize, name: &str) -> Result<()> {
     let (now, nodes, mut finished) = (world.now(), [node, 1 - node], Vec::new());
     let has_failed = nodes.map(|side| world.machines[side].disks.lvm.has_failed);
@@ -85,7 +85,7 @@ pub(super) fn exchange_states(world: &mut World, node: usize, name: &str) -> Res
         let mut copies = [device, other];
         let began = copies[0].resync_began.unwrap_or(now);
         let behind = target([copies[0], copies[1]], discards).unwrap_or_else(|_| {
-            // A disk that is attached to a connected mirror, and does not fit, is given up.
+            // A disk that is attached to a connected mirror and does not match is detached again.
             copies[usize::from(copies[0].peer_disk == Disk::Diskless)].state.disk = Disk::Diskless;
             None
         });

@@ -27,7 +27,7 @@ const NOT_INSTALLED: Outcome = (7, 5, String::new());
 pub(super) struct Executor {
     /// The keys of the actions that the DC waits for.
     pub(super) unfinished: BTreeSet<String>,
-    /// Each resource does one thing at a time.
+    /// Queued actions. Each resource runs one action at a time.
     queue: Vec<Action>,
     /// By resource: the agent's process, and when it is killed.
     running: BTreeMap<String, Option<(Pid, Time)>>,
@@ -57,7 +57,7 @@ pub(super) fn forget_failures(own: &mut Pacemaker, resource: &str) {
     own.needs_plan |= own.status != before;
 }
 
-/// The resource is then probed anew, if it still exists.
+/// Clears a resource's history. The resource is then probed again, if it still exists.
 pub(super) fn forget(own: &mut Pacemaker, resource: &str) {
     forget_failures(own, resource);
     own.executor.monitors.remove(resource);
@@ -180,7 +180,7 @@ fn finish(world: &mut World, node: usize, mut action: Action, outcome: &Outcome)
     record(world, node, &action, outcome)
 }
 
-/// By this the scheduler sees whether a resource still runs with the parameters that it should have.
+/// The parameter digest, by which the scheduler detects whether a resource runs with outdated parameters.
 fn digest(action: &Action, counts: impl Fn(&str) -> bool) -> Result<String> {
     static KNOWN: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
     let pairs = action
@@ -230,7 +230,7 @@ fn record(world: &mut World, node: usize, action: &Action, outcome: &Outcome) ->
         );
     }
     let has_failed = *outcome != PENDING && u64::from(*code) != wanted;
-    // The halves of a migration are kept beside the last operation.
+    // The two halves of a migration are recorded separately from the last operation.
     let has_own = interval > 0 || operation.starts_with("migrate_");
     let usual = if has_own { format!("{operation}_{interval}") } else { "last_0".to_owned() };
     let agent = action

@@ -1,4 +1,4 @@
-//! Fencing, by the devices and delays in the CIB: first the BMC, then the watchdog if the cluster has that.
+//! Fencing, using the devices and delays in the CIB: first the BMC, then the watchdog if the cluster has one.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::{hardware, journal};
 
 type Parameters = BTreeMap<String, String>;
 
-/// An entry of the history.
+/// An entry of the fencing history.
 #[derive(Clone)]
 pub(super) struct Fencing {
     target: usize,
@@ -40,7 +40,7 @@ pub(super) fn reaches(world: &World, parameters: &Parameters) -> Option<usize> {
     hardware::bmc(parameters.get("ipaddr")?, parameters.get("passwd")?).filter(|node| world.machines[*node].has_bmc)
 }
 
-/// All name-value pairs below an element. Those of a set with a score override the others.
+/// All name-value pairs below an element. Pairs in a set with a score override the others.
 fn parameters(element: Node<'_, '_>) -> Parameters {
     let mut pairs: Vec<_> = element.descendants().filter(|it| it.has_tag_name("nvpair")).collect();
     pairs.sort_by_key(|pair| pair.parent().is_some_and(|set| set.has_attribute("score")));
@@ -53,7 +53,7 @@ fn settings(world: &mut World, node: usize, target: usize) -> Option<(Option<Par
     let mut devices = cib.descendants().filter(|it| it.attribute("class") == Some("stonith")).map(parameters);
     let device = devices.find(|it| it.get("pcmk_host_list").is_some_and(|hosts| hosts == NAMES[target]));
     let mut properties = parameters(cib.descendants().find(|it| it.has_tag_name("crm_config"))?);
-    // With a list of hosts, the watchdog stands only for those.
+    // With a host list, the watchdog applies only to the listed hosts.
     let watchdog = cib.descendants().find(|it| it.attribute("type") == Some("fence_watchdog")).map(parameters);
     let is_left_out = watchdog.is_some_and(|it| it.get("pcmk_host_list").is_some_and(|hosts| hosts != NAMES[target]));
     let limit = device.as_ref().and_then(|it| seconds(it, "pcmk_reboot_timeout")).unwrap_or(120);
@@ -64,8 +64,8 @@ fn settings(world: &mut World, node: usize, target: usize) -> Option<(Option<Par
     Some((device, properties))
 }
 
-/// Pacemaker 2.1.5 waits for the watchdog of a lost node only in the last level, and gives the whole fencing the limits of the other
-/// levels and a fifth more. `limit` is the device's, and `wait` the watchdog's, in seconds.
+/// Pacemaker 2.1.5 waits for a lost node's watchdog only in the last level, and limits the whole fencing to the other
+/// levels' timeouts plus 20%. `limit` is the device's timeout and `wait` the watchdog's, in seconds.
 fn levels_allow_watchdog(cib: &Document<'_>, target: usize, limit: u64, wait: u64) -> bool {
     let is_watchdog = |level: &Node<'_, '_>| level.attribute("devices") == Some("watchdog");
     let levels = cib
@@ -80,7 +80,7 @@ fn seconds(parameters: &Parameters, name: &str) -> Option<u64> {
     parameters.get(name)?.trim_end_matches('s').parse().ok()
 }
 
-/// Carries out the scheduler's action. The peer does it if the DC itself is to be fenced.
+/// Runs the scheduler's fencing action. If the DC itself is the target, the peer does the fencing.
 pub(super) fn begin(world: &mut World, dc: usize, target: usize, action: &Action) {
     let by = if members(world, dc).contains(&(1 - target)) { 1 - target } else { dc };
     let (boot, by, key, delay) =
@@ -98,7 +98,7 @@ pub(super) fn begin(world: &mut World, dc: usize, target: usize, action: &Action
     });
 }
 
-/// Without a `delay`, the device's own is left out too.
+/// Fences a node. If `delay` is `None`, the device's own delay is skipped too.
 fn fence(boot: Boot, target: usize, delay: Option<u64>) -> Result<bool> {
     let (node, name) = (boot.node, NAMES[target]);
     let log = |text: String| boot.query(|world| journal::log(world, node, "pacemaker-fenced", &text));
@@ -112,7 +112,7 @@ fn fence(boot: Boot, target: usize, delay: Option<u64>) -> Result<bool> {
     boot.sleep(delay + 2)?;
     let mut has_succeeded =
         boot.change(|world| Ok(reaches(world, &device).map(|victim| machine::reset(world, victim)).is_some()))?;
-    // Pacemaker 2.1.5 gives the device its limit and a fifth more, delay included, and ignores a later answer.
+    // Pacemaker 2.1.5 allows the device its timeout plus 20%, including the delay, and ignores a later result.
     has_succeeded &= delay + 3 <= seconds(&device, "pcmk_reboot_timeout").unwrap_or(120) * 6 / 5;
     if has_succeeded {
         boot.sleep(1)?;

@@ -12,11 +12,11 @@ use crate::machine::NAMES;
 use crate::world::World;
 
 pub(super) const FILE: &str = "/run/cib.xml";
-/// Loading the schema is half of a tool's time, so only XML that a caller brings is checked against it.
+/// Loading the schema takes half of a tool's run time, so only XML supplied by a caller is validated.
 pub(super) const UNCHECKED: &str = "none";
 const TIMED_OUT: u8 = 124;
 
-/// The tool's reply, and the CIB that it has left.
+/// Runs a tool on a CIB file. Returns the tool's reply and the resulting CIB.
 pub(super) fn on_file(
     world: &mut World,
     node: usize,
@@ -70,7 +70,7 @@ pub(crate) fn run(call: &Call) -> Result<Reply> {
     if is_query { boot.query(answer)? } else { boot.change(answer) }
 }
 
-/// Most questions are asked again and again of the same CIB.
+/// Runs a query with caching, because most queries are repeated on an unchanged CIB.
 fn query(world: &mut World, node: usize, words: &[&str]) -> Result<Reply> {
     static ANSWERS: LazyLock<Mutex<HashMap<String, (String, Reply)>>> = LazyLock::new(Mutex::default);
     let own = of(world, node).unwrap();

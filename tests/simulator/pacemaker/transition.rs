@@ -1,4 +1,5 @@
-//! The DC's loop: it has the real scheduler make a transition graph of the CIB, and carries out each action whose inputs are done.
+//! The DC's loop: the real scheduler computes a transition graph from the CIB, and each action runs once its inputs are
+//! done.
 
 use std::collections::BTreeMap;
 
@@ -23,12 +24,12 @@ enum Progress {
 
 #[derive(Clone)]
 pub(super) struct Action {
-    /// Its own number and that of its transition, as a transition key begins.
+    /// The action's number and its transition's number, which form the start of a transition key.
     pub(super) key: String,
     pub(super) operation: String,
-    /// `None` if it only orders others.
+    /// `None` for a pseudo-action, which only orders other actions.
     node: Option<usize>,
-    /// The attributes of its `primitive`.
+    /// The attributes of the action's `primitive`.
     pub(super) resource: BTreeMap<String, String>,
     pub(super) parameters: BTreeMap<String, String>,
     inputs: Vec<String>,
@@ -59,7 +60,7 @@ impl Action {
         })
     }
 
-    /// A meta attribute; 0 if it has none.
+    /// A numeric meta attribute; 0 if it is not set.
     pub(super) fn number(&self, name: &str) -> u64 {
         self.parameters.get(&format!("CRM_meta_{name}")).and_then(|value| value.parse().ok()).unwrap_or(0)
     }
@@ -74,7 +75,7 @@ pub(super) struct Transition {
     actions: Vec<Action>,
     migration_limit: usize,
     recheck_at: Time,
-    /// When the scheduler is asked. Changes that come in the same moment share one transition.
+    /// When the scheduler runs next. Simultaneous changes share one transition.
     plan_at: Option<Time>,
 }
 

@@ -9,7 +9,7 @@ pub(super) const FOLDER: &str = "/etc/systemd/system";
 pub(super) struct Unit {
     pub(super) name: String,
     pub(super) is_masked: bool,
-    /// Of all sections.
+    /// The settings of all sections.
     settings: Vec<(String, String)>,
 }
 
@@ -62,7 +62,7 @@ impl Unit {
         self.list("After").any(|name| name == other.name) || other.list("Before").any(|name| name == self.name)
     }
 
-    /// The links that enable it.
+    /// The symlinks that enable the unit.
     pub(super) fn links(&self) -> Vec<String> {
         let links = |key, folder| self.list(key).map(move |unit| format!("{FOLDER}/{unit}.{folder}/{}", self.name));
         links("WantedBy", "wants").chain(links("RequiredBy", "requires")).collect()
