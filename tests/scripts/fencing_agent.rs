@@ -60,7 +60,7 @@ fn an_sbd_disk_whose_times_can_not_work_is_named() {
     let path = folder.path().join("sbd");
     let here = folder.path().to_str().unwrap();
     let run = |header: &str, watchdog: &str, backing: &str, script: &str| {
-        // As sbd 1.5 prints it.
+        // The mock prints the header in the format of sbd 1.5.
         executable::write(&path, &format!("#!/bin/sh\n[ \"$*\" = '-d /dev/sdz dump' ] || exit 1\n{header}"));
         let words = ["env".to_owned(), format!("PATH={here}:/usr/bin:/bin"), "/bin/sh".to_owned(), "-c".to_owned()];
         let more = [script, "sh", "/dev/sdz ", watchdog, "false", backing].map(str::to_owned);

@@ -217,7 +217,7 @@ fn one_verdict_serves_every_mirror_that_would_ask() {
         let constraints = node.constraints();
         let vms: Vec<&str> = constraints.split("rsc=\"").skip(1).filter_map(|rest| rest.split('"').next()).collect();
         assert_eq!(vms.join(" "), banned);
-        // Without a response from the cluster, the handler gives this result only once.
+        // The next VM's handler reuses the result without asking the cluster, but only once.
         executable::write(&node.0.path().join("bin/cibadmin"), "#!/bin/sh\nexit 102\n");
         assert_eq!([node.handler_of("db", "2", ""), node.handler_of("db", "2", "")], [code, None]);
     }

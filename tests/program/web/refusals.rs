@@ -58,7 +58,7 @@ fn every_request_needs_the_token_the_host_and_the_origin() {
         "it keeps its connection"
     );
     assert_eq!(server.get("runs/1").status, 404);
-    // As through `ssh -L`, with another port.
+    // Simulate access through `ssh -L`, which uses another port.
     assert_eq!(statuses(&server, token, &with("localhost:9000", "http://localhost:9000")), [200, 200, 201, 101, 101]);
     until("web is off", || server.get("runs/1").text.contains(">done<"));
 }
