@@ -1,5 +1,5 @@
 //! Assembles the complete CIB of each answers file, and validates it with Pacemaker's own `crm_verify`.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

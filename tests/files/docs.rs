@@ -1,5 +1,5 @@
 //! Checks that the files, headings and problems that the documentation refers to exist.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeSet;
 use std::path::Path;

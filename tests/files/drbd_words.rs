@@ -1,6 +1,6 @@
 //! Checks names and paths in DRBD's files against the real drbdadm of each release series: exactly the words that
 //! drbdadm would misread are quoted.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::fmt::Write as _;
 use std::fs;

@@ -1,6 +1,5 @@
 //! Tests of the files that hapair reads and writes: answers, rendered files and generated pages. Rendered files are
 //! checked with the parsers of the programs that read them.
-#![allow(missing_docs)]
 
 mod answers;
 mod blocks;

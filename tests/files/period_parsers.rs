@@ -1,6 +1,6 @@
 //! Checks the files for the tutorial's original platform (Ubuntu 7.10) against the grammars of that time: drbdadm's 8.3
 //! parser run as each node, the statements that DRBD 8.0.3 had, and the rules of Heartbeat 2's CIB.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,6 +1,6 @@
 //! Renders every file for the answers in `tests/examples/`, compares the result with golden files, and runs the real
 //! parsers on it.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
 use std::fs;

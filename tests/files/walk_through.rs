@@ -1,5 +1,5 @@
 //! The tutorial and the walk-through are generated from the steps. These tests fail when those pages are stale.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::fmt::Write as _;
 

@@ -5,7 +5,7 @@
 //! real block devices, with the kernel's DRBD under the file system. The test boots a User-Mode Linux kernel on the
 //! host's file system, so that no device of the host is touched and no privileges are needed. `make guards` prints the
 //! table.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stdout)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stdout)]
 
 mod content;
 mod machine;

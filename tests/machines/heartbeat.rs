@@ -4,7 +4,7 @@
 //! Debian still ships Heartbeat 3.0.6, the last release, whose messaging layer reads the same ha.cf and authkeys as
 //! 2.1. That release can't run a cluster manager, so `crm` is off here. The interface names are those of the test
 //! machines.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};

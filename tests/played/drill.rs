@@ -1,5 +1,5 @@
 //! Runs drills on a simulated pair, and checks the order of the commands, the verdicts and the cleanup.
-#![allow(missing_docs, unreachable_pub, clippy::unwrap_used)]
+#![allow(unreachable_pub, clippy::unwrap_used)]
 
 mod command;
 mod harm;

@@ -1,5 +1,5 @@
 //! Tests the engine on scripted nodes: ordering, resuming, refusals, and the cost of a second run.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};

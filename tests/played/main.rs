@@ -1,5 +1,4 @@
 //! Runs the real code of every command against simulated machines, without processes or a network.
-#![allow(missing_docs)]
 
 mod check;
 mod drill;

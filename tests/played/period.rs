@@ -1,6 +1,6 @@
 //! A complete install on two simulated machines of the tutorial's original platform. The commands that run there should
 //! match the tutorial.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 mod stage;
 

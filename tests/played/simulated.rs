@@ -1,5 +1,5 @@
 //! Runs the real plan and actions on a simulated pair: kills at every event, undo, single steps, and secrets.
-#![allow(missing_docs, unreachable_pub, clippy::unwrap_used, clippy::print_stdout, clippy::cast_precision_loss)]
+#![allow(unreachable_pub, clippy::unwrap_used, clippy::print_stdout, clippy::cast_precision_loss)]
 
 mod clock;
 mod cut;

@@ -1,5 +1,5 @@
 //! The command line as a script sees it: output, exit codes and error messages.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};

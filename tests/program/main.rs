@@ -1,5 +1,4 @@
 //! End-to-end tests of the binary, with real processes, a real terminal and a real sshd on loopback.
-#![allow(missing_docs)]
 
 mod cli;
 mod commands;

@@ -1,6 +1,6 @@
 //! Interrupted installs and unusual state folders, with real processes: Ctrl-C, a full disk, missing permissions, and
 //! journals of earlier releases.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};

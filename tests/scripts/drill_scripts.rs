@@ -1,6 +1,6 @@
 //! Tests the drill's scripts. The script that cuts links runs against mock programs, and the scripts that kill a VM run
 //! against processes that look like a VM.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
 use std::os::unix::process::ExitStatusExt as _;

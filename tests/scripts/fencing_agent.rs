@@ -1,6 +1,6 @@
 //! Runs the check scripts of the step `stonith` unmodified. They check an agent's parameters against its metadata, and
 //! the timeouts in the header of an SBD disk.
-#![allow(missing_docs, clippy::unwrap_used)]
+#![allow(clippy::unwrap_used)]
 
 use hapair::node::local::Local;
 use hapair::node::{Cmd, Transport as _};

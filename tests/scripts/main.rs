@@ -1,5 +1,4 @@
 //! Runs the nodes' scripts unmodified, with test folders and mock programs in place of a real node.
-#![allow(missing_docs)]
 
 mod backup;
 mod certificate;

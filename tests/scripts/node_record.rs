@@ -1,5 +1,5 @@
 //! Tests the record on a node with the real scripts, in a shell whose /var/lib is a test folder.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};

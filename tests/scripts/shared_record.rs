@@ -1,6 +1,6 @@
 //! Tests writing and undoing files on the shared mount with the real scripts, in a shell whose /var/lib is a test
 //! folder and whose /proc/mounts is faked.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;

@@ -1,6 +1,6 @@
 //! Runs the agent of the stand-in VM as Pacemaker does. The stand-in must never run on two nodes because one node lost
 //! track of it.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};

@@ -1,5 +1,5 @@
 //! Tests the scripts that put the cluster on hold, release it and remove its objects, with mocks of Pacemaker's tools.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::disallowed_types)]
 
 use std::fs;
 use std::path::Path;

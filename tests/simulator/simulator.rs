@@ -6,7 +6,7 @@
 //! runs the command next to a pair that is installed with these answers, with the variables of `tests/lab/run`. When
 //! invoked under any other name, this program acts as one of a node's fake programs, and forwards the call to the
 //! simulator.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr, clippy::print_stdout)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr, clippy::print_stdout)]
 
 mod apt;
 mod call;

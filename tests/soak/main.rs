@@ -1,6 +1,6 @@
 //! Runs ordinary events in any order on a real pair with real guests, and checks six rules throughout; see
 //! docs/soak.md. `tests/lab/run` starts the pair, and then this program inside the pair's network.
-#![allow(missing_docs, clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
+#![allow(clippy::unwrap_used, clippy::disallowed_methods, clippy::print_stderr)]
 
 mod advice;
 mod alerts;
