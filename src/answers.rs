@@ -4,12 +4,9 @@
 //! each with its line and column. [`fields`] is the one table of keys: defaults, the JSON Schema
 //! and the reference page come from it.
 
-mod alerts;
-mod backup;
 mod bonds;
 mod cib;
 pub mod design;
-mod destination;
 mod devices;
 mod disk_policy;
 pub mod document;
@@ -31,26 +28,27 @@ mod packages;
 mod provisioning;
 pub mod schema;
 pub mod settings;
-mod spelling;
+pub(crate) mod spelling;
 mod storage;
 mod timing;
 pub mod tree;
-mod ups;
 mod user_data;
 mod vms;
 mod web;
-mod witness;
 pub mod written;
 
 use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-pub use alerts::{Alerts, Verify, WebhookFormat};
-pub use backup::{Backup, Schedule, TestSchedule};
+pub use crate::features::alerts::answers::{Alerts, Verify, WebhookFormat};
+pub use crate::features::backup::answers::{Backup, Schedule, TestSchedule};
+pub use crate::features::backup::destination::Destination;
+pub use crate::features::backup::repository::Repository;
+pub use crate::features::ups::answers::{SNMP_DRIVER, Ups, UpsLink, driver_option};
+pub use crate::features::witness::answers::Witness;
 pub use bonds::{Bond, BondMode};
 pub use cib::{Cib, Score};
-pub use destination::Destination;
 pub use devices::{Devices, DiskBus, NicModel, PCI_PORTS};
 pub use disk_policy::{DiskPolicy, SnapshotSchedule};
 pub(crate) use fencing::no_secret;
@@ -60,7 +58,6 @@ pub use guest_check::{GuestCheck, OnHang};
 pub use hypervisor::{Accelerator, Hypervisor, HypervisorKind};
 pub use interfaces::StaticAddress;
 pub use lab::LabProfile;
-pub use load::repository::Repository;
 pub use load::{LoadError, Loaded, Problem, Problems, Secrets, file, text};
 pub use networks::Network;
 pub use nodes::{MAPPED_DEVICE, NodeAnswers, Reach};
@@ -70,10 +67,8 @@ pub use packages::Packages;
 pub use provisioning::{CloudInit, Os, Provisioning, UNMIRRORED_TPM};
 pub use storage::{Create, InitialSync, Layout, Start, Storage, SyncRate};
 pub use timing::{Timeouts, Timing};
-pub use ups::{SNMP_DRIVER, Ups, UpsLink, driver_option};
 pub use vms::{Disk, Firmware, Image, Interface, TextFile, Vm, VmSource};
 pub use web::Web;
-pub use witness::Witness;
 
 /// Shown in place of a secret, whatever its length.
 pub const MASK: &str = "********";

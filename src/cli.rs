@@ -1,7 +1,5 @@
 //! The command line. Scripts rely on it, so commands, options and their values must stay stable.
 
-pub mod alerts;
-pub mod backup;
 pub mod completions;
 pub mod config;
 pub mod man;
@@ -10,14 +8,13 @@ pub mod order;
 pub mod pool;
 pub mod recover;
 pub mod screen;
-pub mod ups;
 pub mod vm;
-pub mod witness;
 
 use std::path::PathBuf;
 
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use crate::command::invocation::OperationArgs;
 use crate::command::{plan, status};
 use crate::drill::Part;
 use crate::lab;
@@ -112,20 +109,6 @@ pub struct RunArgs {
     /// Allow the VMs to be shut down for an address change; confirm with the cluster's name
     #[arg(long, value_name = "CLUSTER")]
     pub confirm: Option<String>,
-}
-
-/// Arguments of the operations on a running pair.
-#[derive(Debug, Clone, Args)]
-pub struct OperationArgs {
-    /// The answers file [default: $HAPAIR_ANSWERS, then ./hapair.yaml, then on a node the stored answers]
-    #[arg(long, value_name = "FILE", global = true)]
-    pub answers: Option<PathBuf>,
-    /// Output format
-    #[arg(long, value_enum, default_value = "text", global = true)]
-    pub format: Format,
-    /// Show what would be done, and change nothing
-    #[arg(long, global = true)]
-    pub dry_run: bool,
 }
 
 /// What to do.
@@ -270,18 +253,6 @@ pub enum Command {
         #[command(flatten)]
         options: web::Options,
     },
-    /// Manage who may use the nodes' web page and API
-    ///
-    /// The page is set up by `install`, from the section `web` of the answers file. A change needs only one node to be
-    /// up.
-    User {
-        /// How to run it
-        #[command(flatten)]
-        args: OperationArgs,
-        /// What to do
-        #[command(subcommand)]
-        command: crate::command::user::UserCommand,
-    },
     /// On a node: serve the web page; hapair-web.service runs this
     #[command(hide = true, subcommand)]
     WebService(web::service::Part),
@@ -343,20 +314,6 @@ pub enum Command {
         #[arg(long, value_name = "CLUSTER")]
         confirm: Option<String>,
     },
-    /// Back up, restore and verify VMs
-    ///
-    /// The repository and the schedule are set up by `install`, from the section `backup` of the answers file.
-    Backup {
-        /// How to run it
-        #[command(flatten)]
-        args: OperationArgs,
-        /// Skip this preflight check; can be repeated
-        #[arg(long, value_name = "NAME", global = true)]
-        ignore: Vec<String>,
-        /// What to do
-        #[command(subcommand)]
-        order: backup::BackupCommand,
-    },
     /// Enlarge the storage pool for the VMs' disks
     Pool {
         /// How to run it
@@ -365,15 +322,6 @@ pub enum Command {
         /// What to do
         #[command(subcommand)]
         order: pool::PoolCommand,
-    },
-    /// Add or remove a witness: a third machine with a tie-breaking vote
-    Witness {
-        /// How to run it
-        #[command(flatten)]
-        args: OperationArgs,
-        /// What to do
-        #[command(subcommand)]
-        order: witness::WitnessCommand,
     },
     /// Shut the VMs down, and power both nodes off
     ///
@@ -391,17 +339,6 @@ pub enum Command {
         /// How to run it
         #[command(flatten)]
         args: OperationArgs,
-    },
-    /// Test the alerts by mail and webhook
-    ///
-    /// Alerts are set up by `install`, from the section `alerts` of the answers file.
-    Alerts {
-        /// How to run it
-        #[command(flatten)]
-        args: OperationArgs,
-        /// What to do
-        #[command(subcommand)]
-        order: alerts::AlertsCommand,
     },
     /// Recover from a lost node or a split brain
     ///
@@ -450,6 +387,8 @@ pub enum Command {
     ///
     /// The machines run on this computer and are deleted at the end. Nothing else on it is changed.
     Rehearse(lab::Options),
+    #[command(flatten)]
+    Feature(crate::features::Command),
     /// Print the JSON Schema of the answers file
     Schema,
     /// Print the identifier of this build
@@ -461,16 +400,6 @@ pub enum Command {
         /// Instead, wait until this guest responds, if another VM starts after it
         #[arg(long, value_name = "VM")]
         wait: Option<String>,
-    },
-    /// On a node: respond to a power failure; hapair-ups.service runs this
-    #[command(hide = true)]
-    Ups {
-        /// How to run it
-        #[command(flatten)]
-        args: OperationArgs,
-        /// What to do
-        #[command(subcommand)]
-        order: ups::UpsCommand,
     },
     /// On a node: delete scheduled snapshots if the pool fills up; a timer runs this
     #[command(hide = true)]
@@ -488,9 +417,6 @@ pub enum Command {
     /// On a node: adjust the node's quorum votes and its permission to fail over the peer's VMs; systemd runs this
     #[command(hide = true, subcommand)]
     Quorum(crate::command::quorum::Order),
-    /// On a node: compare and repair the copies of the mirrors; hapair-copies runs this
-    #[command(hide = true)]
-    Copies(crate::copies::Options),
     /// On a node: record the resource usage of the node and its guests
     #[command(hide = true)]
     Sample,

@@ -1,10 +1,8 @@
 //! The CLI commands, one per module.
 
-pub mod alerts;
 pub mod alone;
 pub mod answers_file;
 pub mod ask;
-pub mod backup;
 pub mod check;
 pub mod config;
 pub mod consent;
@@ -14,11 +12,10 @@ pub mod events;
 pub mod explain;
 mod first_login;
 mod former_keys;
-mod grants;
 pub mod guest_check;
 pub mod ignore;
 pub mod install;
-mod job_results;
+pub mod invocation;
 mod join;
 pub mod load;
 pub mod manual;
@@ -27,7 +24,7 @@ pub mod operation;
 pub mod plan;
 pub mod pool;
 pub mod power;
-mod prove;
+pub(crate) mod prove;
 pub mod quorum;
 mod readdress;
 pub mod recover;
@@ -43,11 +40,7 @@ pub mod step;
 pub mod steps;
 pub mod undo;
 pub mod update;
-pub mod ups;
-pub mod user;
-mod user_list;
 pub mod vm;
-pub mod witness;
 
 use std::io::Write as _;
 

@@ -4,15 +4,14 @@
 //! Each module imports only from those below it in the list in `docs/architecture.md`; `tests/files/imports.rs` enforces that.
 
 pub mod answers;
-pub mod backup;
 pub mod change;
 pub mod cli;
 pub mod command;
-pub mod copies;
 mod disk;
 pub mod drill;
 pub mod encoding;
 pub mod exit;
+pub mod features;
 pub mod folder;
 pub mod judge;
 pub mod lab;

@@ -1,26 +1,23 @@
 //! The program: parses the command line, runs the command, and turns an error into a message and an exit code.
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
 use hapair::answers::load::Secrets;
-use hapair::cli::alerts::AlertsCommand;
-use hapair::cli::backup::BackupCommand;
 use hapair::cli::config::ConfigCommand;
 use hapair::cli::node::NodeRequest;
 use hapair::cli::recover::Case;
-use hapair::cli::ups::UpsCommand;
-use hapair::cli::witness::WitnessCommand;
-use hapair::cli::{self, Cli, Command, InstallArgs, OperationArgs, RunArgs};
+use hapair::cli::{self, Cli, Command, InstallArgs, RunArgs};
 use hapair::command::ask::{self, Then};
 use hapair::command::ignore::{may_ignore, may_ignore_live};
+use hapair::command::invocation::{OperationArgs, needed, operate};
 use hapair::command::load::{as_it_is, load, load_for, load_live, load_offline, open};
 use hapair::command::operation::Options;
 use hapair::command::{self, install, say, typed};
 use hapair::drill::injector::Nobody;
 use hapair::exit;
 use hapair::exit::WrongUsage;
+use hapair::features;
 use hapair::lab;
 use hapair::plan::step::Catalog;
 use hapair::run::audit;
@@ -31,12 +28,8 @@ use hapair::run::setup::{GlobalOptions, Purpose, Setup};
 use hapair::ui::report::Format;
 
 fn main() -> ExitCode {
-    // These commands pass options through to restic, so they bypass the regular parser.
-    if std::env::args_os()
-        .nth(1)
-        .is_some_and(|word| word == hapair::backup::COMMAND || word == hapair::pair::import::COMMAND)
-    {
-        return ExitCode::from(hapair::backup::main());
+    if let Some(code) = features::run_node_program() {
+        return ExitCode::from(code);
     }
     let cli = cli::parse();
     let arguments: Vec<_> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
@@ -134,10 +127,6 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             hapair::web::run(&needed(answers.answers, &places, "web")?, places, options, &cli::command())
         }
         Command::WebService(part) => hapair::web::service::run(&part, places, &cli::command()).map(|()| exit::DONE),
-        Command::User { args, command } => {
-            let setup = load_live(&needed(args.answers, &places, "user")?, places, Vec::new(), &[])?;
-            command::user::run(&setup, &command, args.dry_run, args.format)
-        }
         Command::Config { args, order } => config(&args, places, order),
         Command::Vm { args, ignore, order } => vm(&args, places, ignore, order),
         Command::Node { args, ignore, order } => {
@@ -164,22 +153,10 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = Setup { ignore, ..load(&source, places)? };
             operate(&source, &args, confirm, |how| command::update::release::run(setup, &id, how))
         }
-        Command::Backup { args, ignore, order } => backup(&args, &places, &ignore, order),
         Command::Pool { args, order: cli::pool::PoolCommand::Grow { devices, erase } } => {
             let source = needed(args.answers.clone(), &places, "pool")?;
             let setup = load_live(&source, places, Vec::new(), &[])?;
             operate(&source, &args, None, |how| command::pool::grow(&setup, &devices, &erase, how))
-        }
-        Command::Witness { args, order: WitnessCommand::Add(new) } => {
-            let source = needed(args.answers.clone(), &places, "witness")?;
-            operate(&source, &args, None, |how| command::witness::add(&source, places, &new, how))
-        }
-        Command::Witness { args, order: WitnessCommand::Remove } => {
-            let source = needed(args.answers.clone(), &places, "witness")?;
-            operate(&source, &args, None, |how| command::witness::remove(&load(&source, places)?, how))
-        }
-        Command::Witness { args, order: WitnessCommand::Image(image) } => {
-            command::witness::image::build(&image, &places, args.dry_run).map(|()| exit::DONE)
         }
         Command::Shutdown { args, confirm } => {
             let source = needed(args.answers.clone(), &places, "shutdown")?;
@@ -191,24 +168,6 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = open(&source, places, Secrets::Resolve, Purpose::Follow)?;
             operate(&source, &args, None, |how| command::power::startup(&setup, how))
         }
-        Command::Ups { order: UpsCommand::Watch, .. } => command::ups::watch::run().map(|()| exit::DONE),
-        Command::Ups { order: UpsCommand::Wait, .. } => command::ups::watch::wait_for_mains().map(|()| exit::DONE),
-        Command::Ups { args, order: UpsCommand::Respond(response) } => {
-            let source = needed(args.answers.clone(), &places, "ups")?;
-            // Skip the live migration check: restarting one guest is better than restarting all of them.
-            let ignore = vec![command::node::LIVE_MIGRATION.to_owned()];
-            let setup = Setup { ignore, ..open(&source, places, Secrets::Resolve, Purpose::AsWritten)? };
-            operate(&source, &args, None, |how| command::ups::run(&setup, response, how))
-        }
-        Command::Alerts { args, order } => {
-            let source = needed(args.answers.clone(), &places, "alerts")?;
-            let setup = load_live(&source, places, Vec::new(), &[])?;
-            match order {
-                AlertsCommand::Test => operate(&source, &args, None, |how| command::alerts::test(&setup, how)),
-                AlertsCommand::Send => command::alerts::send(&setup).map(|()| exit::DONE),
-                AlertsCommand::Check => command::alerts::check(&setup).map(|()| exit::DONE),
-            }
-        }
         Command::Recover { args, case } => {
             let source = needed(args.answers.clone(), &places, "recover")?;
             let setup = load_live(&source, places, Vec::new(), &[])?;
@@ -217,7 +176,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
                     return operate(&source, &args, None, |how| command::recover::retry::run(&setup, &resource, how));
                 }
                 Case::Copies { vm, keep, confirm } => {
-                    let run = |how: &Options<'_>| command::recover::copies::run(&setup, vm.as_deref(), &keep, how);
+                    let run = |how: &Options<'_>| features::copies::command::run(&setup, vm.as_deref(), &keep, how);
                     return operate(&source, &args, confirm, run);
                 }
                 Case::Repair(case) => case.request(),
@@ -238,6 +197,7 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             let setup = load(&source, places)?;
             operate(&source, &args, confirm, |how| command::undo::run(&setup, until.as_deref(), how))
         }
+        Command::Feature(command) => command.run(places),
         Command::Rehearse(args) => lab::run(&args, places, &args),
         Command::Schema => print(&format!("{:#}\n", hapair::answers::schema::schema())),
         Command::Build => print(&format!("{}\n", hapair::plan::action::own_program::BUILD)),
@@ -255,7 +215,6 @@ fn run(cli: Cli) -> anyhow::Result<u8> {
             install::run(&setup, &install::Run { extent: install::Extent::CatchUp, ..whole })
         }
         Command::Quorum(order) => command::quorum::run(order).map(|()| exit::DONE),
-        Command::Copies(options) => hapair::copies::run(&options).map(|()| exit::DONE),
         Command::Sample => command::sample::run().map(|()| exit::DONE),
         Command::GuestCheck { wait } => command::guest_check::run(wait.as_deref()).map(|()| exit::DONE),
         Command::Completions { shell } => print(&cli::completions::text(shell)),
@@ -316,7 +275,7 @@ fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: c
         cli::vm::Order::Nic(order) => return edit_device(order.into()),
         cli::vm::Order::Import { request, confirm } => {
             let setup = whole()?;
-            return operate(&source, args, confirm, |how| command::vm::import::run(&setup, &request, how));
+            return operate(&source, args, confirm, |how| features::import::command::run(&setup, &request, how));
         }
         cli::vm::Order::Clone(request) => {
             let setup = whole()?;
@@ -353,66 +312,10 @@ fn vm(args: &OperationArgs, places: GlobalOptions, ignore: Vec<String>, order: c
     on_vm(&setup, &vm, confirm, &|how| command::vm::run(&setup, &vm, &request, how))
 }
 
-fn backup(args: &OperationArgs, places: &GlobalOptions, ignore: &[String], order: BackupCommand) -> anyhow::Result<u8> {
-    use command::backup::choice::Choice;
-    use command::backup::{self, all, files, prune, restore, verify};
-    may_ignore(ignore)?;
-    let source = match &order {
-        // Pruning does not contact a pair, so the source is a placeholder.
-        BackupCommand::Prune(_) => Source::ThisNode,
-        _ => needed(args.answers.clone(), places, "backup")?,
-    };
-    let whole = || anyhow::Ok(Setup { ignore: ignore.to_vec(), ..load(&source, places.clone())? });
-    let live = || load_live(&source, places.clone(), ignore.to_vec(), &[]);
-    match order {
-        BackupCommand::Run { vms } => {
-            let setup = live()?;
-            operate(&source, args, None, |how| backup::run(&setup, &vms, how))
-        }
-        BackupCommand::List { vm, from } => backup::list(&live()?, vm.as_deref(), from.into(), args.format),
-        BackupCommand::Verify { backup, timeout } => {
-            let setup = live()?;
-            operate(&source, args, None, |how| verify::run(&setup, &backup.into(), timeout, how))
-        }
-        BackupCommand::Files { backup, path, out, filesystem } => {
-            if args.dry_run || args.format != Format::Text {
-                return Err(WrongUsage("backup files has neither --dry-run nor --format".to_owned()).into());
-            }
-            files::run(&live()?, &backup.into(), &files::Request { path, out, filesystem }).map(|()| exit::DONE)
-        }
-        BackupCommand::Restore { vm: Some(vm), id, date, from, name, bridge, confirm, .. } => {
-            let (setup, name) = (whole()?, name.unwrap_or_else(|| vm.clone()));
-            let request =
-                restore::Request { name, choice: Choice { vm, id, before: date, which: from.into() }, bridge };
-            operate(&source, args, confirm, |how| restore::run(&setup, &request, how))
-        }
-        BackupCommand::Restore { vm: None, id, from, bridge, .. } => {
-            operate(&source, args, None, |how| all::run(&whole, &all::Request { id, which: from.into(), bridge }, how))
-        }
-        BackupCommand::Prune(request) => prune::run(&request, args.dry_run, args.format).map(|()| exit::DONE),
-    }
-}
-
 /// Prints a command's final output and returns the success exit code.
 fn print(text: &str) -> anyhow::Result<u8> {
     command::print(text)?;
     Ok(exit::DONE)
-}
-
-/// Finds the source of the answers for a command that needs a pair. Prints the file's path if no option named the file.
-fn needed(given: Option<PathBuf>, places: &GlobalOptions, command: &str) -> Result<Source, WrongUsage> {
-    command::answers_file::find(given, &places.hosts, command, say)
-}
-
-/// Runs an operation with the options of the command line.
-fn operate(
-    source: &Source,
-    args: &OperationArgs,
-    confirm: Option<String>,
-    run: impl FnOnce(&Options<'_>) -> anyhow::Result<u8>,
-) -> anyhow::Result<u8> {
-    let cancel = Cancel::listen()?;
-    run(&Options { dry_run: args.dry_run, confirm, format: args.format, ..Options::new(&cancel, typed(source)) })
 }
 
 /// Runs the whole install or a single step, which may run the steps that it needs first.

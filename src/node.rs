@@ -18,7 +18,6 @@ pub mod scripted;
 pub mod ssh;
 pub mod target;
 mod together;
-pub mod witness;
 pub mod wrap;
 
 use std::fmt;

@@ -1,8 +1,6 @@
 //! Models and parsers for the state of the two nodes: disks, links, DRBD, the cluster, fencing and guests.
 
-pub mod backup;
 pub mod cluster;
-pub mod copies;
 pub mod crashes;
 pub mod device;
 pub mod drbd;
@@ -12,7 +10,6 @@ pub mod guest;
 pub mod guest_check;
 pub mod health;
 pub mod image;
-pub mod import;
 pub mod lvm;
 pub mod metrics;
 pub mod network;
@@ -20,6 +17,4 @@ pub mod quorum;
 pub mod refusal;
 pub mod unfinished;
 pub mod unfit;
-pub mod ups;
-pub mod users;
 pub mod vm_id;

@@ -413,7 +413,7 @@ actions:
     when: { layout: drbd-per-vm, messaging: corosync }
     on_rejoin: messaging
   # Commands that change VMs rely on the agent and the scripts of their own release, and compare this number with theirs.
-  - file: { path: /var/lib/hapair/release, content: "{{ version }}\n" }
+  - file: { path: /var/lib/hapair/installed-by, content: "{{ version }}\n" }
     when: { messaging: corosync }
   # After the agent, which makes the folders that the rule names.
   - file:

@@ -4,10 +4,10 @@
 //! all come from [`all`]. In a path, `[]` stands for the items of a list, `<node>` for a key that is a
 //! node's name and `<parameter>` for a key that the user chooses.
 
-mod field;
+pub(crate) mod field;
 mod lookup;
-mod services;
 mod vms;
+mod web;
 
 use Need::{Default, Optional, Required, When};
 
@@ -25,7 +25,8 @@ const IPMI: Need = When("`method: ipmi`");
 
 /// Every key, in the order of the wizard's questions and of the reference page.
 pub fn all() -> impl Iterator<Item = &'static Field> {
-    [PAIR, vms::FIELDS, services::FIELDS].into_iter().flatten()
+    let of_features = crate::features::sections().map(|section| section.fields);
+    [PAIR, vms::FIELDS].into_iter().chain(of_features).chain([web::FIELDS]).flatten()
 }
 
 static PAIR: &[Field] = &[

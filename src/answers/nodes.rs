@@ -104,6 +104,7 @@ impl NodeAnswers {
 /// Finds invalid combinations of the nodes' keys. Returns the key path and message of each.
 pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
     let mut found = Vec::new();
+    let for_pairs = || crate::features::sections().filter(|section| section.needs_peer);
     for (index, node) in answers.nodes.iter().enumerate() {
         let mut report = |key: &str, why: &str| found.push((format!("nodes[{index}].{key}"), why.to_owned()));
         if node.volume_group.is_some() && answers.storage.layout == Layout::Ocfs2 {
@@ -113,8 +114,9 @@ pub(super) fn conflicts(answers: &Answers) -> Vec<(String, String)> {
         }
         if node.later && (answers.storage.layout, answers.hypervisor.kind) != (Layout::DrbdPerVm, HypervisorKind::Kvm) {
             report("later", "needs `layout: drbd-per-vm` under `storage`, and `kind: kvm` under `hypervisor`");
-        } else if node.later && (answers.witness.is_some() || !answers.ups.is_empty()) {
-            report("later", "rules out `witness` and `ups`; add them once this node has joined");
+        } else if node.later && for_pairs().any(|section| (section.is_set)(answers)) {
+            let keys: Vec<&str> = for_pairs().map(|section| section.key).collect();
+            report("later", &format!("rules out `{}`; add them once this node has joined", keys.join("` and `")));
         }
         let is_root = |reach: &Reach| matches!(reach, Reach::Ssh { user, .. } if user == "root");
         if node.login_user.is_some() && !(is_root(&node.ssh) && node.initial_ssh.iter().all(is_root)) {

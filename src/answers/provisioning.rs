@@ -125,7 +125,7 @@ impl Reader<'_> {
     }
 
     /// The valid items of a list, which may be absent.
-    pub(super) fn texts<T>(
+    pub(crate) fn texts<T>(
         &mut self,
         section: &Section<'_>,
         key: &str,

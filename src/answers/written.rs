@@ -111,28 +111,28 @@ pub fn vm_keys(vm: &Vm, nodes: &[NodeAnswers; 2]) -> Result<Vec<(String, String)
 
 /// An answers file under construction, as paths and values.
 #[derive(Default)]
-pub(super) struct File(Vec<(String, String)>);
+pub(crate) struct File(Vec<(String, String)>);
 
 impl File {
     #[allow(clippy::unnecessary_wraps, reason = "like the methods beside it, with which it is chained")]
-    pub(super) fn set(&mut self, path: &str, value: &str) -> Result<()> {
+    pub(crate) fn set(&mut self, path: &str, value: &str) -> Result<()> {
         self.0.push((path.to_owned(), value.to_owned()));
         Ok(())
     }
 
-    pub(super) fn optional(&mut self, path: &str, value: Option<&str>) -> Result<()> {
+    pub(crate) fn optional(&mut self, path: &str, value: Option<&str>) -> Result<()> {
         value.map_or(Ok(()), |value| self.set(path, value))
     }
 
     /// Sets an enum value, using its name in JSON.
-    pub(super) fn keyword(&mut self, path: &str, value: impl Serialize) -> Result<()> {
+    pub(crate) fn keyword(&mut self, path: &str, value: impl Serialize) -> Result<()> {
         let name = serde_json::to_value(value)?;
         self.set(path, name.as_str().with_context(|| format!("`{path}` is {name}, not a single word"))?)
     }
 }
 
 /// The units of sizes, each with the power of two that it stands for.
-pub(super) const UNITS: [(u32, char); 4] = [(40, 'T'), (30, 'G'), (20, 'M'), (10, 'K')];
+pub(crate) const UNITS: [(u32, char); 4] = [(40, 'T'), (30, 'G'), (20, 'M'), (10, 'K')];
 
 /// A size in the form that the loader accepts, in the largest unit that gives a whole number.
 pub(crate) fn size(bytes: u64) -> String {

@@ -7,8 +7,9 @@ use clap::{Args, Subcommand};
 use crate::answers::Answers;
 use crate::answers::load::size::size;
 use crate::command::vm::keys::Files;
-use crate::command::vm::{clone, described, import, label};
+use crate::command::vm::{clone, described, label};
 use crate::exit::WrongUsage;
+use crate::features::import::command as import;
 use crate::node::At;
 use crate::plan::vm::{VmOperation, is_label};
 

@@ -11,7 +11,7 @@ use crate::pair::cluster::{CRM_MON, ClusterView, NodeView};
 use crate::pair::facts::cpu;
 use crate::pair::health::cluster_view;
 use crate::pair::unfinished::{BEHIND, CATCH_UP};
-use crate::plan::alone::SECTIONS;
+use crate::plan::alone::changes_alone;
 use crate::run::failure::{Failure, unanswered, unreachable};
 use crate::run::session::Session;
 use crate::run::setup::Setup;
@@ -35,7 +35,7 @@ fn view_of(pair: &Pair, at: At) -> Option<ClusterView> {
 ///
 /// # Errors
 /// A [`Failure`] with exit code 5 if a node does not respond and its peer may not work alone.
-pub(super) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
+pub(crate) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
     let Some(lost) = silent(setup) else { return setup.connect(may_write) };
     let pair = setup.connect_without(lost, may_write)?;
     let (name, survivor) = (setup.answers.names()[lost], setup.answers.names()[lost.peer()]);
@@ -62,7 +62,7 @@ pub(super) fn connect(setup: &Setup, may_write: bool) -> Result<Pair> {
     }
 }
 
-/// Connects for an install. An install can run without a node only to change [`SECTIONS`], or to finish such a change.
+/// Connects for an install. An install can run without a node only to change the sections of [`changes_alone`], or to finish such a change.
 ///
 /// # Errors
 /// A [`Failure`] with exit code 5 if the install needs a node that does not respond.
@@ -73,7 +73,7 @@ pub(super) fn connect_to_install(setup: &Setup, may_write: bool) -> Result<Pair>
     let (stored, own) = (head.document().settings(), config.document.settings());
     let changes = stored.changes(&own);
     let changed: BTreeSet<&str> = changes.iter().filter_map(|change| change.key.split(['.', '[']).next()).collect();
-    if let Some(section) = changed.iter().find(|section| !SECTIONS.contains(section)) {
+    if let Some(section) = changed.iter().find(|section| !changes_alone(section)) {
         let why = format!("`{section}` can be changed only while both nodes are up; nothing was changed");
         return Err(unreachable(setup.answers.names()[lost], &Lost::Unreachable(why)).into());
     }

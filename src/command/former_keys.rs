@@ -9,7 +9,7 @@ use anyhow::{Result, ensure};
 use sha2::{Digest as _, Sha256};
 
 use super::say;
-use crate::node::witness::UNREACHED;
+use crate::features::witness::transport::UNREACHED;
 use crate::node::{At, Cmd, Node, Output};
 use crate::plan::action::file::backup_name;
 use crate::run::failure::{failed, unreachable};

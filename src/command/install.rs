@@ -334,7 +334,7 @@ fn check(
 
 /// The preflight for a run that works on one VM. Every error counts, but the only warnings are those about that VM or about the
 /// capacity that it uses.
-pub(super) fn check_for_vm(session: &Session<'_>, vm: &str, warn: &dyn Fn(String) -> Result<()>) -> Result<()> {
+pub(crate) fn check_for_vm(session: &Session<'_>, vm: &str, warn: &dyn Fn(String) -> Result<()>) -> Result<()> {
     check(session, true, &[], &|finding| finding.concerns_vm(vm), warn)
 }
 

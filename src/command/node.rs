@@ -5,9 +5,9 @@ use serde_json::json;
 
 use super::operation::{Operation, Options, Runner, hand_over, node_named};
 use crate::answers::{Answers, Layout, Start};
+use crate::features::witness::status::Connection;
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::trouble::Kind;
-use crate::judge::status::witness::Connection;
 use crate::node::At;
 use crate::pair::cluster::ClusterView;
 use crate::pair::drbd::mirror::{Mirror, Replica};
@@ -65,7 +65,7 @@ pub fn run(setup: &Setup, name: &str, request: NodeOperation, options: &Options<
 
 /// Checks the preconditions of a request. Returns the invocation of `file` with the variables for its steps, and the
 /// warnings: the findings that `--ignore` has waived, and the jobs that a reboot would abort.
-pub(super) fn prepare(
+pub(crate) fn prepare(
     setup: &Setup,
     status: &ClusterStatus,
     at: At,

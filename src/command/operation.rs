@@ -2,7 +2,7 @@
 //! consent, engine, and the update of the answers.
 
 mod dry_run;
-pub(super) mod hand_over;
+pub(crate) mod hand_over;
 mod locks;
 pub mod sequence;
 
@@ -76,38 +76,38 @@ type Hook<'a> = Box<dyn FnOnce() -> Result<()> + 'a>;
 type Summary<'a> = Box<dyn FnOnce(usize) -> Result<Vec<String>> + 'a>;
 
 /// A change whose preconditions hold, ready to be shown or run.
-pub(super) struct Operation<'a> {
-    pub(super) plan: Plan,
+pub(crate) struct Operation<'a> {
+    pub(crate) plan: Plan,
     /// Whether an action may be needed only because of an earlier action. If so, a dry run can't omit the actions that
     /// are currently satisfied.
-    pub(super) sequential: bool,
+    pub(crate) sequential: bool,
     /// Locks the nodes before the first query. Only for a plan that the engine never refuses, since taking the locks is a change.
-    pub(super) locks_first: bool,
+    pub(crate) locks_first: bool,
     /// Text that is shown before the run and before any prompt.
-    pub(super) preview: Option<String>,
-    pub(super) consent: Option<Consent<'a>>,
+    pub(crate) preview: Option<String>,
+    pub(crate) consent: Option<Consent<'a>>,
     /// Checks whose findings belong in the run's journal.
-    pub(super) preflight: Option<Hook<'a>>,
-    pub(super) edit: Option<Edit<'a>>,
+    pub(crate) preflight: Option<Hook<'a>>,
+    pub(crate) edit: Option<Edit<'a>>,
     /// The command that lets the run continue by itself after a reboot of this machine.
-    pub(super) continuation: Option<Cmd>,
+    pub(crate) continuation: Option<Cmd>,
     /// Called after success with the number of changes; returns the last lines for the user.
-    pub(super) summary: Summary<'a>,
+    pub(crate) summary: Summary<'a>,
 }
 
 /// A name that the user has to type.
-pub(super) struct Consent<'a> {
-    pub(super) name: &'a str,
+pub(crate) struct Consent<'a> {
+    pub(crate) name: &'a str,
     /// What the name belongs to, such as "this cluster".
-    pub(super) whose: &'static str,
-    pub(super) question: String,
+    pub(crate) whose: &'static str,
+    pub(crate) question: String,
     /// Checks the preconditions again after a prompt, which may have been open for a long time, and returns the plan to run.
-    pub(super) replan: Option<Box<dyn FnOnce() -> Result<Plan> + 'a>>,
+    pub(crate) replan: Option<Box<dyn FnOnce() -> Result<Plan> + 'a>>,
 }
 
 /// The new answers, and when to store them on the pair and in their file, if they have one.
 #[derive(Clone, Copy)]
-pub(super) enum Edit<'a> {
+pub(crate) enum Edit<'a> {
     /// Before the first change, so that `install` can finish an interrupted run.
     Before(&'a Setup),
     /// After the steps have succeeded, so that repeating the command can finish an interrupted run.
@@ -116,7 +116,7 @@ pub(super) enum Edit<'a> {
 
 impl<'a> Consent<'a> {
     /// Asks for the cluster's name, after a sentence about the consequences.
-    pub(super) fn cluster(setup: &'a Setup, consequences: &str) -> Self {
+    pub(crate) fn cluster(setup: &'a Setup, consequences: &str) -> Self {
         let question = format!("{consequences} Type the cluster's name to continue").trim_start().to_owned();
         Self { name: &setup.answers.cluster, whose: "this cluster", question, replan: None }
     }
@@ -124,7 +124,7 @@ impl<'a> Consent<'a> {
 
 impl<'a> Operation<'a> {
     /// An operation that consists only of a plan. `summary` is printed if the plan has changed something.
-    pub(super) fn new(plan: Plan, summary: Option<String>) -> Self {
+    pub(crate) fn new(plan: Plan, summary: Option<String>) -> Self {
         let summary = Box::new(|changed: usize| {
             let line = if changed == 0 { Some("Nothing to do: this is already the case.".to_owned()) } else { summary };
             Ok(line.iter().flat_map(|text| text.lines().map(str::to_owned)).collect())
@@ -143,7 +143,7 @@ impl<'a> Operation<'a> {
     }
 
     /// Removes the actions that would run on the absent node.
-    pub(super) fn without(mut self, absent: Option<At>) -> Self {
+    pub(crate) fn without(mut self, absent: Option<At>) -> Self {
         for (action, at) in
             self.plan.steps.iter_mut().flat_map(|step| &mut step.actions).filter_map(|it| Some((it, absent?)))
         {
@@ -155,7 +155,7 @@ impl<'a> Operation<'a> {
     }
 
     /// Loads an operation from its file in `steps/operations`.
-    pub(super) fn load(setup: &'a Setup, invocation: &Invocation) -> Result<Self> {
+    pub(crate) fn load(setup: &'a Setup, invocation: &Invocation) -> Result<Self> {
         let library = Library::load(setup.places.steps_dir.as_deref())?;
         let rendered = library.render(invocation, &setup.templates, setup.answers.names())?;
         let consent = rendered.consent.map(|consequences| Consent::cluster(setup, &consequences));
@@ -164,7 +164,7 @@ impl<'a> Operation<'a> {
 }
 
 /// One run of a command. A dry run takes no lock, writes no journal, and gets connections that can only read.
-pub(super) struct Runner<'a> {
+pub(crate) struct Runner<'a> {
     setup: &'a Setup,
     options: &'a Options<'a>,
     /// `None` in a dry run.
@@ -177,13 +177,13 @@ pub(super) struct Runner<'a> {
 
 impl<'a> Runner<'a> {
     /// Locks the state folder and opens the journal.
-    pub(super) fn begin(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Result<Self> {
+    pub(crate) fn begin(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Result<Self> {
         let begin = if options.sequence.is_some() { Log::begin_locked } else { Log::begin };
         Ok(Self::with((!options.dry_run).then(|| begin(setup, command)).transpose()?, setup, options))
     }
 
     /// Starts a run that nothing may delay: not a lock, another run's commands, or an unwritable journal.
-    pub(super) fn urgent(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Self {
+    pub(crate) fn urgent(setup: &'a Setup, command: &str, options: &'a Options<'a>) -> Self {
         let log = || Log::begin(setup, command).unwrap_or_else(|_| Log::without_journal(command));
         Self { is_urgent: true, ..Self::with((!options.dry_run).then(log), setup, options) }
     }
@@ -193,7 +193,7 @@ impl<'a> Runner<'a> {
     }
 
     /// The journal of earlier runs.
-    pub(super) fn history(&self) -> Result<Vec<Line>> {
+    pub(crate) fn history(&self) -> Result<Vec<Line>> {
         match &self.log {
             Some(log) => Ok(log.lines.clone()),
             None => Journal::read(&self.setup.state, &self.setup.answers.cluster),
@@ -201,7 +201,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Starts displaying events, and returns the log that receives them. Returns `None` in a dry run.
-    pub(super) fn show(&self) -> Option<&Log> {
+    pub(crate) fn show(&self) -> Option<&Log> {
         let log = self.log.as_ref()?;
         if !log.is_shown() {
             log.show_on(report::choose_here(self.options.format));
@@ -210,7 +210,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Prints a note: as an event once events are displayed, and on stderr until then.
-    pub(super) fn note(&self, text: String) -> Result<()> {
+    pub(crate) fn note(&self, text: String) -> Result<()> {
         if let Some(log) = self.log.as_ref().filter(|log| log.is_shown()) {
             return log.note(text);
         }
@@ -219,7 +219,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Surveys both nodes. Returns the session and notes about the install.
-    pub(super) fn survey(&self) -> Result<(Session<'a>, Vec<String>)> {
+    pub(crate) fn survey(&self) -> Result<(Session<'a>, Vec<String>)> {
         let surveyed = self.survey_with(&Setup::connect)?;
         surveyed.0.refuse_behind()?;
         surveyed.0.refuse_other_release()?;
@@ -227,7 +227,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Opens a session for daily work, which can proceed while a node is down.
-    pub(super) fn survey_even_one(&self) -> Result<Session<'a>> {
+    pub(crate) fn survey_even_one(&self) -> Result<Session<'a>> {
         let (session, _) = self.survey_with(&alone::connect)?;
         session.refuse_behind()?;
         session.refuse_other_release()?;
@@ -235,14 +235,14 @@ impl<'a> Runner<'a> {
     }
 
     /// [`Runner::survey`] for a command that can deal with a node that has not caught up.
-    pub(super) fn survey_with(&self, connect: Connect<'_>) -> Result<(Session<'a>, Vec<String>)> {
+    pub(crate) fn survey_with(&self, connect: Connect<'_>) -> Result<(Session<'a>, Vec<String>)> {
         let (mut session, notes) = self.survey_on(connect(self.setup, self.log.is_some())?)?;
         alone::recall_peer(&mut session)?;
         Ok((session, notes))
     }
 
     /// Like [`Runner::survey`], over existing connections and without refusing a node that has not caught up.
-    pub(super) fn survey_on(&self, pair: Pair) -> Result<(Session<'a>, Vec<String>)> {
+    pub(crate) fn survey_on(&self, pair: Pair) -> Result<(Session<'a>, Vec<String>)> {
         let setup = self.setup;
         if let Some(log) = &self.log {
             return Session::to_change(setup, pair, &log.lines, self.options.cancel, &|text| self.note(text));
@@ -253,7 +253,7 @@ impl<'a> Runner<'a> {
     }
 
     /// The plan of the install for the nodes of the session, and notes about its keys. A dry run makes no keys.
-    pub(super) fn install_plan(&self, session: &Session<'_>) -> Result<(Plan, Vec<String>)> {
+    pub(crate) fn install_plan(&self, session: &Session<'_>) -> Result<(Plan, Vec<String>)> {
         let (mut plan, notes) = self.plan_of_pair(session)?;
         if let Some(lost) = session.lost() {
             leave_out(&mut plan, lost);
@@ -262,7 +262,7 @@ impl<'a> Runner<'a> {
     }
 
     /// Like [`Runner::install_plan`], but includes the actions of a node that is down.
-    pub(super) fn plan_of_pair(&self, session: &Session<'_>) -> Result<(Plan, Vec<String>)> {
+    pub(crate) fn plan_of_pair(&self, session: &Session<'_>) -> Result<(Plan, Vec<String>)> {
         if self.log.is_none() {
             return Ok((session.plan()?, Vec::new()));
         }
@@ -272,29 +272,29 @@ impl<'a> Runner<'a> {
     }
 
     /// Makes [`Runner::install_plan`] use new keys, which are stored in the pair's next revision.
-    pub(super) fn with_new_keys(self) -> Result<Self> {
+    pub(crate) fn with_new_keys(self) -> Result<Self> {
         Ok(Self { keys: Secrets::random()?.into(), ..self })
     }
 
     /// Opens a session on a running pair, one of whose nodes may be down.
-    pub(super) fn live(&self, connect: Connect<'_>, needs: Needs) -> Result<Session<'a, ()>> {
+    pub(crate) fn live(&self, connect: Connect<'_>, needs: Needs) -> Result<Session<'a, ()>> {
         let cancel = self.log.as_ref().filter(|_| !self.is_urgent).map(|_| self.options.cancel);
         Session::live(self.setup, connect(self.setup, self.log.is_some())?, needs, cancel, &|text| self.note(text))
     }
 
     /// Whether the user consents, by option or at a prompt. A refusal has already been reported when this returns.
-    pub(super) fn confirm(&self, consent: &Consent<'_>) -> Result<bool> {
+    pub(crate) fn confirm(&self, consent: &Consent<'_>) -> Result<bool> {
         let vm = self.options.vm.as_deref().filter(|_| consent.name == self.setup.answers.cluster);
         consent::by_name(consent.whose, consent.name, vm, self.options.confirm.as_deref(), &consent.question)
     }
 
-    pub(super) fn engine<'b>(&'b self, pair: &'b Pair, log: &'b Log) -> Engine<'b> {
+    pub(crate) fn engine<'b>(&'b self, pair: &'b Pair, log: &'b Log) -> Engine<'b> {
         let engine = Engine::new(pair, log.sink(), self.options.cancel, self.options.resume.clone());
         Engine { local: self.setup.local(), retry: self.options.retry.clone(), ..engine }
     }
 
     /// Fails with what the engine would refuse in this plan.
-    pub(super) fn refuse<S>(&self, session: &Session<'_, S>, plan: &Plan) -> Result<()> {
+    pub(crate) fn refuse<S>(&self, session: &Session<'_, S>, plan: &Plan) -> Result<()> {
         let Some(log) = &self.log else { return Ok(()) };
         let engine = Engine { memory: session.memory.clone().into(), ..self.engine(&session.pair, log) };
         // A failure without a step counts as not yet reported.
@@ -302,14 +302,14 @@ impl<'a> Runner<'a> {
     }
 
     /// Shows the dry run of an operation whose nodes can't be queried yet.
-    pub(super) fn show_offline(&self, operation: &Operation<'_>) -> Result<u8> {
+    pub(crate) fn show_offline(&self, operation: &Operation<'_>) -> Result<u8> {
         operation.preview.iter().for_each(|preview| say(preview));
         dry_run::show::<()>(self.setup, None, operation, self.options.format)
     }
 
     /// Runs an operation, or shows it in a dry run, and returns the exit code. A step's failure has already been
     /// reported when this returns.
-    pub(super) fn execute<S>(&self, session: &Session<'_, S>, mut operation: Operation<'_>) -> Result<u8> {
+    pub(crate) fn execute<S>(&self, session: &Session<'_, S>, mut operation: Operation<'_>) -> Result<u8> {
         let Options { confirm, format, .. } = self.options;
         let lost = session.lost().filter(|lost| {
             let has_missed = defer(&mut operation.plan, *lost, self.setup.answers.names()[*lost], &run_id());
@@ -420,10 +420,10 @@ fn call(hook: Option<Hook<'_>>) -> Result<()> {
 
 /// Connects to the nodes; the flag says whether the connections may write. Either [`Setup::connect_even_one`] or
 /// scripted nodes.
-pub(super) type Connect<'a> = &'a dyn Fn(&Setup, bool) -> Result<Pair>;
+pub(crate) type Connect<'a> = &'a dyn Fn(&Setup, bool) -> Result<Pair>;
 
 /// Looks up a node by the name that the user has typed.
-pub(super) fn node_named(answers: &Answers, name: &str) -> Result<At, WrongUsage> {
+pub(crate) fn node_named(answers: &Answers, name: &str) -> Result<At, WrongUsage> {
     let names = answers.names();
     let found = At::BOTH.into_iter().find(|at| names[*at] == name);
     found.ok_or_else(|| WrongUsage(format!("there is no node {name} in the answers, only {}", names.join(" and "))))

@@ -110,14 +110,14 @@ fn refuse_single(setup: &Setup) -> Result<()> {
 }
 
 /// Returns the reason why the cluster can't stop the VMs, if there is one.
-pub(super) fn obstacle(status: &ClusterStatus) -> Option<String> {
+pub(crate) fn obstacle(status: &ClusterStatus) -> Option<String> {
     let trouble = status.troubles.iter().find(|it| it.kind.has(Property::BlocksShutdown));
     let unclean = status.view.iter().filter(|view| view.quorum).flat_map(|view| &view.nodes).find(|node| node.unclean);
     trouble.map(|it| it.what.clone()).or(unclean.map(|node| format!("{} has not been fenced yet", node.name)))
 }
 
 /// The seconds that each guest gets to shut down.
-pub(super) fn timeouts(answers: &Answers, status: &ClusterStatus) -> impl Iterator<Item = u64> {
+pub(crate) fn timeouts(answers: &Answers, status: &ClusterStatus) -> impl Iterator<Item = u64> {
     status.vms.iter().map(|vm| answers.vm(&vm.name).and_then(|vm| vm.shutdown_timeout).unwrap_or(Vm::SHUTDOWN_TIMEOUT))
 }
 
@@ -184,7 +184,7 @@ fn silent(pair: &Pair) -> Result<Vec<(At, Lost)>, Failure> {
 
 /// Powers a node on through all of its fencing devices, since both an outlet and the BMC may be off. Each device is
 /// tried from the peer, and then from this machine.
-pub(super) fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Transport>) -> Result<(), String> {
+pub(crate) fn switch_on(fencing: &FencingMethod, at: At, peer: Option<&dyn Transport>) -> Result<(), String> {
     let order = |method: &FencingMethod| match method {
         FencingMethod::Ipmi { nodes } => {
             let bmc = &nodes[at];

@@ -16,12 +16,12 @@ const WORK: &str = "prove";
 
 /// Whether a proof was interrupted. In that case the preceding install is complete, and repeating it would be refused
 /// because a node is in standby.
-pub(super) fn is_begun(setup: &Setup, status: &ClusterStatus) -> bool {
+pub(crate) fn is_begun(setup: &Setup, status: &ClusterStatus) -> bool {
     sequence::marked(setup, status, WORK).is_some()
 }
 
 /// Drains and fences each node that lacks a proof. Returns the exit code.
-pub(super) fn both_nodes(setup: &Setup, options: &Options<'_>) -> Result<u8> {
+pub(crate) fn both_nodes(setup: &Setup, options: &Options<'_>) -> Result<u8> {
     let (answers, names) = (&setup.answers, setup.answers.names());
     let status = ClusterStatus::look(answers, &setup.connect(false)?);
     let is_proved =

@@ -1,9 +1,8 @@
 //! `hapair recover`: the repairs that need a person's decision.
 
 mod alone;
-pub mod copies;
 pub mod retry;
-mod split_brain;
+pub(crate) mod split_brain;
 
 use std::cell::RefCell;
 

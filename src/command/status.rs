@@ -6,7 +6,7 @@ pub mod figures;
 mod json;
 pub mod monitor;
 pub mod overview;
-mod prometheus;
+pub(crate) mod prometheus;
 mod text;
 
 use std::time::Duration;

@@ -3,13 +3,12 @@
 mod cd;
 pub mod clone;
 pub mod console;
-pub(super) mod copy;
-pub(super) mod definition;
+pub(crate) mod copy;
+pub(crate) mod definition;
 pub mod described;
 pub mod devices;
 mod existing;
-pub mod import;
-pub(super) mod kept_disk;
+pub(crate) mod kept_disk;
 pub mod keys;
 pub mod list;
 mod lists;
@@ -17,7 +16,7 @@ mod network;
 pub mod scheduled;
 pub mod screen;
 pub mod show;
-pub(super) mod trust;
+pub(crate) mod trust;
 
 use anyhow::Result;
 
@@ -109,7 +108,7 @@ fn forced_off(pair: &Pair, vm: &VmState<'_>, request: &VmOperation) -> Option<St
     })
 }
 
-pub(super) fn unknown(setup: &Setup, name: &str) -> WrongUsage {
+pub(crate) fn unknown(setup: &Setup, name: &str) -> WrongUsage {
     let names: Vec<&str> = setup.answers.vms.iter().map(|vm| vm.name.as_str()).collect();
     let known = if names.is_empty() { "nor any other".to_owned() } else { format!("only {}", names.join(", ")) };
     WrongUsage(format!("there is no VM {name} in the answers, {known}"))
@@ -121,7 +120,7 @@ fn no_cluster(why: Option<&String>) -> Failure {
 }
 
 /// Queries one VM's live state, including its volumes in the pools, with one round trip to each node.
-pub(super) fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<VmState<'a>, Failure> {
+pub(crate) fn query<'a, S>(session: &Session<'a, S>, name: &'a str) -> Result<VmState<'a>, Failure> {
     let (answers, nodes) = (&session.setup.answers, session.setup.answers.names());
     let per_vm = answers.storage.layout == Layout::DrbdPerVm;
     let (status, pools) = ClusterStatus::quick_look(answers, &session.pair, per_vm.then(|| lvm::look("")).as_ref());

@@ -20,7 +20,6 @@ pub(crate) mod samples;
 mod software;
 mod storage;
 mod upgrades;
-pub mod ups;
 pub mod wire;
 
 use crate::answers::{Answers, Fix, HypervisorKind, Layout};

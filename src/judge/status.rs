@@ -1,9 +1,7 @@
 //! The current state of a pair: what was found, what is wrong, and how to fix it. This module is read-only.
 
-pub mod backup;
 mod bmc;
 mod checks;
-mod copies;
 pub mod corosync;
 mod follows;
 pub mod guest;
@@ -31,17 +29,19 @@ pub mod stability;
 pub mod trouble;
 pub mod under_way;
 mod unfinished;
-pub mod ups;
 pub mod vm;
 mod web;
-pub mod witness;
 
 use serde::Serialize;
 
 use crate::answers::{ANOTHER_WAY, Answers, GOES_WITH_THE_POWER, HypervisorKind};
+use crate::features;
+use crate::features::backup::status as backup;
+use crate::features::copies::comparison::Comparison;
+use crate::features::copies::status as copies;
+use crate::features::witness::status as witness;
 use crate::node::{At, Cmd, Lost, Output, Pair};
 use crate::pair::cluster::{ClusterView, FencingView, OperationView, ResourceView};
-use crate::pair::copies::Comparison;
 use crate::pair::drbd::DiskState;
 use crate::pair::drbd::mirror::Mirror;
 
@@ -118,78 +118,78 @@ pub struct Device {
 
 /// The data that the status checks evaluate.
 #[derive(Clone, Copy)]
-struct CheckContext<'a> {
-    answers: &'a Answers,
-    names: [&'a str; 2],
-    nodes: &'a [Result<NodeStatus, Lost>; 2],
-    view: Option<&'a ClusterView>,
-    vms: &'a [VmStatus],
-    mirrors: &'a [Mirror],
+pub(crate) struct CheckContext<'a> {
+    pub(crate) answers: &'a Answers,
+    pub(crate) names: [&'a str; 2],
+    pub(crate) nodes: &'a [Result<NodeStatus, Lost>; 2],
+    pub(crate) view: Option<&'a ClusterView>,
+    pub(crate) vms: &'a [VmStatus],
+    pub(crate) mirrors: &'a [Mirror],
 }
 
 impl<'a> CheckContext<'a> {
     /// A node's status; `None` if the node can't be reached.
-    fn node(&self, at: At) -> Option<&'a NodeStatus> {
+    pub(crate) fn node(&self, at: At) -> Option<&'a NodeStatus> {
         self.nodes[at].as_ref().ok()
     }
 
     /// The nodes that can be reached, with their names.
-    fn reached(&self) -> impl Iterator<Item = (&'a str, &'a NodeStatus)> {
+    pub(crate) fn reached(&self) -> impl Iterator<Item = (&'a str, &'a NodeStatus)> {
         self.names.into_iter().zip(self.nodes).filter_map(|(name, node)| Some((name, node.as_ref().ok()?)))
     }
 
     /// The peer of the node `name`.
-    fn peer(&self, name: &str) -> &'a str {
+    pub(crate) fn peer(&self, name: &str) -> &'a str {
         if self.names[0] == name { self.names[1] } else { self.names[0] }
     }
 
     /// The node called `name`.
-    fn at(&self, name: &str) -> Option<At> {
+    pub(crate) fn at(&self, name: &str) -> Option<At> {
         At::BOTH.into_iter().find(|at| self.names[*at] == name)
     }
 
     /// The node that a VM runs on.
-    fn host(&self, vm: &VmStatus) -> Option<At> {
+    pub(crate) fn host(&self, vm: &VmStatus) -> Option<At> {
         self.at(vm.node.as_deref()?)
     }
 
     /// Whether the cluster may place VMs on a node.
-    fn takes_vms(&self, at: At) -> bool {
+    pub(crate) fn takes_vms(&self, at: At) -> bool {
         let node = self.view.and_then(|view| view.node(self.names[at]));
         node.is_some_and(|node| node.is_ready() && !node.standby && !node.maintenance)
     }
 
     /// Whether neither hapair nor the cluster reaches a node.
-    fn is_gone(&self, at: At) -> bool {
+    pub(crate) fn is_gone(&self, at: At) -> bool {
         self.node(at).is_none() && self.view.and_then(|view| view.node(self.names[at])).is_none_or(|node| !node.online)
     }
 
     /// Whether libvirt runs on a node, but without the KVM that the guests need.
-    fn lacks_kvm(&self, node: &NodeStatus) -> bool {
+    pub(crate) fn lacks_kvm(&self, node: &NodeStatus) -> bool {
         self.answers.hypervisor.kind == HypervisorKind::Kvm
             && node.hypervisor == "none"
             && matches!(node.guests, Some(Ok(_)))
     }
 
     /// The mirror that contains a VM's disks.
-    fn mirror_of(&self, vm: &str) -> Option<&'a Mirror> {
+    pub(crate) fn mirror_of(&self, vm: &str) -> Option<&'a Mirror> {
         self.mirrors.iter().find(|mirror| mirror.vms.iter().any(|name| name == vm))
     }
 
     /// Whether DRBD's fence handler has banned a node's copy.
-    fn banned(&self, mirror: &Mirror, at: At) -> bool {
+    pub(crate) fn banned(&self, mirror: &Mirror, at: At) -> bool {
         let id = mirror.handler_ban();
         self.view.is_some_and(|view| view.bans.iter().any(|ban| ban.id == id && ban.node == self.names[at]))
     }
 
     /// Whether DRBD or the cluster knows that a node's copy lacks writes.
-    fn known_old(&self, mirror: &Mirror, at: At) -> bool {
+    pub(crate) fn known_old(&self, mirror: &Mirror, at: At) -> bool {
         self.banned(mirror, at)
             || mirror.on(at).is_some_and(|copy| matches!(copy.disk(), DiskState::Outdated | DiskState::Inconsistent))
     }
 
     /// The VMs that run on the node `name`.
-    fn vms_on(&self, name: &str) -> Vec<&'a VmStatus> {
+    pub(crate) fn vms_on(&self, name: &str) -> Vec<&'a VmStatus> {
         self.vms.iter().filter(|vm| vm.node.as_deref() == Some(name)).collect()
     }
 }
@@ -266,10 +266,9 @@ impl ClusterStatus {
         troubles.extend(left::troubles(seen));
         troubles.extend(bmc::troubles(seen));
         troubles.extend(sbd::troubles(seen));
-        troubles.extend(witness::troubles(seen));
         troubles.extend(loss::quorum_services(seen));
         troubles.extend(web::troubles(seen));
-        ups::add_troubles(seen, &mut troubles);
+        features::ALL.iter().for_each(|feature| feature.add_troubles(seen, &mut troubles));
         let witness = witness::status(seen);
         for (name, node) in seen.reached() {
             for trouble in node.handler.troubles(answers, name) {

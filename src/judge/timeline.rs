@@ -195,8 +195,8 @@ impl Timeline<'_> {
                 let text = format!("{vm} has rebooted itself on {name}");
                 self.add(time, REBOOTED, Some(at), Some(vm), text);
             }
-            Sign::Ups(state) => {
-                self.add(time, "ups", Some(at), None, format!("the UPS of {name} is {state}"));
+            Sign::State { event, subject, state } => {
+                self.add(time, event, Some(at), None, format!("{subject} of {name} is {state}"));
             }
             Sign::Audit(Entry::Run(run)) => self.run(time, &run),
             Sign::Audit(Entry::Web { user, topic, text }) => {

@@ -29,12 +29,14 @@ pub mod software;
 pub mod versions;
 pub mod vm_identity;
 
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use anyhow::{Result, bail};
 
 use self::release::release_title;
 use crate::answers::{Create, Reach};
+use crate::features;
 use crate::node::{Cmd, Output};
 use crate::pair::device::split;
 use crate::pair::guest_check;
@@ -64,18 +66,12 @@ const FILES: &[&str] = &[
     "/sys/class/dmi/id/product_uuid",
     "/sys/class/dmi/id/sys_vendor",
     "/sys/class/dmi/id/product_name",
-    ALERTS_TIMER,
     cpu::RECORD,
     guest_check::TABLE,
-    super::ups::SETTINGS,
     WEB_UNIT,
-    super::backup::PROGRAM,
-    WITNESS_UNIT,
     WATCHDOG_TEST,
 ];
 
-const ALERTS_TIMER: &str = "/etc/systemd/system/hapair-alerts.timer";
-const WITNESS_UNIT: &str = "/etc/systemd/system/pacemaker.service.d/60-hapair-witness.conf";
 const WATCHDOG_TEST: &str = "/var/lib/hapair/watchdog-test";
 
 /// The facts about a node.
@@ -113,18 +109,12 @@ pub struct Facts {
     pub volumes: Vec<disk::Volume>,
     /// Cluster software and configuration already present on the node.
     pub presence: presence::Presence,
-    /// An install has set up the alerts.
-    pub has_alerts: bool,
+    /// The sections of the answers whose features are installed on the node.
+    pub features: BTreeSet<&'static str>,
     /// An install has set up the guest health checks.
     pub has_checks: bool,
-    /// The node monitors a UPS.
-    pub has_ups: bool,
     /// An install has set up the web page.
     pub has_web: bool,
-    /// An install has set up the backups.
-    pub has_backup: bool,
-    /// The node is configured to use a witness.
-    pub has_witness: bool,
     /// The node's watchdog has been tested for fencing without a shared disk.
     pub has_watchdog: bool,
     /// UUIDs and machine types of VMs.
@@ -254,8 +244,9 @@ const PARTS: [(Reads, Depth); 10] = [
 ];
 
 fn machine_reads() -> Vec<Cmd> {
+    let markers = features::sections().map(|section| section.marker);
     vec![
-        Cmd::read(["head", "-v", "-n", "200"].into_iter().chain(FILES.iter().copied())),
+        Cmd::read(["head", "-v", "-n", "200"].into_iter().chain(FILES.iter().copied()).chain(markers)),
         Cmd::read(["systemd-detect-virt"]),
     ]
 }
@@ -340,13 +331,10 @@ pub fn judge_of(depth: Depth, outputs: &[Output]) -> Result<Facts> {
         links: link::parse(links),
         disks: blocks.disks,
         volumes: blocks.volumes,
-        has_alerts: !file(ALERTS_TIMER).is_empty(),
-        has_ups: !file(super::ups::SETTINGS).is_empty(),
+        features: features::sections().filter(|it| !file(it.marker).is_empty()).map(|it| it.key).collect(),
         has_web: !file(WEB_UNIT).is_empty(),
         has_checks: !file(guest_check::TABLE).is_empty(),
-        has_witness: !file(WITNESS_UNIT).is_empty(),
         has_watchdog: !file(WATCHDOG_TEST).is_empty(),
-        has_backup: !file(super::backup::PROGRAM).is_empty(),
         vm_identities: vm_identity::parse(vms),
         software: software::parse(software),
         setup: setup::parse(setup),

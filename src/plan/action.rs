@@ -9,7 +9,6 @@
 //! The evaluation must cover *everything* that the writes set; otherwise a half-done action would count as done.
 
 pub mod address;
-pub mod backup_job;
 pub mod boot_entry;
 pub mod bridge;
 pub mod cd;
@@ -36,7 +35,7 @@ pub mod fencing_proof;
 pub mod fencing_shot;
 pub mod file;
 pub mod filesystem;
-mod given;
+pub(crate) mod given;
 pub mod host_names;
 pub mod image_import;
 pub mod join_ban;
@@ -65,13 +64,12 @@ pub mod stale_probes;
 pub mod thin_pool;
 pub mod thin_volumes;
 pub mod undoing;
-mod upload;
+pub(crate) mod upload;
 pub mod verify;
 pub mod vm_config;
 pub mod vm_order;
 pub mod wait;
 pub mod watchdog_reset;
-pub mod witness;
 
 use std::time::Duration;
 
@@ -82,6 +80,8 @@ pub use self::kinds::Action;
 pub use self::probe::{Memory, ProbeOutputs};
 use self::undoing::Undoing;
 use crate::change::Change;
+use crate::features::backup::action as backup_job;
+use crate::features::witness::action as witness;
 use crate::node::{At, Cmd, Output};
 use crate::pair::refusal::{Refusal, RefusalKind};
 

@@ -9,16 +9,23 @@ use super::action::command::{Command, script};
 use super::step::Step;
 use super::{Plan, PlannedAction, PlannedStep};
 use crate::answers::Answers;
+use crate::features;
 use crate::node::{At, quote};
 use crate::pair::fencing::object::ids;
 use crate::pair::unfinished::{BEHIND, CATCH_UP};
 
 const LIBRARY: &str = include_str!("alone.sh");
 
-/// The sections of the answers that can be changed while only one node is up.
-pub const SECTIONS: [&str; 5] = ["vms", "alerts", "backup", "ups", "web"];
-/// The steps that apply [`SECTIONS`], in addition to the per-VM actions.
-const STEPS: [&str; 7] = ["shutdown-limits", "alerts", "backups", "order", "health", "ups", "web"];
+/// Whether a section of the answers can be changed while a node is down.
+pub fn changes_alone(key: &str) -> bool {
+    ["vms", "web"].contains(&key) || features::sections().any(|section| section.changes_alone && section.key == key)
+}
+
+/// Whether a step applies such a section. The actions for each VM do so too.
+fn runs_alone(step: &str) -> bool {
+    ["shutdown-limits", "order", "health", "web"].contains(&step)
+        || features::sections().any(|section| section.changes_alone && section.step == step)
+}
 
 /// Forces a new DRBD volume to `UpToDate`. Refuses a volume that has ever contained data.
 const FIRST_USE: &str = r#"
@@ -69,12 +76,12 @@ fn without_peer(mut action: Action, absent: At) -> Option<Action> {
     Some(action).filter(|it| !it.kind().starts_with("fencing-"))
 }
 
-/// The part of the install plan that applies [`SECTIONS`]. This part neither reboots nor fences a node, and does not
+/// The part of the install plan that applies the sections of [`changes_alone`]. This part neither reboots nor fences a node, and does not
 /// wait for a resync.
 #[must_use]
 pub fn daily_part(whole: &Plan) -> Plan {
     let mut plan = whole.clone();
-    for step in plan.steps.iter_mut().filter(|step| !STEPS.contains(&step.step.id.as_str())) {
+    for step in plan.steps.iter_mut().filter(|step| !runs_alone(&step.step.id)) {
         step.actions.retain(|action| match action.any() {
             Some(Action::ThinVolumes(_)) => true,
             Some(Action::DrbdSync(_)) => false,

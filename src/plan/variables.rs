@@ -2,15 +2,12 @@
 //!
 //! Nothing here depends on what is running, so a plan that was rendered before a reboot is still valid after it.
 
-mod alerts;
-pub mod backup;
 mod fencing;
 mod guest;
-mod media;
+pub(crate) mod media;
 mod quorum;
 mod supervision;
-mod ups;
-mod vm;
+pub(crate) mod vm;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +18,7 @@ use crate::answers::{
     Answers, Bond, Cib, Create, Firmware, Fix, HypervisorKind, LabProfile, Layout, Network, Os, SyncRate, Verify, Vm,
     VmSource,
 };
+use crate::features::{self, backup};
 use crate::node::At;
 use crate::pair::crashes;
 use crate::pair::drbd::VOLUMES;
@@ -67,18 +65,12 @@ pub struct Found {
     pub moment: String,
     /// The resources that the cluster already has.
     pub defined: BTreeSet<String>,
-    /// An earlier install has set up the alerts.
-    pub has_alerts: bool,
+    /// The sections of the answers whose features an earlier install has set up.
+    pub features: BTreeSet<&'static str>,
     /// An earlier install has set up the checks of guests.
     pub has_checks: bool,
-    /// An earlier install has set up a UPS.
-    pub has_ups: bool,
     /// An earlier install has set up the web page.
     pub has_web: bool,
-    /// An earlier install has set up the backups.
-    pub has_backup: bool,
-    /// An earlier install has set up a witness.
-    pub has_witness: bool,
     /// An earlier install has set up the method `watchdog`.
     pub has_watchdog: bool,
     /// The kernel has no nftables for IPv4, as is the case in Debian's User-Mode Linux.
@@ -103,7 +95,7 @@ impl Source<'_> {
     pub fn at(&self, at: At) -> Value {
         let answers = self.answers;
         let (nodes, numbers) = (At::BOTH.map(|at| self.node(at)), self.numbers());
-        json!({
+        let mut variables = json!({
             "version": env!("CARGO_PKG_VERSION"),
             "cluster": answers.cluster,
             "node": nodes[at],
@@ -139,7 +131,6 @@ impl Source<'_> {
             "fencing_programs": crate::plan::platform::programs::packages(&answers.fencing.method, self.platform),
             "packages": given(&answers.packages),
             "fencing": fencing::variables(answers),
-            "witness": answers.witness.as_ref().map_or("", |witness| &witness.address),
             "quorum": quorum::variables(answers, at, self.platform.path("fence_peer")),
             "timing": answers.timeouts(),
             "crashes": { "per_node": crashes::PER_NODE, "period": crashes::PERIOD, "period_in_words": crashes::PERIOD_IN_WORDS },
@@ -154,13 +145,14 @@ impl Source<'_> {
             "apt_sources": SOURCES,
             "vms": self.vms(),
             "supervision": supervision::variables(answers, |vm| numbers.get(vm).copied().unwrap_or_default()),
-            "alerts": alerts::variables(answers, at),
-            "backup": backup::variables(answers),
-            "ups": ups::variables(answers, at),
             "web": answers.web.as_ref().map(given),
             "platform": self.platform,
             "secrets": self.secrets,
-        })
+        });
+        for section in features::sections() {
+            variables[section.key] = (section.variables)(answers, at);
+        }
+        variables
     }
 
     /// The name of the node that a new machine is replacing.
@@ -224,7 +216,7 @@ impl Source<'_> {
         variables["secret"] = json!(masked(&text).is_some());
         variables["text"] = json!(text);
         variables["packages"] = json!(self.guest_packages(vm).join(" "));
-        variables["backup"] = backup::of_vm(self.answers, vm, &id, &variables);
+        variables["backup"] = backup::variables::of_vm(self.answers, vm, &id, &variables);
         variables
     }
 
@@ -276,15 +268,8 @@ impl Source<'_> {
                 ("volume_group", presence(answers.nodes.iter().any(|node| node.volume_group.is_some()), false)),
                 ("same_uuid", self.found.has_same_uuid.to_string()),
                 ("nftables", (!self.found.lacks_nftables && !is_uml).to_string()),
-                ("alerts", presence(answers.alerts.is_some(), self.found.has_alerts)),
                 ("checks", presence(answers.vms.iter().any(|vm| vm.check.is_some()), self.found.has_checks)),
-                ("backup", presence(answers.backup.is_some(), self.found.has_backup)),
-                ("ups", presence(!answers.ups.is_empty(), self.found.has_ups)),
                 ("web", presence(answers.web.is_some(), self.found.has_web)),
-                ("ups_driver", presence(ups::has_driver(answers), false)),
-                ("ups_serial", presence(ups::has_serial_port(answers), false)),
-                ("backup_files", presence(answers.backup.as_ref().is_some_and(|it| it.files), false)),
-                ("witness", presence(answers.witness.is_some(), self.found.has_witness)),
                 ("watchdog", presence(answers.fencing.method.watchdog().is_some(), self.found.has_watchdog)),
                 ("timing", word(answers.timing)),
                 ("mirror", if answers.packages.mirror.is_some() { "set" } else { "none" }.to_owned()),
@@ -293,6 +278,13 @@ impl Source<'_> {
         );
         choices
             .extend(Fix::ALL.map(|fix| (format!("fix_{}", fix.name()), presence(answers.fix.contains(&fix), false))));
+        for section in features::sections() {
+            let state = presence((section.is_set)(answers), self.found.features.contains(section.key));
+            choices.insert(section.key.to_owned(), state);
+            choices.extend(
+                section.conditions.iter().map(|(key, holds)| ((*key).to_owned(), presence(holds(answers), false))),
+            );
+        }
         choices.extend(self.platform.choices().map(|(key, value)| (key.to_owned(), value.to_owned())));
         if let Some(vm) = vm {
             choices.insert("image".to_owned(), image(vm).to_owned());

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use anyhow::Result;
 
 use crate::exit;
+use crate::features::backup::protocol::Job;
 use crate::node::{At, Pair};
-use crate::pair::backup::Job;
 use crate::pair::facts::Depth;
 use crate::pair::unfinished::CATCH_UP;
 use crate::plan::action::Memory;

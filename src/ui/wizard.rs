@@ -23,11 +23,10 @@ mod prompt;
 pub mod question;
 mod repairs;
 pub mod review;
-mod secret;
+pub(crate) mod secret;
 mod services;
 mod sheet;
 pub mod terminal;
-mod ups;
 mod vms;
 
 use std::collections::BTreeMap;
@@ -55,7 +54,7 @@ const MACHINES: [&str; 3] = ["nodes[0]", "nodes[1]", "witness"];
 /// Everything that a question depends on.
 pub(crate) struct Known<'a> {
     /// Answers so far.
-    draft: &'a Draft,
+    pub(crate) draft: &'a Draft,
     /// What was found on the machines.
     facts: &'a [Facts; 2],
     /// The install steps, which supply the explanations for the questions.
@@ -63,7 +62,7 @@ pub(crate) struct Known<'a> {
     /// The machines are throw-away machines of a rehearsal.
     lab: bool,
     /// The wizard started without any answers, so optional features are offered too.
-    new: bool,
+    pub(crate) new: bool,
     /// The wizard started with an incomplete answers file.
     is_half_written: bool,
     /// The design that an existing install or the platform imposes on the machines.
@@ -87,7 +86,7 @@ impl Known<'_> {
             .or_else(|| bridges::bridge(self))
             .or_else(|| vms::vms(self))
             .or_else(|| fencing::timing(self))
-            .or_else(|| ups::ups(self).filter(|_| is_pair))
+            .or_else(|| crate::features::ALL.iter().find_map(|feature| feature.question(self)))
             .or_else(|| services::services(self))
             .or_else(|| self.leftover())
     }
@@ -104,13 +103,13 @@ impl Known<'_> {
     }
 
     /// Name of a node, or a placeholder until it has one.
-    fn name(&self, n: usize) -> String {
+    pub(crate) fn name(&self, n: usize) -> String {
         self.draft.get(&format!("nodes[{n}].name")).unwrap_or_else(|| format!("node{}", n + 1))
     }
 
     /// The explanation for a question: the key's short hint, and a long text that describes the key, the step and the
     /// step's warnings.
-    fn step(&self, id: &str, field: &str) -> (String, String) {
+    pub(crate) fn step(&self, id: &str, field: &str) -> (String, String) {
         let doc = fields::find(field).map(|field| field.doc).unwrap_or_default();
         let hint = hints::of(field).unwrap_or(doc).to_owned();
         let Some(step) = self.catalog.steps.iter().find(|step| step.id == id) else {

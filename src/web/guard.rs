@@ -15,7 +15,7 @@ use super::call::{self, Client, Refusal, Reply};
 use super::front::{Caller, Front};
 use super::login::COOKIE;
 use super::roles::{FORGED, READ_ONLY};
-use crate::pair::users::TOKEN_PREFIX;
+use crate::features::users::accounts::TOKEN_PREFIX;
 use crate::random;
 
 const LONGEST_PATH: usize = 1024;

@@ -15,7 +15,7 @@ use super::forms::Values;
 use super::roles::Person;
 use super::throttle::Throttle;
 use super::user_file::{self, Peer};
-use crate::pair::users::{Role, User, Users, secrets};
+use crate::features::users::accounts::{Role, User, Users, secrets};
 use crate::run::audit::Topic;
 use crate::{random, time};
 

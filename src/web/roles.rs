@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 
 use super::call::{Refusal, Reply, Request};
-use crate::pair::users::{Role, User};
+use crate::features::users::accounts::{Role, User};
 
 pub(super) const READ_ONLY: &str = "This page was started with --read-only.";
 pub(super) const FORGED: &str = "This request does not come from hapair's own page.";

@@ -13,9 +13,9 @@ use anyhow::{Context as _, Result};
 use rustix::fs::{FlockOperation, flock};
 
 use crate::command::say;
+use crate::features::users::accounts::{CONFIRMED, EXCHANGE, FILE, Users};
 use crate::node::Output;
 use crate::node::process::Process;
-use crate::pair::users::{CONFIRMED, EXCHANGE, FILE, Users};
 use crate::run::atomic;
 
 /// The interval between checks of the file, and between attempts to reach the peer.

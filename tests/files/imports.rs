@@ -11,10 +11,41 @@ type Module = Vec<String>;
 
 /// The layers, from the user interface down to the node's disk. Any other module is a small leaf that every layer may
 /// use.
-const LAYERS: [&str; 14] = [
-    "cli", "web", "lab", "command", "backup", "copies", "drill", "ui", "judge", "run", "plan", "pair", "node",
-    "answers",
-];
+const LAYERS: [&str; 13] =
+    ["cli", "web", "lab", "features", "command", "drill", "ui", "judge", "run", "plan", "pair", "node", "answers"];
+
+/// The files of the core that import a file of a feature, with those features. All other files of the core know only the hooks in
+/// `src/features.rs`. A new feature adds itself to the files of `answers` at most.
+const SHARED: &[(&str, &[&str])] = &[];
+
+/// The imports without those from the core into the features.
+fn downward_imports() -> BTreeMap<String, BTreeSet<String>> {
+    let mut imports = imports();
+    for (_, others) in imports.iter_mut().filter(|(module, _)| is_core(module)) {
+        others.retain(|other| !other.starts_with("features"));
+    }
+    imports
+}
+
+fn is_core(module: &str) -> bool {
+    !LAYERS[..4].contains(&module.split("::").next().unwrap_or(module)) && module != "main"
+}
+
+#[test]
+fn the_core_knows_a_feature_only_through_its_hooks() {
+    let imports = imports();
+    let of_module = |others: &BTreeSet<String>| -> BTreeSet<String> {
+        others
+            .iter()
+            .filter_map(|other| other.strip_prefix("features::")?.split("::").next().map(str::to_owned))
+            .collect()
+    };
+    let core = imports.iter().filter(|(module, _)| is_core(module));
+    let found: BTreeMap<&str, BTreeSet<String>> =
+        core.map(|(module, others)| (module.as_str(), of_module(others))).filter(|(_, it)| !it.is_empty()).collect();
+    let listed = SHARED.iter().map(|(module, names)| (*module, names.iter().map(|&name| name.to_owned()).collect()));
+    assert_eq!(found, listed.collect());
+}
 
 /// Maps each file to the files that it imports.
 fn imports() -> BTreeMap<String, BTreeSet<String>> {
@@ -37,7 +68,7 @@ fn no_file_imports_from_a_layer_further_up() {
         LAYERS.iter().position(|name| *name == layer).unwrap_or(LAYERS.len())
     };
     let mut wrong = Vec::new();
-    for (module, others) in imports() {
+    for (module, others) in downward_imports() {
         wrong.extend(
             others.iter().filter(|other| floor(other) < floor(&module)).map(|other| format!("{module} -> {other}")),
         );
@@ -47,7 +78,7 @@ fn no_file_imports_from_a_layer_further_up() {
 
 #[test]
 fn no_files_import_each_other_in_a_circle() {
-    let imports = imports();
+    let imports = downward_imports();
     assert!(imports["run::engine"].contains("plan") && imports["plan::action::file::whole"].contains("node"));
     let circles = circles(imports);
     assert!(circles.is_empty(), "these import each other in a circle: {circles:#?}");

@@ -52,14 +52,14 @@ impl Kind {
     }
 }
 
-pub(super) const fn field(path: &'static str, kind: Kind, need: Need, doc: &'static str) -> Field {
+pub(crate) const fn field(path: &'static str, kind: Kind, need: Need, doc: &'static str) -> Field {
     Field { path, kind, need, secret: false, doc }
 }
 
-pub(super) const fn text(path: &'static str, form: &'static Form, need: Need, doc: &'static str) -> Field {
+pub(crate) const fn text(path: &'static str, form: &'static Form, need: Need, doc: &'static str) -> Field {
     field(path, Kind::Text(form), need, doc)
 }
 
-pub(super) const fn secret(path: &'static str, need: Need, doc: &'static str) -> Field {
+pub(crate) const fn secret(path: &'static str, need: Need, doc: &'static str) -> Field {
     Field { path, kind: Kind::Text(&form::SECRET), need, secret: true, doc }
 }

@@ -4,8 +4,9 @@ use super::read::Reader;
 use super::{form, release, value};
 use crate::answers::tree::Node;
 use crate::answers::{
-    Answers, FencingMethod, HypervisorKind, bonds, devices, disk_policy, edit, ids, nodes, provisioning, witness,
+    Answers, FencingMethod, HypervisorKind, bonds, devices, disk_policy, edit, ids, nodes, provisioning,
 };
+use crate::features::witness::answers as witness;
 
 /// The platform whose cluster runs Heartbeat 2.
 pub(crate) const HEARTBEAT: &str = "ubuntu-7.10";

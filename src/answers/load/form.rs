@@ -1,7 +1,7 @@
 //! The formats of scalar values. Each has a description, a JSON Schema shape and a validation function.
 
-use super::{disk_limit, nut};
-use super::{net, release, repository, size, value};
+use super::disk_limit;
+use super::{net, release, size, value};
 
 /// The format of a scalar value.
 #[derive(Debug)]
@@ -51,6 +51,8 @@ macro_rules! forms {
         };)*
     };
 }
+
+pub(crate) use forms;
 
 const SIZE: &str = "^[0-9]+([.][0-9]{1,2})? ?[KMGTkmgt]([Ii]?[Bb]|[Ii])?$";
 
@@ -128,20 +130,12 @@ forms! {
     MAIL: "a mail address", Pattern("^[A-Za-z0-9._+=-]+@[A-Za-z0-9._+=-]+$"), net::mail_address;
     WEBHOOK_FORMAT: "a format", OneOf(&["auto", "json", "slack", "teams", "discord", "ntfy", "google-chat"]), |text| WEBHOOK_FORMAT.choice(text);
     VERIFY: "`monthly` or `never`", OneOf(&["monthly", "never"]), |text| VERIFY.choice(text);
-    REPOSITORY: "a folder, sftp:..., s3:... or rest:...", Pattern("^(/|sftp:|s3:|rest:).+$"), repository::parse;
     SCHEDULE: "`hourly`, `daily`, `weekly` or `never`", OneOf(&["hourly", "daily", "weekly", "never"]), |text| SCHEDULE.choice(text);
     TEST_SCHEDULE: "`weekly`, `monthly` or `never`", OneOf(&["weekly", "monthly", "never"]), |text| TEST_SCHEDULE.choice(text);
     JOB_MEMORY: "a size", Pattern(SIZE), size::job_memory;
     INSTANCE_ID: "an id", Pattern("^[A-Za-z0-9._-]{1,64}$"), value::instance_id;
-    TIME: "a time of day", Pattern("^[0-9]{1,2}:[0-9]{2}$"), repository::time_of_day;
-    COUNT: "a number of backups", Integer(0, 9999), repository::count;
     DISK_RATE: "`none` or bytes per second", Any, disk_limit::rate;
     DISK_IOPS: "`none` or requests per second", Score("none"), disk_limit::iops;
     SNAPSHOTS: "a number of snapshots", Integer(1, 100), disk_limit::kept;
-    UPS_DRIVER: "a driver of NUT", OneOf(nut::DRIVERS), nut::driver;
-    UPS_USER: "a user of NUT", Any, value::line;
-    UPS_PORT: "`auto`, a device or an address", Any, value::line;
-    UPS_OPTION: "NAME or NAME=VALUE", Any, nut::option;
-    UPS_SERVER: "NAME@HOST[:PORT]", Pattern("^[A-Za-z0-9._-]+@[A-Za-z0-9._-]+(:[0-9]+)?$"), nut::server;
     CONFIG: "file:PATH", Pattern("^file:/.+$"), value::config;
 }

@@ -17,48 +17,48 @@ use crate::answers::{Answers, Secret};
 const MOST_UNKNOWN: usize = 100;
 
 /// A value with its position, for checks that compare values.
-pub(in crate::answers) struct Got<T> {
-    pub(in crate::answers) value: T,
-    pub(in crate::answers) at: At,
-    pub(in crate::answers) path: String,
+pub(crate) struct Got<T> {
+    pub(crate) value: T,
+    pub(crate) at: At,
+    pub(crate) path: String,
 }
 
 /// A mapping that is being read.
-pub(in crate::answers) struct Section<'t> {
+pub(crate) struct Section<'t> {
     /// Path in messages, such as `nodes[1]`.
-    pub(in crate::answers) path: String,
+    pub(crate) path: String,
     /// Path in the table of fields, such as `nodes[]`.
-    pub(in crate::answers) pattern: String,
+    pub(crate) pattern: String,
     /// Where a missing key is reported.
-    pub(in crate::answers) at: At,
-    pub(in crate::answers) entries: &'t [Entry],
+    pub(crate) at: At,
+    pub(crate) entries: &'t [Entry],
     /// The value is not a mapping. That problem has already been reported.
-    pub(in crate::answers) broken: bool,
+    pub(crate) broken: bool,
 }
 
 impl<'t> Section<'t> {
-    pub(in crate::answers) fn entry(&self, key: &str) -> Option<&'t Entry> {
+    pub(crate) fn entry(&self, key: &str) -> Option<&'t Entry> {
         self.entries.iter().find(|entry| entry.key == key && !entry.duplicate)
     }
 
-    pub(in crate::answers) fn has(&self, key: &str) -> bool {
+    pub(crate) fn has(&self, key: &str) -> bool {
         self.entry(key).is_some()
     }
 
     /// The position of a key, or of the section if it does not have the key.
-    pub(in crate::answers) fn place(&self, key: &str) -> At {
+    pub(crate) fn place(&self, key: &str) -> At {
         self.entry(key).map_or(self.at, |entry| entry.at)
     }
 
     /// Looks up a key of this section in the table of fields.
-    pub(in crate::answers) fn field(&self, key: &str) -> &'static Field {
+    pub(crate) fn field(&self, key: &str) -> &'static Field {
         let path = fields::join(&self.pattern, key);
         fields::find(&path).unwrap_or_else(|| panic!("{path} is not in the table of fields"))
     }
 
     /// Whether a key follows an unquoted clear-text secret, and so may be part of the secret: `{ password: one, two:
     /// three }`.
-    pub(in crate::answers) fn follows_secret(&self, entry: &Entry) -> bool {
+    pub(crate) fn follows_secret(&self, entry: &Entry) -> bool {
         let before = self.entries.iter().take_while(|other| other.at.start < entry.at.start);
         before.filter(|other| other.at.line == entry.at.line).any(|other| {
             let clear = matches!(&other.value.value, Value::Scalar(text) if !secret::is_reference(text));
@@ -66,36 +66,36 @@ impl<'t> Section<'t> {
         })
     }
 
-    pub(in crate::answers) fn path_of(&self, key: &str) -> String {
+    pub(crate) fn path_of(&self, key: &str) -> String {
         fields::join(&self.path, key)
     }
 }
 
 /// Reads values, and collects problems and warnings.
-pub(in crate::answers) struct Reader<'a> {
-    pub(in crate::answers) problems: Vec<Problem>,
-    pub(in crate::answers) warnings: Vec<String>,
+pub(crate) struct Reader<'a> {
+    pub(crate) problems: Vec<Problem>,
+    pub(crate) warnings: Vec<String>,
     /// Paths of the secrets that are in the file in clear text.
-    pub(in crate::answers) clear: Vec<String>,
+    pub(crate) clear: Vec<String>,
     /// Paths of the secrets that come from the environment.
-    pub(in crate::answers) from_environment: Vec<String>,
-    pub(in crate::answers) references: References<'a>,
-    pub(in crate::answers) name: &'a Path,
+    pub(crate) from_environment: Vec<String>,
+    pub(crate) references: References<'a>,
+    pub(crate) name: &'a Path,
     /// The platform uses Heartbeat 2, which passes secrets on unchanged.
-    pub(in crate::answers) legacy: bool,
+    pub(crate) legacy: bool,
     /// The design of the pair that the answers are for; `None` for a new pair.
-    pub(in crate::answers) installed: Option<Design>,
+    pub(crate) installed: Option<Design>,
     /// The second node joins later.
-    pub(in crate::answers) is_single: bool,
+    pub(crate) is_single: bool,
     /// The nodes' names, as far as they are known.
-    pub(in crate::answers) names: [Option<String>; 2],
+    pub(crate) names: [Option<String>; 2],
     /// The nodes' own addresses.
-    pub(in crate::answers) addresses: Vec<Ipv4Addr>,
+    pub(crate) addresses: Vec<Ipv4Addr>,
 }
 
 impl Reader<'_> {
     /// Reads a whole file. Returns `None` only if a problem has been recorded.
-    pub(in crate::answers) fn tree(&mut self, tree: &Tree) -> Option<Answers> {
+    pub(crate) fn tree(&mut self, tree: &Tree) -> Option<Answers> {
         for flaw in &tree.flaws {
             self.problem(flaw.at, "", flaw.message.as_str());
         }
@@ -111,7 +111,7 @@ impl Reader<'_> {
         }
     }
 
-    pub(in crate::answers) fn problem(&mut self, at: At, path: impl Into<String>, message: impl Into<String>) {
+    pub(crate) fn problem(&mut self, at: At, path: impl Into<String>, message: impl Into<String>) {
         self.problems.push(Problem {
             line: at.line,
             column: at.column,
@@ -122,16 +122,16 @@ impl Reader<'_> {
     }
 
     /// Reports a value that is well-formed but not acceptable.
-    pub(in crate::answers) fn refuse<T>(&mut self, got: &Got<T>, message: impl Into<String>) {
+    pub(crate) fn refuse<T>(&mut self, got: &Got<T>, message: impl Into<String>) {
         self.problem(got.at, got.path.as_str(), message);
     }
 
-    pub(in crate::answers) fn warn(&mut self, at: At, path: &str, message: &str) {
+    pub(crate) fn warn(&mut self, at: At, path: &str, message: &str) {
         let name = self.name.display();
         self.warnings.push(format!("{name}:{}:{}: {path}: {message}", at.line, at.column));
     }
 
-    pub(in crate::answers) fn missing(&mut self, section: &Section<'_>, key: &str, why: &str) {
+    pub(crate) fn missing(&mut self, section: &Section<'_>, key: &str, why: &str) {
         if section.broken {
             return;
         }
@@ -146,7 +146,7 @@ impl Reader<'_> {
     }
 
     /// The entry at `key`. Reports a problem if the entry is missing.
-    pub(in crate::answers) fn required<'t>(&mut self, section: &Section<'t>, key: &str) -> Option<&'t Entry> {
+    pub(crate) fn required<'t>(&mut self, section: &Section<'t>, key: &str) -> Option<&'t Entry> {
         let entry = section.entry(key);
         if entry.is_none() {
             self.missing(section, key, section.field(key).doc);
@@ -155,7 +155,7 @@ impl Reader<'_> {
     }
 
     /// The mapping at `key` of `parent`. An absent or empty mapping has no entries.
-    pub(in crate::answers) fn section<'t>(&mut self, parent: &Section<'t>, key: &str) -> Section<'t> {
+    pub(crate) fn section<'t>(&mut self, parent: &Section<'t>, key: &str) -> Section<'t> {
         let (path, pattern) = (parent.path_of(key), fields::join(&parent.pattern, key));
         match parent.entry(key) {
             Some(entry) => self.mapping(&entry.value, entry.at, path, pattern),
@@ -165,13 +165,7 @@ impl Reader<'_> {
 
     /// Reads a value as a mapping and reports its unknown keys. The keys of `fencing` are not checked here, because
     /// they depend on the method.
-    pub(in crate::answers) fn mapping<'t>(
-        &mut self,
-        node: &'t Node,
-        at: At,
-        path: String,
-        pattern: String,
-    ) -> Section<'t> {
+    pub(crate) fn mapping<'t>(&mut self, node: &'t Node, at: At, path: String, pattern: String) -> Section<'t> {
         let mut broken = false;
         let entries: &[Entry] = match &node.value {
             Value::Map(entries) => entries,
@@ -199,7 +193,7 @@ impl Reader<'_> {
     }
 
     /// The items of the list at `key`. Reports a problem and returns `None` if the value is not a list.
-    pub(in crate::answers) fn list<'t>(&mut self, section: &Section<'t>, key: &str) -> Option<&'t [Node]> {
+    pub(crate) fn list<'t>(&mut self, section: &Section<'t>, key: &str) -> Option<&'t [Node]> {
         let entry = section.entry(key)?;
         match &entry.value.value {
             Value::List(items) => Some(items),
@@ -212,20 +206,20 @@ impl Reader<'_> {
     }
 
     /// The items of the list at `key`, each of which is a mapping.
-    pub(in crate::answers) fn sections<'t>(&mut self, section: &Section<'t>, key: &str) -> Option<Vec<Section<'t>>> {
+    pub(crate) fn sections<'t>(&mut self, section: &Section<'t>, key: &str) -> Option<Vec<Section<'t>>> {
         let (path, pattern) = (section.path_of(key), fields::items(&fields::join(&section.pattern, key)));
         let items = self.list(section, key)?.iter().enumerate();
         Some(items.map(|(n, item)| self.mapping(item, item.at, format!("{path}[{n}]"), pattern.clone())).collect())
     }
 
     /// Reports every key of a section that is not in `known`.
-    pub(in crate::answers) fn known_only(&mut self, section: &Section<'_>, known: &[&str]) {
+    pub(crate) fn known_only(&mut self, section: &Section<'_>, known: &[&str]) {
         for entry in section.entries.iter().filter(|entry| !known.contains(&entry.key.as_str())) {
             self.unknown(section, entry, known);
         }
     }
 
-    pub(in crate::answers) fn unknown(&mut self, section: &Section<'_>, entry: &Entry, known: &[&str]) {
+    pub(crate) fn unknown(&mut self, section: &Section<'_>, entry: &Entry, known: &[&str]) {
         // An empty key is the placeholder for a key that is not a single word, which has already been reported.
         if entry.key.is_empty() || entry.duplicate || self.problems.len() >= MOST_UNKNOWN {
             return;
@@ -252,13 +246,7 @@ impl Reader<'_> {
         self.problem(entry.at, path, format!("unknown key; {help}"));
     }
 
-    pub(in crate::answers) fn scalar<'t>(
-        &mut self,
-        node: &'t Node,
-        key: At,
-        path: &str,
-        kind: &Kind,
-    ) -> Option<(&'t str, At)> {
+    pub(crate) fn scalar<'t>(&mut self, node: &'t Node, key: At, path: &str, kind: &Kind) -> Option<(&'t str, At)> {
         match &node.value {
             Value::Scalar(text) => return Some((text, node.at)),
             Value::Null => {
@@ -271,7 +259,7 @@ impl Reader<'_> {
     }
 
     /// Parses the value of a key. The table says whether the key is required, optional or has a default.
-    pub(in crate::answers) fn read<T>(
+    pub(crate) fn read<T>(
         &mut self,
         section: &Section<'_>,
         key: &str,
@@ -296,7 +284,7 @@ impl Reader<'_> {
     }
 
     /// Like [`Reader::read`], without the position.
-    pub(in crate::answers) fn take<T>(
+    pub(crate) fn take<T>(
         &mut self,
         section: &Section<'_>,
         key: &str,
@@ -306,7 +294,7 @@ impl Reader<'_> {
     }
 
     /// Like [`Reader::read`], for a key that is required because of the value of another key.
-    pub(in crate::answers) fn needed<T>(
+    pub(crate) fn needed<T>(
         &mut self,
         section: &Section<'_>,
         key: &str,
@@ -317,19 +305,14 @@ impl Reader<'_> {
     }
 
     /// Reads one of the words of `form`, and converts it to the `T` that has this name in JSON.
-    pub(in crate::answers) fn one_of<T: DeserializeOwned>(
-        &mut self,
-        section: &Section<'_>,
-        key: &str,
-        form: &Form,
-    ) -> Option<T> {
+    pub(crate) fn one_of<T: DeserializeOwned>(&mut self, section: &Section<'_>, key: &str, form: &Form) -> Option<T> {
         self.take(section, key, |text| {
             serde_json::from_value(form.choice(text)?.into()).map_err(|error| error.to_string())
         })
     }
 
     /// A secret: in clear text, from the environment or from a file.
-    pub(in crate::answers) fn secret(&mut self, entry: &Entry, path: &str) -> Option<Secret> {
+    pub(crate) fn secret(&mut self, entry: &Entry, path: &str) -> Option<Secret> {
         let (text, at) = self.scalar(&entry.value, entry.at, path, &Kind::Text(&form::SECRET))?;
         if !secret::is_reference(text) && suggests_secret(&entry.key) {
             self.clear.push(path.to_owned());

@@ -25,7 +25,7 @@ pub(super) fn is_reference(text: &str) -> bool {
 
 /// The context for resolving `env:NAME` and `file:PATH`.
 #[derive(Clone, Copy)]
-pub(in crate::answers) struct References<'a> {
+pub(crate) struct References<'a> {
     pub(in crate::answers) secrets: Secrets,
     pub(in crate::answers) env: &'a dyn Fn(&str) -> Option<String>,
     /// The folder of the answers file.

@@ -54,7 +54,7 @@ pub(crate) fn quote(text: &str) -> String {
     format!("`{}`", shown.replace("\\'", "'").replace("\\\"", "\""))
 }
 
-pub(in crate::answers) fn all(text: &str, others: &str) -> bool {
+pub(crate) fn all(text: &str, others: &str) -> bool {
     text.chars().all(|c| c.is_ascii_alphanumeric() || others.contains(c))
 }
 
@@ -153,7 +153,7 @@ pub(crate) fn resource(text: &str) -> Result<String, String> {
 }
 
 /// Accepts digits only: no sign, no `0x10`, no `1_000`, and no `010`, which might be octal.
-pub(in crate::answers) fn decimal(text: &str, least: u16, most: u16) -> Option<u16> {
+pub(crate) fn decimal(text: &str, least: u16, most: u16) -> Option<u16> {
     text.parse().ok().filter(|number| (least..=most).contains(number) && number.to_string() == text)
 }
 

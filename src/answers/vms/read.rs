@@ -139,7 +139,7 @@ impl Reader<'_> {
     }
 
     /// Reports keys that can't be given together with `key`.
-    pub(in crate::answers) fn exclude(&mut self, section: &Section<'_>, key: &str, others: &[&str], why: &str) {
+    pub(crate) fn exclude(&mut self, section: &Section<'_>, key: &str, others: &[&str], why: &str) {
         for other in others {
             if let Some(entry) = section.entry(other) {
                 self.problem(entry.at, section.path_of(other), format!("can't be combined with `{key}`{why}"));

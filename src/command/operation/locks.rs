@@ -6,8 +6,8 @@ use std::time::Duration;
 use anyhow::Result;
 
 use super::{Edit, Options};
-use crate::command::grants;
 use crate::exit;
+use crate::features;
 use crate::node::{At, Cmd, Pair};
 use crate::plan::alone;
 use crate::plan::secrets::Secrets;
@@ -82,8 +82,10 @@ impl RunLocks<'_> {
     }
 
     fn commit(&self, next: &Setup) -> Result<(), Failure> {
-        for note in grants::withdraw(next, &self.claim.pair).map_err(failure)? {
-            self.log.note(note).map_err(failure)?;
+        for feature in features::ALL {
+            for note in feature.before_commit(next, &self.claim.pair).map_err(failure)? {
+                self.log.note(note).map_err(failure)?;
+            }
         }
         next.commit(&self.claim.pair, self.keys, &self.log.command, &|text| self.log.note(text)).map_err(failure)
     }

@@ -30,7 +30,7 @@ pub struct Sequence(Mutex<Option<Arc<Claim>>>);
 impl Sequence {
     /// Runs `stages` with options that make all runs share one lock. If the stages reach the turn of the node that
     /// hapair runs on, the peer continues by running hapair with the arguments `again`.
-    pub(in crate::command) fn run(
+    pub(crate) fn run(
         setup: &Setup,
         command: &str,
         again: &[&str],
@@ -54,7 +54,7 @@ impl Sequence {
     }
 
     /// Takes over the locks of a run that has ended.
-    pub(super) fn keep(&self, claim: Claim) {
+    pub(crate) fn keep(&self, claim: Claim) {
         if claim.is_taken() {
             *self.slot() = Some(Arc::new(claim));
         }
@@ -72,30 +72,30 @@ impl Sequence {
 /// Rolling work in which each node is drained, restarted and resumed. During a node's turn, both nodes store a mark
 /// that names the node. The mark tells a repeated command, run from any machine, where to continue, and that the node's
 /// standby belongs to this work.
-pub(in crate::command) struct Turns<'a> {
+pub(crate) struct Turns<'a> {
     setup: &'a Setup,
     /// The suffix of the mark's name.
     work: &'static str,
     /// The nodes to work on, in order.
-    pub(in crate::command) nodes: Vec<At>,
+    pub(crate) nodes: Vec<At>,
     interrupted: [bool; 2],
 }
 
 /// One node's turn, about to start.
 #[derive(Clone, Copy)]
-pub(in crate::command) struct Turn<'a> {
-    pub(in crate::command) at: At,
-    pub(in crate::command) status: &'a ClusterStatus,
+pub(crate) struct Turn<'a> {
+    pub(crate) at: At,
+    pub(crate) status: &'a ClusterStatus,
     /// Whether the turn was interrupted earlier, and so may have left problems behind.
-    pub(in crate::command) is_resumed: bool,
-    pub(in crate::command) is_last: bool,
+    pub(crate) is_resumed: bool,
+    pub(crate) is_last: bool,
 }
 
 /// Checks the preconditions of a turn, and returns the turn's operation.
 type Prepare<'p, 'a> = &'p dyn Fn(&Turn<'_>) -> Result<Operation<'a>>;
 
 /// Returns the node whose turn in `work` was interrupted.
-pub(in crate::command) fn marked(setup: &Setup, status: &ClusterStatus, work: &str) -> Option<At> {
+pub(crate) fn marked(setup: &Setup, status: &ClusterStatus, work: &str) -> Option<At> {
     let marks = || status.nodes.iter().flatten().filter_map(|node| node.notes.get(&format!("turn-{work}")));
     At::BOTH.into_iter().find(|at| marks().any(|name| name == setup.answers.names()[*at]))
 }
@@ -103,7 +103,7 @@ pub(in crate::command) fn marked(setup: &Setup, status: &ClusterStatus, work: &s
 impl<'a> Turns<'a> {
     /// Schedules turns for the nodes that are `open`. `begun` flags the open nodes that show signs of an interrupted
     /// turn other than the mark.
-    pub(in crate::command) fn new(
+    pub(crate) fn new(
         setup: &'a Setup,
         status: &ClusterStatus,
         work: &'static str,
@@ -120,12 +120,7 @@ impl<'a> Turns<'a> {
     }
 
     /// Returns the operation for a node's turn, given the pair's status.
-    pub(in crate::command) fn plan<'o>(
-        &self,
-        at: At,
-        status: &ClusterStatus,
-        prepare: Prepare<'_, 'o>,
-    ) -> Result<Operation<'o>> {
+    pub(crate) fn plan<'o>(&self, at: At, status: &ClusterStatus, prepare: Prepare<'_, 'o>) -> Result<Operation<'o>> {
         let (name, is_resumed) = (self.setup.answers.names()[at], self.interrupted[at]);
         // Refuse, because the turn would end a standby that somebody has set deliberately.
         if !is_resumed && status.view.as_ref().and_then(|view| view.node(name)).is_some_and(|node| node.standby) {
@@ -145,12 +140,12 @@ impl<'a> Turns<'a> {
     }
 
     /// Refuses up front if the work would need a hand-over halfway and the peer can't continue the command.
-    pub(in crate::command) fn require_hand_over(&self) -> Result<(), Failure> {
+    pub(crate) fn require_hand_over(&self) -> Result<(), Failure> {
         self.setup.local().filter(|at| self.nodes.contains(at)).map_or(Ok(()), |at| hand_over::check(self.setup, at))
     }
 
     /// Runs each node's turn as a separate run that starts with a status query. Returns the exit code.
-    pub(in crate::command) fn run(&self, options: &Options<'_>, prepare: Prepare<'_, '_>) -> Result<u8> {
+    pub(crate) fn run(&self, options: &Options<'_>, prepare: Prepare<'_, '_>) -> Result<u8> {
         let setup = self.setup;
         self.require_hand_over()?;
         for (number, at) in self.nodes.iter().copied().enumerate() {
@@ -180,19 +175,19 @@ impl<'a> Turns<'a> {
 }
 
 /// The action that runs a command on both nodes.
-pub(in crate::command) fn on_both(id: &str, command: Command) -> PlannedAction {
+pub(crate) fn on_both(id: &str, command: Command) -> PlannedAction {
     let instances = [Some(Action::Command(command.clone())), Some(Action::Command(command))];
     PlannedAction { id: id.to_owned(), vm: None, instances }
 }
 
 /// Writes a mark of unfinished work into a node's record.
-pub(in crate::command) fn set_mark(title: String, name: &str, text: &str) -> Command {
+pub(crate) fn set_mark(title: String, name: &str, text: &str) -> Command {
     const SET: &str = r#"cd /var/lib/hapair && echo "$2" >.mark && sync .mark && mv -f .mark "$1" && sync ."#;
     script(title, SET, r#"grep -qsxF "$2" "/var/lib/hapair/$1""#, [name, text])
 }
 
 /// Removes a mark that [`set_mark`] has written.
-pub(in crate::command) fn remove_mark(title: String, name: &str) -> Command {
+pub(crate) fn remove_mark(title: String, name: &str) -> Command {
     script(title, r#"rm -f "/var/lib/hapair/$1" && sync /var/lib/hapair"#, r#"[ ! -e "/var/lib/hapair/$1" ]"#, [name])
 }
 

@@ -9,7 +9,7 @@ use std::fs;
 use anyhow::{Context as _, Result};
 
 use super::{Peer, exists, peer_has, remove, say};
-use crate::judge::status::witness::Connection;
+use crate::features::witness::status::Connection;
 use crate::node::process::{Process, run};
 use crate::pair::cluster::CRM_MON;
 use crate::pair::fencing::object::WATCHDOG;

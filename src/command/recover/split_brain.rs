@@ -13,7 +13,7 @@ use crate::run::failure::{Failure, refused};
 const SEE_STATUS: &str = "`hapair status` says what to do";
 
 /// Checks the name of the VM, if one was given.
-pub(super) fn check_vm(answers: &Answers, vm: Option<&str>) -> Result<(), WrongUsage> {
+pub(crate) fn check_vm(answers: &Answers, vm: Option<&str>) -> Result<(), WrongUsage> {
     let Some(vm) = vm else { return Ok(()) };
     if !answers.vms.iter().any(|known| known.name == vm) {
         return Err(WrongUsage(format!("there is no VM {vm} in the answers")));

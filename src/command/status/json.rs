@@ -3,6 +3,8 @@
 use serde_json::{Value, json};
 
 use super::Shown;
+use crate::answers::Answers;
+use crate::features;
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::node::NodeStatus;
 use crate::node::{At, Lost};
@@ -14,7 +16,7 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
     let status = &shown.status;
     let answers = &shown.setup.answers;
     let nodes: Vec<Value> =
-        answers.nodes.iter().zip(&status.nodes).map(|(answer, node)| of_node(&answer.name, node)).collect();
+        answers.nodes.iter().zip(&status.nodes).map(|(answer, node)| of_node(answers, &answer.name, node)).collect();
     json!({
         "cluster": answers.cluster,
         "healthy": shown.code() == crate::exit::DONE,
@@ -37,8 +39,8 @@ pub(super) fn render(shown: &Shown<'_>) -> Value {
     })
 }
 
-fn of_node(name: &str, node: &Result<NodeStatus, Lost>) -> Value {
-    match node {
+fn of_node(answers: &Answers, name: &str, node: &Result<NodeStatus, Lost>) -> Value {
+    let mut fields = match node {
         Err(why) => json!({"name": name, "reachable": false, "why": why.to_string()}),
         Ok(node) => json!({
             "name": name,
@@ -46,14 +48,17 @@ fn of_node(name: &str, node: &Result<NodeStatus, Lost>) -> Value {
             "hypervisor": node.hypervisor,
             "memory": node.memory,
             "pool": node.pool,
-            "ups": node.ups.as_ref().and_then(|ups| ups.reading.as_ref().ok()),
             "load": node.load,
             "mount": node.mount,
             "links": node.links,
             "cluster": match &node.cluster { Ok(_) => "running", Err(why) => why },
             "drbd": node.drbd.device.as_ref().map(of_device),
         }),
+    };
+    for row in features::ALL.iter().filter_map(|feature| feature.node_row(answers, Some(node.as_ref().ok()?))) {
+        fields[row.json.0] = row.json.1;
     }
+    fields
 }
 
 fn of_device(device: &Device) -> Value {

@@ -3,7 +3,9 @@
 use serde::Serialize;
 
 use super::{Drift, Shown, complete_advice, figures, text};
+use crate::answers::Answers;
 use crate::answers::{Layout, Vm};
+use crate::features::{self, Feature};
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::guest::GuestState;
 use crate::judge::status::node::NodeStatus;
@@ -93,8 +95,8 @@ pub struct Overview {
     fencing: Graded,
     /// The witness's state, and what the loss of the witness would mean.
     witness: Option<(Graded, String)>,
-    /// The UPS state of each reachable node.
-    ups: Vec<Graded>,
+    /// The title of each feature that has a state on the nodes, and those states.
+    features: Vec<(&'static str, Vec<Graded>)>,
     fencing_warnings: Vec<String>,
     /// The cluster's fencing history; `None` if the cluster does not respond.
     fencings: Option<Vec<Graded>>,
@@ -195,7 +197,7 @@ impl Overview {
                     witness.loss.clone(),
                 )
             }),
-            ups: ups(status, shown.setup.answers.names()),
+            features: features::ALL.iter().filter_map(|feature| of_feature(*feature, answers, status)).collect(),
             fencing_warnings: status.fencing.warning.iter().chain(&status.fencing.last_level).cloned().collect(),
             fencings: status.view.as_ref().map(|view| {
                 let events = view.fencings.iter();
@@ -207,14 +209,13 @@ impl Overview {
     }
 }
 
-fn ups(status: &ClusterStatus, names: [&str; 2]) -> Vec<Graded> {
-    let all =
-        names.into_iter().zip(&status.nodes).filter_map(|(name, node)| Some((name, node.as_ref().ok()?.ups.as_ref()?)));
-    let graded = all.map(|(name, ups)| {
-        let is_good = ups.reading.as_ref().is_ok_and(|it| !it.on_battery && !it.worn);
-        Grade::good_if(is_good, Grade::Bad).with(format!("{name}: {}", ups.words()))
-    });
-    graded.collect()
+fn of_feature(feature: &dyn Feature, answers: &Answers, status: &ClusterStatus) -> Option<(&'static str, Vec<Graded>)> {
+    let state = |(name, node): (&str, &Result<NodeStatus, _>)| {
+        let row = feature.node_row(answers, Some(node.as_ref().ok()?))?;
+        Some(Grade::good_if(row.is_good, Grade::Bad).with(format!("{name}: {}", row.text?)))
+    };
+    let states: Vec<Graded> = answers.names().into_iter().zip(&status.nodes).filter_map(state).collect();
+    Some((feature.node_row(answers, None)?.title, states)).filter(|(_, states)| !states.is_empty())
 }
 
 fn member<'a>(status: &'a ClusterStatus, name: &str) -> Option<&'a NodeView> {

@@ -5,8 +5,7 @@ use std::fmt::Write as _;
 
 use super::Shown;
 use crate::exit;
-use crate::judge::status::ups::UpsStatus;
-use crate::judge::status::witness::Connection;
+use crate::features;
 use crate::node::At;
 use crate::pair::metrics::{Sample, whole};
 
@@ -18,12 +17,6 @@ const HELP: &[(&str, &str)] = &[
     ("node_online", "Whether the node is a member of the cluster and takes VMs."),
     ("node_memory_free_bytes", "Memory that is available to VMs that start now."),
     ("link_up", "Whether the node reaches its peer over this link of Corosync."),
-    ("witness_up", "Whether the node is connected to the witness."),
-    ("ups_up", "Whether the node can read its UPS."),
-    ("ups_on_battery", "Whether the mains of the node's UPS have failed."),
-    ("ups_battery_worn", "Whether that UPS asks for a new battery."),
-    ("ups_charge_ratio", "How full its battery is."),
-    ("ups_runtime_seconds", "How long its battery would last."),
     ("pool_used_ratio", "How full the data or the metadata of the thin pool is."),
     ("pool_used_bytes", "Data in the thin pool."),
     ("pool_size_bytes", "Room for data in the thin pool."),
@@ -35,19 +28,18 @@ const HELP: &[(&str, &str)] = &[
     ("mirror_healthy", "Whether both copies are connected and up to date."),
     ("vm_running", "Whether the cluster runs the VM on this node."),
     ("vm_failover_ready", "Whether the running VM would start on the other node if its own were lost."),
-    ("backup_timestamp_seconds", "When the latest backup of the VM was taken."),
-    ("backup_boot_timestamp_seconds", "When a backup of the VM has last booted, as a test."),
-    ("backup_copy_timestamp_seconds", "The second repository has every backup from before this time."),
 ];
 
 /// The samples of each gauge.
-struct Gauges<'a> {
+pub(crate) struct Gauges<'a> {
+    /// The name and the description of each metric, in the order of the output.
+    pub(crate) help: Vec<(&'static str, &'static str)>,
     cluster: &'a str,
     samples: BTreeMap<&'static str, String>,
 }
 
 impl Gauges<'_> {
-    fn set(&mut self, name: &'static str, labels: &[(&str, &str)], value: impl std::fmt::Display) {
+    pub(crate) fn set(&mut self, name: &'static str, labels: &[(&str, &str)], value: impl std::fmt::Display) {
         let label = |(key, text): &(&str, &str)| {
             format!("{key}=\"{}\"", text.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n"))
         };
@@ -77,27 +69,14 @@ impl Gauges<'_> {
         }
     }
 
-    fn ups(&mut self, node: (&str, &str), ups: &UpsStatus) {
-        self.flag("ups_up", &[node], ups.reading.is_ok());
-        let Ok(reading) = ups.reading else { return };
-        self.flag("ups_on_battery", &[node], reading.on_battery);
-        self.flag("ups_battery_worn", &[node], reading.worn);
-        if let Some(percent) = reading.charge {
-            self.set("ups_charge_ratio", &[node], format!("{}.{:02}", percent / 100, percent % 100));
-        }
-        if let Some(seconds) = reading.runtime {
-            self.set("ups_runtime_seconds", &[node], seconds);
-        }
-    }
-
-    fn flag(&mut self, name: &'static str, labels: &[(&str, &str)], value: bool) {
+    pub(crate) fn flag(&mut self, name: &'static str, labels: &[(&str, &str)], value: bool) {
         self.set(name, labels, u8::from(value));
     }
 }
 
 pub(super) fn render(shown: &Shown<'_>) -> String {
     let (status, answers) = (&shown.status, &shown.setup.answers);
-    let mut gauges = Gauges { cluster: &answers.cluster, samples: BTreeMap::new() };
+    let mut gauges = Gauges { help: HELP.to_vec(), cluster: &answers.cluster, samples: BTreeMap::new() };
     gauges.flag("healthy", &[], shown.code() == exit::DONE);
     gauges.set("status_timestamp_seconds", &[], jiff::Timestamp::now().as_second());
     // Count duplicates, because two samples must not have the same labels.
@@ -120,16 +99,12 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
                 gauges.flag("vm_running", &[("vm", &vm.name), node], runs);
             }
         }
-        if let Some(connection) = status.witness.as_ref().and_then(|witness| witness.nodes[at]) {
-            gauges.flag("witness_up", &[node], connection == Connection::Connected);
-        }
         let loss = &status.losses[at];
         for vm in &loss.taken_over {
             gauges.flag("vm_failover_ready", &[("vm", vm)], loss.would_start.contains(vm));
         }
         let Ok(reported) = &status.nodes[at] else { continue };
         gauges.sample(node, &reported.sample().unwrap_or_default());
-        reported.ups.iter().for_each(|ups| gauges.ups(node, ups));
         if let Some(memory) = reported.memory {
             gauges.set("node_memory_free_bytes", &[node], memory.free_mib << 20);
         }
@@ -144,18 +119,10 @@ pub(super) fn render(shown: &Shown<'_>) -> String {
     for mirror in &status.mirrors {
         gauges.flag("mirror_healthy", &[("resource", &mirror.resource)], mirror.healthy());
     }
-    for (vm, time) in status.backups.iter().filter_map(|backup| Some((&backup.vm, backup.last?))) {
-        gauges.set("backup_timestamp_seconds", &[("vm", vm)], time.as_second());
-    }
-    for (vm, time) in status.backups.iter().filter_map(|backup| Some((&backup.vm, backup.booted?))) {
-        gauges.set("backup_boot_timestamp_seconds", &[("vm", vm)], time.as_second());
-    }
-    if let Some(time) = status.backup_copy.as_ref().and_then(|copy| copy.complete) {
-        gauges.set("backup_copy_timestamp_seconds", &[], time.as_second());
-    }
+    features::ALL.iter().for_each(|feature| feature.add_metrics(answers, status, &mut gauges));
     let family = |(name, help): &(&str, &str)| {
         let samples = gauges.samples.get(name)?;
         Some(format!("# HELP hapair_{name} {help}\n# TYPE hapair_{name} gauge\n{samples}"))
     };
-    HELP.iter().filter_map(family).collect()
+    gauges.help.iter().filter_map(family).collect()
 }

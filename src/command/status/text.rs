@@ -4,14 +4,13 @@ use std::fmt::Write as _;
 
 use super::{Drift, Shown};
 use crate::answers::Layout;
+use crate::features::witness::status::Connection;
 use crate::judge::status::ClusterStatus;
 use crate::judge::status::guest::GuestState;
 use crate::judge::status::loss::Loss;
 use crate::judge::status::node::NodeStatus;
 use crate::judge::status::trouble::Trouble;
-use crate::judge::status::ups::UpsStatus;
 use crate::judge::status::vm::{Downtime, VmStatus};
-use crate::judge::status::witness::Connection;
 use crate::pair::drbd::{Device, Sync};
 
 /// The maximum number of differences to show; `hapair plan` shows all.
@@ -195,8 +194,11 @@ fn table(shown: &Shown<'_>) -> String {
             )
         }),
     );
-    if !answers.ups.is_empty() {
-        row("UPS", each(&|node| node.ups.iter().map(UpsStatus::words).collect()));
+    for feature in crate::features::ALL {
+        let of = |node: Option<&NodeStatus>| feature.node_row(answers, node).and_then(|it| Some((it.title, it.text?)));
+        if let Some((title, _)) = of(None) {
+            row(title, each(&|node| of(Some(node)).unwrap_or_default().1));
+        }
     }
     row("load", each(&|node| node.load.clone()));
     text

@@ -11,7 +11,7 @@ use crate::answers::{HypervisorKind, Layout, Vm, written};
 use crate::command::alone;
 use crate::command::operation::{Edit, Operation, Options, Runner};
 use crate::exit::{self, WrongUsage};
-use crate::pair::backup::manifest::Description;
+use crate::features::backup::manifest::Description;
 use crate::pair::facts::vm_identity::VmIdentity;
 use crate::pair::refusal::Refusal;
 use crate::run::failure::refused;

@@ -4,20 +4,20 @@ use anyhow::Result;
 
 use crate::answers::{Answers, Layout, edit};
 use crate::command::answers_file::{with_disk, with_vm};
-use crate::pair::backup::manifest::{Description, Manifest};
+use crate::features::backup::manifest::{Description, Manifest};
 use crate::plan::variables::UEFI_VOLUME;
 
 /// The identity of the new VM.
-pub(in crate::command) struct Naming<'a> {
-    pub(in crate::command) name: &'a str,
+pub(crate) struct Naming<'a> {
+    pub(crate) name: &'a str,
     /// The bridge for all of the VM's network interfaces, or `none`.
-    pub(in crate::command) bridge: Option<&'a str>,
+    pub(crate) bridge: Option<&'a str>,
     /// Whether the VM replaces the saved machine, rather than being a second machine next to it.
-    pub(in crate::command) is_same_computer: bool,
+    pub(crate) is_same_computer: bool,
 }
 
 /// Returns the answers text with the VM added, and the name and content of the VM's accompanying file, if it has one.
-pub(in crate::command) fn add(
+pub(crate) fn add(
     answers: &Answers,
     text: &str,
     description: &Description,
@@ -72,7 +72,7 @@ pub(in crate::command) fn add(
 }
 
 /// The size that each disk of a backup gets in the answers.
-pub(in crate::command) fn disks_mib(answers: &Answers, manifest: &Manifest) -> Vec<u64> {
+pub(crate) fn disks_mib(answers: &Answers, manifest: &Manifest) -> Vec<u64> {
     // A mirror is slightly larger than the size in the answers. Subtracting 1 MiB gives a mirror of exactly the old
     // size.
     let mirrored = manifest.description.mirrored && answers.storage.layout == Layout::DrbdPerVm;
@@ -93,7 +93,7 @@ mod tests {
 
     use super::*;
     use crate::answers::{Secret, Vm, load, written};
-    use crate::pair::backup::manifest::Volume;
+    use crate::features::backup::manifest::Volume;
     use crate::plan::variables::volume_mib;
 
     const PAIR: &str = "cluster: office\nnodes:\n  - { name: a, ssh: root@a, address: 10.0.0.1 }\n  - { name: b, ssh: root@b, address: 10.0.0.2 }\n\

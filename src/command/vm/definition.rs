@@ -82,7 +82,7 @@ pub(super) fn plan<'a>(runner: &Runner<'a>, vm: &str, subject: Subject) -> Resul
 }
 
 /// Returns the part of an install's plan that creates a VM's disks and files, without adding the VM to the cluster.
-pub(in crate::command) fn disks_and_files(whole: &Plan, vm: &str) -> Result<Plan> {
+pub(crate) fn disks_and_files(whole: &Plan, vm: &str) -> Result<Plan> {
     let mut plan = whole.of_vm(vm);
     plan.steps.truncate(plan.steps.iter().position(|step| step.step.id == "vms").context("there is no step vms")? + 1);
     if let Some(last) = plan.steps.last_mut() {
@@ -93,7 +93,7 @@ pub(in crate::command) fn disks_and_files(whole: &Plan, vm: &str) -> Result<Plan
 }
 
 /// Refuses unless Pacemaker responds on at least one node.
-pub(super) fn require_cluster(pair: &Pair) -> Result<()> {
+pub(crate) fn require_cluster(pair: &Pair) -> Result<()> {
     let read = Cmd::read(CRM_MON);
     let outputs = pair.read_one([&read, &read]).map_err(unanswered(pair))?;
     match outputs.each_ref().map(cluster_view) {
@@ -103,8 +103,9 @@ pub(super) fn require_cluster(pair: &Pair) -> Result<()> {
 }
 
 /// The steps that depend on the list of VMs.
-pub(in crate::command) fn steps_for_all_vms(plan: &Plan) -> Vec<PlannedStep> {
-    let ids = ["shutdown-limits", "order", "health", "ups"].into_iter();
+pub(crate) fn steps_for_all_vms(plan: &Plan) -> Vec<PlannedStep> {
+    let ids = ["shutdown-limits", "order", "health"].into_iter();
+    let ids = ids.chain(crate::features::sections().filter(|section| section.follows_vms).map(|section| section.step));
     let mut steps: Vec<_> =
         ids.filter_map(|id| plan.step(id)).filter(|step| !step.actions.is_empty()).cloned().collect();
     for it in &mut steps {

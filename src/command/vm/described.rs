@@ -162,7 +162,7 @@ fn key_of_card(text: &str, vm: usize, key: &str, value: &str) -> Result<String> 
 }
 
 /// Refuses to overwrite a file next to the answers file if its content differs.
-pub(in crate::command) fn refuse_other_file(setup: &Setup, vm: &str, beside: Option<&Beside>) -> Result<()> {
+pub(crate) fn refuse_other_file(setup: &Setup, vm: &str, beside: Option<&Beside>) -> Result<()> {
     let Some((file, (name, text))) = setup.file().zip(beside) else { return Ok(()) };
     let place = file.with_file_name(name);
     let differs = |there: Vec<u8>| !encoding::decode(&there).is_ok_and(|there| there.trim_end() == text.trim_end());

@@ -16,25 +16,25 @@ use crate::run::session::Session;
 use crate::run::setup::Setup;
 
 /// Whether either node has a disk or a snapshot under this name.
-pub(in crate::command) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
+pub(crate) fn has_disk(setup: &Setup, pair: &Pair, vm: &str) -> Result<bool> {
     let read = disk_is_there(&setup.answers, vm);
     Ok(pair.read_one([&read, &read]).map_err(unanswered(pair))?.iter().any(Output::ok))
 }
 
 /// Whether the disks of this name belong to an import that has not been cut over.
-pub(super) fn is_importing(session: &Session<'_>, vm: &str) -> bool {
+pub(crate) fn is_importing(session: &Session<'_>, vm: &str) -> bool {
     session.survey.records.iter().flat_map(|record| &record.importing).any(|name| name == vm)
 }
 
 /// Refuses a name that is used by an unfinished import, so that no other VM gets the import's disks.
-pub(in crate::command) fn refuse_importing(session: &Session<'_>, vm: &str) -> Result<()> {
+pub(crate) fn refuse_importing(session: &Session<'_>, vm: &str) -> Result<()> {
     let next = "choose another name, or end that: hapair vm import, with --cut-over or --discard";
     ensure!(!is_importing(session, vm), refused(None, format!("{vm} is being imported"), next));
     Ok(())
 }
 
 /// The refusal of a new VM whose name still has a removed VM's disk, with the user's options.
-pub(in crate::command) fn refusal(vm: &str) -> Failure {
+pub(crate) fn refusal(vm: &str) -> Failure {
     let what = format!("the disk of a removed VM {vm} is still on the pair, and a new VM of that name can't have it");
     let next = format!(
         "to get the removed VM back, name no source for its disk: hapair vm add {vm}; for a new VM, choose another name, or first \
@@ -75,7 +75,7 @@ pub(super) fn admit(session: &mut Session<'_>, vm: &Vm, names_source: bool) -> R
 /// Calls [`admit`] for each VM in the answers that is in neither the cluster nor the pair's stored configuration.
 /// Without a stored configuration, as after an `undo`, the existing disks are assumed to belong to the VMs in the
 /// answers.
-pub(in crate::command) fn admit_new_entries(session: &mut Session<'_>) -> Result<Vec<String>> {
+pub(crate) fn admit_new_entries(session: &mut Session<'_>) -> Result<Vec<String>> {
     let (setup, mut notes) = (session.setup, Vec::new());
     let Some(head) = setup.config.as_ref().and_then(crate::run::config::Config::head) else { return Ok(notes) };
     let stored = head.document().settings();

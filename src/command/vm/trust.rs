@@ -20,7 +20,7 @@ const DIGITS: usize = 24;
 /// Does nothing if the pair already has that definition.
 ///
 /// The confirmation word starts with the VM's name, so it also gives any consent that the operation needs anyway.
-pub(in crate::command) fn ask_about_host<'a>(before: &Answers, vm: &'a Vm, operation: &mut Operation<'a>) {
+pub(crate) fn ask_about_host<'a>(before: &Answers, vm: &'a Vm, operation: &mut Operation<'a>) {
     let text = |vm: &Vm| vm.definition().map(|own| own.text.clone());
     let found = reach::of_host(language(before), vm);
     if found.is_empty() || before.vms.iter().any(|known| text(known) == text(vm)) {

@@ -75,7 +75,7 @@ fn leads_to(seen: CheckContext<'_>, cause: &Trouble, effect: &Trouble) -> bool {
             effect.resource.as_ref().is_some_and(|id| fencing(id) && is_its_device(id))
         }
         (Kind::PoolFull, Kind::HypervisorDown) => same_node,
-        (Kind::UpsWaiting, effect) => {
+        (kind, effect) if kind.has(Property::LeftCluster) => {
             effect.has(Property::PeerAway) || same_node && effect.has(Property::NodeAway) || effect == Kind::ClusterDown
         }
         _ => false,

@@ -3,8 +3,9 @@
 use serde::Serialize;
 
 use super::trouble::{Kind, Trouble};
-use super::{CheckContext, placement, witness};
+use super::{CheckContext, placement};
 use crate::answers::{FencingMethod, HypervisorKind, Layout};
+use crate::features::witness::status as witness;
 use crate::node::At;
 use crate::pair::drbd::DiskState;
 

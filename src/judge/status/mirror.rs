@@ -1,8 +1,9 @@
 //! Problems with DRBD mirrors, and their remedies.
 
 use super::trouble::{Kind, Trouble};
-use super::{CheckContext, copies, member, split_brain};
+use super::{CheckContext, member, split_brain};
 use crate::answers::Start;
+use crate::features::copies::status as copies;
 use crate::node::At;
 use crate::pair::drbd::mirror::{Mirror, Replica, Volume};
 use crate::pair::drbd::{Connection, Device, DiskState};

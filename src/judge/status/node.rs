@@ -9,9 +9,8 @@ use super::hardware::Hardware;
 use super::memory::{self, Memory};
 use super::pending::{self, Domain};
 use super::replicas::{self, Replicas};
-use super::ups::UpsStatus;
-use super::witness::Connection;
 use crate::answers::{Answers, HypervisorKind, Layout};
+use crate::features::witness::status::Connection;
 use crate::node::named::{Outputs, Reads};
 use crate::node::{At, Cmd, Lost, Pair};
 use crate::pair::cluster::scheduler::Forecast;
@@ -60,8 +59,8 @@ pub struct NodeStatus {
     pub links: Vec<Link>,
     /// `None` if the answers have no witness.
     pub witness: Option<Connection>,
-    /// `None` if the answers have no UPS, or the UPS was not queried.
-    pub ups: Option<UpsStatus>,
+    /// What the node has answered to each query, for the features that evaluate their own queries.
+    pub outputs: Outputs,
     /// `xen`, `kvm`, `qemu` (emulation) or `none`.
     pub hypervisor: String,
     /// Load averages.
@@ -112,7 +111,7 @@ impl NodeStatus {
         all.extend(guest::read(answers.hypervisor.kind).map(|read| ("guests", read)));
         all.extend((answers.hypervisor.kind == HypervisorKind::Kvm).then(|| ("domains", pending::read())));
         all.push(("hardware", Hardware::read()));
-        all.extend(UpsStatus::reads(answers, at));
+        all.extend(crate::features::ALL.iter().flat_map(|feature| feature.status_reads(answers, at)));
         // Read the notes after the guests, because a backup writes its note before it pauses a guest.
         all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
         let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
@@ -192,7 +191,7 @@ impl NodeStatus {
             cluster: health::cluster_view(&outputs["cluster"]).map(|view| with_real_standby(view, &cib)),
             links: corosync::links(&outputs["links"].text()),
             witness: outputs.get("witness").map(Connection::parse),
-            ups: UpsStatus::parse(outputs, &cib),
+            outputs: outputs.clone(),
             hypervisor: outputs["hypervisor"].line(),
             load: outputs["load"].line().split_whitespace().take(3).collect::<Vec<_>>().join(" "),
             memory: memory::parse(&outputs["memory"].text()),

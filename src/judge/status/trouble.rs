@@ -60,27 +60,27 @@ impl Trouble {
         Cause { kind: self.kind, node: self.node.clone(), resource: self.resource.clone() }
     }
 
-    pub(super) fn new(kind: Kind, node: Option<&str>, what: impl Into<String>) -> Self {
+    pub(crate) fn new(kind: Kind, node: Option<&str>, what: impl Into<String>) -> Self {
         Self { kind, node: node.map(str::to_owned), resource: None, what: what.into(), mend: Vec::new(), because: None }
     }
 
-    pub(super) fn mend(mut self, on: &str, command: impl Into<String>, risk: &str) -> Self {
+    pub(crate) fn mend(mut self, on: &str, command: impl Into<String>, risk: &str) -> Self {
         self.mend.push(Mend { on: on.to_owned(), command: command.into(), risk: risk.to_owned(), confirm: None });
         self
     }
 
     /// Sets the affected resource.
-    pub(super) fn about(self, resource: &str) -> Self {
+    pub(crate) fn about(self, resource: &str) -> Self {
         Self { resource: Some(resource.to_owned()), ..self }
     }
 
     /// Adds one of hapair's own commands.
-    pub(super) fn hapair(self, command: &str, risk: &str) -> Self {
+    pub(crate) fn hapair(self, command: &str, risk: &str) -> Self {
         self.mend("here", format!("hapair {command} {PAIR_OPTIONS}"), risk)
     }
 
     /// Records the name that the most recently added command asks for as confirmation.
-    pub(super) fn confirmed_by(mut self, name: &str) -> Self {
+    pub(crate) fn confirmed_by(mut self, name: &str) -> Self {
         if let Some(mend) = self.mend.last_mut() {
             mend.confirm = Some(name.to_owned());
         }
@@ -88,12 +88,12 @@ impl Trouble {
     }
 
     /// Adds a command without a risk.
-    pub(super) fn safe(self, on: &str, command: impl Into<String>) -> Self {
+    pub(crate) fn safe(self, on: &str, command: impl Into<String>) -> Self {
         self.mend(on, command, "none")
     }
 
     /// Adds a read-only diagnostic command.
-    pub(super) fn look(self, on: &str, command: impl Into<String>) -> Self {
+    pub(crate) fn look(self, on: &str, command: impl Into<String>) -> Self {
         self.mend(on, command, "none: read-only")
     }
 }

@@ -10,7 +10,7 @@ use crate::run::audit::{self, Entry};
 /// The maximum number of journal entries read from a node; the latest entries are read.
 const MOST_LINES: &str = "20000";
 const WANTED: &str = "Result of (probe|start|stop|migrate_to|migrate_from) operation|Result of monitor operation .*: (?!ok|OK|Cancelled)|\
-    Node .* state is now (lost|member)|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'|^the UPS is: |^on the page: ";
+    Node .* state is now (lost|member)|Peer .* was (not )?terminated|cutting its power$|^process .*: hapair |^Journal stopped|^event 'reboot'|^on the page: ";
 /// A boot ended in a clean shutdown if its journal ends within this many microseconds after `Journal stopped`.
 const LAST_WORDS: i64 = 10_000_000;
 
@@ -39,8 +39,12 @@ pub(super) enum Sign {
     Hung(String),
     /// This VM has reset itself, which the cluster does not notice.
     Rebooted(String),
-    /// A description of the new state of the node's UPS.
-    Ups(String),
+    /// The new state of something that a feature watches.
+    State {
+        event: &'static str,
+        subject: &'static str,
+        state: String,
+    },
     /// A line of the audit log.
     Audit(Entry),
     /// A command of hapair 0.3.0 or earlier, which had no audit log, has locked the node.
@@ -84,10 +88,12 @@ pub fn read_since(time: Timestamp) -> Cmd {
 }
 
 fn read_lines(range: [&str; 2]) -> Cmd {
-    let sources = ["pacemaker-controld", "hapair", "systemd-journald"].into_iter().flat_map(|name| ["-t", name]);
+    let wanted =
+        WANTED.to_owned() + &logged_states().map(|(_, subject)| format!("|^{subject} is: ")).collect::<String>();
+    let sources = ["pacemaker-controld", "hapair", "systemd-journald"].map(|name| ["-t", name]).concat();
     // Any user can log under any tag, but only journald sets `_UID`.
     let script = r#"exec journalctl "$@" _UID=0 "_UID=$(id -u hacluster 2>/dev/null)""#;
-    let options = ["-q", "-o", "json", "--output-fields=MESSAGE", "--grep", WANTED];
+    let options = ["-q", "-o", "json", "--output-fields=MESSAGE", "--grep", &wanted];
     Cmd::read_sh(script, options.into_iter().chain(range).chain(sources))
 }
 
@@ -128,6 +134,10 @@ pub(super) fn signs(outputs: &Outputs) -> Vec<(i64, Sign)> {
     all
 }
 
+fn logged_states() -> impl Iterator<Item = (&'static str, &'static str)> {
+    crate::features::ALL.into_iter().filter_map(crate::features::Feature::logged_state)
+}
+
 fn sign(message: &str) -> Option<Sign> {
     // Match web entries first, because they may quote untrusted input.
     if let Some(text) = message.strip_prefix("on the page: ") {
@@ -137,6 +147,9 @@ fn sign(message: &str) -> Option<Sign> {
     // Pacemaker prefixes its messages with the log level.
     let message = message.split_once(": ").filter(|(level, _)| !level.contains(' ')).map_or(message, |(_, rest)| rest);
     let (head, tail) = message.split_once(": ").unwrap_or((message, ""));
+    if let Some((event, subject)) = logged_states().find(|(_, subject)| head.strip_suffix(" is") == Some(subject)) {
+        return Some(Sign::State { event, subject, state: tail.to_owned() });
+    }
     let failure = (!tail.eq_ignore_ascii_case("ok")).then(|| tail.to_owned());
     Some(match head.split(' ').collect::<Vec<_>>()[..] {
         ["Result", "of", operation, "operation", "for", resource, ..] => {
@@ -151,7 +164,6 @@ fn sign(message: &str) -> Option<Sign> {
         ["event", "'reboot'", "for", "domain", vm] if !vm.starts_with("'_") => {
             Sign::Rebooted(vm.trim_matches('\'').to_owned())
         }
-        ["the", "UPS", "is"] => Sign::Ups(tail.to_owned()),
         ["process", _, "on", host, ..] => Sign::Run {
             host: host.trim_end_matches(',').to_owned(),
             command: tail.to_owned(),

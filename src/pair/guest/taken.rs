@@ -5,6 +5,7 @@
 //! `ledger` ensures this for translated formats, and `domain::difference` for a libvirt domain. An xl file is preserved
 //! in full, and its overridden keys are reported.
 
+pub mod candidate;
 mod domain;
 mod hardware;
 mod ledger;

@@ -64,7 +64,7 @@ pub(super) fn in_words(both: &[String; 2]) -> String {
 }
 
 /// `true` or `false`; an empty text is `false`.
-pub(super) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
+pub(crate) fn flag<'de, D: Deserializer<'de>>(from: D) -> Result<bool, D::Error> {
     Ok(wish(from)?.unwrap_or(false))
 }
 
@@ -84,7 +84,7 @@ pub(super) fn wish<'de, D: Deserializer<'de>>(from: D) -> Result<Option<bool>, D
 }
 
 /// Words: a list, or a text in which they are separated by white space.
-pub(super) fn words<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+pub(crate) fn words<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
     match Given::deserialize(from)? {
         Given::List(list) => Ok(list),
         Given::Text(text) if is_open(&text) => Ok(Vec::new()),

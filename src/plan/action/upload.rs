@@ -55,7 +55,7 @@ fn numbers(output: &Output, key: &str) -> Vec<u64> {
 
 /// The progress of a copy that has transferred `copied` of `all` bytes in `seconds`.
 #[allow(clippy::cast_precision_loss)]
-pub(super) fn progress(copied: u64, all: u64, seconds: u64) -> Progress {
+pub(crate) fn progress(copied: u64, all: u64, seconds: u64) -> Progress {
     let rate = copied.checked_div(seconds).filter(|rate| *rate > 0);
     Progress {
         percent: (all > 0).then(|| copied as f64 * 100.0 / all as f64),

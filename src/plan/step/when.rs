@@ -34,7 +34,7 @@ pub type When = BTreeMap<String, AnyOf>;
 pub type Choices = BTreeMap<String, String>;
 
 /// Every key that `when` knows, with all its possible values.
-pub const WHEN_KEYS: &[(&str, &[&str])] = &[
+const WHEN_KEYS: &[(&str, &[&str])] = &[
     // The values are the names of the files in steps/platform.
     ("platform", &[]),
     ("messaging", &["corosync", "heartbeat"]),
@@ -69,15 +69,8 @@ pub const WHEN_KEYS: &[(&str, &[&str])] = &[
     ("same_uuid", &["true", "false"]),
     ("nftables", &["true", "false"]),
     ("networks", &["none", "set"]),
-    ("alerts", &["none", "set", "removed"]),
     ("checks", &["none", "set", "removed"]),
-    ("backup", &["none", "set", "removed"]),
-    ("ups", &["none", "set", "removed"]),
-    ("ups_driver", &["none", "set"]),
-    ("ups_serial", &["none", "set"]),
     ("web", &["none", "set", "removed"]),
-    ("backup_files", &["none", "set"]),
-    ("witness", &["none", "set", "removed"]),
     ("watchdog", &["none", "set", "removed"]),
     ("timing", &["fast", "patient"]),
     ("mirror", &["none", "set"]),
@@ -94,9 +87,14 @@ pub fn holds(when: &When, choices: &Choices) -> bool {
 /// # Errors
 /// For an unknown key, or a value that the key never has.
 pub(super) fn check(when: &When) -> Result<()> {
+    let mut keys = WHEN_KEYS.to_vec();
+    for section in crate::features::sections() {
+        keys.push((section.key, &["none", "set", "removed"]));
+        keys.extend(section.conditions.iter().map(|(key, _)| (*key, &["none", "set"][..])));
+    }
     for (key, any) in when {
-        let Some((_, values)) = WHEN_KEYS.iter().find(|(known, _)| known == key) else {
-            let known: Vec<&str> = WHEN_KEYS.iter().map(|(known, _)| *known).collect();
+        let Some((_, values)) = keys.iter().find(|(known, _)| known == key) else {
+            let known: Vec<&str> = keys.iter().map(|(known, _)| *known).collect();
             bail!("when: there is no key {key}; known keys: {}", known.join(", "));
         };
         for value in &any.0 {

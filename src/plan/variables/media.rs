@@ -8,7 +8,7 @@ use crate::pair::guest::live::CD_DRIVE;
 
 /// The folder for VM media on both nodes. It is not below /var/lib/hapair, which QEMU's user can't enter, nor below
 /// /etc, which libvirt's AppArmor profiles exclude.
-pub(super) const FOLDER: &str = "/var/lib/hapair-media";
+pub(crate) const FOLDER: &str = "/var/lib/hapair-media";
 
 /// Groups that already exist in cloud images, so useradd can't create a primary group for a user of the same name.
 const SYSTEM_GROUPS: [&str; 16] = [

@@ -23,7 +23,7 @@ done
 for file in /var/lib/hapair/missed/*.sh; do [ ! -e "$file" ] || { echo missed && break; }; done
 if [ -e /var/lib/hapair/record ] && [ -e /etc/corosync/corosync.conf ]; then
 	release=
-	[ ! -r /var/lib/hapair/release ] || read -r release </var/lib/hapair/release
+	[ ! -r /var/lib/hapair/installed-by ] || read -r release </var/lib/hapair/installed-by
 	printf 'release %s\n' "${release:-unknown}"
 fi
 [ ! -e /etc/hapair-lab ] || echo lab

@@ -7,12 +7,12 @@ use anyhow::Result;
 
 use super::Setup;
 use crate::answers::{NodeAnswers, Reach};
+use crate::features::witness::transport::WithWitness;
 use crate::node::absent::Absent;
 use crate::node::fallback::Fallback;
 use crate::node::local::Local;
 use crate::node::ssh::Ssh;
 use crate::node::target::Target;
-use crate::node::witness::WithWitness;
 use crate::node::{At, Cmd, Connect, Lost, Node, Pair, ReadOnly, Transport, host_key};
 use crate::run::config::Source;
 use crate::run::failure::unreachable;

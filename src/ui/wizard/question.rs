@@ -10,7 +10,7 @@ pub type Values = Vec<(String, String)>;
 pub type Check = Arc<dyn Fn(&str) -> Result<Values, String> + Send + Sync>;
 
 /// A check that uses the text exactly as typed as the value of `path`; the loader of answers files validates the value.
-pub(super) fn as_typed(path: &str) -> Check {
+pub(crate) fn as_typed(path: &str) -> Check {
     let path = path.to_owned();
     Arc::new(move |typed: &str| Ok(vec![(path.clone(), typed.to_owned())]))
 }

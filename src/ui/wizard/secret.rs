@@ -8,20 +8,20 @@ use crate::answers::load::value;
 
 /// The draft note that records where secrets are stored: `file`, `env` or `clear`. Without the note, each secret gets a
 /// file.
-pub(super) const KEEP: &str = "@keep";
+pub(crate) const KEEP: &str = "@keep";
 
 /// A secret in the answers.
-pub(super) struct Secret {
-    pub(super) key: String,
+pub(crate) struct Secret {
+    pub(crate) key: String,
     /// Suffix of the secret's file, which is named `PAIR.FILE`.
-    pub(super) file: String,
+    pub(crate) file: String,
     /// The environment variable that is proposed.
-    pub(super) variable: String,
+    pub(crate) variable: String,
 }
 
 impl Secret {
     /// Builds the question. `check` validates the secret's value, even if the value comes from the environment.
-    pub(super) fn question(
+    pub(crate) fn question(
         self,
         known: &Known<'_>,
         part: &'static str,

@@ -1,6 +1,6 @@
+use hapair::features::import::protocol::Candidate;
 use hapair::pair::guest::Language;
 use hapair::pair::guest::taken::{self, proxmox};
-use hapair::pair::import::Candidate;
 
 use super::{WINDOWS, assert_has, assert_lacks, on_pair};
 

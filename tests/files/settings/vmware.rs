@@ -1,5 +1,5 @@
+use hapair::features::import::protocol::Candidate;
 use hapair::pair::guest::taken::{ovf, vmx};
-use hapair::pair::import::Candidate;
 
 use super::{WINDOWS, assert_has, assert_lacks, on_pair};
 

@@ -1,6 +1,6 @@
 //! The memory limits and privileges of a backup's programs.
 
-use hapair::pair::backup::Which::First;
+use hapair::features::backup::protocol::Which::First;
 use serde_json::json;
 
 use super::node::Node;

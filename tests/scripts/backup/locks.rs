@@ -4,7 +4,7 @@ use std::fs;
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use hapair::pair::backup::Which::First;
+use hapair::features::backup::protocol::Which::First;
 
 use super::node::{DISK, MIB, Node, OTHER, OWN, PASSWORD, restic, wait_until};
 

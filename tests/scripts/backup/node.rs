@@ -5,9 +5,9 @@ use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use hapair::pair::backup::Which;
-use hapair::pair::backup::catalog::{Saved, Snapshot};
-use hapair::pair::backup::manifest::Manifest;
+use hapair::features::backup::catalog::{Saved, Snapshot};
+use hapair::features::backup::manifest::Manifest;
+use hapair::features::backup::protocol::Which;
 use serde_json::{Value, json};
 
 use crate::executable;

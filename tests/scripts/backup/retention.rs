@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use hapair::pair::backup::Which::First;
-use hapair::pair::backup::catalog::Saved;
+use hapair::features::backup::catalog::Saved;
+use hapair::features::backup::protocol::Which::First;
 
 use super::node::{Node, OTHER, OWN};
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
-use hapair::pair::backup::Which::{Copy, First};
+use hapair::features::backup::protocol::Which::{Copy, First};
 
 use super::node::{DESCRIPTION, DISK, MIB, Node, PASSWORD, restic};
 

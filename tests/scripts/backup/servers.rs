@@ -2,8 +2,8 @@
 
 use std::net::{TcpListener, TcpStream};
 
-use hapair::pair::backup::Which::{Copy, First};
-use hapair::pair::backup::catalog::Saved;
+use hapair::features::backup::catalog::Saved;
+use hapair::features::backup::protocol::Which::{Copy, First};
 use serde_json::json;
 
 use super::node::{MIB, Node, OWN, PASSWORD, restic, wait_until};

@@ -35,6 +35,8 @@ pub enum Property {
     Unfinished,
     /// Would keep the cluster from stopping the VMs cleanly for `hapair shutdown`.
     BlocksShutdown,
+    /// The node has left the cluster on purpose, which explains every problem of an absent node.
+    LeftCluster,
 }
 
 macro_rules! kinds {
@@ -142,7 +144,7 @@ kinds! {
     UpsNoLogin "ups-no-login" [Install, Transient, AllowsUpdate];
     UpsOnBattery "ups-on-battery" [];
     UpsUnwatched "ups-unwatched" [NodeAway, Install, Rejoin];
-    UpsWaiting "ups-waiting" [];
+    UpsWaiting "ups-waiting" [LeftCluster];
     UpsWorn "ups-worn" [SurvivesReboot, AllowsUpdate];
     VmCrashed "vm-crashed" [];
     VmForcedStop "vm-forced-stop" [];

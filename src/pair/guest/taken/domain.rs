@@ -8,10 +8,10 @@ pub(super) use adapt::adapt;
 
 use roxmltree::Node;
 
+use super::candidate::Disk;
 use super::{Described, Place};
 use crate::pair::guest::domain::{attribute, child, content, devices, has_uefi, memory};
 use crate::pair::guest::xml;
-use crate::pair::import::Disk;
 
 fn is_disk(node: Node<'_, '_>) -> bool {
     node.has_tag_name("disk") && matches!(node.attribute("device"), None | Some("disk"))

@@ -5,9 +5,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::NEW_GENERATION;
+use super::candidate::{Candidate, Disk};
 use super::hardware::{Card, Drive, Hardware, stays_unplugged};
 use super::ledger::{Ledger, printable};
-use crate::pair::import::{Candidate, Disk};
 
 /// The PCI slot of `net0`; `net1` to `net5` use the following slots.
 const FIRST_CARD: usize = 18;

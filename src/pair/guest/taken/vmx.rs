@@ -6,10 +6,10 @@ use std::path::Path;
 
 use encoding_rs::Encoding;
 
+use super::candidate::{Candidate, Disk};
 use super::hardware::{Card, Drive, Hardware, stays_unplugged};
 use super::ledger::{Ledger, flag, printable};
 use super::{Described, NEW_GENERATION, plugged_in};
-use crate::pair::import::{Candidate, Disk};
 
 /// Disk buses, in the order in which VMware's firmware tries them.
 const BUSES: [&str; 4] = ["ide", "scsi", "sata", "nvme"];

@@ -1,0 +1,203 @@
+//! The optional features of a pair, one folder each, and the hooks through which the core calls them.
+//!
+//! A feature may use the whole core. The core reaches the features through [`ALL`]; `tests/files/imports.rs` lists the exceptions.
+
+pub mod alerts;
+pub mod backup;
+pub mod copies;
+pub mod import;
+pub mod ups;
+pub mod users;
+pub mod witness;
+
+use anyhow::Result;
+use clap::Subcommand;
+use serde_json::Value;
+
+use crate::answers::Answers;
+use crate::answers::fields::Field;
+use crate::command::invocation::{OperationArgs, needed};
+use crate::command::load::load_live;
+use crate::command::status::prometheus::Gauges;
+use crate::exit;
+use crate::judge::preflight::Finding;
+use crate::judge::status::node::NodeStatus;
+use crate::judge::status::trouble::Trouble;
+use crate::judge::status::{CheckContext, ClusterStatus};
+use crate::node::named::Reads;
+use crate::node::{At, Pair};
+use crate::run::setup::{GlobalOptions, Setup};
+use crate::ui::wizard::Known;
+use crate::ui::wizard::question::Question;
+
+/// Every feature that has a hook, in the order of their sections in the answers file.
+pub(crate) const ALL: [&dyn Feature; 5] = [&witness::Hooks, &alerts::Hooks, &backup::Hooks, &ups::Hooks, &users::Hooks];
+
+/// The sections of the answers file that belong to features.
+pub(crate) fn sections() -> impl Iterator<Item = &'static Section> {
+    ALL.into_iter().filter_map(Feature::section)
+}
+
+/// A feature's section of the answers file, and how the install treats the section.
+pub(crate) struct Section {
+    /// The section's key in the answers file, in a step's `when:`, and among the template variables.
+    pub(crate) key: &'static str,
+    pub(crate) fields: &'static [Field],
+    pub(crate) is_set: fn(&Answers) -> bool,
+    pub(crate) variables: fn(&Answers, At) -> Value,
+    /// More keys for a step's `when:`. Each is `set` or `none`.
+    pub(crate) conditions: &'static [Condition],
+    /// The id of the step that installs and removes the feature.
+    pub(crate) step: &'static str,
+    /// A file that a node has while the feature is installed. If the answers lack the section, the file makes the step remove the feature.
+    pub(crate) marker: &'static str,
+    /// The step runs again whenever a VM is added, changed or removed.
+    pub(crate) follows_vms: bool,
+    /// The section can be changed while a node is down.
+    pub(crate) changes_alone: bool,
+    /// The section is refused until the second node has joined.
+    pub(crate) needs_peer: bool,
+}
+
+pub(crate) type Condition = (&'static str, fn(&Answers) -> bool);
+
+/// A feature's state on one node: a row of `status`, a field of its JSON, and a line of the web page.
+pub(crate) struct NodeRow {
+    pub(crate) title: &'static str,
+    /// `None` if the answers don't have the feature. The JSON has the field even then.
+    pub(crate) text: Option<String>,
+    pub(crate) is_good: bool,
+    pub(crate) json: (&'static str, Value),
+}
+
+/// What the core asks of a feature. Every hook does nothing by default.
+pub(crate) trait Feature {
+    fn section(&self) -> Option<&'static Section> {
+        None
+    }
+
+    /// The wizard's next question about the feature.
+    fn question(&self, _known: &Known<'_>) -> Option<Question> {
+        None
+    }
+
+    /// The warnings of `hapair check`.
+    fn warnings(&self, _answers: &Answers, _pair: &Pair) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    /// Runs under the nodes' locks, before the pair stores the answers of `next`. Returns notes for the user.
+    fn before_commit(&self, _next: &Setup, _pair: &Pair) -> Result<Vec<String>> {
+        Ok(Vec::new())
+    }
+
+    /// The queries that `status` adds to its round trip to a node. Their results are in [`NodeStatus::outputs`].
+    fn status_reads(&self, _answers: &Answers, _at: At) -> Reads {
+        Vec::new()
+    }
+
+    /// Adds the feature's problems to those that `status` has found.
+    fn add_troubles(&self, _seen: CheckContext<'_>, _found: &mut Vec<Trouble>) {}
+
+    /// `node` is `None` for a node that can't be reached.
+    fn node_row(&self, _answers: &Answers, _node: Option<&NodeStatus>) -> Option<NodeRow> {
+        None
+    }
+
+    /// Adds the feature's metrics to `status --format prometheus`.
+    fn add_metrics(&self, _answers: &Answers, _status: &ClusterStatus, _gauges: &mut Gauges<'_>) {}
+
+    /// For `hapair events`: the name of an event, and the subject of the journal lines `SUBJECT is: STATE` that report the event.
+    fn logged_state(&self) -> Option<(&'static str, &'static str)> {
+        None
+    }
+}
+
+/// The subcommands of the features.
+#[derive(Debug, Subcommand)]
+#[allow(clippy::large_enum_variant, reason = "there is only one")]
+pub enum Command {
+    /// Manage who may use the nodes' web page and API
+    ///
+    /// The page is set up by `install`, from the section `web` of the answers file. A change needs only one node to be
+    /// up.
+    User {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// What to do
+        #[command(subcommand)]
+        command: users::command::UserCommand,
+    },
+    /// Back up, restore and verify VMs
+    ///
+    /// The repository and the schedule are set up by `install`, from the section `backup` of the answers file.
+    Backup {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// Skip this preflight check; can be repeated
+        #[arg(long, value_name = "NAME", global = true)]
+        ignore: Vec<String>,
+        /// What to do
+        #[command(subcommand)]
+        order: backup::cli::BackupCommand,
+    },
+    /// Add or remove a witness: a third machine with a tie-breaking vote
+    Witness {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// What to do
+        #[command(subcommand)]
+        order: witness::cli::WitnessCommand,
+    },
+    /// Test the alerts by mail and webhook
+    ///
+    /// Alerts are set up by `install`, from the section `alerts` of the answers file.
+    Alerts {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// What to do
+        #[command(subcommand)]
+        order: alerts::cli::AlertsCommand,
+    },
+    /// On a node: respond to a power failure; hapair-ups.service runs this
+    #[command(hide = true)]
+    Ups {
+        /// How to run it
+        #[command(flatten)]
+        args: OperationArgs,
+        /// What to do
+        #[command(subcommand)]
+        order: ups::cli::UpsCommand,
+    },
+    /// On a node: compare and repair the copies of the mirrors; hapair-copies runs this
+    #[command(hide = true)]
+    Copies(copies::node::Options),
+}
+
+impl Command {
+    /// Runs the subcommand, and returns the exit code.
+    pub fn run(self, places: GlobalOptions) -> Result<u8> {
+        match self {
+            Self::User { args, command } => {
+                let setup = load_live(&needed(args.answers, &places, "user")?, places, Vec::new(), &[])?;
+                users::command::run(&setup, &command, args.dry_run, args.format)
+            }
+            Self::Backup { args, ignore, order } => backup::cli::run(&args, &places, &ignore, order),
+            Self::Witness { args, order } => witness::cli::run(&args, places, order),
+            Self::Alerts { args, order } => alerts::cli::run(&args, places, order),
+            Self::Ups { args, order } => ups::cli::run(&args, places, order),
+            Self::Copies(options) => copies::node::run(&options).map(|()| exit::DONE),
+        }
+    }
+}
+
+/// Runs the node-side program of backups and imports if the command line names it, and returns its exit code. That program passes
+/// options on to restic, so hapair's own parser must not see them.
+pub fn run_node_program() -> Option<u8> {
+    let word = std::env::args_os().nth(1)?;
+    (word == backup::node::COMMAND || word == import::protocol::COMMAND).then(backup::node::main)
+}

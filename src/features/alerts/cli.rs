@@ -1,0 +1,32 @@
+//! The subcommands of `hapair alerts`.
+
+use clap::Subcommand;
+
+use super::command;
+use crate::command::invocation::{OperationArgs, needed, operate};
+use crate::command::load::load_live;
+use crate::exit;
+use crate::run::setup::GlobalOptions;
+
+/// What to do.
+#[derive(Debug, Clone, Copy, Subcommand)]
+pub enum AlertsCommand {
+    /// Make each node send a test message
+    Test,
+    /// On a node: send the test message
+    #[command(hide = true)]
+    Send,
+    /// On a node: report what has changed; a timer runs this
+    #[command(hide = true)]
+    Check,
+}
+
+pub(crate) fn run(args: &OperationArgs, places: GlobalOptions, order: AlertsCommand) -> anyhow::Result<u8> {
+    let source = needed(args.answers.clone(), &places, "alerts")?;
+    let setup = load_live(&source, places, Vec::new(), &[])?;
+    match order {
+        AlertsCommand::Test => operate(&source, args, None, |how| command::test(&setup, how)),
+        AlertsCommand::Send => command::send(&setup).map(|()| exit::DONE),
+        AlertsCommand::Check => command::check(&setup).map(|()| exit::DONE),
+    }
+}

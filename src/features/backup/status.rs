@@ -1,0 +1,274 @@
+//! The latest backup of each VM, according to the notes on the nodes. The repository is not queried, because it may be
+//! remote.
+
+use jiff::Timestamp;
+use serde::Serialize;
+
+use crate::answers::Schedule;
+use crate::judge::status::CheckContext;
+use crate::judge::status::trouble::{Kind, Trouble};
+
+/// The backups of one VM.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct BackupStatus {
+    pub vm: String,
+    /// When the latest backup was made.
+    pub last: Option<Timestamp>,
+    /// The error of a failed attempt after the latest backup.
+    pub failed: Option<String>,
+    /// Whether the latest backup is older than the schedule allows.
+    pub overdue: bool,
+    /// Whether the VM can be backed up, which requires that hapair knows its disks.
+    pub possible: bool,
+    /// Whether the VM has `backup: never`.
+    pub excluded: bool,
+    /// The number of backups in the repository, as last counted by the nodes.
+    pub count: Option<u64>,
+    /// When the oldest backup was made.
+    pub oldest: Option<Timestamp>,
+    /// When a backup was last test-booted.
+    pub booted: Option<Timestamp>,
+    /// When a later test boot ended without an answer from the guest, although the guest kept writing to its disk.
+    pub boot_unconfirmed: Option<Timestamp>,
+    /// The error of a scheduled test boot that failed after `booted` and `boot_unconfirmed`.
+    pub boot_failed: Option<String>,
+}
+
+/// The state of the secondary backup repository.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct CopyStatus {
+    /// The secondary repository contains every backup made before this time.
+    pub complete: Option<Timestamp>,
+    /// The error of a failed copy attempt after `complete`.
+    pub failed: Option<String>,
+    /// Whether the secondary repository lags by more than the schedule allows.
+    pub overdue: bool,
+}
+
+impl CopyStatus {
+    /// Describes the state for display.
+    pub fn words(&self) -> String {
+        let complete = self
+            .complete
+            .map_or_else(|| "not made yet".to_owned(), |time| format!("complete as of {}", crate::time::show(time)));
+        self.failed.as_ref().map_or(complete.clone(), |why| format!("{complete}; the last attempt has failed: {why}"))
+    }
+}
+
+impl BackupStatus {
+    /// Describes the latest backup for display.
+    pub fn words(&self) -> String {
+        let last = match self.last {
+            _ if !self.possible => return "not possible, since it has a configuration of your own".to_owned(),
+            Some(time) => crate::time::show(time),
+            None if self.excluded => "none; it is excluded".to_owned(),
+            None => "none yet".to_owned(),
+        };
+        self.failed.as_ref().map_or(last.clone(), |why| format!("{last}; the last attempt has failed: {why}"))
+    }
+
+    /// Describes the number of backups and the last test boot; `None` if there is no backup.
+    pub fn history(&self) -> Option<String> {
+        self.last?;
+        let kept = self
+            .count
+            .zip(self.oldest)
+            .map(|(count, oldest)| format!("{count} kept since {}; ", crate::time::show(oldest)));
+        let booted = match (self.boot_unconfirmed, self.booted) {
+            (Some(time), _) => {
+                format!("the test boot of {} is not confirmed: the guest did not answer", crate::time::show(time))
+            }
+            (None, Some(time)) => format!("one booted on {}", crate::time::show(time)),
+            (None, None) => "none test-booted yet".to_owned(),
+        };
+        Some(format!("{}{booted}", kept.unwrap_or_default()))
+    }
+}
+
+/// The newer of the two nodes' notes called `name`, split into its timestamp and the remaining text.
+fn latest<'a>(seen: CheckContext<'a>, name: &str) -> Option<(i64, &'a str)> {
+    let timed = |note: &'a String| {
+        let (time, rest) = note.split_once(' ').unwrap_or((note, ""));
+        Some((time.parse().ok()?, rest))
+    };
+    seen.reached().filter_map(|(_, node)| timed(node.notes.get(name)?)).max()
+}
+
+/// The backup status of each VM; empty without `backup` in the answers.
+pub(crate) fn all(seen: CheckContext<'_>) -> Vec<BackupStatus> {
+    let Some(backup) = &seen.answers.backup else { return Vec::new() };
+    let time = |name: &str| latest(seen, name).map(|(time, _)| time);
+    let of = |vm: &crate::judge::status::vm::VmStatus| {
+        let (name, done) = (&vm.name, time(&format!("backup-done-{}", vm.name)));
+        let age = time("now").zip(done.or(time(&format!("backup-since-{name}")))).map(|(now, then)| now - then);
+        let failed = latest(seen, &format!("backup-failed-{name}")).filter(|(time, _)| Some(*time) > done);
+        let (own, booted) = (seen.answers.vm(name), time(&format!("backup-booted-{name}")));
+        let schedule = own.map_or(backup.schedule, |vm| backup.schedule_of(vm));
+        let kept = latest(seen, &format!("backup-kept-{name}")).and_then(|(_, rest)| rest.split_once(' '));
+        let unconfirmed = time(&format!("backup-unconfirmed-{name}")).filter(|time| Some(*time) > booted);
+        let unbooted =
+            latest(seen, &format!("backup-unbooted-{name}")).filter(|(time, _)| Some(*time) > booted.max(unconfirmed));
+        BackupStatus {
+            vm: name.clone(),
+            last: timestamp(done),
+            failed: failed.map(|(_, why)| why.to_owned()),
+            overdue: age.zip(schedule.overdue_hours()).is_some_and(|(age, hours)| age > hours * 3600),
+            possible: own.is_none_or(|vm| vm.config().is_none()),
+            excluded: own.is_some_and(|vm| vm.backup == Some(Schedule::Never)),
+            count: kept.and_then(|(count, _)| count.parse().ok()),
+            oldest: timestamp(kept.and_then(|(_, oldest)| oldest.parse().ok()).filter(|oldest| *oldest > 0)),
+            booted: timestamp(booted),
+            boot_unconfirmed: timestamp(unconfirmed),
+            boot_failed: unbooted
+                .filter(|_| schedule != Schedule::Never && backup.verify.days().is_some())
+                .map(|(_, why)| why.to_owned()),
+        }
+    };
+    seen.vms.iter().map(of).collect()
+}
+
+fn timestamp(seconds: Option<i64>) -> Option<Timestamp> {
+    Timestamp::from_second(seconds?).ok()
+}
+
+/// Hours since the timestamp in the note `name` or, if that note is missing, since the repositories were set up.
+fn hours_since(seen: CheckContext<'_>, name: &str) -> i64 {
+    let then = latest(seen, name).or_else(|| latest(seen, "backup-connected"));
+    latest(seen, "now").zip(then).map_or(0, |((now, _), (then, _))| (now - then) / 3600)
+}
+
+/// The state of the secondary repository; `None` without `backup.copy` in the answers.
+pub(crate) fn copy(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Option<CopyStatus> {
+    seen.answers.backup.as_ref()?.copy.as_ref()?;
+    let complete = latest(seen, "backup-copied").map(|(time, _)| time);
+    let failed = latest(seen, "backup-copy-failed").filter(|(time, _)| Some(*time) >= complete);
+    // The nodes update the secondary repository at least once a day.
+    let overdue = backups.iter().any(|it| it.last.is_some()) && hours_since(seen, "backup-copied") >= 36;
+    Some(CopyStatus { complete: timestamp(complete), failed: failed.map(|(_, why)| why.to_owned()), overdue })
+}
+
+/// Problems with the repositories and the backups in them.
+fn of_repositories(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trouble> {
+    let Some((node, _)) = seen.reached().next().filter(|_| !backups.is_empty()) else { return Vec::new() };
+    let mut found = Vec::new();
+    if let Some(copy) = copy(seen, backups).filter(|copy| copy.overdue) {
+        let trouble = Trouble::new(
+            Kind::BackupCopyOverdue,
+            None,
+            format!("the copy of the backups is overdue: it is {}", copy.words()),
+        );
+        found.push(trouble.mend(node, "hapair-backup copy", "none"));
+    }
+    if let Some((_, place)) = latest(seen, "backup-damaged") {
+        let what = format!(
+            "restic has found damage in {place}, which later backups may share; docs/backups.md says how to repair it"
+        );
+        found.push(Trouble::new(Kind::BackupDamaged, None, what).mend(
+            node,
+            "hapair-backup check --all",
+            "none: it names what is damaged",
+        ));
+    }
+    for (vm, why) in backups.iter().filter_map(|it| Some((&it.vm, it.boot_failed.as_ref()?))) {
+        let trouble =
+            Trouble::new(Kind::BackupNotBooted, None, format!("the test boot of the backup of {vm} has failed: {why}"));
+        found.push(trouble.about(vm).hapair(&format!("backup verify {vm}"), "none"));
+    }
+    found
+}
+
+pub(crate) fn troubles(seen: CheckContext<'_>, backups: &[BackupStatus]) -> Vec<Trouble> {
+    let note = |name: &str| seen.reached().find_map(|(node, status)| Some((node, status.notes.get(name)?)));
+    let mut found = Vec::new();
+    // Report all overdue backups as one problem, because they usually have the same cause.
+    let overdue: Vec<&BackupStatus> = backups.iter().filter(|backup| backup.overdue).collect();
+    if let Some(first) = overdue.iter().find(|backup| backup.failed.is_some()).or(overdue.first()) {
+        let vms: Vec<&str> = overdue.iter().map(|backup| backup.vm.as_str()).collect();
+        let what =
+            format!("the backup of {} is overdue; the latest of {}: {}", vms.join(", "), first.vm, first.words());
+        found.push(
+            Trouble::new(Kind::BackupOverdue, None, what).hapair(&format!("backup run {}", vms.join(" ")), "none"),
+        );
+    }
+    let prunes = seen.answers.backup.as_ref().is_some_and(|backup| !backup.destination.append_only);
+    let days = hours_since(seen, "backup-pruned") / 24;
+    let failed = note("backup-prune-failed").map(|(node, why)| (node, format!("old backups can't be removed: {why}")));
+    // The nodes postpone pruning for a week at most.
+    let late = seen
+        .reached()
+        .next()
+        .filter(|_| days >= 8)
+        .map(|(node, _)| (node, format!("no old backup has been removed for {days} days")));
+    if let Some((node, what)) = failed.or(late).filter(|_| prunes && !backups.is_empty() && found.is_empty()) {
+        let trouble = Trouble::new(Kind::BackupNotPruned, None, what);
+        found.push(trouble.mend(node, "hapair-backup prune", "none: it keeps what backup.keep asks for"));
+    }
+    found.extend(of_repositories(seen, backups));
+    for vm in seen.vms.iter().map(|vm| &vm.name) {
+        let words = note(&format!("restore-{vm}")).map(|(_, note)| note.split(' ').collect::<Vec<_>>());
+        if let Some([id, source, _, "begun", options @ ..]) = words.as_deref() {
+            let trouble =
+                Trouble::new(Kind::RestoreUnfinished, None, format!("the restore of {vm} has not finished")).about(vm);
+            let copy = if options.contains(&"--copy") { " --copy" } else { "" };
+            let command = format!("backup restore {source} --id {id}{copy} --as {vm}");
+            found.push(trouble.hapair(&command, "none: it continues the restore").confirmed_by(vm));
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::answers::load::{Secrets, text};
+    use crate::answers::written;
+    use crate::judge::status::ClusterStatus;
+    use crate::judge::status::tests::{GOOD, MOUNTS, answers, node};
+
+    fn troubles(schedule: &str, notes: [&[(&str, &str)]; 2]) -> Vec<String> {
+        let file = written::text(&answers()).expect("answers");
+        let file = format!("{file}backup: {{repository: /mnt, password: x, schedule: {schedule}}}\n");
+        let here = std::path::Path::new(".");
+        let answers = text(&file, here, here, &|_| None, Secrets::Leave).expect("valid").answers;
+        let nodes = notes.map(|notes| {
+            let mut node = node(GOOD, MOUNTS);
+            let all = notes.iter().chain(&[("now", "200000"), ("backup-since-vm01", "1000")]);
+            node.notes = all.map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect();
+            Ok(node)
+        });
+        ClusterStatus::judge(&answers, nodes).troubles.into_iter().map(|trouble| trouble.what).collect()
+    }
+
+    #[test]
+    fn a_backup_is_overdue_unless_either_node_knows_a_recent_one() {
+        let old = [("backup-done-vm01", "5000"), ("backup-failed-vm01", "6000 it is full")];
+        assert!(matches!(&troubles("daily", [&old, &[]])[..], [what] if what.ends_with("has failed: it is full")));
+        assert!(matches!(&troubles("daily", [&[], &[]])[..], [what] if what.ends_with("none yet")));
+        assert!(troubles("daily", [&old, &[("backup-done-vm01", "190000")]]).is_empty());
+        assert!(troubles("weekly", [&old, &[]]).is_empty() && troubles("never", [&[], &[]]).is_empty());
+    }
+
+    #[test]
+    fn a_late_copy_or_prune_damage_and_a_failed_boot_are_reported() {
+        let with = |keys: &str, notes: &[(&str, &str)]| {
+            troubles(&format!("weekly{keys}"), [&[("backup-done-vm01", "190000")], notes])
+        };
+        let (copy, long_ago) = (", copy: {repository: /far}", ("backup-connected", "-900000"));
+        for (keys, notes, expected) in [
+            (copy, &[("backup-copied", "100000")][..], ""),
+            (copy, &[("backup-copied", "9000"), ("backup-copy-failed", "9900 no route")], "has failed: no route"),
+            ("", &[long_ago], "for 12 days"),
+            (", append_only: true", &[long_ago], ""),
+            ("", &[("backup-damaged", "5 backup.copy")], "damage in backup.copy"),
+            ("", &[("backup-unbooted-vm01", "7 it hangs"), ("backup-booted-vm01", "6")], "has failed: it hangs"),
+            ("", &[("backup-unbooted-vm01", "7 it hangs"), ("backup-booted-vm01", "8")], ""),
+            ("", &[("backup-unbooted-vm01", "7 it hangs"), ("backup-unconfirmed-vm01", "8")], ""),
+            (", verify: never", &[("backup-unbooted-vm01", "7 it hangs")], ""),
+        ] {
+            let found = with(keys, notes);
+            assert!(
+                found.len() == usize::from(!expected.is_empty()) && found.concat().contains(expected),
+                "{notes:?}: {found:?}"
+            );
+        }
+    }
+}

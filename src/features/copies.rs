@@ -1,0 +1,6 @@
+//! Compares the two copies of each mirror, and repairs blocks that differ.
+
+pub mod command;
+pub mod comparison;
+pub mod node;
+pub mod status;

@@ -1,0 +1,235 @@
+//! `hapair user`: manages who may use the nodes' web page. The command takes no lock and needs only one node, so that
+//! nothing can delay locking a user out.
+
+use std::io::{IsTerminal as _, Read as _, stdin};
+
+use anyhow::{Result, ensure};
+use jiff::{SignedDuration, Timestamp};
+use serde_json::json;
+
+use super::accounts::{CONFIRMED, Role, TOKEN_PREFIX, Token, User, Users, secrets};
+use super::store::{read, store};
+use crate::answers::load::value;
+use crate::command::steps::columns;
+use crate::command::{print, print_json, say};
+use crate::exit::{self, WrongUsage};
+use crate::node::{Cmd, Node};
+use crate::run::failure::{failed, unreachable};
+use crate::run::setup::Setup;
+use crate::time;
+use crate::ui::report::Format;
+
+/// What to do.
+#[derive(Debug, clap::Subcommand)]
+pub enum UserCommand {
+    /// Add a user; prompts for a password, unless the user only gets a token
+    Add(Settings),
+    /// List the users and their tokens
+    List,
+    /// Change a user; this ends the user's sessions and consoles
+    Change(Settings),
+    /// Remove a user; this ends the user's sessions and consoles
+    Remove {
+        /// Name of the user
+        name: String,
+    },
+    /// Confirm the user list on a node that has booted without its peer
+    ///
+    /// Such a node admits only viewers, because it may have missed that a user was locked out. Check `hapair user list`
+    /// first, and repeat any change that was made while the node was off.
+    Confirm,
+}
+
+/// The settings of a user.
+#[derive(Debug, clap::Args)]
+pub struct Settings {
+    /// Name of the user
+    #[arg(value_parser = name)]
+    name: String,
+    /// What the user may do [default for a new user: viewer]
+    #[arg(long, value_enum)]
+    role: Option<Role>,
+    /// The complete list of an operator's VMs, such as web,db
+    #[arg(long, value_delimiter = ',')]
+    vms: Vec<String>,
+    /// Ask for a new password; without a terminal, read it from standard input
+    #[arg(long)]
+    password: bool,
+    /// Print a new key for an authenticator app, and require its codes at each login; =false removes the key
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    totp: Option<bool>,
+    /// Refuse the user's password and tokens; =false accepts them again
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    locked: Option<bool>,
+    /// Print a new token for a program, replacing any token with the same label
+    #[arg(long, value_name = "LABEL", value_parser = name)]
+    token: Option<String>,
+    /// Number of days for which the new token is valid
+    #[arg(long, value_name = "COUNT", default_value_t = 365, requires = "token")]
+    days: u16,
+    /// Remove a token
+    #[arg(long, value_name = "LABEL")]
+    revoke: Option<String>,
+}
+
+fn name(text: &str) -> Result<String, String> {
+    let is_plain = text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c));
+    (is_plain && text.len() <= 32 && text.starts_with(char::is_alphabetic))
+        .then(|| text.to_owned())
+        .ok_or_else(|| "use up to 32 of a-z, 0-9 and ._-, with a letter first".to_owned())
+}
+
+/// Runs a subcommand, and returns the exit code.
+///
+/// # Errors
+/// A name that is unknown or in use (2), no node that answers (5).
+pub fn run(setup: &Setup, command: &UserCommand, dry_run: bool, format: Format) -> Result<u8> {
+    let pair = setup.connect_even_one(!dry_run)?;
+    let (mut users, nodes) = read(&pair)?;
+    let known = |name: &str| {
+        users
+            .get(name)
+            .cloned()
+            .ok_or_else(|| WrongUsage(format!("there is no user {name}; `hapair user list` shows them")))
+    };
+    let (name, (user, new_secrets)) = match command {
+        UserCommand::List => return list(&users, format),
+        UserCommand::Confirm => return confirm(&nodes, &users, dry_run, format),
+        UserCommand::Add(new) => {
+            let taken = WrongUsage(format!("there is already a user {}; use `hapair user change`", new.name));
+            ensure!(known(&new.name).is_err(), taken);
+            (&new.name, new.apply(setup, User::default(), !dry_run && (new.password || new.token.is_none()))?)
+        }
+        UserCommand::Change(new) => {
+            let why = "nothing to change; add --password to set a new password, or one of --role, --vms, --totp, --locked, --token and --revoke";
+            ensure!(!new.is_empty(), WrongUsage(why.to_owned()));
+            (&new.name, new.apply(setup, known(&new.name)?, !dry_run && new.password)?)
+        }
+        UserCommand::Remove { name } => {
+            (name, known(name).map(|_| (User { is_removed: true, ..User::default() }, Vec::new()))?)
+        }
+    };
+    users.set(name, user);
+    if dry_run {
+        say("Nothing was changed. The users would be:");
+        return list(&users, format);
+    }
+    store(&nodes, &users)?;
+    if setup.answers.web.is_none() {
+        say("The nodes serve no page yet: add `web: {}` to the answers, and run hapair install.");
+    }
+    if format == Format::Json {
+        print_json(&format!("{:#}\n", serde_json::Value::from_iter(new_secrets)))?;
+    } else if !new_secrets.is_empty() {
+        say("This is shown only once:");
+        print(&new_secrets.into_iter().map(|(_, text)| text + "\n").collect::<String>())?;
+    }
+    Ok(exit::DONE)
+}
+
+/// Makes the reachable nodes admit all users in this list, until their next boot.
+fn confirm(nodes: &[&Node], users: &Users, dry_run: bool, format: Format) -> Result<u8> {
+    if dry_run {
+        say("Nothing was changed. These users would be admitted:");
+        return list(users, format);
+    }
+    store(nodes, users)?;
+    for node in nodes {
+        let output = node.exec(&Cmd::write(["touch", CONFIRMED])).map_err(|lost| unreachable(&node.name, &lost))?;
+        let what = output.errors().trim().to_owned();
+        ensure!(output.ok(), failed(Some(&node.name), what, "correct that, and repeat the command"));
+    }
+    say("These users are admitted now. Lock or remove any who should not be:");
+    list(users, format)
+}
+
+impl Settings {
+    /// Whether no option is set. The pattern names every field, so that a new option can't be forgotten here.
+    fn is_empty(&self) -> bool {
+        matches!(self, Self { name: _, role: None, vms, password: false, totp: None, locked: None, token: None, days: _, revoke: None } if vms.is_empty())
+    }
+
+    /// Returns the changed user, and the secrets that were generated for the user.
+    fn apply(&self, setup: &Setup, mut user: User, asks: bool) -> Result<(User, Vec<(&'static str, String)>)> {
+        let (name, cluster, mut made) = (&self.name, &setup.answers.cluster, Vec::new());
+        (user.role, user.is_locked) = (self.role.unwrap_or(user.role), self.locked.unwrap_or(user.is_locked));
+        user.is_in_conflict &= self.locked.is_none();
+        if let Some(vm) = self.vms.iter().find(|vm| setup.answers.vm(vm).is_none()) {
+            return Err(crate::command::vm::unknown(setup, vm).into());
+        } else if !self.vms.is_empty() || user.role != Role::Operator {
+            user.vms = self.vms.iter().cloned().collect();
+        }
+        let mismatch = WrongUsage("--role operator and --vms need each other".to_owned());
+        ensure!(user.vms.is_empty() != (user.role == Role::Operator), mismatch);
+        if let Some(label) = &self.revoke {
+            user.tokens
+                .remove(label)
+                .ok_or_else(|| WrongUsage(format!("{name} has no token {}", value::quote(label))))?;
+        }
+        if asks {
+            user.password = Some(secrets::hash(&password(name)?)?);
+        }
+        if let Some(is_wanted) = self.totp {
+            user.totp = is_wanted.then(secrets::totp_key).transpose()?;
+            let address = |key: &String| format!("otpauth://totp/{cluster}:{name}?secret={key}&issuer={cluster}");
+            made.extend(user.totp.iter().map(|key| ("totp", address(key))));
+        }
+        if let Some(label) = &self.token {
+            let token = format!("{TOKEN_PREFIX}{}", crate::random::hex::<32>()?);
+            let expires = Timestamp::now() + SignedDuration::from_hours(24 * i64::from(self.days));
+            user.tokens.insert(label.clone(), Token { digest: secrets::digest(&token), expires });
+            made.push(("token", token));
+        }
+        Ok((user, made))
+    }
+}
+
+fn password(name: &str) -> Result<String> {
+    let password = if stdin().is_terminal() {
+        let question = dialoguer::Password::new().with_prompt(format!("Password of {name}")).report(false);
+        question.with_confirmation("Again", "The two differ.").interact()?
+    } else {
+        std::io::read_to_string(stdin().take(2048))?
+            .trim_start_matches('\u{feff}')
+            .trim_end_matches(['\r', '\n'])
+            .to_owned()
+    };
+    let is_usable = (10..=200).contains(&password.chars().count()) && !password.contains(char::is_control);
+    ensure!(is_usable, WrongUsage("a password is one line of 10 to 200 characters; nothing was changed".to_owned()));
+    Ok(password)
+}
+
+fn list(users: &Users, format: Format) -> Result<u8> {
+    if format == Format::Json {
+        let entry = |(name, it): (&String, &User)| {
+            let tokens: Vec<_> =
+                it.tokens.iter().map(|(label, it)| json!({"label": label, "expires": it.expires})).collect();
+            json!({
+                "name": name, "role": it.role, "vms": it.vms, "locked": it.is_locked, "conflict": it.is_in_conflict,
+                "password": it.password.is_some(), "totp": it.totp.is_some(), "tokens": tokens,
+            })
+        };
+        print_json(&format!("{:#}\n", json!({"users": users.all().map(entry).collect::<Vec<_>>()})))?;
+        return Ok(exit::DONE);
+    }
+    for (name, _) in users.all().filter(|(_, it)| it.is_in_conflict) {
+        say(&format!(
+            "warning: {name} is locked, because each node has changed that user while the other was away; check the role and \
+             tokens, then: hapair user change {name} --locked=false"
+        ));
+    }
+    let row = |(name, it): (&String, &User)| {
+        let login = match (it.is_locked, &it.password, &it.totp) {
+            (true, ..) => "locked",
+            (_, None, _) => "none",
+            (_, _, None) => "password",
+            _ => "password and code",
+        };
+        let tokens: Vec<_> =
+            it.tokens.iter().map(|(label, it)| format!("{label} until {}", time::show(it.expires))).collect();
+        let vms: Vec<_> = it.vms.iter().cloned().collect();
+        [name.clone(), format!("{:?}", it.role).to_lowercase(), vms.join(","), login.to_owned(), tokens.join(", ")]
+    };
+    let head = ["USER", "ROLE", "VMS", "LOGIN", "TOKENS"].map(str::to_owned);
+    print(&columns(&[head].into_iter().chain(users.all().map(row)).collect::<Vec<_>>())).map(|()| exit::DONE)
+}

@@ -1,0 +1,152 @@
+//! The witness, as the nodes see it. Only the nodes' view matters, so hapair does not query the witness itself.
+
+use serde::Serialize;
+
+use crate::answers::{Answers, FencingMethod};
+use crate::judge::status::CheckContext;
+use crate::judge::status::trouble::{Kind, Trouble};
+use crate::node::{At, Output};
+use crate::pair::cluster::NodeView;
+use crate::pair::quorum::{LAST_NODE, NO_VOTE, WITHOUT_WITNESS};
+
+/// A node's connection to the witness.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Connection {
+    /// The witness answers.
+    Connected,
+    /// The witness does not answer.
+    Disconnected,
+    /// corosync-qdevice does not run.
+    Stopped,
+}
+
+impl Connection {
+    /// The command whose output [`Connection::parse`] reads.
+    pub const QUERY: [&str; 2] = ["corosync-qdevice-tool", "-s"];
+
+    /// Parses the output of [`Connection::QUERY`].
+    pub fn parse(output: &Output) -> Self {
+        match output.text().lines().find_map(|line| line.strip_prefix("State:")).map(str::trim) {
+            Some("Connected") => Self::Connected,
+            Some(_) => Self::Disconnected,
+            None => Self::Stopped,
+        }
+    }
+
+    /// The state's name, as in the JSON output.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Connected => "connected",
+            Self::Disconnected => "disconnected",
+            Self::Stopped => "stopped",
+        }
+    }
+}
+
+/// The state of the witness.
+#[derive(Debug, Clone, Serialize)]
+pub struct WitnessStatus {
+    /// The address at which the nodes reach the witness.
+    pub address: String,
+    /// `None` for a node on which the cluster is not known to run.
+    pub nodes: [Option<Connection>; 2],
+    /// Describes the consequences of losing the witness, or of a loss that has already happened.
+    pub loss: String,
+}
+
+impl WitnessStatus {
+    /// Whether every node that runs the cluster is connected to the witness.
+    pub fn votes(&self) -> bool {
+        self.nodes.iter().any(Option::is_some) && self.nodes.iter().flatten().all(|it| *it == Connection::Connected)
+    }
+}
+
+fn connection(seen: CheckContext<'_>, at: At) -> Option<Connection> {
+    seen.node(at).filter(|node| node.cluster.is_ok())?.witness
+}
+
+/// Describes what a node does when it loses quorum.
+fn without_quorum(answers: &Answers) -> &'static str {
+    if answers.fencing.method.watchdog().is_some() { "resets itself, with its VMs" } else { "takes nothing over" }
+}
+
+/// Whether the service `hapair-quorum` has left this file on a node.
+fn has_noted(seen: CheckContext<'_>, at: At, path: &str) -> bool {
+    seen.node(at).is_some_and(|node| path.rsplit('/').next().is_some_and(|name| node.notes.contains_key(name)))
+}
+
+/// Whether watchdog fencing is suspended because a node can't reach the witness.
+pub(crate) fn is_suspended(seen: CheckContext<'_>) -> bool {
+    At::BOTH.into_iter().any(|at| has_noted(seen, at, WITHOUT_WITNESS))
+}
+
+/// Whether a node keeps quorum without its peer and without the witness.
+fn is_independent(seen: CheckContext<'_>, at: At) -> bool {
+    has_noted(seen, at, WITHOUT_WITNESS) || has_noted(seen, at, LAST_NODE)
+}
+
+pub(crate) fn status(seen: CheckContext<'_>) -> Option<WitnessStatus> {
+    let (address, effect) = (seen.answers.witness.as_ref()?.address.clone(), without_quorum(seen.answers));
+    let nodes = At::BOTH.map(|at| connection(seen, at));
+    let last = At::BOTH.into_iter().find(|at| has_noted(seen, *at, LAST_NODE));
+    let loss = match (last, &seen.answers.fencing.method) {
+        (Some(at), _) => format!("{} does not need the witness while its peer is down", seen.names[at]),
+        _ if is_suspended(seen) => {
+            "until the witness answers, the nodes fence each other by their devices alone".to_owned()
+        }
+        _ if !nodes.contains(&Some(Connection::Connected)) => "the witness has no vote now".to_owned(),
+        (_, FencingMethod::Watchdog { .. } | FencingMethod::Sbd { .. } | FencingMethod::Ssh) => {
+            format!("if the witness is lost: the VMs keep running; but if a node then crashes, the other one {effect}")
+        }
+        _ => "if the witness is lost: the VMs keep running, and the nodes fence each other by their devices alone"
+            .to_owned(),
+    };
+    Some(WitnessStatus { address, nodes, loss })
+}
+
+/// The obstacle to failover if the survivor lacks the witness's vote.
+pub(crate) fn obstacle(seen: CheckContext<'_>, survivor: At) -> Option<String> {
+    connection(seen, survivor).filter(|it| *it != Connection::Connected && !is_independent(seen, survivor))?;
+    Some(format!(
+        "{} lacks the witness's vote: alone it has no quorum, and {}",
+        seen.names[survivor],
+        without_quorum(seen.answers)
+    ))
+}
+
+pub(crate) fn troubles(seen: CheckContext<'_>) -> Vec<Trouble> {
+    let Some(witness) = &seen.answers.witness else { return Vec::new() };
+    let (address, effect) = (&witness.address, without_quorum(seen.answers));
+    // A node asks for the vote only once it has joined its peer.
+    let is_together = seen.view.is_some_and(|view| view.nodes.iter().all(NodeView::is_ready));
+    let asking = At::BOTH.into_iter().filter(|at| is_together || !has_noted(seen, *at, NO_VOTE));
+    let with = |state: Connection| {
+        asking.clone().filter(move |at| connection(seen, *at) == Some(state)).map(|at| seen.names[at])
+    };
+    let stopped = |name: &str| {
+        let what = format!("corosync-qdevice does not run on {name}: if {} is lost, {name} {effect}", seen.peer(name));
+        let trouble =
+            Trouble::new(Kind::WitnessStopped, Some(name), what).look(name, "journalctl -b -u corosync-qdevice");
+        trouble.hapair("install", "none: it sets up what is missing")
+    };
+    let mut found: Vec<Trouble> = with(Connection::Stopped).map(stopped).collect();
+    let apart: Vec<&str> = with(Connection::Disconnected).collect();
+    if let Some(first) = apart.first() {
+        let only = with(Connection::Connected).next().map(|_| *first);
+        let risk = if At::BOTH.into_iter().any(|at| is_independent(seen, at)) {
+            "if a node loses its power, the other one can't take over by itself".to_owned()
+        } else {
+            format!("a node that is left alone without its vote {effect}")
+        };
+        let what = format!("the witness {address} does not answer {}: {risk}", apart.join(" and "));
+        let trouble = Trouble::new(Kind::WitnessLost, only, what)
+            .look(first, "corosync-qdevice-tool -s; journalctl -n 5 -u corosync-qdevice");
+        let trouble = trouble.safe("the witness", "switch it on, or repair the way to its TCP port 5403");
+        found.push(
+            trouble
+                .hapair("install", "none: it sets up a witness that was installed anew, or another one in the answers"),
+        );
+    }
+    found
+}
