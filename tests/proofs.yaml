@@ -44,167 +44,173 @@ groups:
 pairs:
   - name: none
     title: Without a pair of machines
-    about: "[Contributing](../CONTRIBUTING.md#the-test-programs) says what is real in each test program."
+    about: "[The guide for contributors](../CONTRIBUTING.md#the-test-programs) explains which components are real in each test program."
     inputs: []
   - name: fresh
     title: On two User-Mode Linux machines
-    about: They have the real kernel, DRBD, OCFS2, Corosync, Pacemaker, systemd, SSH and libvirt, small emulated guests, and a BMC each
-      (ipmi_sim). Unless a claim says otherwise, they run Debian 12 with one mirror per VM. In `in-use`, `per-vm-*`, `wizard` and
-      `upgrade-killed` a small service stands in for each VM.
+    about: The machines run a real kernel, DRBD, OCFS2, Corosync, Pacemaker, systemd, SSH and libvirt. They have small emulated guests, and each
+      machine has a simulated BMC (ipmi_sim). Unless a claim says otherwise, the machines run Debian 12 with one mirror per VM. In the proofs
+      `in-use`, `per-vm-*`, `wizard` and `upgrade-killed`, a small service stands in for each VM.
     inputs: [src/lab, tests/lab, tests/rehearsal]
   - name: saved
     title: On a saved pair of such machines
-    about: Its guests write synced records, and [the soak's rules](soak.md#the-rules) are checked after each [scenario](scenarios.md) and
-      event.
+    about: The pair's guests write records and sync them to disk. [The soak test's rules](soak.md#the-rules) are checked after each
+      [scenario](scenarios.md) and event.
     inputs: [tests/lab, tests/soak]
   - name: qemu
     title: On two QEMU machines
-    about: They also have GRUB, nftables, and Xen or KVM. Where QEMU 10.0.2 emulates them, Xen's guests are PV, and move by a stop and a
-      start.
+    about: In addition to the software on the User-Mode Linux machines, these machines have GRUB, nftables, and Xen or KVM. When QEMU 10.0.2
+      emulates the machines, Xen's guests are PV guests, and are stopped and restarted instead of live-migrated.
     inputs: [src/lab, tests/lab, tests/rehearsal]
 
 proofs:
   - name: test
-    claim: all unit and integration tests, the real parsers on every rendered file, the cases of the simulated pair, and the lints
+    claim: all unit tests, integration tests, cases of the simulated pair and lints pass, and the real parsers accept every rendered file
     pair: none
     command: make test
     inputs: [src, steps, templates, tests, Cargo.toml, Cargo.lock, build.rs, Makefile]
     minutes: 15
   - name: install-everyday
-    claim: an install that is killed twice; each node fences the other; a guest moves live, and keeps what it synced through the loss of one
-      node and of both; then the scenario `everyday`
+    claim: an installation completes although it is killed twice; each node fences its peer; a guest is live-migrated, and keeps its synced data
+      through the loss of one node and of both nodes; the scenario `everyday` passes
     pair: fresh
     command: cargo test --offline --test rehearsal -- --ignored --nocapture two_fresh_machines
     inputs: [ENGINE, INSTALL, FENCING, PER_VM, STATUS, OPERATIONS, VMS, BACKUP, NETWORK, src/judge/preflight, src/command/check,
       src/command/config, src/command/plan, tests/scenarios/everyday]
     minutes: 30
   - name: install-ocfs2
-    claim: "with OCFS2 on Debian 13: the install, fencing and a live move; a second install changes nothing"
+    claim: with OCFS2 on Debian 13, the installation, fencing and a live migration work, and a second installation changes nothing
     pair: fresh
     command: cargo test --offline --test rehearsal -- --ignored --nocapture the_tutorials_own_design
     inputs: [ENGINE, INSTALL, FENCING, OCFS2, src/judge/preflight]
     minutes: 15
   - name: rehearse
-    claim: "`hapair rehearse` as a user runs it; it takes QEMU where KVM works"
+    claim: "`hapair rehearse` passes when run as a user would run it; the rehearsal uses QEMU instead if KVM works on the host"
     pair: fresh
     command: make rehearse
     inputs: [ENGINE, INSTALL, FENCING, PER_VM, src/answers, src/cli, src/command.rs, src/exit.rs, src/judge.rs, src/lib.rs, src/main.rs, src/command/ignore, src/command/load,
       src/pair.rs, src/ui/report, templates/guest, templates/ssh]
     minutes: 15
   - name: kills
-    claim: on the simulated pair, each operation is killed before each of its orders, and ends as it does without that
+    claim: on the simulated pair, each operation is killed before each command that changes a node, and still ends with the same result as an
+      uninterrupted run
     pair: none
     command: make kills
     inputs: [ENGINE, INSTALL, OPERATIONS, VMS, BACKUP, WITNESS, SOAK, tests/cases, tests/simulator, tests/soak]
     minutes: 30
   - name: histories-1
     part_of: [histories]
-    claim: "on the simulated pair, 25 drawn events break none of the soak's rules: seeds 1 to 25"
+    claim: on the simulated pair, sequences of 25 random events break none of the soak test's rules, for seeds 1 to 25
     pair: none
     command: make histories SEEDS=1-25 EVENTS=25
     inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
     minutes: 25
   - name: histories-2
     part_of: [histories]
-    claim: "on the simulated pair, 25 drawn events break none of the soak's rules: seeds 26 to 50"
+    claim: on the simulated pair, sequences of 25 random events break none of the soak test's rules, for seeds 26 to 50
     pair: none
     command: make histories SEEDS=26-50 EVENTS=25
     inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
     minutes: 25
   - name: histories-3
     part_of: [histories]
-    claim: "on the simulated pair, 25 drawn events break none of the soak's rules: seeds 51 to 75"
+    claim: on the simulated pair, sequences of 25 random events break none of the soak test's rules, for seeds 51 to 75
     pair: none
     command: make histories SEEDS=51-75 EVENTS=25
     inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
     minutes: 25
   - name: histories-4
     part_of: [histories]
-    claim: "on the simulated pair, 25 drawn events break none of the soak's rules: seeds 76 to 100"
+    claim: on the simulated pair, sequences of 25 random events break none of the soak test's rules, for seeds 76 to 100
     pair: none
     command: make histories SEEDS=76-100 EVENTS=25
     inputs: [PER_VM, OPERATIONS, STATUS, ALERTS, VMS, WITNESS, SOAK, tests/simulator, tests/soak]
     minutes: 25
   - name: replay
-    claim: five cases of the simulated pair have the same log on machines
+    claim: five cases of the simulated pair produce the same log on rehearsal machines as in the simulation
     pair: saved
     command: make replay NAME='mirror-link split-brain old-copy poweroff takeover'
     inputs: [PER_VM, STATUS, tests/cases, tests/simulator]
     minutes: 20
   - name: update
     part_of: [maintenance]
-    claim: "`update`, also killed half way and with a package that fails, restarts no guest"
+    claim: "`update` restarts no guest, even if hapair is killed halfway through or a package fails to configure"
     pair: saved
     command: tests/lab/run update update-killed update-faults
     inputs: [OPERATIONS, PER_VM, src/command/update, templates/upgrades]
     minutes: 35
   - name: replace
     part_of: [maintenance]
-    claim: a failed disk is replaced, and a node, with hapair killed half way and with a new BMC
+    claim: a failed disk is replaced; a node is replaced, once with hapair killed halfway through and once with a new BMC
     pair: saved
     command: tests/lab/run disk-fail:1 replace-disk:1 power-cut:2 replace-node-killed:2 new-bmc
     inputs: [OPERATIONS, INSTALL, FENCING, src/command/replace]
     minutes: 40
   - name: shutdown
     part_of: [maintenance, own-configuration]
-    claim: "`shutdown` and `startup`: also killed, during a backup, in maintenance mode and with an unfenced peer"
+    claim: "`shutdown` and `startup` work, even if hapair is killed, a backup is running, the cluster is in maintenance mode, or the peer cannot
+      be fenced"
     pair: saved
     command: tests/lab/run shutdown shutdown-killed shutdown-during-backup shutdown-direct
     inputs: [OPERATIONS, PER_VM, BACKUP, src/command/power*]
     minutes: 40
   - name: own-configuration
-    claim: stale files are refused; commands work on a node; a kill or a power cut between the nodes' writes is repaired
+    claim: outdated answers files are refused, and commands work when run on a node; the stored configuration is repaired if hapair is killed, or
+      a node loses power, between the writes to the two nodes
     pair: saved
     command: tests/lab/run own-configuration
     inputs: [ENGINE, OPERATIONS, src/command/config, src/command/update]
     minutes: 40
   - name: survivor
-    claim: one node adds, grows, clones, rolls back, removes and restores VMs; its peer returns, catches up by itself, and takes them over
+    claim: while its peer is down, one node adds, enlarges, clones, rolls back, removes and restores VMs; the peer returns and catches up
+      automatically, and the VMs then fail over to the peer
     pair: saved
     command: tests/lab/run survivor
     inputs: [VMS, OPERATIONS, PER_VM, BACKUP, INSTALL, src/command/alone, src/pair/unfinished, templates/health]
     minutes: 45
   - name: dead-server
-    claim: without a witness, a node loses its power with its BMC; the survivor's guest writes again within five minutes, `recover alone`
-      starts the other within 30 s, and the node's return needs no command
+    claim: in a pair without a witness, a node and its BMC lose power; the surviving node's guest resumes writing within five minutes, `recover
+      alone` starts the other guest within 30 s, and the failed node rejoins without any command
     pair: saved
     command: tests/lab/run dead-server
     inputs: [WITNESS, FENCING, PER_VM, src/command/recover, src/plan/recover]
     minutes: 25
   - name: hot-swap
-    claim: a failed disk is replaced while its node and the guest keep running; then the other node is lost
+    claim: a failed disk is replaced while its node and the guest keep running; the pair then survives the loss of the other node
     pair: saved
     command: tests/lab/run hot-swap power-cut:2 power-on:2
     inputs: [PER_VM, OPERATIONS, src/command/replace, src/plan/action/thin*]
     minutes: 15
   - name: real-servers
-    claim: a pool comes up after its check was killed; `install` repairs equal UUIDs under a running guest; no ordinary user can forge an event
+    claim: a thin pool is activated although its metadata check was killed; `install` repairs identical libvirt host UUIDs while a guest runs; an
+      ordinary user cannot forge a cluster event
     pair: saved
     command: tests/lab/run real-servers
     inputs: [PER_VM, steps/03-xen.yaml, templates/boot, src/pair/facts, src/judge/timeline]
     minutes: 10
   - name: bad-block
-    claim: a bad block on either side is repaired under the guest, also after DRBD has spread it; a busy guest moves with a pause of seconds
+    claim: a corrupted block on either node is repaired while the guest runs, even after DRBD has copied the block to the peer; a busy guest is
+      live-migrated with a pause of only seconds
     pair: saved
     command: tests/lab/run bad-block busy-move
     inputs: [PER_VM, STATUS, steps/17f*, steps/operations, src/command/recover]
     minutes: 15
   - name: bad-shared-block
-    claim: with OCFS2, a bad block is found under the guest, and repaired
+    claim: with OCFS2, a corrupted block is found while the guest runs, and is repaired once the guest is stopped
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run bad-shared-block
     inputs: [OCFS2, src/copies, src/command/recover]
     minutes: 10
   - name: soak-servers
-    claim: with 4096-byte sectors, md RAID 1, equal UUIDs and a slow stand-in for a Redfish BMC, 25 events break no rule, failed disks and
-      bad blocks on either side among them
+    claim: on machines with 4096-byte sectors, md RAID 1, identical UUIDs and a slow simulated Redfish BMC, 25 events break none of the soak
+      test's rules; the events include failed disks and corrupted blocks on each node
     pair: saved
     command: HARDWARE=server SEED=1 EVENTS=25 WITH='bad-block disk-fail:1 large-sectors disk-fail:2' tests/lab/run
     inputs: [PER_VM, FENCING, STATUS, SOAK]
     minutes: 60
   - name: soak-power
-    claim: 25 events break no rule, among them five kinds of power cut under NUT's `dummy-ups`, a bond, new keys, a new BMC password, new
-      addresses, disk limits and scheduled snapshots
+    claim: 25 events break none of the soak test's rules; the events include five kinds of power failure with NUT's `dummy-ups`, a bond, new
+      keys, a new BMC password, new addresses, disk limits and scheduled snapshots
     pair: saved
     command: SEED=1 EVENTS=25 WITH='bond ups-empty ups-during new-addresses rotate-keys ups-one bmc-password ups-after ups-flicker
       disk-policy power-cut:1' tests/lab/run
@@ -212,27 +218,27 @@ proofs:
       src/command/readdress, src/command/rotate_keys, src/command/former_keys, src/command/vm]
     minutes: 60
   - name: new-login
-    claim: the address of a node's login changes under a guest; one that would cut hapair off is taken back
+    claim: the address at which hapair logs in to a node is changed while a guest runs; a change that would lock hapair out is rolled back
     pair: saved
     command: tests/lab/run new-login
     inputs: [NETWORK, src/command/readdress, steps/operations]
     minutes: 10
   - name: import
-    claim: hapair begins on one machine; guests move in from the other's libvirt, and from stand-ins for Proxmox and ESXi; that one is
-      reinstalled, joins and takes over. No record is lost, although the link breaks and hapair is killed
+    claim: hapair starts on one machine, and imports guests from libvirt on the second machine and from stand-ins for Proxmox and ESXi; the
+      second machine is reinstalled, joins the pair and takes over the guests. No record is lost, although the link fails and hapair is killed
     pair: fresh
     command: tests/lab/run import
     inputs: [src/backup, src/disk.rs, src/pair/import, src/pair/guest, src/command/vm, src/command/join, src/plan/single, steps/operations]
     minutes: 45
   - name: import-identity
-    claim: from libvirt and both stand-ins, a guest keeps its UUID, and its card the address and the name that udev gives it; from the first
-      two also its UEFI variables, and from Proxmox the state of its TPM
+    claim: a guest imported from libvirt, or from the stand-ins for Proxmox and ESXi, keeps its UUID and the MAC address and udev name of its
+      network interface; guests from libvirt and Proxmox also keep their UEFI variables, and a guest from Proxmox keeps its TPM state
     pair: saved
     command: tests/lab/run import-identity
     inputs: [src/backup, src/pair/import, src/pair/guest, src/command/vm]
     minutes: 25
   - name: vmx
-    claim: virt-v2v finds the same disks, memory, CPUs, firmware and MAC addresses in three `.vmx` files that were written for the test
+    claim: virt-v2v and hapair find the same disks, memory, CPUs, firmware and MAC addresses in three `.vmx` files that were written for the test
     pair: none
     command: |
       tests/tools vmx
@@ -240,40 +246,44 @@ proofs:
     inputs: [src/pair/guest/taken/vmx.rs, tests/files/vmx.rs]
     minutes: 5
   - name: bond-managers
-    claim: "under ifupdown, systemd-networkd and netplan: LACP and active-backup bonds, below a new and an existing bridge, outlast a cable"
+    claim: under ifupdown, systemd-networkd and netplan, LACP and active-backup bonds survive the loss of a cable, below both a new and an
+      existing bridge
     pair: saved
     command: tests/lab/run bond-managers
     inputs: [NETWORK]
     minutes: 15
   - name: office
-    claim: a failed move restarts no guest; the node with the VMs wins a split; order, checks, crashes, restarts and quiet alerts
+    claim: a failed migration restarts no guest; the node that runs the VMs survives when the nodes lose contact; the start order, guest checks,
+      crash handling and restarts work; planned maintenance causes no alert
     pair: saved
     command: tests/lab/run failed-move drained-split several-vms daily-work
     inputs: [PER_VM, OPERATIONS, VMS, ALERTS, FENCING, src/command/crash_check, src/command/guest_check, src/command/events,
       src/pair/guest_check, src/judge/timeline, templates/health]
     minutes: 60
   - name: devices
-    claim: disks, cards and CDs of a running guest last through a move, a takeover and a restore; clones; samples reach Prometheus; `report`
-      has no secret
+    claim: a running guest keeps its added disks, network interfaces and CDs through a migration, a failover and a restore; cloning works; usage
+      samples reach Prometheus; the output of `report` contains no secret
     pair: saved
     command: tests/lab/run devices usage
     inputs: [VMS, OPERATIONS, PER_VM, src/command/sample, src/command/report, src/pair/metrics, templates/health]
     minutes: 55
   - name: backups
-    claim: backups are verified and restored, also with UEFI and a TPM, when killed, and with faulty repositories; schedule and alerts
+    claim: backups are verified and restored, including those of a guest with UEFI and a TPM; killed backups and faulty repositories are handled;
+      scheduled backups and alerts work
     pair: saved
     command: tests/lab/run backup backup-killed backup-faults backup-guest backup-schedule alerts alerts-killed
     inputs: [BACKUP, ALERTS]
     minutes: 60
   - name: backup-rounds
-    claim: 30 backups between writes, discards, growth, rollbacks, moves, power cuts and prunes each have their disk's checksum
+    claim: 30 backups are made between writes, discards, disk enlargements, rollbacks, migrations, power failures and prunes, and each restored
+      backup has the checksum of its original disk
     pair: saved
     command: tests/lab/run backup-rounds
     inputs: [BACKUP]
     minutes: 55
   - name: backup-fire
-    claim: a node can't remove a backup from a server that only appends; a new pair restores all guests, and single files, from the copy
-      alone
+    claim: a node cannot delete a backup from an append-only server; a new pair restores all guests, and individual files, using only the second
+      copy of the backups
     pair: saved
     command: |
       tests/lab/run before-the-fire
@@ -282,57 +292,63 @@ proofs:
     minutes: 45
   - name: witness-added
     part_of: [witness]
-    claim: a witness and the level `watchdog` are added and removed under a guest, also with hapair killed
+    claim: a witness and the fencing level `watchdog` are added and removed while a guest runs, even if hapair is killed
     pair: saved
     command: tests/lab/run witness power-cut:1 power-on:1
     inputs: [WITNESS, FENCING]
     minutes: 30
   - name: witness-nas
     part_of: [witness]
-    claim: one command adds a container as witness, and the watchdogs; a node without power is taken over within 60 s; the witness fails
-      ten minutes after a node, and ten minutes before one; the last node reboots alone
+    claim: one command adds a witness in a container and sets up the watchdogs; when a node loses power, its guest fails over within 60 s; the
+      pair survives a witness failure ten minutes after a node failure, and ten minutes before one; the last running node reboots alone and
+      starts the guests
     pair: saved
     command: tests/lab/run nas
     inputs: [WITNESS, FENCING, PER_VM]
     minutes: 60
   - name: witness-unplugged
     part_of: [witness]
-    claim: "with a witness: a split; a node is unplugged with its BMC; a stale copy stays unused"
+    claim: a pair with a witness survives a loss of contact between the nodes, and a power failure of a node together with its BMC; no guest
+      starts on a stale copy
     pair: saved
     command: WITNESS=levels tests/lab/run drained-split unplug:1 power-on:1 unplug:2 power-on:2 stale-copy:1
     inputs: [WITNESS, FENCING, PER_VM]
     minutes: 45
   - name: release
-    claim: the upgrade to Debian 13 under a running guest, killed while dpkg works; then the loss of each node
+    claim: the nodes are upgraded to Debian 13 while a guest runs, although hapair is killed while dpkg is running; the pair then survives the
+      loss of each node
     pair: saved
     command: tests/lab/run release power-cut:1 power-on:1 power-cut:2 power-on:2
     inputs: [OPERATIONS, src/command/update, steps/platform, templates/upgrades]
     minutes: 60
   - name: upgrade-8546e3b
     part_of: [upgrade]
-    claim: a pair of that release is brought up to date while its guest runs
+    claim: a pair that 8546e3b installed is upgraded while its guest runs
     pair: saved
     command: FROM=8546e3b tests/lab/run install poweroff:1 power-on:1
     inputs: [ENGINE, INSTALL, PER_VM]
     minutes: 35
   - name: upgrade-9818e2a
     part_of: [upgrade]
-    claim: the same with backups and alerts, from an empty state folder; its old backup is restored
+    claim: a pair that 9818e2a installed, with backups and alerts, is upgraded from an empty state directory while its guest runs, and its old
+      backup is restored
     pair: saved
     command: FROM=9818e2a tests/lab/run take-over
     inputs: [ENGINE, INSTALL, PER_VM, BACKUP, ALERTS]
     minutes: 40
   - name: upgrade-75a30890
     part_of: [upgrade]
-    claim: the same with a pair of 75a30890
+    claim: a pair that 75a30890 installed, with backups and alerts, is upgraded from an empty state directory while its guest runs, and its old
+      backup is restored
     pair: saved
     command: FROM=75a30890 tests/lab/run take-over
     inputs: [ENGINE, INSTALL, PER_VM, BACKUP, ALERTS]
     minutes: 40
   - name: upgrade-cf20755c
     part_of: [upgrade]
-    claim: "the same with a pair of cf20755c of each layout, where the answers for OCFS2 name no layout; afterwards a split brain with OCFS2
-      discards nothing by itself"
+    claim: a pair that cf20755c installed, with backups and alerts, is upgraded from an empty state directory while its guest runs, and its old
+      backup is restored. Both layouts are tested, and the answers file for OCFS2 names no layout. After the upgrade, a split brain with OCFS2
+      discards no data automatically
     pair: saved
     command: |
       FROM=cf20755c tests/lab/run take-over
@@ -341,25 +357,28 @@ proofs:
     minutes: 60
   - name: everyday-ocfs2
     part_of: [everyday, new-blocks]
-    claim: "with OCFS2: the scenario `everyday`; synced writes to new blocks survive a power cut; a guest that keeps crashing changes nodes"
+    claim: with OCFS2, the scenario `everyday` passes; synced writes to new blocks survive a power failure; a guest that keeps crashing is
+      started on the other node
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run everyday new-blocks crashes
     inputs: [OCFS2, VMS, OPERATIONS, BACKUP, src/command/crash_check, src/pair/crashes, templates/health]
     minutes: 55
   - name: slow-stop-ocfs2
-    claim: "with OCFS2: a guest that ignores its power button, and is slow to end, gets no node fenced"
+    claim: with OCFS2, no node is fenced when a guest ignores its power button and its forced stop is slow
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run slow-stop
     inputs: [OCFS2, templates/kvm, steps/17-vms.yaml]
     minutes: 10
   - name: own-configuration-ocfs2
-    claim: "`own-configuration` with OCFS2"
+    claim: with OCFS2, outdated answers files are refused, and commands work when run on a node; the stored configuration is repaired if hapair
+      is killed, or a node loses power, between the writes to the two nodes
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run own-configuration
     inputs: [OCFS2, ENGINE, OPERATIONS, src/command/config, src/command/update]
     minutes: 60
   - name: shutdown-ocfs2
-    claim: "with OCFS2: `shutdown` during a backup, in maintenance mode, and with an unfenced peer, also one lost half way"
+    claim: with OCFS2, `shutdown` works during a backup, in maintenance mode, and when the peer cannot be fenced, even if the peer is lost
+      halfway through the shutdown
     pair: saved
     command: LAYOUT=ocfs2 tests/lab/run shutdown-during-backup shutdown-direct
     inputs: [OCFS2, OPERATIONS, BACKUP, src/command/power*]
@@ -371,13 +390,15 @@ proofs:
     inputs: [WIZARD, src/node]
     minutes: 10
   - name: web
-    claim: "in Chromium: a move that both consoles follow, a snapshot, a larger disk, a power cut, a drain and a new VM"
+    claim: in Chromium, the web page handles a live migration, a snapshot, a disk enlargement, a power failure, a drain and a new VM; both
+      consoles follow the VM through the migration
     pair: saved
     command: tests/lab/run --command cargo test --offline --test program -- --ignored --nocapture web::machines
     inputs: [src/web, STATUS, VMS, tests/program/web]
     minutes: 30
   - name: web-team
-    claim: "in Chromium, over the nodes' own HTTPS: each role logs in; both consoles work, also at the other node after a power cut"
+    claim: in Chromium, a user of each role logs in to the web page that the nodes serve over HTTPS; both consoles work, and also work on the
+      other node after a power failure
     pair: saved
     command: |
       tests/lab/packages web nginx,node-xterm,novnc
@@ -385,7 +406,8 @@ proofs:
     inputs: [src/web, src/command/user*, src/command/grants, src/pair/users, src/time.rs, steps/17i*, templates/web, tests/program/web]
     minutes: 20
   - name: web-api
-    claim: schemathesis finds nothing against the OpenAPI description, on the simulated pair; only an operator starts runs
+    claim: on the simulated pair, schemathesis finds no deviation of the API from its OpenAPI description; only a user with the operator role can
+      start operations
     pair: none
     command: |
       python3 -m venv target/tools/schemathesis
@@ -394,7 +416,7 @@ proofs:
     inputs: [src/web, src/cli, tests/program/web]
     minutes: 20
   - name: web-daily
-    claim: "in Chromium: devices, restarts, clones, CDs, the History and the report"
+    claim: in Chromium, the web page manages devices, restarts, clones and CDs, and provides the History and the report
     pair: saved
     command: |
       tests/lab/full-kernel
@@ -403,20 +425,20 @@ proofs:
     minutes: 40
   - name: cuts-12
     part_of: [cuts]
-    claim: "with `timing: fast`, all links are cut ten times, and exactly one node survives each time"
+    claim: "with `timing: fast`, all links are disconnected ten times, and exactly one node survives each time"
     pair: saved
     command: CUTS=10 tests/lab/run cuts power-cut:1 power-on:1
     inputs: [FENCING, PER_VM, src/answers/timing.rs]
     minutes: 45
   - name: cuts-13
     part_of: [cuts]
-    claim: the same on Debian 13
+    claim: "with `timing: fast` on Debian 13, all links are disconnected ten times, and exactly one node survives each time"
     pair: saved
     command: PLATFORM=debian-13 CUTS=10 tests/lab/run cuts power-cut:1 power-on:1
     inputs: [FENCING, PER_VM, src/answers/timing.rs]
     minutes: 45
   - name: saturation
-    claim: "with `timing: fast`, 45 minutes of saturated processors, disks and links fence nobody"
+    claim: "with `timing: fast`, no node is fenced while the processors, disks and links are saturated for 45 minutes"
     pair: saved
     command: MINUTES=45 tests/lab/run saturation power-cut:1 power-on:1
     inputs: [src/answers/timing.rs, templates/corosync, templates/drbd, templates/boot]
@@ -424,7 +446,8 @@ proofs:
   # Seeds 1 to 4 of `make soak EVENTS=25`, each cut in two where the pair is healthy.
   - name: soak-1a
     part_of: [soak]
-    claim: "four guests on Debian 13: both nodes in standby with copies that differ; power cuts with a cable broken"
+    claim: with four guests on Debian 13, the soak test's rules hold when both nodes are in standby with copies that differ, and when a node
+      loses power while a link is disconnected
     pair: saved
     command: GUESTS=4 PLATFORM=debian-13 tests/lab/run cut:cluster standby:2 snapshot power-cut:2 restore:cluster standby:1 power-on:2
       online:1 cut:second power-cut:2 restore:second power-on:2 online:2
@@ -432,7 +455,8 @@ proofs:
     minutes: 60
   - name: soak-1b
     part_of: [soak]
-    claim: "the same pair: a second administrator; a cable breaks during a backup; a move during a resync"
+    claim: with four guests on Debian 13, the soak test's rules hold when a second administrator makes a change, a link fails during a backup,
+      and a guest is migrated during a resynchronization
     pair: saved
     command: GUESTS=4 PLATFORM=debian-13 tests/lab/run second-admin fill-root:2 free-root:2 cut:second poweroff:1 power-on:1 power-cut:2
       restore:second power-on:2 backup+cut:cluster restore:cluster resync move
@@ -440,7 +464,8 @@ proofs:
     minutes: 60
   - name: soak-2a
     part_of: [soak]
-    claim: "the same pair: a node with a full root file system takes over; a power cut during a move"
+    claim: with four guests on Debian 13, the soak test's rules hold when guests fail over to a node whose root file system is full, and when a
+      node loses power during a migration
     pair: saved
     command: GUESTS=4 PLATFORM=debian-13 tests/lab/run second-admin fill-root:2 power-cut:1 power-on:1 power-cut:1 power-on:1 free-root:2
       move+power-cut:1 power-on:1
@@ -448,7 +473,7 @@ proofs:
     minutes: 60
   - name: soak-2b
     part_of: [soak]
-    claim: "the same pair: a cable breaks during a move; a failed disk and its replacement"
+    claim: with four guests on Debian 13, the soak test's rules hold when a link fails during a migration, and when a disk fails and is replaced
     pair: saved
     command: GUESTS=4 PLATFORM=debian-13 tests/lab/run fill-root:1 guest-reboot guest-reboot standby:1 free-root:1 online:1 disk-add
       move+cut:cluster restore:cluster cluster-stop:1 disk-fail:1 cut:second cluster-start:1 standby:2 restore:second online:2
@@ -457,7 +482,8 @@ proofs:
     minutes: 60
   - name: soak-3a
     part_of: [soak]
-    claim: "that pair with a witness: power cuts while a VM grows, is added or moves"
+    claim: with four guests and a witness on Debian 13, the soak test's rules hold when a node loses power while a VM is being enlarged, added or
+      migrated
     pair: saved
     command: GUESTS=4 PLATFORM=debian-13 WITNESS=levels tests/lab/run nic-add grow+power-cut:1 power-on:1 add+power-cut:1 power-on:1
       add+power-cut:1 power-on:1 fill-root:2 free-root:2 move+power-cut:1 power-on:1
@@ -465,7 +491,8 @@ proofs:
     minutes: 60
   - name: soak-3b
     part_of: [soak]
-    claim: "the same pair: a backup makes no alert; moves without the witness"
+    claim: with four guests and a witness on Debian 13, the soak test's rules hold when a backup runs, which must cause no alert, and when guests
+      are migrated while the witness is down
     pair: saved
     command: GUESTS=4 PLATFORM=debian-13 WITNESS=levels tests/lab/run move move+power-cut:2 power-on:2 cut:cluster restore:cluster disk-add
       backup witness-off move guest-reboot move witness-on move+cut:cluster restore:cluster
@@ -473,7 +500,7 @@ proofs:
     minutes: 60
   - name: soak-4a
     part_of: [soak]
-    claim: "four guests with OCFS2 on Debian 13: a node returns with an old copy while its peer is in standby"
+    claim: with four guests and OCFS2 on Debian 13, the soak test's rules hold when a node returns with a stale copy while its peer is in standby
     pair: saved
     command: GUESTS=4 PLATFORM=debian-13 LAYOUT=ocfs2 tests/lab/run move fill-root:1 free-root:1 second-admin power-cut:1 standby:2
       power-on:1 power-cut:1 power-on:1 cluster-stop:2 cluster-start:2 cut:cluster reboot:2 restore:cluster online:2
@@ -481,7 +508,8 @@ proofs:
     minutes: 60
   - name: soak-4b
     part_of: [soak]
-    claim: "the same pair: a power cut during `update`, which the same command then finishes"
+    claim: with four guests and OCFS2 on Debian 13, the soak test's rules hold when a node loses power during `update`; running the command again
+      completes the update
     pair: saved
     command: GUESTS=4 PLATFORM=debian-13 LAYOUT=ocfs2 tests/lab/run power-cut:1 power-on:1 update+power-cut:1 power-on:1 fill-root:1
       standby:2 free-root:1 cut:cluster restore:cluster online:2
@@ -489,90 +517,97 @@ proofs:
     minutes: 60
   - name: soak-5
     part_of: [soak]
-    claim: among drawn events, a guest keeps an added disk and card; a clone has its records
+    claim: during a random sequence of events, a guest keeps an added disk and network interface, and a clone contains the records of its
+      original
     pair: saved
     command: SEED=5 EVENTS=16 WITH='disk-add nic-add vm-restart vm-kill clone disk-remove nic-remove' tests/lab/run
     inputs: [SOAK, PER_VM, STATUS, OPERATIONS, VMS]
     minutes: 45
   - name: soak-7
     part_of: [soak]
-    claim: eight drawn events break no rule
+    claim: eight random events break none of the soak test's rules
     pair: saved
     command: SEED=7 EVENTS=8 tests/lab/run
     inputs: [SOAK, PER_VM, STATUS, OPERATIONS]
     minutes: 30
   - name: soak-12
     part_of: [soak]
-    claim: 30 drawn events with a witness and watchdogs, in which the witness fails too
+    claim: on a pair with a witness and watchdog fencing, 30 random events (seed 12) break none of the soak test's rules; the events include a
+      failure of the witness
     pair: saved
     command: SEED=12 EVENTS=30 WITNESS=watchdog tests/lab/run
     inputs: [SOAK, PER_VM, STATUS, OPERATIONS, WITNESS]
     minutes: 60
   - name: soak-49
     part_of: [soak]
-    claim: the same with another seed
+    claim: on a pair with a witness and watchdog fencing, 30 random events (seed 49) break none of the soak test's rules; the events include a
+      failure of the witness
     pair: saved
     command: SEED=49 EVENTS=30 WITNESS=watchdog tests/lab/run
     inputs: [SOAK, PER_VM, STATUS, OPERATIONS, WITNESS]
     minutes: 60
   - name: soak-57
     part_of: [soak]
-    claim: the same with two fencing levels, on Debian 13
+    claim: on a Debian 13 pair with a witness and two fencing levels, 30 random events break none of the soak test's rules; the events include a
+      failure of the witness
     pair: saved
     command: SEED=57 EVENTS=30 WITNESS=levels PLATFORM=debian-13 tests/lab/run
     inputs: [SOAK, PER_VM, STATUS, OPERATIONS, WITNESS]
     minutes: 60
   - name: kill-actions
-    claim: the installer is killed in each action; the same command finishes the pair
+    claim: the installation is killed in each action, and running the command again completes the installation
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault kill-actions
     inputs: [ENGINE, INSTALL]
     minutes: 60
   - name: undo
-    claim: the installer and `undo` are killed in each step; an install then creates the pair again, with its data
+    claim: the installation and `undo` are killed in each step; a new installation then recreates the pair, with its data intact
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault kill-steps --no-outage --undo
     inputs: [ENGINE, INSTALL, src/command/undo]
     minutes: 45
   - name: power-disks
-    claim: each machine's power is cut in each step before `cib-bootstrap`; the same command finishes the pair
+    claim: each machine loses power in each installation step before `cib-bootstrap`, and running the command again completes the installation
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in ..cib-bootstrap
     inputs: [ENGINE, INSTALL]
     minutes: 50
   - name: power-mount
-    claim: the same with OCFS2, from `o2cb` to `mount`
+    claim: with OCFS2, each machine loses power in each installation step from `o2cb` to `mount`, and running the command again completes the
+      installation
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --fault power --fault-in o2cb..ssh-keys
     inputs: [ENGINE, INSTALL, OCFS2]
     minutes: 50
   - name: power-cluster
-    claim: the same with one mirror per VM, from `cib-bootstrap` to the fencing proof
+    claim: with one mirror per VM, each machine loses power in each installation step from `cib-bootstrap` to the fencing proof, and running the
+      command again completes the installation
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in
       cib-bootstrap..shutdown-limits
     inputs: [ENGINE, INSTALL, FENCING]
     minutes: 50
   - name: power-vms
-    claim: the same from there to the end
+    claim: each machine loses power in each installation step after the fencing proof, and running the command again completes the installation
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --fault power --fault-in shutdown-limits..
     inputs: [ENGINE, INSTALL, VMS]
     minutes: 50
   - name: power-packages
-    claim: the power is cut while dpkg unpacks and while it configures; the same command finishes the pair
+    claim: the power fails while dpkg unpacks packages and while dpkg configures them, and running the command again completes the installation
     pair: fresh
     command: tests/rehearsal/run --engine uml --with-apt --layout "${LAYOUT:-drbd-per-vm}" --cut-dpkg-in xen,drbd-module
     inputs: [src/plan/action/packages, steps/03*, steps/05*, steps/platform]
     minutes: 40
   - name: kill-packages
-    claim: the installer is killed while apt works
+    claim: the installation is killed while apt is running, and running the command again completes the installation
     pair: fresh
     command: tests/rehearsal/run --engine uml --with-apt --layout "${LAYOUT:-drbd-per-vm}" --fault kill-actions --fault-in drbd-module
     inputs: [src/plan/action/packages, steps/05*, steps/platform]
     minutes: 35
   - name: silence
-    claim: "with OCFS2: an install waits out five seconds of silence; after five minutes it has ended with exit code 5, and is resumed"
+    claim: with OCFS2, an installation continues after a node is unreachable for five seconds; if the node is unreachable for five minutes, the
+      installation ends with exit code 5 and can be resumed
     pair: fresh
     command: |
       tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --no-outage --fault silence
@@ -586,13 +621,13 @@ proofs:
     inputs: [FENCING]
     minutes: 30
   - name: by-hand
-    claim: "with OCFS2: the printed script builds a pair, whose keys are then replaced under its VM"
+    claim: with OCFS2, the installation script that hapair prints builds a pair; the pair's keys are then replaced while its VM runs
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --by-hand
     inputs: [INSTALL, src/command/manual, src/command/script]
     minutes: 40
   - name: on-node
-    claim: "with OCFS2: hapair runs on a node, and continues by itself after that node's boots"
+    claim: with OCFS2, the installation runs on one of the nodes, and resumes automatically after each reboot of that node
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --on-node
     inputs: [ENGINE]
@@ -605,20 +640,22 @@ proofs:
     minutes: 30
   - name: per-vm-12
     part_of: [per-vm]
-    claim: the same with one mirror per VM; both copies are equal after a snapshot, a rollback and a larger disk
+    claim: on Debian 12 with one mirror per VM, VMs are added, changed, imported and removed; both copies are identical after a snapshot, a
+      rollback and a disk enlargement
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/per-vm.yaml --in-use --platform debian-12
     inputs: [PER_VM, VMS, OPERATIONS, src/pair/image, src/plan/action/image_import, templates/stand-in]
     minutes: 35
   - name: per-vm-13
     part_of: [per-vm]
-    claim: the same on Debian 13
+    claim: on Debian 13 with one mirror per VM, VMs are added, changed, imported and removed; both copies are identical after a snapshot, a
+      rollback and a disk enlargement
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/per-vm.yaml --in-use --platform debian-13
     inputs: [PER_VM, VMS, OPERATIONS, src/pair/image, src/plan/action/image_import, templates/stand-in]
     minutes: 35
   - name: agent
-    claim: the rehearsal with OCFS2 and a fence agent (fence_ipmilan), on Debian 12 and 13
+    claim: a rehearsal with OCFS2 passes on Debian 12 and 13, with fencing by a fence agent (fence_ipmilan)
     pair: fresh
     command: |
       tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/agent.yaml --platform debian-12
@@ -626,7 +663,7 @@ proofs:
     inputs: [FENCING, steps/platform]
     minutes: 55
   - name: sbd
-    claim: the same with SBD and softdog
+    claim: a rehearsal with OCFS2 passes on Debian 12 and 13, with fencing by SBD and softdog
     pair: fresh
     command: |
       tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/sbd.yaml --platform debian-12
@@ -634,7 +671,7 @@ proofs:
     inputs: [FENCING, steps/platform]
     minutes: 55
   - name: ssh
-    claim: the same with fencing by SSH
+    claim: a rehearsal with OCFS2 passes on Debian 12 and 13, with fencing by SSH
     pair: fresh
     command: |
       tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/ssh.yaml --platform debian-12
@@ -643,7 +680,7 @@ proofs:
     minutes: 55
   - name: levels-12
     part_of: [levels, away-with-bmc]
-    claim: "with OCFS2 and two fencing levels: a node and its BMC lose power for ten minutes, and the other stays in service"
+    claim: with OCFS2 and two fencing levels on Debian 12, a node and its BMC lose power for ten minutes, and the peer stays in service
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform
       debian-12
@@ -651,27 +688,29 @@ proofs:
     minutes: 35
   - name: levels-13
     part_of: [levels, away-with-bmc]
-    claim: the same on Debian 13
+    claim: with OCFS2 and two fencing levels on Debian 13, a node and its BMC lose power for ten minutes, and the peer stays in service
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --answers tests/answers/good/levels.yaml --away mains --away-for 600 --platform
       debian-13
     inputs: [FENCING, OCFS2, steps/platform]
     minutes: 35
   - name: away-12
-    claim: "with OCFS2: a node is away for ten minutes, after a power cut, a cut of the mirror's cable and a shutdown"
+    claim: with OCFS2 on Debian 12, the pair keeps working while a node is absent for ten minutes, after a power failure, a disconnected DRBD
+      link and a shutdown
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --away power,cable,halt --away-for 600 --platform debian-12
     inputs: [OCFS2]
     minutes: 60
   - name: away-13
-    claim: the same on Debian 13
+    claim: with OCFS2 on Debian 13, the pair keeps working while a node is absent for ten minutes, after a power failure, a disconnected DRBD
+      link and a shutdown
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout ocfs2 --away power,cable,halt --away-for 600 --platform debian-13
     inputs: [OCFS2]
     minutes: 60
   - name: drill-nodes
     part_of: [drill, per-vm]
-    claim: the parts of [the drill](drill.md) that move a VM or stop a node
+    claim: the parts of [the drill](drill.md) that migrate a VM or stop a node pass
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --no-outage --drill
       migrate,standby,halt,power,panic,kill,move-power
@@ -679,7 +718,7 @@ proofs:
     minutes: 50
   - name: drill-links
     part_of: [drill, per-vm]
-    claim: its parts for links, fencing and disks
+    claim: the parts of [the drill](drill.md) that test links, fencing and disks pass
     pair: fresh
     command: tests/rehearsal/run --engine uml --preinstalled --layout "${LAYOUT:-drbd-per-vm}" --no-outage --drill
       cluster-link,replication-link,both-links,fencing-dead,disk-error,pool-full
@@ -687,7 +726,7 @@ proofs:
     minutes: 40
   - name: upgrade-killed
     part_of: [upgrade]
-    claim: "with OCFS2: an install that fd1e3de or 8546e3b began is finished, and the data stays"
+    claim: with OCFS2, the current hapair completes an interrupted installation that fd1e3de or 8546e3b started, and no data is lost
     pair: fresh
     command: |
       FROM=fd1e3de tests/lab/run upgrade
@@ -695,7 +734,7 @@ proofs:
     inputs: [ENGINE, INSTALL, FENCING, OCFS2]
     minutes: 50
   - name: wizard
-    claim: Ctrl-C, wrong input and back at every question; then on to the finished pair
+    claim: the wizard handles Ctrl-C, invalid input and going back at every question, and then installs a working pair
     pair: fresh
     command: FRESH='--engine uml --lab stand-in --preinstalled' tests/lab/run --command cargo test --offline --test program -- --ignored
       --nocapture two_machines
@@ -710,7 +749,8 @@ proofs:
     inputs: [NETWORK, src/command/step, tests/guests]
     minutes: 40
   - name: first-vm
-    claim: from the wizard to a login in a cloud guest; an installer's ISO, consoles and a TPM; a bridge on DRBD's link
+    claim: the wizard leads to a login in a guest with a cloud image; an installer ISO, the consoles and a TPM work; a bridge is added on the
+      link that DRBD uses
     pair: fresh
     command: |
       tests/tools guests
@@ -719,7 +759,7 @@ proofs:
     minutes: 55
   - name: vm-sources
     part_of: [new-vms]
-    claim: "a guest boots from each source: an image, a backup, the demo, a definition, an ISO and a cloud image"
+    claim: "a guest boots from each kind of source: a disk image, a backup, the demo guest, a libvirt definition, an ISO and a cloud image"
     pair: fresh
     command: |
       tests/tools guests
@@ -728,7 +768,8 @@ proofs:
     minutes: 50
   - name: vm-sources-ocfs2
     part_of: [new-vms]
-    claim: "the same with OCFS2; a failed start names libvirt's reason, and `install` opens folders that were closed to QEMU"
+    claim: "with OCFS2, a guest boots from each kind of source: a disk image, a backup, the demo guest, a libvirt definition, an ISO and a cloud
+      image; a failed start reports libvirt's reason, and `install` repairs directories that QEMU cannot access"
     pair: fresh
     command: |
       tests/tools guests
@@ -737,7 +778,8 @@ proofs:
     minutes: 50
   - name: installed-12
     part_of: [installed]
-    claim: from machines as Debian's installer leaves them to a guest that survives a failover, and back by `undo`
+    claim: machines as the installer of Debian 12 leaves them become a pair whose guest survives a failover, and `undo` then reverts the
+      installation
     pair: fresh
     command: |
       tests/tools guests
@@ -746,7 +788,8 @@ proofs:
     minutes: 60
   - name: installed-13
     part_of: [installed]
-    claim: the same on Debian 13
+    claim: machines as the installer of Debian 13 leaves them become a pair whose guest survives a failover, and `undo` then reverts the
+      installation
     pair: fresh
     command: |
       tests/tools guests
@@ -754,19 +797,20 @@ proofs:
     inputs: [WIZARD, NETWORK, steps/00*, templates/prepare, src/judge/preflight, src/command/undo, tests/guests]
     minutes: 60
   - name: heartbeat
-    claim: Heartbeat itself accepts the files of `ubuntu-7.10`
+    claim: the real Heartbeat accepts the files that hapair generates for the platform `ubuntu-7.10`
     pair: fresh
     command: cargo test --offline --test machines -- --ignored --nocapture heartbeat_takes
     inputs: [templates/heartbeat, steps/platform/ubuntu-7.10.yaml, tests/machines/heartbeat.rs]
     minutes: 10
   - name: guards
-    claim: "on real devices, nothing is overwritten without consent that names it: every content, action and consent"
+    claim: on real block devices, hapair overwrites nothing unless the answers file consents by naming the device; every combination of existing
+      content, destructive action and consent is tested
     pair: none
     command: cargo test --offline --test machines -- --ignored --nocapture nothing_is_overwritten
     inputs: [src/pair/device, src/plan/action/partition, src/plan/action/drbd_metadata, src/plan/action/filesystem, tests/machines/guards]
     minutes: 10
   - name: figures
-    claim: 10,000 damaged journals and 34,000 generated answers are read or refused
+    claim: hapair either reads or cleanly refuses each of 10,000 damaged journals and 34,000 generated answers files
     pair: none
     command: |
       GENERATED=10000 cargo test --lib journal:: -- --nocapture
@@ -774,14 +818,14 @@ proofs:
     inputs: [src/run/journal, src/answers, src/encoding.rs, tests/files/answers]
     minutes: 10
   - name: command-line
-    claim: of `test`, the commands that explain, list and render, as typed
+    claim: the commands that explain, list and render work when run from the command line; these tests are a subset of the proof `test`
     pair: none
     command: "cargo test --test program -- cli:: commands::"
     inputs: [src/cli, src/main.rs, src/command/ignore, src/command/load, src/command/explain, src/command/render, src/command/step, src/command/steps, tests/program/cli,
       tests/program/commands]
     minutes: 2
   - name: redfish
-    claim: the test of a login and Debian's `fence_redfish`, against sushy-tools from PyPI
+    claim: hapair's BMC login test and Debian's `fence_redfish` work against the Redfish emulator sushy-tools from PyPI
     pair: none
     command: |
       tests/lab/redfish-tools
@@ -789,7 +833,7 @@ proofs:
     inputs: [src/pair/fencing/redfish, src/pair/fencing/pinned_redfish.py, src/pair/fencing/login, tests/scripts/redfish.rs]
     minutes: 5
   - name: backup-s3
-    claim: S3 as the repository and as the copy; needs `minio` in `PATH`
+    claim: S3 works both as the backup repository and as its second copy; the proof needs `minio` in `PATH`
     pair: none
     command: cargo test --offline --test scripts -- --ignored --nocapture backup::servers::s3
     inputs: [src/backup, tests/scripts/backup]
@@ -801,13 +845,14 @@ proofs:
     inputs: [Cargo.toml, Cargo.lock, build.rs, Makefile, src/cli, src/main.rs, src/command/ignore, src/command/load, tests/package]
     minutes: 25
   - name: rehearse-kvm
-    claim: "under KVM: the install, fencing, a move, and the loss of one node and of both"
+    claim: under KVM, the installation, fencing and a migration work, and the pair recovers from the loss of one node and of both nodes
     pair: qemu
     command: make rehearse-kvm
     inputs: [INSTALL, OCFS2, PER_VM, templates/network, tests/examples/kvm.yaml]
     minutes: 45
   - name: kvm-13
-    claim: the same on Debian 13, with one mirror per VM
+    claim: under KVM on Debian 13 with one mirror per VM, the installation, fencing and a migration work, and the pair recovers from the loss of
+      one node and of both nodes
     pair: qemu
     command: |
       tests/tools rehearse-xen
@@ -815,8 +860,8 @@ proofs:
     inputs: [INSTALL, PER_VM, templates/network]
     minutes: 60
   - name: own-kernel
-    claim: under KVM and AppArmor, a guest with UEFI, a TPM and a CD runs through a move and an `update` to a new kernel; emulation needs
-      [a patched QEMU 10.0](rehearsal.md#qemu-without-kvm) in `QEMU=PATH`
+    claim: under KVM and AppArmor, a guest with UEFI, a TPM and a CD keeps running through a live migration and an `update` to a new kernel; on a
+      host without KVM, set `QEMU=PATH` to [a patched QEMU 10.0](rehearsal.md#qemu-without-kvm)
     pair: qemu
     command: |
       tests/tools rehearse-xen
@@ -824,13 +869,13 @@ proofs:
     inputs: [PER_VM, OPERATIONS, src/command/update]
     minutes: 60
   - name: rehearse-xen
-    claim: "under Xen: the install, fencing, a move, and the loss of one node and of both"
+    claim: under Xen, the installation, fencing and a migration work, and the pair recovers from the loss of one node and of both nodes
     pair: qemu
     command: make rehearse-xen
     inputs: [XEN, INSTALL, PER_VM]
     minutes: 120
   - name: xen-guest
-    claim: a guest on a bridge that hapair has made, its console, and pygrub
+    claim: under Xen, a guest runs on a bridge that hapair has created, its console works, and pygrub boots a guest's own kernel
     pair: qemu
     command: |
       tests/tools rehearse-xen
@@ -840,7 +885,8 @@ proofs:
     minutes: 120
   - name: xen-power-boot
     part_of: [xen-power]
-    claim: "with OCFS2: apt installs every package; power cuts in the step that boots into Xen"
+    claim: under Xen with OCFS2, apt installs every package, and the installation completes despite power failures in the step that boots into
+      Xen
     pair: qemu
     command: |
       tests/tools rehearse-xen
@@ -849,7 +895,7 @@ proofs:
     minutes: 130
   - name: xen-power-vms
     part_of: [xen-power]
-    claim: "with OCFS2: power cuts in the step that makes the VMs"
+    claim: under Xen with OCFS2, the installation completes despite power failures in the step that creates the VMs
     pair: qemu
     command: |
       tests/tools rehearse-xen
@@ -857,7 +903,7 @@ proofs:
     inputs: [XEN, OCFS2, ENGINE]
     minutes: 130
   - name: xen-sbd
-    claim: "with OCFS2: SBD with a watchdog (i6300esb); the drill's `migrate`"
+    claim: under Xen with OCFS2, SBD works with an i6300esb watchdog, and the drill's `migrate` test passes
     pair: qemu
     command: |
       tests/tools rehearse-xen
@@ -865,7 +911,7 @@ proofs:
     inputs: [XEN, OCFS2, FENCING, DRILL]
     minutes: 140
   - name: xen-sbd-outages
-    claim: "with OCFS2 and SBD: a node stays off, then both lose power"
+    claim: under Xen with OCFS2 and SBD, the pair recovers when one node stays off, and when both nodes then lose power
     pair: qemu
     command: |
       tests/tools rehearse-xen
@@ -873,7 +919,7 @@ proofs:
     inputs: [XEN, OCFS2, FENCING]
     minutes: 140
   - name: xen-on-node
-    claim: "with OCFS2: hapair on one of the nodes; the drill's `kill`"
+    claim: under Xen with OCFS2, the installation runs on one of the nodes, and the drill's `kill` test passes
     pair: qemu
     command: |
       tests/tools rehearse-xen
@@ -881,7 +927,7 @@ proofs:
     inputs: [XEN, OCFS2, ENGINE, DRILL]
     minutes: 120
   - name: xen-by-hand
-    claim: "with OCFS2: a pair built from the printed script"
+    claim: under Xen with OCFS2, the installation script that hapair prints builds a pair
     pair: qemu
     command: |
       tests/tools rehearse-xen
@@ -889,7 +935,7 @@ proofs:
     inputs: [XEN, INSTALL, src/command/manual, src/command/script]
     minutes: 120
   - name: large-pool
-    claim: on one machine with Debian's initramfs, a pool on md RAID 1 that maps 4 TiB comes up after a power cut
+    claim: on one machine with Debian's initramfs, a thin pool on md RAID 1 with 4 TiB of mapped data is activated after a power failure
     pair: qemu
     command: |
       tests/tools rehearse-xen
