@@ -80,6 +80,8 @@ pub(super) struct Operation<'a> {
     pub(super) plan: Plan,
     /// An action may be needed only because of an earlier one, so a dry run can't leave out those that are satisfied now.
     pub(super) sequential: bool,
+    /// Locks the nodes before the first query. Only for a plan that the engine never refuses, since taking the locks is a change.
+    pub(super) locks_first: bool,
     /// What the user has to know beforehand.
     pub(super) preview: Option<String>,
     pub(super) consent: Option<Consent<'a>>,
@@ -129,6 +131,7 @@ impl<'a> Operation<'a> {
         Self {
             plan,
             sequential: false,
+            locks_first: false,
             preview: None,
             consent: None,
             preflight: None,
@@ -318,7 +321,7 @@ impl<'a> Runner<'a> {
             return dry_run::show(self.setup, Some(session), &operation, *format);
         };
         let mut began = self.began;
-        if let Some(consent) = operation.consent {
+        if let Some(consent) = operation.consent.take() {
             if !self.confirm(&consent)? {
                 return Ok(exit::USAGE);
             }
@@ -337,11 +340,11 @@ impl<'a> Runner<'a> {
         }
         self.show();
         log.say(&self.setup.started(&log.command, &operation.plan, |_| true))?;
-        if let Some(preview) = operation.preview {
+        if let Some(preview) = operation.preview.take() {
             log.keep_note(preview)?;
         }
-        call(operation.preflight)?;
-        match self.run(session, log, &operation.plan, operation.edit, operation.continuation, lost)? {
+        call(operation.preflight.take())?;
+        match self.run(session, log, &operation, lost)? {
             Ok(Ended::Interrupted | Ended::Rebooting) => Ok(exit::INTERRUPTED),
             Err(failure) => Ok(failure.exit),
             Ok(Ended::Done { changed }) => {
@@ -359,12 +362,11 @@ impl<'a> Runner<'a> {
         &self,
         session: &Session<'_, S>,
         log: &Log,
-        plan: &Plan,
-        edit: Option<Edit<'_>>,
-        continuation: Option<Cmd>,
+        operation: &Operation<'_>,
         lost: Option<At>,
     ) -> Result<Result<Ended, Box<Failure>>, Failure> {
         let Self { setup, options, is_urgent, .. } = *self;
+        let (plan, edit, continuation) = (&operation.plan, operation.edit, operation.continuation.clone());
         let claim = session.claim(log);
         let (both, keys) = (session.absent.is_none().then_some(&session.pair), self.keys.get());
         let has_begun = AtomicBool::new(false);
@@ -384,6 +386,7 @@ impl<'a> Runner<'a> {
             is_urgent,
             ends_with_job,
             needs_no_lock,
+            locks_first: operation.locks_first,
             has_begun,
         };
         let memory = session.memory.clone().into();

@@ -97,6 +97,8 @@ fn run_on(setup: &Setup, request: &Request, options: &Options<'_>, connect: Conn
     }));
     let operation = Operation {
         sequential: true,
+        // VMs are off until the recovery is done.
+        locks_first: true,
         preview: Some(proposal.borrow().preview.join("\n")),
         consent: Some(consent),
         summary: Box::new(|_| Ok(proposal.borrow().summary.clone())),

@@ -42,6 +42,10 @@ pub trait Locks: Sync {
     /// Called once, before the first change: claims both nodes for this run.
     fn take(&self) -> Result<(), Failure>;
 
+    /// Whether the locks are taken before the first query. Otherwise a run that has work to do queries the nodes twice: once to find
+    /// that out, and once more under the locks.
+    fn are_taken_first(&self) -> bool;
+
     /// Lets other runs work while this one only watches something that goes on by itself.
     fn pause(&self);
 
@@ -172,13 +176,14 @@ impl<'a> Engine<'a> {
             }
             other => other,
         };
+        let take = |locks: &dyn Locks| {
+            locks.take().map_err(|failure| if failure.resume.is_some() { failure.into() } else { retry(failure.into()) })
+        };
+        self.locks.filter(|locks| locks.are_taken_first()).map_or(Ok(()), take)?;
         let mut looked = self.look(None, &all).map_err(retry)?;
         let satisfied = self.refusals(steps, &looked).map_err(retry)?;
-        if let (Some(locks), false) = (self.locks, satisfied) {
-            locks.take().map_err(|failure| match failure.resume {
-                Some(_) => failure.into(),
-                None => retry(failure.into()),
-            })?;
+        if let Some(locks) = self.locks.filter(|locks| !satisfied && !locks.are_taken_first()) {
+            take(locks)?;
             // Another run may have changed something in the meantime. What goes on without the locks can't rely on them anyway.
             if !all.iter().flat_map(|action| action.each()).all(|(_, action)| action.goes_on_alone()) {
                 looked = self.look(None, &all)?;

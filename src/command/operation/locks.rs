@@ -38,6 +38,7 @@ pub(super) struct RunLocks<'a> {
     pub(super) ends_with_job: bool,
     /// It only starts jobs, as the nodes' timers do without a lock, and no other run was at work.
     pub(super) needs_no_lock: bool,
+    pub(super) locks_first: bool,
     pub(super) has_begun: AtomicBool,
 }
 
@@ -129,6 +130,10 @@ impl Locks for RunLocks<'_> {
             self.log.note(format!("warning: {error:#}")).map_err(failure)?;
         }
         Ok(())
+    }
+
+    fn are_taken_first(&self) -> bool {
+        self.locks_first
     }
 
     fn pause(&self) {

@@ -5,8 +5,8 @@ records=/var/lib/hapair
 # Prints why this node's copy may not be used, if that is known. $1 DRBD resource, $2 id of its fence constraint, $3 this node.
 objection() (
 	# Without a running cluster, the CIB on disk has the constraints.
-	cib_has /cib/configuration/constraints || export CIB_file=/var/lib/pacemaker/cib/cib.xml
-	if ! cib_has /cib/configuration/constraints; then
+	if ! cib_has /cib/configuration/constraints &&
+		! { export CIB_file=/var/lib/pacemaker/cib/cib.xml && cib_has /cib/configuration/constraints; }; then
 		echo "of unknown age, because the cluster's configuration can't be read"
 	elif cib_has "//rsc_location[@id='$2'][@node='$3' or rule/expression[@value!='$3']]"; then
 		echo "out of date according to the constraint $2"
@@ -18,9 +18,11 @@ objection() (
 # Arguments as for objection.
 attach_copy() {
 	bring_up "$1" || return
-	attach_copy_done "$@" || fail "this copy of $1 may not be used: it is $(objection "$@")"
+	reason=$(objection "$@")
+	if [ -n "$reason" ] || ! disks_are "$1" 'UpToDate|Consistent'; then fail "this copy of $1 may not be used: it is $reason"; fi
 }
-attach_copy_done() { is_up "$1" && disks_are "$1" 'UpToDate|Consistent' && [ -z "$(objection "$@")" ]; }
+# hapair has asked for objections before it made the plan, and accept_copy asks again.
+attach_copy_done() { is_up "$1" && disks_are "$1" 'UpToDate|Consistent'; }
 
 # The peer may have come back since hapair looked, or only its SSH may be down.
 require_solitude() {
