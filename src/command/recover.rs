@@ -73,7 +73,10 @@ fn run_on(setup: &Setup, request: &Request, options: &Options<'_>, connect: Conn
     let session = runner.live(connect, needs)?;
     let (pair, gone) = (&session.pair, session.absent);
     let propose = || {
-        let status = ClusterStatus::look(answers, pair);
+        let status = match request {
+            Request::Alone { .. } => ClusterStatus::of_cluster_and_mirrors(answers, pair),
+            Request::SplitBrain { .. } => ClusterStatus::look(answers, pair),
+        };
         require_control(&status, answers, gone)?;
         match request {
             Request::Alone { .. } => alone::propose(answers, &status, pair.at(at), at),

@@ -213,6 +213,15 @@ impl ClusterStatus {
         (Self::judge(answers, replies.map(|reply| Ok(NodeStatus::parse(answers, &reply?)))), extras)
     }
 
+    /// Queries only Pacemaker, DRBD and hapair's state files, for a command that is in a hurry. The list of problems is not valid.
+    #[must_use]
+    pub fn of_cluster_and_mirrors(answers: &Answers, pair: &Pair) -> Self {
+        let mut reads = node::reads(answers);
+        reads.retain(|(name, _)| ["drbd", "cluster", "cib"].contains(name));
+        reads.push(node::notes());
+        Self::judge(answers, At::both(|at| Ok(NodeStatus::parse(answers, &pair.at(at).read_named(reads.clone())?))))
+    }
+
     /// [`ClusterStatus::view`] with the node that it is from.
     pub fn cluster(&self) -> Option<(At, &ClusterView)> {
         best_view(&self.nodes)

@@ -177,7 +177,9 @@ impl<'a> Engine<'a> {
             other => other,
         };
         let take = |locks: &dyn Locks| {
-            locks.take().map_err(|failure| if failure.resume.is_some() { failure.into() } else { retry(failure.into()) })
+            locks
+                .take()
+                .map_err(|failure| if failure.resume.is_some() { failure.into() } else { retry(failure.into()) })
         };
         self.locks.filter(|locks| locks.are_taken_first()).map_or(Ok(()), take)?;
         let mut looked = self.look(None, &all).map_err(retry)?;

@@ -71,7 +71,7 @@ fn after_one_node_has_gone_on_alone_the_other_may_not() {
         let objections =
             || answers.names().map(|node| cluster.run(&quote::line(&alone::objection(&mirror, node).argv)));
         assert_eq!(objections(), ["", ""]);
-        let step = alone::step(answers, At::First, &[&mirror]);
+        let step = alone::step(answers, At::First, &[&mirror], false);
         let action = step.actions.iter().find(|action| action.id.ends_with("ban_peer")).unwrap();
         let Some(Action::Command(ban)) = action.any() else { panic!("{action:?}") };
         let (run, done) = (quote::line(&ban.run), quote::line(&ban.unless));

@@ -39,7 +39,8 @@ lose() {
 
 # Sets `seconds`: from the time $1 until the guest's QEMU runs on node2.
 await_failover() {
-	pause=0.5 within 300 "vm01 on node2" runs_on 2 vm01
+	# One command, because a login twice a second takes an eighth of the survivor's only processor.
+	on 2 'timeout 300 sh -c "until [ -e /run/libvirt/qemu/vm01.pid ]; do sleep 0.5; done"' || fail "gave up waiting for vm01 on node2"
 	seconds=$(($(now) - $1))
 }
 

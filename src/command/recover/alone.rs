@@ -4,7 +4,7 @@ use super::Proposal;
 use crate::answers::Answers;
 use crate::judge::status::ClusterStatus;
 use crate::node::{At, Lost, Node};
-use crate::pair::drbd::mirror::Mirror;
+use crate::pair::drbd::mirror::{Mirror, Replica};
 use crate::plan::recover::alone;
 use crate::run::failure::{Failure, refused, unreachable};
 
@@ -51,8 +51,10 @@ pub(super) fn propose(answers: &Answers, status: &ClusterStatus, survivor: &Node
         format!("If {gone} kept running after {name} went down, the VMs start without what they wrote in that time."),
     ];
     let summary = vec![format!("{name} runs alone. When {gone} is back, it catches up before it runs any VM.")];
+    let is_running = status.view.as_ref().is_some_and(|view| view.dc.is_some() && view.quorum && !view.maintenance)
+        && usable.iter().all(|mirror| mirror.on(at).is_some_and(Replica::is_up));
     Ok(Proposal {
-        steps: vec![alone::step(answers, at, &usable)],
+        steps: vec![alone::step(answers, at, &usable, is_running)],
         partial: !left_out.is_empty(),
         preview: [preview, left_out.clone()].concat(),
         summary: [summary, left_out].concat(),

@@ -71,14 +71,24 @@ fn either_node_recovers_alone_and_a_second_run_changes_nothing() {
         let mut nodes = [off(), off()];
         nodes[at] = survivor(LONE, "");
         assert_eq!(recover_alone(&nodes, name, gone).unwrap(), exit::DONE);
-        let written = writes(&nodes[at]);
-        let order =
-            "attach_copy start_cluster confirm_off end_hold ban_peer accept_copy admit grant_quorum start_resources";
-        assert_eq!(written.iter().filter_map(function).collect::<Vec<_>>().join(" "), order);
-        assert_eq!(written[0].argv[4], "claim");
+        let called = || writes(&nodes[at]).iter().filter_map(function).collect::<Vec<_>>().join(" ");
+        let order = "confirm_off ban_peer accept_copy admit start_resources";
+        assert_eq!(called(), order);
+        assert_eq!(writes(&nodes[at])[0].argv[4], "claim");
         assert_eq!(recover_alone(&nodes, name, gone).unwrap(), exit::DONE);
-        assert_eq!((writes(&nodes[at]), writes(&nodes[at.peer()])), (written, Vec::new()));
+        assert_eq!((called().as_str(), writes(&nodes[at.peer()])), (order, Vec::new()));
     }
+}
+
+#[test]
+fn a_survivor_without_quorum_gets_it_last() {
+    let view = crate::pair::cluster::ClusterView { quorum: false, nodes: Vec::new(), ..view() };
+    let status = look(&answers(), [Some(Machine::new(LONE)), None], &view);
+    let node = Node { name: "node1".to_owned(), transport: survivor(LONE, "") };
+    let calls = calls(&alone::propose(&answers(), &status, &node, At::First).unwrap());
+    let order =
+        "attach_copy start_cluster confirm_off end_hold ban_peer accept_copy admit grant_quorum start_resources";
+    assert_eq!(calls.iter().filter_map(|call| call.split(' ').nth(1)).collect::<Vec<_>>().join(" "), order);
 }
 
 #[test]

@@ -112,7 +112,7 @@ impl NodeStatus {
         all.push(("hardware", Hardware::read()));
         all.extend(UpsStatus::reads(answers, at));
         // After the guests: a backup notes that it pauses one before it does.
-        all.push(("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0])));
+        all.push(notes());
         let mut node = Self::parse(answers, &pair.at(at).read_named(all)?);
         for operation in node.cluster.iter_mut().flat_map(|view| &mut view.operations) {
             operation.offset = node.notes.get("offset").cloned().unwrap_or_default();
@@ -226,6 +226,11 @@ pub fn reads(answers: &Answers) -> Reads {
     reads.extend((answers.storage.layout == Layout::DrbdPerVm).then(|| ("pool", usage::read())));
     reads.extend(answers.witness.as_ref().map(|_| ("witness", Cmd::read(Connection::QUERY))));
     reads
+}
+
+/// The query for [`NodeStatus::notes`].
+pub(super) fn notes() -> (&'static str, Cmd) {
+    ("notes", Cmd::read_sh(include_str!("notes.sh"), [""; 0]))
 }
 
 /// Names from `systemctl list-units --plain --no-legend` (systemctl(1)): the first word of each line. Without systemd: none.

@@ -19,10 +19,14 @@ fn copy(mirror: &Mirror, node: &str) -> [String; 3] {
 }
 
 /// The step that puts the survivor's copies of these mirrors into use.
-pub fn step(answers: &Answers, survivor: At, mirrors: &[&Mirror]) -> PlannedStep {
+///
+/// `is_running`: the survivor's cluster is at work and has quorum, and all these mirrors are up. The step then leaves out the actions
+/// that would bring that about, because even their checks keep the VMs off for longer.
+pub fn step(answers: &Answers, survivor: At, mirrors: &[&Mirror], is_running: bool) -> PlannedStep {
     let (name, gone) = (answers.names()[survivor], answers.names()[survivor.peer()]);
     let mut step = StepBuilder::new(LIBRARY);
-    for mirror in mirrors {
+    let is_running = is_running && !by_script(answers);
+    for mirror in mirrors.iter().filter(|_| !is_running) {
         step.add(survivor, format!("bring {} up on {name}", mirror.resource), "attach_copy", &copy(mirror, name));
     }
     let (confirm, quorum) = (format!("tell the cluster that {gone} is off"), format!("stop waiting for {gone}"));
@@ -32,10 +36,15 @@ pub fn step(answers: &Answers, survivor: At, mirrors: &[&Mirror]) -> PlannedStep
         step.add(survivor, format!("mount {}", answers.storage.mount), "mount_shared", &[&answers.storage.mount]);
         step.add(survivor, confirm, "confirm_off", &[gone]);
     } else {
-        step.add(survivor, format!("start the cluster on {name}"), "start_cluster", &[""; 0]);
-        // DRBD's fence handler blocks a promotion until then.
+        if !is_running {
+            step.add(survivor, format!("start the cluster on {name}"), "start_cluster", &[""; 0]);
+        }
+        // DRBD's fence handler blocks a promotion until the peer is confirmed to be off.
         step.add(survivor, confirm, "confirm_off", &[gone]);
-        step.add(survivor, "end the maintenance mode of an interrupted key rotation", "end_hold", &["hapair-new-key"]);
+        if !is_running {
+            let title = "end the maintenance mode of an interrupted key rotation";
+            step.add(survivor, title, "end_hold", &["hapair-new-key"]);
+        }
         for mirror in mirrors {
             let resource = &mirror.resource;
             let vm = if mirror.shared { String::new() } else { mirror.promoter() };
@@ -44,7 +53,7 @@ pub fn step(answers: &Answers, survivor: At, mirrors: &[&Mirror]) -> PlannedStep
             let title = format!("declare {name}'s copy of {resource} up to date");
             step.add(survivor, title, "accept_copy", &copy(mirror, name));
         }
-        // Its peer, which had the later configuration, is gone.
+        // The peer, which had the later configuration, is gone.
         step.add(
             survivor,
             format!("let the VMs run on {name}, although it may lack recent changes"),
@@ -52,7 +61,9 @@ pub fn step(answers: &Answers, survivor: At, mirrors: &[&Mirror]) -> PlannedStep
             &[BEHIND, name],
         );
         // Last, or the cluster would try to fence the peer, and to start VMs on copies that DRBD still refuses.
-        step.add(survivor, quorum, "grant_quorum", &[""; 0]);
+        if !is_running {
+            step.add(survivor, quorum, "grant_quorum", &[""; 0]);
+        }
     }
     step.start(survivor, &mirrors.iter().flat_map(|mirror| users(answers, mirror)).collect::<Vec<_>>());
     step.finish("recover".to_owned(), format!("Run on {name} alone"))

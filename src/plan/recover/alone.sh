@@ -51,7 +51,7 @@ while_waiting() { end_fence_agents; }
 # $1 is the peer.
 confirm_off() {
 	require_solitude
-	stonith_admin --confirm "$1" </dev/null && retry 60 confirm_off_done "$1" && end_fence_agents
+	stonith_admin --confirm "$1" </dev/null && retry 60 confirm_off_done "$1"
 }
 confirm_off_done() {
 	cib_has "//node_state[@uname='$1'][@expected='down']" &&

@@ -43,7 +43,8 @@ mount_shared() {
 }
 mount_shared_done() { grep -qF " $1 ocfs2 " /proc/mounts && has_controller; }
 
-has_failed() { crm_mon -1 --output-as=xml | grep -qE "<failure.* op_key=\"$1_(start|stop|promote|demote|monitor|migrate)_"; }
+shows_failure() { grep -qE "<failure.* op_key=\"$1_(start|stop|promote|demote|monitor|migrate)_"; }
+has_failed() { crm_mon -1 --output-as=xml | shows_failure "$1"; }
 
 # The arguments are cluster resources. A start that began before the recovery may still fail, so one cleanup is not enough.
 start_resources() {
@@ -63,15 +64,16 @@ start_resources_done() {
 		# A VM that is not in the CIB, or was stopped on request, stays off.
 		instances=$(printf '%s\n' "$state" | grep '<resource ' | grep -F " id=\"$id\"") || continue
 		printf '%s\n' "$instances" | grep -qE ' role="(Started|Promoted|Master)"| target_role="Stopped"' || return 1
-		if has_failed "$id"; then return 1; fi
+		if printf '%s\n' "$state" | shows_failure "$id"; then return 1; fi
 	done
 }
 # A recovery may redefine this.
 while_waiting() { :; }
 started_or_failed() {
 	while_waiting
+	state=$(crm_mon -1 --output-as=xml)
 	for id; do
-		if has_failed "$id"; then return 0; fi
+		if printf '%s\n' "$state" | shows_failure "$id"; then return 0; fi
 	done
 	start_resources_done "$@"
 }
